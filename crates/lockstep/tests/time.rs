@@ -198,7 +198,8 @@ fn a_paused_program_oversleeps() {
 #[test]
 fn a_program_that_waits_until_the_clock_is_past_its_deadline_does_not_spin() {
     within_limit(|| {
-        let polls = run(&behaviour("polls-past-deadline"));
+        // Linked statically: the dynamic loader's calls depend on the CPU and on `LD_LIBRARY_PATH`.
+        let polls = run(&static_behaviour("polls-past-deadline"));
         assert_eq!(polls.stdout, "past 1.000001\n");
         assert_eq!(polls.counters.wakeups, 2);
         // Its start takes some calls, and the two waits take two or three each.
