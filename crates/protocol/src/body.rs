@@ -95,7 +95,7 @@ pub(crate) fn write_payload(
 ) -> Result<(), BodyError> {
     let progress = Progress::default();
     let formatter = PayloadFormatter { progress: &progress, depth: 0, in_key: false };
-    let written = payload.serialize(&mut serde_json::Serializer::with_formatter(Text(&mut *out), formatter));
+    let written = payload.serialize(&mut serde_json::Serializer::with_formatter(&mut *out, formatter));
     let error = match (progress.reserved_key.get(), written) {
         (Some(key), _) => BodyError::ReservedKey { kind: kind.to_owned(), key },
         (None, Err(source)) => BodyError::Unserializable { kind: kind.to_owned(), source },
@@ -158,31 +158,6 @@ pub struct DecodeError {
     source: serde_json::Error,
 }
 
-/// Appends JSON to a text. Most of it comes a few characters at a time, for which a copy of any length is slow.
-struct Text<'a>(&'a mut Vec<u8>);
-
-impl Write for Text<'_> {
-    #[inline]
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        match *bytes {
-            [first] => self.0.push(first),
-            [first, second] => self.0.extend_from_slice(&[first, second]),
-            [first, second, third] => self.0.extend_from_slice(&[first, second, third]),
-            _ => self.0.extend_from_slice(bytes),
-        }
-        Ok(bytes.len())
-    }
-
-    #[inline]
-    fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.write(bytes).map(drop)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 #[derive(Default)]
 struct Progress {
     is_object: Cell<bool>,
@@ -235,15 +210,12 @@ impl Formatter for PayloadFormatter<'_> {
     // Most integers are small, and an answer may list thousands of them.
     #[inline]
     fn write_u64<W: ?Sized + Write>(&mut self, writer: &mut W, value: u64) -> io::Result<()> {
-        let Some(small) = u16::try_from(value).ok().filter(|value| *value < 1000) else {
-            return CompactFormatter.write_u64(writer, value);
-        };
-        let [hundreds, tens, ones] =
-            [small / 100, small / 10 % 10, small % 10].map(|digit| b'0' + digit as u8);
-        match small {
-            0..10 => writer.write_all(&[ones]),
-            10..100 => writer.write_all(&[tens, ones]),
-            _ => writer.write_all(&[hundreds, tens, ones]),
+        // Each arm copies a fixed length, which needs no call.
+        match (value, usize::try_from(value).ok().and_then(|value| DIGITS.get(value))) {
+            (_, None) => write_large(writer, value),
+            (100.., Some(digits)) => writer.write_all(digits),
+            (10.., Some(digits)) => writer.write_all(&digits[1..]),
+            (_, Some(digits)) => writer.write_all(&digits[2..]),
         }
     }
 
@@ -269,6 +241,23 @@ impl Formatter for PayloadFormatter<'_> {
         }
         writer.write_all(b"null")
     }
+}
+
+/// The integers below 1,000, with leading zeros.
+static DIGITS: [[u8; 3]; 1000] = {
+    let (mut table, mut value) = ([[0; 3]; 1000], 0);
+    while value < table.len() {
+        table[value] =
+            [b'0' + (value / 100) as u8, b'0' + (value / 10 % 10) as u8, b'0' + (value % 10) as u8];
+        value += 1;
+    }
+    table
+};
+
+/// Not inlined, so that the loop over a list stays short.
+#[inline(never)]
+fn write_large<W: ?Sized + Write>(writer: &mut W, value: u64) -> io::Result<()> {
+    CompactFormatter.write_u64(writer, value)
 }
 
 /// A deserializer of a body that hides the reserved keys.

@@ -116,3 +116,11 @@ fn depth_is_an_error_or_passes_but_never_overflows_the_stack() {
     let text = text.replace("\"v\"", "\"x\":1,\"v\"");
     assert!(decode::<Open>(&text).unwrap_err().contains("recursion limit exceeded"));
 }
+
+#[test]
+fn integers_are_written_as_serde_json_writes_them() {
+    let integers: Vec<u64> = (0..1100).chain([1 << 32, u64::MAX]).collect();
+    let list = serde_json::to_string(&integers).unwrap();
+    let written = write(&BTreeMap::from([("all", integers)])).unwrap();
+    assert_eq!(written, format!(r#"{{"type":"x","msg_id":1,"in_reply_to":2,"all":{list}}}"#));
+}

@@ -116,9 +116,9 @@ impl<'a> Parser<'a> {
         let rest = &self.text.as_bytes()[self.position..];
         let flat = &rest[..memchr::memchr3(b'[', b']', b'"', rest).unwrap_or(rest.len())];
         let mut items = Vec::with_capacity(memchr::memchr_iter(b',', flat).count() + 1);
-        self.position += short_integers(flat, &mut items);
-        self.skip_blanks();
         loop {
+            self.position += short_integers(&self.text.as_bytes()[self.position..], &mut items);
+            self.skip_blanks();
             items.push(self.value()?);
             if !self.goes_on(b']')? {
                 return Ok(Value::Vector(items));
@@ -207,33 +207,36 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Reads integers that are followed by a comma, up to anything else, and returns where that begins. A read of a whole set is thousands of them.
+/// Reads short integers that are followed by a comma, up to anything else, and returns where that begins. A read of a whole set has thousands.
+#[inline(never)]
 fn short_integers(text: &[u8], items: &mut Vec<Value>) -> usize {
-    const MAX_DIGITS: usize = 18;
-    // A list that grows by many at once has its values written in place. One by one, each would be made elsewhere and copied.
-    let (mut chunk, mut count) = ([0_i64; 64], 0);
-    let (mut start, mut digits, mut integer) = (0, 0, 0_i64);
-    for (place, byte) in text.iter().enumerate() {
-        match byte {
-            b'0'..=b'9' => {
-                integer = integer.wrapping_mul(10).wrapping_add(i64::from(byte - b'0'));
-                digits += 1;
+    let mut rest = text;
+    while let Some(bytes) = rest.first_chunk() {
+        rest = match short_integer(bytes) {
+            Some((integer, length)) => {
+                // Unlike `push`, this makes the value in its place.
+                items.extend(std::iter::once_with(|| Value::Int(integer.into())));
+                &rest[length..]
             }
-            b',' if digits == 1 || (2..=MAX_DIGITS).contains(&digits) && text[start] != b'0' => {
-                chunk[count] = integer;
-                count += 1;
-                if count == chunk.len() {
-                    items.extend(chunk.iter().copied().map(Value::from));
-                    count = 0;
-                }
-                (start, digits, integer) = (place + 1, 0, 0);
-            }
-            b' ' if digits == 0 => start = place + 1,
-            _ => break,
-        }
+            None if bytes[0] == b' ' => &rest[1..],
+            None => break,
+        };
     }
-    items.extend(chunk[..count].iter().copied().map(Value::from));
-    start
+    text.len() - rest.len()
+}
+
+/// The integer at the beginning of these bytes, if a comma follows it there, and its length with the comma.
+fn short_integer(bytes: &[u8; 8]) -> Option<(u32, usize)> {
+    let digit = |byte: u8| Some(u32::from(byte).wrapping_sub(b'0'.into())).filter(|digit| *digit < 10);
+    let mut integer = digit(bytes[0])?;
+    if integer == 0 {
+        return (bytes[1] == b',').then_some((0, 2));
+    }
+    for (place, &byte) in bytes.iter().enumerate().skip(1) {
+        let Some(digit) = digit(byte) else { return (byte == b',').then_some((integer, place + 1)) };
+        integer = integer * 10 + digit;
+    }
+    None
 }
 
 /// The number of this text, if JSON writes numbers so. One that no double comes near is infinite.
@@ -305,6 +308,13 @@ mod tests {
         ) {
             // The sign of zero is kept by one of them only, and zero has one meaning.
             prop_assert_eq!(parse(&text, OPTIONS).ok(), oracle(&text.replace("-0", "0")).filter(|_| oracle(&text).is_some()), "{}", text);
+        }
+
+        #[test]
+        fn serde_json_reads_the_same_from_long_lists_of_integers(
+            text in r"\[((0|[1-9][0-9]{0,11}), {0,2}){0,9}([0-9]{0,3}[ ./:]?[0-9]?,)?([1-9][0-9]{0,3},){0,5}7\]",
+        ) {
+            prop_assert_eq!(parse(&text, OPTIONS).ok(), oracle(&text), "{}", text);
         }
 
         #[test]
