@@ -44,6 +44,17 @@ enum Link {
     None,
 }
 
+impl Link {
+    /// The link to the peer at `index`, for a node with this relay.
+    fn to(peer: &Peer, index: usize, relay: Option<usize>) -> Self {
+        match relay {
+            Some(relay) if relay == index => Self::Relay,
+            Some(_) if !peer.follows => Self::None,
+            _ => Self::Served,
+        }
+    }
+}
+
 impl Replica {
     /// A node that holds nothing yet.
     pub fn new(id: &NodeId, node_ids: &[NodeId], life: Life, settings: Settings) -> Self {
@@ -160,7 +171,10 @@ impl Replica {
         self.give_up_on_the_silent(now);
         self.note_unsent(now);
         let due: Vec<usize> =
-            (0..self.peers.len()).filter(|index| self.due_to(*index).is_some_and(|due| due <= now)).collect();
+            self.schedule().filter(|(_, due)| *due <= now).map(|(index, _)| index).collect();
+        if due.is_empty() {
+            return Vec::new();
+        }
         let served: Vec<usize> = due.iter().copied().filter(|index| self.is_served_well(*index)).collect();
         // One answer is enough for a client that waits, and one that is asked for comes at once.
         let witness = served.first().copied().filter(|_| self.is_waited_for());
@@ -176,7 +190,7 @@ impl Replica {
 
     /// The moment to poll again, if nothing happens before. `None` when all is settled.
     pub fn deadline(&self) -> Option<Time> {
-        (0..self.peers.len()).filter_map(|index| self.due_to(index)).min()
+        self.schedule().map(|(_, due)| due).min()
     }
 
     /// Whether a client waits until another node holds its value.
@@ -190,24 +204,27 @@ impl Replica {
     }
 
     fn link(&self, index: usize) -> Link {
-        match self.relay() {
-            Some(relay) if relay == index => Link::Relay,
-            Some(_) if !self.peers[index].follows => Link::None,
-            _ => Link::Served,
-        }
+        Link::to(&self.peers[index], index, self.relay())
     }
 
     fn is_served_well(&self, index: usize) -> bool {
         self.link(index) == Link::Served && !self.peers[index].is_silent
     }
 
-    /// When this node has something to say to a peer.
-    fn due_to(&self, index: usize) -> Option<Time> {
-        let peer = &self.peers[index];
-        let link = self.link(index);
-        if link == Link::None {
-            return peer.answer_due;
-        }
+    /// The peers to which a message is planned, each with the time when it is due.
+    fn schedule(&self) -> impl Iterator<Item = (usize, Time)> {
+        let relay = self.relay();
+        self.peers.iter().enumerate().filter_map(move |(index, peer)| {
+            let due = match Link::to(peer, index, relay) {
+                Link::None => peer.answer_due,
+                link => self.due_to(peer, link),
+            };
+            Some((index, due?))
+        })
+    }
+
+    /// When the next message is due to the relay, or to a peer that this node serves.
+    fn due_to(&self, peer: &Peer, link: Link) -> Option<Time> {
         let patience = self.patience(link);
         let planned = if peer.is_silent {
             if peer.has_left {
@@ -257,11 +274,10 @@ impl Replica {
     /// A node that has confirmed nothing for too long is silent: it is no relay any more, and follows none.
     fn give_up_on_the_silent(&mut self, now: Time) {
         for index in 0..self.peers.len() {
+            let Some(outstanding) = &self.peers[index].outstanding else { continue };
             let link = self.link(index);
-            let patience = self.patience(link);
+            let is_overdue = outstanding.since + self.patience(link) <= now;
             let peer = &mut self.peers[index];
-            let is_overdue =
-                peer.outstanding.as_ref().is_some_and(|outstanding| outstanding.since + patience <= now);
             if link != Link::None && is_overdue && !peer.is_silent {
                 tracing::debug!("{} is silent", peer.id);
                 peer.is_silent = true;
@@ -271,10 +287,11 @@ impl Replica {
     }
 
     fn note_unsent(&mut self, now: Time) {
-        for index in 0..self.peers.len() {
-            match self.link(index) {
-                Link::None => self.peers[index].release(),
-                Link::Relay | Link::Served => self.peers[index].note_unsent(now, self.store.summary()),
+        let relay = self.relay();
+        for (index, peer) in self.peers.iter_mut().enumerate() {
+            match Link::to(peer, index, relay) {
+                Link::None => peer.release(),
+                Link::Relay | Link::Served => peer.note_unsent(now, self.store.summary()),
             }
         }
     }

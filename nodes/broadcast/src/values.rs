@@ -83,7 +83,10 @@ impl Store {
     /// Takes what is new to this store. A piece of a log that would leave a gap before it is left out: the
     /// sender believed that this node held more than it does, and sends all of it once it knows better.
     pub fn join(&mut self, news: &News) {
-        for piece in news.pieces() {
+        // Most pieces were sent before, and are passed over without a search.
+        let before = self.summary.clone();
+        let mut held = before.cursor();
+        for piece in news.pieces().filter(|piece| held(piece.life) < piece.end()) {
             let Some(skipped) = self.summary.length(piece.life).checked_sub(piece.from) else { continue };
             if let Some(values @ [_, ..]) = piece.values.get(skipped as usize..) {
                 self.extend(piece.life, values);
@@ -93,7 +96,9 @@ impl Store {
 
     /// Everything that a node which holds `known` lacks.
     pub fn news_for(&self, known: &Summary) -> News {
-        let mut news = News { ends: Vec::with_capacity(self.logs.len()), values: Vec::new() };
+        let lacking = self.summary.total().saturating_sub(known.total()) as usize;
+        let mut news =
+            News { ends: Vec::with_capacity(self.logs.len()), values: Vec::with_capacity(lacking) };
         for ((life, length, from), log) in self.summary.beside(known).zip(&self.logs) {
             if from < length {
                 news.add(life, from, &log[from as usize..]);
@@ -152,17 +157,29 @@ impl Summary {
 
     /// The logs in their order, each with its length here and in `other`.
     fn beside(&self, other: &Self) -> impl Iterator<Item = (Life, u64, u64)> {
-        let mut others = other.0.list.as_slice();
-        self.0.list.iter().map(move |&(life, length)| {
-            let mut there = 0;
-            while let [(next, its_length), rest @ ..] = others
+        let mut there = other.cursor();
+        self.0.list.iter().map(move |&(life, length)| (life, length, there(life)))
+    }
+
+    /// Like [`length`](Self::length), in one pass for lives in ascending order. A life out of order has length 0.
+    fn cursor(&self) -> impl FnMut(Life) -> u64 {
+        let mut rest = self.0.list.as_slice();
+        move |life| {
+            while let [(next, length), later @ ..] = rest
                 && *next <= life
             {
-                there = if *next == life { *its_length } else { 0 };
-                others = rest;
+                rest = later;
+                if *next == life {
+                    return *length;
+                }
             }
-            (life, length, there)
-        })
+            0
+        }
+    }
+
+    /// How many values there are in all logs.
+    fn total(&self) -> u64 {
+        self.0.list.iter().fold(0, |total, (_, length)| total.saturating_add(*length))
     }
 
     /// Adds what `other` holds.
@@ -171,7 +188,7 @@ impl Summary {
             self.clone_from(other);
             return;
         }
-        for &(life, length) in &other.0.list {
+        for (life, length, _) in other.beside(&self.clone()).filter(|(_, length, own)| own < length) {
             self.raise(life, length);
         }
     }
@@ -208,6 +225,13 @@ struct Piece<'a> {
     life: Life,
     from: u64,
     values: &'a [Value],
+}
+
+impl Piece<'_> {
+    /// The length of the log with this piece.
+    fn end(&self) -> u64 {
+        self.from.saturating_add(self.values.len() as u64)
+    }
 }
 
 impl News {
@@ -340,6 +364,7 @@ impl fmt::Debug for Value {
 }
 
 impl Serialize for Value {
+    #[inline]
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match &self.0 {
             Form::Integer(integer) => serializer.serialize_u64(*integer),
@@ -396,6 +421,14 @@ mod tests {
         part.join(&full.news_for(&Summary::default()));
         part.join(&full.news_for(&Summary::default()));
         assert_eq!(format!("{:?}", part.messages()), "[1, 2, 3]");
+    }
+
+    #[test]
+    fn pieces_may_come_in_any_order() {
+        let mut part = store(&[("n1", &["1"]), ("n2", &["3"])]);
+        let pieces = [("n2", ["3", "4"]), ("n1", ["1", "2"]), ("n2", ["3", "4"])];
+        part.join(&pieces.map(|(node, values)| (life(node), 0, values.map(value).to_vec())).to_vec().into());
+        assert_eq!(part.summary(), store(&[("n1", &["1", "2"]), ("n2", &["3", "4"])]).summary());
     }
 
     #[test]
