@@ -56,6 +56,12 @@ impl SentBody {
         copy
     }
 
+    /// The reserved keys alone. The receiver reads the payload from the text.
+    #[must_use]
+    pub fn without_payload(&self) -> Self {
+        Self { payload: None, ..self.clone() }
+    }
+
     /// Whether the message asks for a reply and is none itself.
     pub fn is_request(&self) -> bool {
         self.msg_id.is_some() && self.in_reply_to.is_none()

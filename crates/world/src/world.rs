@@ -113,7 +113,11 @@ impl World {
                 in_flight_limit_bytes: options.limits.input_bytes,
             },
             present_second: PresentSecond::default(),
-            outputs: if options.passes_payloads { Outputs::with_bodies() } else { Outputs::new() },
+            outputs: if options.passes_payloads || options.clock == ClockKind::Virtual {
+                Outputs::with_bodies()
+            } else {
+                Outputs::new()
+            },
             options,
         };
         if tells_of_breaks {

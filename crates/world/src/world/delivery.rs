@@ -49,6 +49,8 @@ impl World {
         body: BodyText<'_>,
         sent: Option<&SentBody>,
     ) -> Result<(), UnknownDestination> {
+        let header = sent.filter(|_| !self.options.passes_payloads).map(SentBody::without_payload);
+        let sent = header.as_ref().or(sent);
         let outgoing = Outgoing { src, claimed_src, dest, body: body.as_str(), sent };
         match self.network.send(self.clock.now(), outgoing, &mut self.records) {
             Sent::UnknownDestination => Err(UnknownDestination),
