@@ -90,7 +90,8 @@ impl Simulation {
     fn run_into<S: 'static>(&self, journal: Journal, start: impl Fn(Node) -> Router<S> + 'static) -> Outcome {
         let plan = self.checked_plan();
         let hosting = Hosting::in_process(start);
-        let (mut conclusion, history) = simulate_in(virtual_world(&plan, journal), &plan, self.mode, hosting);
+        let (world, mut history) = (virtual_world(&plan, journal), Vec::new());
+        let mut conclusion = simulate_in(world, &plan, self.mode, hosting, Some(&mut history));
         let journal = conclusion.journal.take().unwrap_or_default();
         conclusion.explain(|| records(&journal), self.mode);
         Outcome {
@@ -127,7 +128,8 @@ impl Simulation {
         let failure = outcome.failure?;
         let mode = self.mode;
         let mut run = |plan: &Plan| {
-            let (conclusion, history) = simulate(&CheckedPlan::or_panic(plan), mode, start.clone());
+            let mut history = Vec::new();
+            let conclusion = simulate(&CheckedPlan::or_panic(plan), mode, start.clone(), Some(&mut history));
             TriedRun::new(plan, conclusion, &history)
         };
         let (max_runs, go_on) = (shrink::DEFAULT_MAX_RUNS, &mut |_| true);
@@ -148,7 +150,7 @@ impl Simulation {
         let outcome = self.run(start.clone());
         let failure = outcome.failure?;
         let mode = self.mode;
-        let mut run = |plan: &Plan| simulate(&CheckedPlan::or_panic(plan), mode, start.clone()).0.failure;
+        let mut run = |plan: &Plan| simulate(&CheckedPlan::or_panic(plan), mode, start.clone(), None).failure;
         Some(Inevitability::of(&outcome.replay, &failure, records(&outcome.journal), &mut run))
     }
 
@@ -185,7 +187,7 @@ impl Simulation {
             let (mut world, hosting) =
                 (virtual_world(&plan, Journal::hash_only()), Hosting::in_process(start.clone()));
             let behaviour = Behaviour::watch(&mut world);
-            let (conclusion, _) = simulate_in(world, &plan, mode, hosting);
+            let conclusion = simulate_in(world, &plan, mode, hosting, None);
             Some(SeedResult::new(seed, variation, &conclusion, behaviour.take()))
         };
         let thread_count = std::thread::available_parallelism().map_or(1, NonZero::get);
@@ -227,7 +229,7 @@ impl Simulation {
         let folder = folder.as_ref();
         let kept = if folder.exists() { regressions::read(folder) } else { Ok(Vec::new()) };
         for regressions::Regression { path, replay } in kept.unwrap_or_else(|error| panic!("{error}")) {
-            if regressions::fails(&simulate(replay.checked(), Mode::Strict, start.clone()).0) {
+            if regressions::fails(&simulate(replay.checked(), Mode::Strict, start.clone(), None)) {
                 let outcome = Self::replay(&replay.to_string()).run(start);
                 panic!("{} still fails, {}", path.display(), outcome.describe());
             }

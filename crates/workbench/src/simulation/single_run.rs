@@ -44,7 +44,9 @@ pub fn carry_out_in_order(
     order: DeliveryOrder,
     signal: &AtomicUsize,
 ) -> Result<(Conclusion, Vec<Operation>), RunError> {
-    carry_out_checked(&CheckedPlan::new(plan.clone())?, mode, world, hosting, order, signal)
+    let (plan, mut history) = (CheckedPlan::new(plan.clone())?, Vec::new());
+    let conclusion = carry_out_checked(&plan, mode, world, hosting, order, signal, Some(&mut history))?;
+    Ok((conclusion, history))
 }
 
 fn carry_out_checked(
@@ -54,10 +56,11 @@ fn carry_out_checked(
     hosting: Hosting,
     order: DeliveryOrder,
     signal: &AtomicUsize,
-) -> Result<(Conclusion, Vec<Operation>), RunError> {
-    let mut recorder = Recorder { analysis: Analysis::of(plan, mode), history: Vec::new() };
+    history: Option<&mut Vec<Operation>>,
+) -> Result<Conclusion, RunError> {
+    let mut recorder = Recorder { analysis: Analysis::of(plan, mode), history };
     let ended = Runner::of(plan, mode, world, hosting, &mut recorder, signal).in_order(order).run()?;
-    Ok((Conclusion::draw(plan, ended, recorder.analysis)?, recorder.history))
+    Ok(Conclusion::draw(plan, ended, recorder.analysis)?)
 }
 
 /// The records of a journal that was kept in memory.
@@ -75,19 +78,22 @@ pub(super) fn simulate<S: 'static>(
     plan: &CheckedPlan,
     mode: Mode,
     start: impl Fn(Node) -> Router<S> + 'static,
-) -> (Conclusion, Vec<Operation>) {
-    simulate_in(virtual_world(plan, Journal::hash_only()), plan, mode, Hosting::in_process(start))
+    history: Option<&mut Vec<Operation>>,
+) -> Conclusion {
+    simulate_in(virtual_world(plan, Journal::hash_only()), plan, mode, Hosting::in_process(start), history)
 }
 
-/// Carries out a plan in this world, with nodes inside this process.
+/// Carries out a plan in this world, with nodes inside this process. Its operations are appended to `history`, if there is one: they take
+/// most of a run's memory.
 pub(super) fn simulate_in(
     world: World,
     plan: &CheckedPlan,
     mode: Mode,
     hosting: Hosting,
-) -> (Conclusion, Vec<Operation>) {
+    history: Option<&mut Vec<Operation>>,
+) -> Conclusion {
     let (order, never) = (plan.delivery_order(), AtomicUsize::new(0));
-    carry_out_checked(plan, mode, world, hosting, order, &never)
+    carry_out_checked(plan, mode, world, hosting, order, &never, history)
         .unwrap_or_else(|error| unreachable_in_memory(&error))
 }
 
@@ -96,19 +102,21 @@ pub(super) fn unreachable_in_memory(error: &RunError) -> ! {
     panic!("a run in memory failed: {error}")
 }
 
-struct Recorder {
+struct Recorder<'a> {
     analysis: Analysis,
-    history: Vec<Operation>,
+    history: Option<&'a mut Vec<Operation>>,
 }
 
-impl Observer for Recorder {
+impl Observer for Recorder<'_> {
     fn event(&mut self, event: &Event<'_>) {
         self.analysis.observe_event(event);
     }
 
     fn operation(&mut self, operation: Operation) {
         self.analysis.observe(&operation);
-        self.history.push(operation);
+        if let Some(history) = &mut self.history {
+            history.push(operation);
+        }
     }
 
     fn turn(&mut self, _: &World, _: Time) {}
