@@ -1,8 +1,10 @@
 //! How a value spread through a run: which messages carried it, what became of them, which nodes had it, and which lost it in a crash.
 //!
+//! - `steps`: its messages in order.
 //! - `conclusions`: what follows from that.
 
 mod conclusions;
+mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
 
