@@ -159,7 +159,7 @@ impl Coverage {
 
 impl fmt::Display for Coverage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { runs, features, new_in_last_tenth, .. } = self;
+        let Self { runs, features, seen_once, new_in_last_tenth } = self;
         if *runs == 0 {
             return Ok(());
         }
@@ -172,13 +172,14 @@ impl fmt::Display for Coverage {
             count(*features, "kind"),
             grouped(*new_in_last_tenth)
         )?;
+        // A rate, not a time to wait: new features come in bursts, with a seed that draws an unusual run.
+        let rare = format!("{} occurred in only one run, so expect on average", count(*seen_once, "kind"));
         match self.runs_to_next_new() {
             Some(1) => {
-                writeln!(formatter, "The next new one is expected with the next seed: try many more.")
+                let rate = *seen_once as f64 / *runs as f64;
+                writeln!(formatter, "{rare} {rate:.1} new ones a seed: try many more.")
             }
-            Some(more) => {
-                writeln!(formatter, "The next new one is expected after about {}.", count(more, "more seed"))
-            }
+            Some(more) => writeln!(formatter, "{rare} a new one every {}.", count(more, "seed")),
             None => writeln!(
                 formatter,
                 "Every one was seen in at least two runs, so the next new one is expected after more than {}.",

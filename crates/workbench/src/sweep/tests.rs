@@ -221,5 +221,13 @@ fn the_next_new_behaviour_is_estimated_from_what_was_seen_once() {
     assert_eq!(coverage(1000, 10).runs_to_next_new(), Some(100));
     assert_eq!(coverage(10, 100).runs_to_next_new(), Some(1));
     assert_eq!(coverage(1000, 0).runs_to_next_new(), None);
-    assert!(coverage(1000, 10).to_string().contains("after about 100 more seeds"), "{}", coverage(1000, 10));
+    for (coverage, expected) in [
+        (
+            coverage(1000, 10),
+            "10 kinds occurred in only one run, so expect on average a new one every 100 seeds.",
+        ),
+        (coverage(20, 32), "32 kinds occurred in only one run, so expect on average 1.6 new ones a seed"),
+    ] {
+        assert!(coverage.to_string().contains(expected), "{coverage}");
+    }
 }
