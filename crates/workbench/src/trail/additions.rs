@@ -318,7 +318,8 @@ impl Additions {
             1.. => " Usual cause: a change that timed out had taken effect, and the node made it again.",
             _ if self.kills.contains_key(*node) => "",
             _ => {
-                " Usual cause: two additions at the same time read the same number, and the second write removes the first."
+                " Usual cause: two additions at the same time read the same number, and the second write removes the first. \
+                 If the node writes in batches: an addition arrives during a write, and is cleared with the batch."
             }
         };
         Some(text!(
