@@ -161,8 +161,9 @@ impl World {
         let mut outputs = std::mem::take(&mut self.outputs);
         for output in outputs.iter() {
             let body = restore(output.body);
-            let sent =
-                self.send(request.dest, None, output.dest.as_str(), BodyText::Text(&body), output.sent);
+            // The header that the service knows has the stand-in, so the receiver must read a restored id from the text.
+            let known = output.sent.filter(|_| matches!(body, Cow::Borrowed(_)));
+            let sent = self.send(request.dest, None, output.dest.as_str(), BodyText::Text(&body), known);
             if let Err(UnknownDestination) = sent {
                 let service = self.id(request.dest).to_string();
                 let reason = format!("nobody has the name \"{}\" under which it was sent", output.dest);

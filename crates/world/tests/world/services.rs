@@ -368,3 +368,27 @@ fn a_request_under_the_name_of_nobody_is_the_senders_fault() {
     assert!(violation.starts_with("Node n0 sent lin-tso a message that cannot be answered"), "{violation}");
     assert!(violation.contains("nobody has the name \"x9\""), "{violation}");
 }
+
+#[test]
+fn the_reply_to_a_message_without_an_id_has_none_for_a_local_node_too() {
+    messages! { "ts_ok" struct Stamp { ts: u64 }; }
+    type Stamps = Rc<RefCell<Vec<u64>>>;
+    for passes_payloads in [false, true] {
+        let mut cluster = cluster(WorldOptions { passes_payloads, ..simulated(1) });
+        let stamps = Stamps::default();
+        let options = CoreOptions::new(glomers_node::Random::derive(1, "n9"));
+        let core = NodeCore::started(options, "n9".into(), Vec::new(), |_| {
+            Router::new(Rc::clone(&stamps)).on_notice(async |stamps: &Stamps, _: NodeId, stamp: Stamp| {
+                stamps.borrow_mut().push(stamp.ts);
+            })
+        });
+        let node = core.node().clone();
+        let host = cluster.world.add_local("n9".into(), HostRole::Node, core);
+        cluster.world.spawn(host, async move { node.send("lin-tso", &Ts {}) });
+        let end = cluster.world.now() + Duration::from_secs(1);
+        while cluster.world.now() < end {
+            cluster.world.turn(end).expect("the journal is in memory");
+        }
+        assert_eq!(stamps.borrow().len(), 1, "passes_payloads: {passes_payloads}");
+    }
+}
