@@ -6,11 +6,11 @@
 //! common objects. Definition: Maurice Herlihy and Jeannette Wing, *Linearizability: A Correctness Condition for
 //! Concurrent Objects*, TOPLAS 12(3), 1990.
 //!
-//! An operation that succeeded took effect between its beginning and its end. One that failed never did. One
-//! whose outcome is unknown took effect at any moment after its beginning, or never. Operations of different
-//! keys do not concern each other, so that each key is judged by itself.
+//! An operation that succeeded took effect between its beginning and its end. One that failed never did. One whose
+//! outcome is unknown took effect at any moment after its beginning, or never. Operations of different keys are
+//! independent, so each key is checked separately.
 //!
-//! An object that a call can leave in one of several states has [`PossibleStates`].
+//! If a call can leave the object in one of several states, use [`PossibleStates`].
 //!
 //! # How it is decided
 //!
@@ -18,24 +18,24 @@
 //!
 //! 1. A monitor decides registers, logs and queues whose values are all different, and every set, in time
 //!    proportional to the history's size, up to sorting.
-//! 2. For all else a search goes depth first from event to event, and finds an order quickly, if there is one.
-//! 3. When it gives up, another search follows all possible configurations; or the most promising ones, and more
-//!    of them if these come to an end. That takes time proportional to the length of the history, and in the worst
-//!    case exponential in the number of operations that overlap or have crashed.
+//! 2. Everything else goes to a depth-first search over the events, which finds an order quickly if there is one.
+//! 3. If that gives up, another search tracks all possible configurations, or only the most promising ones, widening if
+//!    they die out. Its time is linear in the length of the history, and in the worst case exponential in the number of
+//!    operations that overlap or have crashed.
 //!
-//! A violation is shown with an order of the operations before it that does fit, if one was found.
+//! A violation is shown with a valid order of the preceding operations, if one was found.
 //!
-//! A [`Budget`] limits time and memory of the whole check. It counts steps, not seconds, so that a verdict
-//! does not depend on the machine. Beyond it the verdict is `unknown`. So it is when an
-//! [`Interrupt`](crate::Interrupt) is raised.
+//! A [`Budget`] limits time and memory of the whole check. It counts steps, not seconds, so that a verdict does not
+//! depend on the machine. The verdict is `unknown` if the budget runs out or an [`Interrupt`](crate::Interrupt) is
+//! raised.
 //!
 //! # In reading order
 //!
 //! `checker` feeds the `object_checker` of each key, which holds events back until outcomes are known
-//! (`delayed_events`) and hands them to the `component` of the state that they concern. That is decided by a
-//! `monitor` or by a `search`: `depth_first`, then the `frontier` of `configuration`s, both over the `pending`
-//! operations, of which `twins` have the same action. Searches see a model as an `automaton` of numbers. `finish` decides in parallel what is left at the
-//! end, `explain` puts outcomes into words, and `maelstrom` into Maelstrom's results.
+//! (`delayed_events`) and hands them to the `component` of the state that they concern. That is decided by a `monitor`
+//! or by a `search`: `depth_first`, then the `frontier` of `configuration`s, both over the `pending` operations, of
+//! which `twins` have the same action. Searches see a model as an `automaton` of numbers. `finish` decides in parallel
+//! what is left at the end, `explain` puts outcomes into words, and `maelstrom` into Maelstrom's results.
 
 #[doc(hidden)]
 pub mod models;

@@ -6,9 +6,9 @@ use super::crashes::Crashes;
 /// Keeps the configurations that no other one [dominates](Configuration::dominates), by state.
 #[derive(Debug)]
 pub(super) struct Antichain {
-    /// By state. A list counts only if its epoch is the current one, which makes clearing cheap.
+    /// Indexed by state. A bucket is valid only if its epoch is the current one, which makes clearing cheap.
     buckets: Vec<Bucket>,
-    /// The states whose lists count, in the order in which they were first seen.
+    /// The states with valid buckets, in the order in which they were first seen.
     touched: Vec<u32>,
     epoch: u64,
     len: usize,

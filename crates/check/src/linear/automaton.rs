@@ -1,13 +1,13 @@
 //! A model as searches see it: an automaton whose states and actions are numbers.
 //!
-//! Searches know nothing else of a model, so that they are compiled once, and not once for each model.
+//! Searches see only this view of a model, so they are compiled once rather than once per model.
 
 use rustc_hash::FxHashMap;
 
 use super::delayed_events::Begun;
 use super::{Effect, Model};
 
-/// The steps of one object. Each is worked out once.
+/// The transitions of one object. Each is computed once and cached.
 pub(super) trait Automaton {
     /// The state before anything happened.
     fn initial(&mut self) -> u32;
@@ -18,10 +18,10 @@ pub(super) trait Automaton {
     /// How many states are known.
     fn state_count(&self) -> usize;
 
-    /// About how much memory the states and their steps take.
+    /// Approximate memory used by the states and their transitions.
     fn bytes(&self) -> usize;
 
-    /// Forgets all states but these, and gives these new numbers.
+    /// Drops all states but these, and renumbers them in place.
     fn forget_all_but(&mut self, states: &mut dyn Iterator<Item = &mut u32>);
 }
 
@@ -54,11 +54,11 @@ pub(super) struct Numbered<M: Model> {
     actions: Vec<M::Action>,
     numbered_actions: FxHashMap<M::Action, Action>,
     steps: Steps,
-    /// About how much memory the states take.
+    /// Approximate memory used by the states.
     state_bytes: usize,
 }
 
-/// What a state takes beside itself, of which there are two copies: its number in a map, and some steps.
+/// Memory per state beyond its two copies: its number in a map, and some transitions.
 const STATE_OVERHEAD_BYTES: usize = 96;
 
 impl<M: Model> Numbered<M> {
@@ -82,12 +82,12 @@ impl<M: Model> Numbered<M> {
         &self.actions[number as usize]
     }
 
-    /// The same operation with the number of its action.
+    /// Replaces the operation's action with its number.
     pub(super) fn number_operation(&mut self, operation: Begun<M::Action>) -> Begun<Action> {
         operation.map(|action| self.number_action(action))
     }
 
-    /// The number of an action, which is a new one if the action is.
+    /// The number of an action. A new action gets the next number.
     pub(super) fn number_action(&mut self, action: M::Action) -> Action {
         if let Some(&known) = self.numbered_actions.get(&action) {
             return known;
@@ -151,14 +151,14 @@ impl<M: Model> Automaton for Numbered<M> {
     }
 }
 
-/// Stands for the state after an action that is impossible.
+/// Marks an impossible transition.
 const IMPOSSIBLE: u32 = u32::MAX - 1;
 
-/// Stands for a step that was not worked out.
+/// Marks a transition that has not been computed.
 const UNKNOWN: u32 = u32::MAX;
 
-/// The steps that are known. Those out of the first states are kept in a table; those out of later ones, of which
-/// there may be millions, in a map.
+/// The cached transitions. Those from the first states are in a table; those from later states, of which there may be
+/// millions, are in a map.
 #[derive(Debug, Default)]
 struct Steps {
     /// By action, then by the state before it.
@@ -168,7 +168,7 @@ struct Steps {
 
 const TABLE_STATES: u32 = 256;
 
-/// What a step in the map takes.
+/// Memory per transition in the map.
 const STEP_BYTES: usize = 24;
 
 impl Steps {

@@ -1,57 +1,58 @@
-//! How far a check may go.
+//! Limits on the work and memory of a check.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-/// How far the searches of one check may go, all keys together.
+/// Limits on the searches of one check, shared by all keys.
 ///
 /// It counts steps, not seconds, so that a verdict does not depend on the machine. Histories that need no search take no
 /// steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Budget {
-    /// Configurations that are expanded or compared. A step takes some ten nanoseconds.
+    /// How many configurations may be expanded or compared. A step takes about ten nanoseconds.
     pub steps: u64,
-    /// About how much memory the configurations and states of all searches may take, in bytes. The history
-    /// itself, of which each operation is kept, comes on top.
+    /// Approximate memory limit for the configurations and states of all searches, in bytes. It excludes the history
+    /// itself, which is kept in full.
     pub memory_bytes: usize,
-    /// How many steps the search depth first may take on one component, and as many again for each 64 operations that are
-    /// open at once; and 4 more for each entry of the history. It can only find that an order fits; when it gives up, the exact search decides. With 0 it is
-    /// left out, as is all else that can only find an order, so that verdicts can be compared.
+    /// The base step limit of the depth-first search on one component. The search gets this many again for every 64
+    /// operations open at once, and 4 more per history entry. It can only prove that an order exists; when it gives up,
+    /// the exact search decides. 0 disables it, and every other heuristic that can only find an order, so that verdicts
+    /// can be compared.
     pub depth_first_steps: u64,
 }
 
 impl Default for Budget {
-    /// A thousand million steps, which take some ten seconds, and 64 MiB; 200,000 steps of them depth first.
+    /// One billion steps (about ten seconds) and 64 MiB; 200,000 steps for the depth-first search.
     fn default() -> Self {
         Self { steps: 1_000_000_000, memory_bytes: 64 << 20, depth_first_steps: 200_000 }
     }
 }
 
 impl Budget {
-    /// The same budget with this number of steps.
+    /// Sets the step limit.
     #[must_use]
     pub fn with_steps(self, steps: u64) -> Self {
         Self { steps, ..self }
     }
 
-    /// The same budget with this much memory.
+    /// Sets the memory limit.
     #[must_use]
     pub fn with_memory_bytes(self, memory_bytes: usize) -> Self {
         Self { memory_bytes, ..self }
     }
 
-    /// The same budget with this number of steps for the search depth first.
+    /// Sets the step limit of the depth-first search.
     #[must_use]
     pub fn with_depth_first_steps(self, depth_first_steps: u64) -> Self {
         Self { depth_first_steps, ..self }
     }
 }
 
-/// A budget, and how much of it is used. Clones use up the same.
+/// A budget and its usage so far. Clones share the usage.
 ///
-/// While a history grows, its searches take turns on one thread, so that the same one finds the budget used up
-/// every time. At the end each search gets a budget of its own, and it does not matter which thread is faster.
+/// While a history grows, its searches take turns on one thread, so the budget always runs out in the same search. At
+/// the end each search gets its own budget, so thread speed does not matter.
 #[derive(Clone, Debug)]
 pub(super) struct Allowance(Arc<Used>);
 

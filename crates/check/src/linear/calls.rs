@@ -41,17 +41,17 @@ pub trait Specification: Clone + Debug + Send {
     /// The object's state.
     type State: Clone + Debug + Eq + Hash + Send;
 
-    /// What a call asks for.
+    /// The argument of a call.
     type Input: Clone + Debug + Eq + Hash + Send + 'static;
 
-    /// What a call returns.
+    /// The result of a call.
     type Output: Clone + Debug + Eq + Hash + Send + 'static;
 
     /// The state before the first call.
     fn initial(&self) -> Self::State;
 
-    /// The state after a call, or `None` if it cannot return this output in this state. Without an output, the
-    /// call took effect, and its client got no reply.
+    /// The state after a call, or `None` if it cannot return this output in this state. An `output` of `None` means
+    /// that the call took effect but its client got no reply.
     fn step(
         &self,
         state: &Self::State,
@@ -59,13 +59,13 @@ pub trait Specification: Clone + Debug + Send {
         output: Option<&Self::Output>,
     ) -> Option<Self::State>;
 
-    /// What such a call does to a state. This hint makes hard histories faster; one that is not true makes verdicts wrong.
+    /// The effect of such a call on the state. This hint speeds up hard histories; a false hint causes wrong verdicts.
     fn effect(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Effect {
         Effect::Changes
     }
 }
 
-/// Calls of clients on one object, or on one for each key, as they begin and end.
+/// Records clients' calls on one object, or on one object per key, as they begin and end.
 ///
 /// A register under each key:
 ///
@@ -110,7 +110,7 @@ pub struct Calls<S: Specification, K: Ord = ()> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Misuse {
-    /// The client has a call open, and does one at a time.
+    /// The client already has an open call; it may have only one at a time.
     #[error("client {0} begins a call while another one of its calls is open")]
     AlreadyOpen(u64),
     /// The client has no call open.
@@ -144,7 +144,7 @@ impl<S: Specification> Calls<S> {
         Self::by_key(specification)
     }
 
-    /// A call begins.
+    /// Records the beginning of a call.
     ///
     /// # Errors
     /// The client has a call open.
@@ -152,9 +152,8 @@ impl<S: Specification> Calls<S> {
         self.begin_on((), client, input)
     }
 
-    /// A whole call, for histories that know when each began and ended on one clock. A call that begins at
-    /// the time at which another ends overlaps it. Use either this or [`Calls::begin`], since the latter has
-    /// a clock of its own.
+    /// Records a whole call, for histories with begin and end times from one clock. A call that begins exactly when
+    /// another ends overlaps it. Do not mix this with [`Calls::begin`], which uses its own clock.
     ///
     /// # Errors
     /// The interval ends before it begins.
@@ -170,7 +169,7 @@ impl<S: Specification> Calls<S> {
 }
 
 impl<S: Specification, K: Ord + Clone> Calls<S, K> {
-    /// Calls on one object for each key, each decided by itself.
+    /// Calls on one object per key. Each key is decided separately.
     pub fn by_key(specification: S) -> Self {
         let (budget, open) = (Budget::default(), BTreeMap::new());
         Self { specification, budget, threads: 0, open, calls: Vec::new(), now: 0 }
@@ -183,7 +182,7 @@ impl<S: Specification, K: Ord + Clone> Calls<S, K> {
         self
     }
 
-    /// A call on the object of this key begins.
+    /// Records the beginning of a call on the object of `key`.
     ///
     /// # Errors
     /// The client has a call open.
@@ -196,7 +195,7 @@ impl<S: Specification, K: Ord + Clone> Calls<S, K> {
         Ok(())
     }
 
-    /// The client's call returned this.
+    /// Records that the client's call returned `output`.
     ///
     /// # Errors
     /// The client has no call open.
@@ -227,7 +226,7 @@ impl<S: Specification, K: Ord + Clone> Calls<S, K> {
         Ok(())
     }
 
-    /// A whole call on the object of this key: see [`Calls::interval`].
+    /// Records a whole call on the object of `key`: see [`Calls::interval`].
     ///
     /// # Errors
     /// The interval ends before it begins.
@@ -258,7 +257,7 @@ impl<S: Specification, K: Ord + Clone> Calls<S, K> {
             begin,
             end: None,
         }));
-        // Begins before ends at the same time, so that calls that touch overlap.
+        // At equal times, beginnings sort before ends, so that calls that touch overlap.
         let mut events: Vec<(u64, bool, usize)> = Vec::new();
         for (number, call) in self.calls.iter().enumerate() {
             events.push((call.begin, false, number));
@@ -330,9 +329,9 @@ impl<S: Specification, K: Ord + Clone> Calls<S, K> {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Linearized<S: Specification> {
-    /// They are.
+    /// The calls are linearizable.
     Linearizable,
-    /// They are not. The violation is `None` if it was not found within the budget.
+    /// The calls are not linearizable. `None` if the violation was not located within the budget.
     Violated(Option<Box<Violation<S>>>),
     /// The search gave up, for this reason.
     Unknown(String),
@@ -352,7 +351,7 @@ impl<S: Specification> Linearized<S> {
         }
     }
 
-    /// The same as a verdict's validity.
+    /// The result as a verdict's validity.
     pub fn validity(&self) -> Validity {
         match self {
             Self::Linearizable => Validity::Valid,
@@ -370,7 +369,7 @@ pub struct Violation<S: Specification> {
     pub call: TypedCall<S>,
     /// How many calls on the same object had ended before.
     pub ended_before: u64,
-    /// The end of an order of these that fits, if one was found: calls, each with the state after it.
+    /// The tail of a valid order of those calls, if one was found: each call with the state after it.
     pub order: Vec<(TypedCall<S>, S::State)>,
 }
 
@@ -380,9 +379,9 @@ pub struct Violation<S: Specification> {
 pub struct TypedCall<S: Specification> {
     /// Its client.
     pub client: u64,
-    /// What it asked for.
+    /// Its input.
     pub input: S::Input,
-    /// What it returned, if that is known.
+    /// Its output, if known.
     pub output: Option<S::Output>,
 }
 
@@ -393,7 +392,7 @@ type Found<S> = Counterexample<<Typed<S> as Model>::Action, <Typed<S> as Model>:
 #[derive(Clone, Debug)]
 struct Typed<S>(S);
 
-/// A state that is shown as it is debugged.
+/// Displays a state with its `Debug` format.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Shown<T>(T);
 

@@ -12,18 +12,17 @@ use crate::{Checker, Interrupt, Operation, OperationKind, Pairing, Requirement, 
 
 /// Checks that a history is linearizable.
 ///
-/// Feed it as operations happen: it decides as it goes, with a lag of the longest open operation. What a
-/// [`Monitor`](crate::linear::Monitor) can decide is decided at the end, keys in parallel.
+/// Feed it as operations happen: it decides as it goes, with a lag of the longest open operation. Histories that a
+/// [`Monitor`](crate::linear::Monitor) can handle are decided at the end, with keys in parallel.
 ///
 /// # Results
 ///
-/// For one object: `:valid?`, and on a violation `:op` (the operation that cannot have happened where it did:
-/// `:index`, `:process`, `:action`), `:prefix-count` (how many operations had ended before), `:configs` (what
-/// the object may have looked like just before: `:model`, and the `:pending` operations that had not taken
-/// effect) and `:final-paths`: one order of the operations before that fits, its last eight, each as `:op`
-/// with the `:model` that it leaves; `:final-paths-left-out` says how many come before these. By key:
-/// `:valid?`, `:results` (per key `:linearizable` and `:valid?`), and `:failures` (the keys that are
-/// invalid).
+/// For one object: `:valid?`, and on a violation `:op` (the operation that cannot have happened where it did: `:index`,
+/// `:process`, `:action`), `:prefix-count` (how many operations had ended before), `:configs` (what the object may have
+/// looked like just before: `:model`, and the `:pending` operations that had not taken effect) and `:final-paths`: the
+/// last eight operations of one valid order up to there, each as `:op` with the resulting `:model`;
+/// `:final-paths-left-out` says how many come before these. By key: `:valid?`, `:results` (per key `:linearizable` and
+/// `:valid?`), and `:failures` (the keys that are invalid).
 #[derive(Debug)]
 pub struct Linearizability<M: Model> {
     model: M,
@@ -37,17 +36,17 @@ pub struct Linearizability<M: Model> {
     object_of: FxHashMap<Value, usize>,
     unsuitable: Option<Unsuitable>,
     has_violation: bool,
-    /// Whether an operation succeeded, and whether one did that could have been wrong.
+    /// Whether any operation succeeded, and whether any refutable one did.
     has_success: bool,
     has_refutable: bool,
-    /// The operations of each object, where the results show them whole.
+    /// The operations of each object, kept only if the results show them in full.
     kept: Option<Vec<Vec<Operation>>>,
 }
 
 /// An operation that has begun, with its value as its object sees it.
 #[derive(Debug)]
 struct Begun {
-    /// In a box, since it is moved from table to table.
+    /// Boxed, because it is moved between tables.
     operation: Box<Operation>,
     object: usize,
     event: EventNumber,
@@ -73,8 +72,7 @@ impl<M: Model> Linearizability<M> {
         }
     }
 
-    /// Checks each key by itself. The value of every operation must be a vector of a key and the value for
-    /// the model.
+    /// Checks each key separately. Every operation's value must be a vector of a key and the value for the model.
     #[must_use]
     pub fn by_key(mut self) -> Self {
         self.keyed = true;
@@ -88,15 +86,15 @@ impl<M: Model> Linearizability<M> {
         self
     }
 
-    /// How many threads decide keys at the end. By default there are as many as the machine has processors.
-    /// The verdict does not depend on it.
+    /// Sets how many threads decide keys at the end; the default is one per processor. The verdict does not depend on
+    /// it.
     #[must_use]
     pub fn with_threads(mut self, threads: usize) -> Self {
         self.threads = threads;
         self
     }
 
-    /// Gives up, with `unknown`, soon after this was raised.
+    /// Gives up with `unknown` soon after `interrupt` is raised.
     #[must_use]
     pub fn with_interrupt(mut self, interrupt: Interrupt) -> Self {
         self.interrupt = interrupt;
@@ -202,7 +200,7 @@ impl<M: Model> Checker for Linearizability<M> {
         self.has_violation
     }
 
-    /// Nothing where it judges as Maelstrom does.
+    /// No requirement when reporting as Maelstrom does.
     fn requirement(&self) -> Requirement {
         if self.kept.is_some() { Requirement::Entries } else { Requirement::default() }
     }

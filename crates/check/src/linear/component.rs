@@ -10,7 +10,7 @@ use super::recording::Recording;
 use super::search::{Outcome, Search};
 use crate::Interrupt;
 
-/// How many steps a search may take to show how a history came to a violation that the monitor found.
+/// The step limit for the search that explains a violation found by the monitor.
 const EXPLAIN_STEPS: u64 = 20_000;
 
 /// Up to this many operations no monitor is kept: there may be a million keys with a few operations each.
@@ -26,15 +26,15 @@ pub(super) struct Component<M: Model> {
 
 #[derive(Debug)]
 enum Progress<M: Model> {
-    /// The monitor, which is made anew while there are few operations, admits all of them.
+    /// The monitor admits all operations so far. It is rebuilt each time while there are only a few.
     Monitored(Option<Box<dyn Monitor<M::Action>>>, Vec<Begun<M::Action>>),
     /// A search follows the history.
     Searched(Box<Searched<M>>),
     /// The monitor found that an order fits.
     Linearizable,
-    /// The monitor found that none does.
+    /// The monitor found that no order fits.
     Violated(Box<Violation>, Vec<Begun<M::Action>>),
-    /// The monitor could not tell. A search has to.
+    /// The monitor could not decide, so a search must.
     Undecided(Vec<Begun<M::Action>>),
 }
 
@@ -56,7 +56,7 @@ impl<M: Model> Component<M> {
         Self { model, interrupt, progress }
     }
 
-    /// Takes in the next event. A search uses up the allowance.
+    /// Processes the next event. Search steps are charged to `allowance`.
     pub(super) fn follow(&mut self, event: Event<M::Action>, allowance: &Allowance) {
         match (&mut self.progress, event) {
             (Progress::Searched(searched), event) => {
@@ -90,12 +90,12 @@ impl<M: Model> Component<M> {
         }
     }
 
-    /// Whether no order can fit any more, whatever is still to come.
+    /// Whether a violation is certain, whatever follows.
     pub(super) fn is_violated(&self) -> bool {
         matches!(&self.progress, Progress::Searched(searched) if searched.search.is_violated())
     }
 
-    /// Asks the monitor, when the history has ended.
+    /// Runs the monitor at the end of the history.
     pub(super) fn judge(&mut self) {
         let Progress::Monitored(monitor, operations) = &mut self.progress else { return };
         let operations = std::mem::take(operations);
@@ -121,7 +121,7 @@ impl<M: Model> Component<M> {
         }
     }
 
-    /// Where the monitor found that no order fits: the index of the entry.
+    /// The index of the entry at which the monitor found a violation.
     pub(super) fn violated_at(&self) -> Option<u64> {
         match &self.progress {
             Progress::Violated(violation, _) => violation.span.end_index,
@@ -129,14 +129,14 @@ impl<M: Model> Component<M> {
         }
     }
 
-    /// Another component may have come to a violation before this one did.
+    /// Marks the violation as inexact, because another component may have an earlier one.
     pub(super) fn may_not_be_first(&mut self) {
         if let Progress::Violated(violation, _) = &mut self.progress {
             violation.is_exact = false;
         }
     }
 
-    /// The outcome, after [`Component::judge`]. A search may take this budget.
+    /// The outcome. Call after [`Component::judge`]; `budget` limits any search.
     pub(super) fn finish(&mut self, budget: Budget) -> Outcome<M::Action, M::State> {
         match std::mem::replace(&mut self.progress, Progress::Linearizable) {
             Progress::Linearizable => Outcome::Linearizable,
@@ -150,7 +150,7 @@ impl<M: Model> Component<M> {
         }
     }
 
-    /// Describes a violation that the monitor found: with an order up to there, if that takes few steps.
+    /// Describes a violation that the monitor found, with a valid order up to it if one is found quickly.
     fn explain(
         &self,
         violation: &Violation,
@@ -184,7 +184,7 @@ impl<M: Model> Component<M> {
 }
 
 impl<M: Model> Searched<M> {
-    /// A search that begins with these operations, up to the event of this number.
+    /// Starts a search with these operations, up to event `end`.
     fn new(
         model: &M,
         end: EventNumber,
@@ -213,7 +213,7 @@ fn monitor_of<M: Model>(model: &M, operations: &[Begun<M::Action>]) -> Box<dyn M
     monitor
 }
 
-/// What happened before the event of this number, with the numbers of actions.
+/// Records the events before `end`, with numbered actions.
 fn record<M: Model>(
     automaton: &mut Numbered<M>,
     end: EventNumber,
@@ -240,12 +240,12 @@ struct Violation {
     end: EventNumber,
     /// How many operations had ended before.
     prefix: u64,
-    /// Whether an order fits up to there.
+    /// Whether the history before it is known to be linearizable.
     is_exact: bool,
 }
 
-/// Finds where a history breaks that fits no order: the beginning of one that does fit some order fits some
-/// too, so that halving finds the first end that breaks it.
+/// Locates the first completion that makes a history non-linearizable. Every prefix of a linearizable history is
+/// linearizable, so binary search works.
 fn first_violation<A>(
     monitor: &dyn Monitor<A>,
     operations: &[Begun<A>],

@@ -1,4 +1,4 @@
-//! What the object may look like at one point of a history.
+//! One possible situation of the object at a point in the history.
 
 use super::automaton::Action;
 use super::crashes::{Crashes, Used};
@@ -10,25 +10,25 @@ use super::trail::{Entry, Placement, Trail};
 pub(super) struct Configuration {
     /// The number of the state.
     pub(super) state: u32,
-    /// Where the order that leads here ends.
+    /// The trail node at the end of the order that leads here.
     pub(super) trail: u32,
     /// The crashed operations that took effect.
     pub(super) used: Used,
-    /// The open operations that may end: they took effect, or may have taken it unseen.
+    /// The open operations that may end: they took effect, or may have done so unobserved.
     pub(super) settled: Slots,
     /// The open operations whose effect is used up.
     pub(super) spent: Slots,
 }
 
 impl Configuration {
-    /// The beginning of a history.
+    /// The configuration at the start of a history.
     pub(super) fn initial(state: u32) -> Self {
         let (settled, spent) = (Slots::default(), Slots::default());
         Self { state, trail: Trail::BEGINNING, used: Used::default(), settled, spent }
     }
 
-    /// Whether whatever may follow `other` may follow this one too: the state is the same, at least the same
-    /// operations may end, at least the same ones may still take effect, and no more crashed ones are used.
+    /// Whether every continuation of `other` is also possible from `self`: the state is the same, at least the same
+    /// operations may end or still take effect, and no more crashed operations are used.
     pub(super) fn dominates(&self, other: &Self, crashes: &Crashes) -> bool {
         self.state == other.state
             && self.settled.includes(&other.settled)
@@ -42,7 +42,7 @@ impl Configuration {
         self.trail = trail.push(self.trail, entry);
     }
 
-    /// The same after the operation in this slot has ended.
+    /// Frees the slot of an operation that has ended.
     pub(super) fn closed(mut self, slot: u32) -> Self {
         self.settled.remove(slot);
         self.spent.remove(slot);

@@ -1,4 +1,4 @@
-//! Where no order of effects is left, and how the history came there.
+//! The point where a history stops being linearizable, and an order that leads up to it.
 
 use super::automaton::Automaton;
 use super::budget::Budget;
@@ -11,7 +11,7 @@ use crate::Interrupt;
 /// How many of the possible configurations a counterexample describes.
 const DESCRIBED_CONFIGURATIONS: usize = 8;
 
-/// How many operations of the order before it.
+/// How many operations of the preceding order a counterexample describes.
 const DESCRIBED_OPERATIONS: usize = 8;
 
 /// An operation that fits in no order, and what comes before it. Actions are of type `A`, and states of type
@@ -22,20 +22,19 @@ pub(super) struct Counterexample<A, S> {
     pub(super) operation: Described<A>,
     /// How many operations had ended before.
     pub(super) prefix: u64,
-    /// Whether an order fits all that had ended before. If not, all that is known is that none fits up to
-    /// here.
+    /// Whether an order fits all operations that ended earlier. If false, the first violation may be earlier.
     pub(super) is_exact: bool,
-    /// The end of such an order, if one was found: operations, each with the state after it.
+    /// The tail of such an order, if one was found: each operation with the state after it.
     pub(super) order: Vec<(Described<A>, S)>,
     /// How many more come before these.
     pub(super) left_out: u32,
-    /// What the object may have looked like just before: a state, and what was still pending in it.
+    /// The possible configurations just before: a state and its pending actions.
     pub(super) possible: Vec<(S, Vec<A>)>,
     /// How many such configurations there were.
     pub(super) possible_count: usize,
 }
 
-/// An operation: where it stands, and what it did.
+/// An operation's position in the history, and its action.
 #[derive(Clone, Debug)]
 pub(super) struct Described<A> {
     pub(super) span: Span,
@@ -43,8 +42,8 @@ pub(super) struct Described<A> {
 }
 
 impl Counterexample<u32, u32> {
-    /// Goes over a history that fits no order once more, to describe how it came to where it breaks. An error says
-    /// why that was not found: the search stopped, or it did find an order.
+    /// Replays a non-linearizable history to describe its violation. Fails with the reason if the search stopped, or
+    /// with `None` if it found an order after all.
     pub(super) fn find(
         recording: &Recording,
         automaton: &mut dyn Automaton,
@@ -65,7 +64,7 @@ impl Counterexample<u32, u32> {
         Err(None)
     }
 
-    /// What there is to say if the next operation cannot end.
+    /// Describes the violation, given that the next operation cannot end.
     fn describe(frontier: &Frontier, recording: &Recording, prefix: u64) -> Option<Self> {
         let described = |number: u32| {
             let operation = recording.operation(number);

@@ -7,20 +7,19 @@ use rustc_hash::FxHashMap;
 
 use super::automaton::Action;
 
-/// When the known counts take this much memory, those that no configuration has can be forgotten.
+/// Once the count vectors take this much memory, unused ones can be dropped.
 const FORGET_FROM_BYTES: usize = 4 << 20;
 
 /// Which crashed operations a configuration has used: the number of a vector of counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Used(u32);
 
-/// The crashed operations of a history, by action, and every vector that counts how many of them were used.
+/// The crashed operations of a history, grouped by action, and the interned vectors that count how many are used.
 #[derive(Debug)]
 pub(super) struct Crashes {
     groups: Vec<Group>,
     group_of: FxHashMap<u32, usize>,
-    /// Numbers used by group; trailing zeros are left out, so that equal counts are equal vectors. The first is
-    /// empty.
+    /// Usage counts by group. Trailing zeros are omitted, so equal counts give equal vectors. The first is empty.
     vectors: Vec<Box<[u32]>>,
     numbers: FxHashMap<Box<[u32]>, u32>,
     successors: FxHashMap<(u32, usize), u32>,
@@ -48,7 +47,7 @@ impl Crashes {
         }
     }
 
-    /// An operation with this action crashed. The number names it.
+    /// Adds the crashed operation with this action and number.
     pub(super) fn add(&mut self, action: Action, operation: u32) {
         let group = *self.group_of.entry(action.number).or_insert_with(|| {
             self.groups.push(Group { action, operations: Vec::new() });
@@ -57,7 +56,7 @@ impl Crashes {
         self.groups[group].operations.push(operation);
     }
 
-    /// Takes back the last operation with this action, which no configuration at hand has used.
+    /// Removes the last operation with this action. No current configuration may have used it.
     pub(super) fn remove_last(&mut self, action: Action) {
         self.groups[self.group_of[&action.number]].operations.pop();
     }
@@ -67,7 +66,7 @@ impl Crashes {
         self.groups.iter().all(|group| group.action.component.is_some())
     }
 
-    /// How many different actions they have.
+    /// The number of distinct crashed actions.
     pub(super) fn group_count(&self) -> usize {
         self.groups.len()
     }
@@ -76,7 +75,7 @@ impl Crashes {
         self.groups[group].action
     }
 
-    /// Uses one more operation of a group: its number, and what is used then. `None` if all are used.
+    /// Uses one more operation of a group. Returns its number and the new usage, or `None` if all are used.
     pub(super) fn use_one(&mut self, used: Used, group: usize) -> Option<(u32, Used)> {
         let counts = &self.vectors[used.0 as usize];
         let count = counts.get(group).copied().unwrap_or(0);
@@ -106,7 +105,7 @@ impl Crashes {
         a.len() <= b.len() && a.iter().zip(b).all(|(a, b)| a <= b)
     }
 
-    /// Forgets the counts that are not among these, when they take much memory.
+    /// Drops all count vectors but these, if they take too much memory.
     pub(super) fn forget_all_but<'a>(&mut self, used: impl Iterator<Item = &'a mut Used>) {
         if self.bytes() < self.forget_from_bytes {
             return;
@@ -121,7 +120,7 @@ impl Crashes {
         self.forget_from_bytes = FORGET_FROM_BYTES.max(2 * self.bytes());
     }
 
-    /// About how much memory the counts take.
+    /// Approximate memory used by the counts.
     pub(super) fn bytes(&self) -> usize {
         const OVERHEAD_BYTES: usize = 96;
         self.vectors.len() * (OVERHEAD_BYTES + 2 * size_of::<u32>() * self.groups.len())

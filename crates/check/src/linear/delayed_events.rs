@@ -1,8 +1,8 @@
 //! Holds the events of a history back until it is known how their operations ended.
 //!
-//! A search must know of an operation, when it begins, what it saw and whether it happened at all. So events
-//! wait until the outcome of every operation that began before them is known. How many wait is bounded by how
-//! much happens during the longest operation.
+//! When an operation begins, a search must already know what it saw and whether it happened at all. So an event waits
+//! until the outcomes of all operations that began before it are known. The backlog is bounded by the number of events
+//! during the longest operation.
 
 use std::collections::VecDeque;
 
@@ -29,19 +29,19 @@ pub(super) struct Begun<A> {
     pub(super) begin: EventNumber,
     /// When it ended. `None` if it crashed: it may take effect at any later time, or never.
     pub(super) end: Option<EventNumber>,
-    /// Where the operation stands in the history.
+    /// The operation's position in the history.
     pub(super) span: Span,
 }
 
 impl<A> Begun<A> {
-    /// The same operation with another form of its action.
+    /// Converts the action to another type.
     pub(super) fn map<B>(self, action: impl FnOnce(A) -> B) -> Begun<B> {
         let Self { begin, end, span, .. } = self;
         Begun { action: action(self.action), begin, end, span }
     }
 }
 
-/// Where an operation stands in the history.
+/// An operation's position in the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Span {
     pub(super) process: Process,
@@ -67,7 +67,7 @@ impl From<Span> for Text {
     }
 }
 
-/// The events that wait, each with the component of the state that it concerns.
+/// The waiting events, each with the component of the state that it concerns.
 #[derive(Debug)]
 pub(super) struct DelayedEvents<A> {
     waiting: VecDeque<Waiting<A>>,
@@ -84,7 +84,7 @@ enum Waiting<A> {
     Ignored,
 }
 
-/// A history of fewer events takes no memory for those that wait, while none does.
+/// Until this many events have passed, the queue frees its memory whenever it is empty.
 const FEW_EVENTS: EventNumber = 64;
 
 impl<A> DelayedEvents<A> {

@@ -1,13 +1,12 @@
-//! A search for one order, depth first.
+//! A depth-first search for one valid order.
 //!
-//! Where operations crash, or many are open, there may be far more configurations than can be followed, and
-//! still an order is easily found: this search follows one configuration from event to event, with as few
-//! effects as will do, crashed operations last, and goes back to the last choice when it comes to an end.
-//! What came to an end after an event is remembered, so that nothing is tried twice. Choices far back are forgotten
-//! when they take much memory.
+//! With crashed operations or many open ones, there may be far too many configurations to track even though an order is
+//! easy to find. This search follows one configuration from event to event, applies as few effects as possible, tries
+//! crashed operations last, and backtracks at a dead end. Dead ends are remembered by event, so nothing is tried twice.
+//! Old choices are dropped when they take too much memory.
 //!
-//! It can only find an order. When it finds none within its limits, the frontier decides. The rules 1 to 5 and 8
-//! of the [`frontier`](super::frontier) hold here too.
+//! It can only prove that an order exists. If it finds none within its limits, the frontier decides. Rules 1 to 5 and 8
+//! of the [`frontier`](super::frontier) apply here too.
 
 use rustc_hash::FxHashMap;
 
@@ -22,26 +21,26 @@ use crate::Interrupt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct GaveUp;
 
-/// How many more steps it may take for each event.
+/// Extra steps allowed per event.
 const STEPS_AN_EVENT: u64 = 4;
 
-/// For as many more open operations it may take the base steps once more: the frontier would need much longer.
+/// The base steps are granted again for every this many open operations: the frontier would take much longer.
 const OPEN_TO_GO_ON: u64 = 64;
 
-/// How many configurations are worked out for one end. Crashed operations lead from each to many more.
+/// The most configurations to generate for one completion. Crashed operations lead from each to many more.
 const WORK_AN_END: usize = 128;
 
-/// After this many steps without coming further than ever before, it goes back over several choices at once:
-/// the wrong one may be far behind. Twice as many of both each time.
+/// After this many steps without new progress, the search backtracks over several choices at once, because the wrong
+/// one may be far back. The step count and the jump both double each time.
 const STEPS_TO_JUMP: u64 = 2_000;
 
-/// How far back another search begins when this one gives up: the wrong choice is seldom farther.
+/// How many events back the next search starts when this one gives up: the wrong choice is seldom further back.
 const EVENTS_TO_GO_BACK: usize = 2_000;
 
-/// A place in the middle of a history to which an order leads.
+/// A point in the middle of a history that a valid order reaches.
 #[derive(Debug)]
 pub(super) struct Waypoint {
-    /// How many events are behind it.
+    /// The number of events before it.
     pub(super) at: usize,
     /// How many operations have begun.
     pub(super) begun: u32,
@@ -53,10 +52,10 @@ pub(super) struct Waypoint {
 #[derive(Debug)]
 pub(super) struct DepthFirst {
     interrupt: Interrupt,
-    /// How many steps it may take beside those for each event.
+    /// The step limit, not counting the extra steps per event.
     base_steps: u64,
     steps: u64,
-    /// How many events are behind the current configuration.
+    /// The number of events before the current configuration.
     at: usize,
     current: Configuration,
     pending: Pending,
@@ -64,32 +63,32 @@ pub(super) struct DepthFirst {
     begun: u32,
     /// The number and the slot of each operation that has ended, in order.
     ended: Vec<(u32, u32)>,
-    /// How many operations were open at the same time.
+    /// The most operations that were open at once.
     most_open: usize,
-    /// The ends at which there was a choice, the last one on top.
+    /// The stack of completions at which there was a choice.
     choices: Vec<Choice>,
-    /// By event: the configurations after it that came to an end.
+    /// By event: the configurations after it that were dead ends.
     failed: FxHashMap<usize, Vec<Configuration>>,
     failed_count: usize,
-    /// How far it has come, at which step that was or it jumped back, and how often it has jumped back since.
+    /// The furthest event reached, the step of that progress or of the last jump, and the number of jumps since.
     farthest: usize,
     farthest_step: u64,
     jumps: u32,
 }
 
-/// An end of an operation to which several orders of effects may lead. They are worked out as they are needed.
+/// A completion that several orders of effects may precede. They are generated lazily.
 #[derive(Debug)]
 struct Choice {
     /// The number of the event.
     event: usize,
-    /// What effects lead to before the end, in the order in which it is tried.
+    /// The configurations reachable before the completion, in the order in which they are tried.
     work: Vec<Configuration>,
-    /// How many ends were tried: two for each of these, see [`DepthFirst::last_end`].
+    /// How many endings were tried: two per configuration, see [`DepthFirst::last_end`].
     ends: usize,
-    /// How many of these were continued with every open operation, and those that are left for the next one.
+    /// How many configurations were extended with every open operation, and the operations left for the next one.
     continued: usize,
     untried: Untried,
-    /// How many were continued with crashed operations.
+    /// How many configurations were extended with crashed operations.
     crashed: usize,
 }
 
@@ -119,7 +118,7 @@ impl DepthFirst {
         self.steps
     }
 
-    /// About how much memory is in use.
+    /// Approximate memory in use.
     pub(super) fn bytes(&self, automaton: &dyn Automaton) -> usize {
         let failed = self.failed_count * (size_of::<Configuration>() + 32);
         self.choice_bytes() + failed + automaton.bytes() + self.pending.crashes.bytes()
@@ -173,7 +172,7 @@ impl DepthFirst {
         self.at += 1;
     }
 
-    /// Lets the operation that ends first end, or goes back to the last choice.
+    /// Completes the open operation with the earliest end, or backtracks.
     fn end(&mut self, recording: &Recording, automaton: &mut dyn Automaton) -> Result<(), GaveUp> {
         self.steps += 1;
         let Open { slot, action, .. } = self.pending.front();
@@ -224,8 +223,8 @@ impl DepthFirst {
         }
     }
 
-    /// The end of a choice that was tried last: first without the effect of the operation, if it may end unseen or has
-    /// had its effect, then with it. `None` if it can't end so.
+    /// The configuration after the ending that was tried last. Each is tried first without applying the operation, if
+    /// it is already settled, and then with it. `None` if it cannot end that way.
     fn last_end(&mut self, choice: &Choice, automaton: &mut dyn Automaton) -> Option<Configuration> {
         let from = &choice.work[(choice.ends - 1) / 2];
         if choice.ends.is_multiple_of(2) {
@@ -235,7 +234,7 @@ impl DepthFirst {
         from.settled.contains(slot).then(|| from.clone().closed(slot))
     }
 
-    /// Passes the end of the operation in front.
+    /// Advances past the next completion.
     fn go_on(&mut self, closed: Configuration) {
         let Open { operation, slot, .. } = self.pending.end();
         self.ended.push((operation, slot));
@@ -246,7 +245,7 @@ impl DepthFirst {
         }
     }
 
-    /// Goes back to the last choice, since nothing came of it, or further.
+    /// Backtracks from a dead end to the last choice, or further.
     fn go_back(&mut self, recording: &Recording, automaton: &mut dyn Automaton) -> Result<(), GaveUp> {
         let mut choice = self.choices.pop().ok_or(GaveUp)?;
         self.undo_until(choice.event, recording);
@@ -289,14 +288,14 @@ impl DepthFirst {
         }
     }
 
-    /// Whether a configuration after this event is known to come to an end.
+    /// Whether a configuration after this event is a known dead end.
     fn has_failed(&mut self, event: usize, closed: &Configuration) -> bool {
         let Some(failed) = self.failed.get(&event) else { return false };
         self.steps += failed.len() as u64;
         failed.iter().any(|failed| failed.dominates(closed, &self.pending.crashes))
     }
 
-    /// Works out more configurations of a choice; false if there are no more. Crashed operations come last.
+    /// Generates more configurations for a choice; false if there are no more. Crashed operations come last.
     fn work_out(&mut self, choice: &mut Choice, automaton: &mut dyn Automaton) -> bool {
         self.steps += 1;
         let ending = self.pending.front();

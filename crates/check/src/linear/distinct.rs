@@ -1,9 +1,8 @@
 //! Registers to which no value is written twice, decided in *O(n log n)*.
 //!
-//! If every value is written once, every read names its write. A successful compare-and-set from `a` to `b`
-//! stands directly after all that saw `a`; so the operations form blocks: a blind write, its reads, then a
-//! chain of compare-and-sets, each with its reads. No other write can come between, so a block is one piece
-//! of any order.
+//! If every value is written once, every read identifies its write. A successful compare-and-set from `a` to `b` comes
+//! directly after all reads of `a`. So the operations form blocks: a blind write, its reads, then a chain of
+//! compare-and-sets, each with its reads. No other write can intervene, so a block is contiguous in any order.
 //!
 //! Inside a block, nothing may end before something begins that must come earlier. Between blocks, *A* must
 //! precede *B* if something of *A* ended before something of *B* began: if the earliest end in *A* is before
@@ -16,8 +15,8 @@
 
 use super::monitor::NEVER;
 
-/// An operation on a register; values are numbers that the caller gave out, [`DistinctRegister::INITIAL`] is
-/// the initial one.
+/// An operation on a register. Values are numbers assigned by the caller; [`DistinctRegister::INITIAL`] is the initial
+/// one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DistinctAction {
     /// A read that saw this value.
@@ -48,12 +47,12 @@ pub struct DistinctRegister {
     stages: Vec<Stage>,
 }
 
-/// A value was written a second time, so that its reads do not name their write.
+/// A value was written twice, so its reads do not identify their write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("value number {0} is written twice, and this register needs written values to differ")]
 pub struct WrittenTwice(pub u32);
 
-/// A value from its write to its replacement, with all that saw it.
+/// The lifetime of a value, from its write to its replacement, with its reads.
 #[derive(Clone, Copy, Debug)]
 struct Stage {
     written: Written,
@@ -66,10 +65,10 @@ struct Stage {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Written {
-    /// Not so far.
+    /// Not written yet.
     No,
     Blindly,
-    /// Over this value.
+    /// By a compare-and-set from this value.
     Over(u32),
 }
 
@@ -93,7 +92,7 @@ impl DistinctRegister {
     /// The number of the register's initial value.
     pub const INITIAL: u32 = 0;
 
-    /// A register of which nothing is known.
+    /// A register with no operations.
     pub fn new() -> Self {
         // The initial value was written before everything.
         Self { stages: vec![Stage { written: Written::Blindly, write_end: 0, ..Stage::EMPTY }] }
@@ -128,7 +127,7 @@ impl DistinctRegister {
         Ok(())
     }
 
-    /// Whether all that was added fits one order. *O(n log n)* in the number of values.
+    /// Whether all added operations fit one order. *O(n log n)* in the number of values.
     pub fn is_linearizable(&self) -> bool {
         let Some(successors) = self.successors() else { return false };
         let Some(mut blocks) = self.blocks(&successors) else { return false };
@@ -147,8 +146,8 @@ impl DistinctRegister {
         &mut self.stages[index]
     }
 
-    /// Per value the one that replaced it by compare-and-set, or none at all if that is impossible: a value
-    /// was seen that nobody wrote, or replaced twice.
+    /// For each value, the value that replaced it by compare-and-set. `None` if the history is impossible: a value was
+    /// seen but never written, or was replaced twice.
     fn successors(&self) -> Option<Vec<u32>> {
         let mut successors = vec![NONE; self.stages.len()];
         let mut happened = vec![false; self.stages.len()];
@@ -157,7 +156,7 @@ impl DistinctRegister {
             if !write_ended && !stage.was_read() {
                 continue;
             }
-            // What this value was written over was there too, and so on back to a blind write.
+            // The value that this one replaced existed too, and so on back to a blind write.
             let mut value = u32::try_from(value).expect("values are numbered by u32");
             while !std::mem::replace(&mut happened[value as usize], true) {
                 match self.stages[value as usize].written {
@@ -172,7 +171,7 @@ impl DistinctRegister {
                 }
             }
         }
-        // A circle of values written over each other has no beginning: its members are reached from no block.
+        // A cycle of values that replace each other has no start: no block reaches its members.
         let mut in_blocks = 0;
         for (value, stage) in self.stages.iter().enumerate() {
             if happened[value] && stage.written == Written::Blindly {
@@ -190,7 +189,7 @@ impl DistinctRegister {
         (in_blocks == all).then_some(successors)
     }
 
-    /// The blocks, that of the initial value first; or none at all if a block contradicts itself.
+    /// The blocks, starting with that of the initial value. `None` if a block contradicts itself.
     fn blocks(&self, successors: &[u32]) -> Option<Vec<Block>> {
         let mut blocks = Vec::new();
         for (value, first) in self.stages.iter().enumerate() {
@@ -223,7 +222,7 @@ impl Default for DistinctRegister {
     }
 }
 
-/// Operations that nothing can come between.
+/// Operations that are contiguous in any order.
 #[derive(Clone, Copy, Debug)]
 struct Block {
     earliest_end: u64,
@@ -231,7 +230,7 @@ struct Block {
 }
 
 impl Block {
-    /// Puts operations behind all others of the block, unless one of them ended before another began.
+    /// Appends operations to the block. Fails if one of them ended before an earlier member began.
     fn append(&mut self, latest_begin: u64, earliest_end: u64) -> Option<()> {
         if earliest_end < self.latest_begin {
             return None;

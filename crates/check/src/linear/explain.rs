@@ -1,4 +1,4 @@
-//! What an outcome looks like as a verdict, in results and in words.
+//! Turns an outcome into a verdict, with results and findings.
 
 use super::counterexample::{Counterexample, Described};
 use super::search::Outcome;
@@ -28,7 +28,7 @@ pub(super) fn in_words<M: Model>(
     outcome.map(text, |state| state.to_string())
 }
 
-/// The verdict on an object, or on that of this key.
+/// The verdict on one object, with its key if it has one.
 pub(super) fn verdict(key: Option<&Value>, outcome: Outcome<ActionText, String>) -> Verdict {
     let of_key = key.map_or_else(String::new, |key| format!(" of key {key}"));
     match outcome {
@@ -43,11 +43,11 @@ pub(super) fn verdict(key: Option<&Value>, outcome: Outcome<ActionText, String>)
     }
 }
 
-/// What became of one key.
+/// The outcome for one key.
 pub(super) struct OfKey {
     pub(super) key: Value,
     pub(super) outcome: Outcome<ActionText, String>,
-    /// Its operations, if the results are to look as Maelstrom's do.
+    /// Its operations, if the results must look like Maelstrom's.
     pub(super) operations: Option<Vec<Operation>>,
 }
 
@@ -78,7 +78,7 @@ pub(super) fn verdict_by_key(mut keys: Vec<OfKey>) -> Verdict {
     Verdict { findings, ..Verdict::new(validity, entries) }
 }
 
-/// What a violation looks like, in results and in words.
+/// The results and findings for a violation.
 fn explain(counterexample: &Counterexample<ActionText, String>, of_key: &str) -> Verdict {
     let Counterexample { operation, prefix, order, left_out, is_exact, possible, possible_count } =
         counterexample;
@@ -100,7 +100,7 @@ fn explain(counterexample: &Counterexample<ActionText, String>, of_key: &str) ->
         entries.push(("final-paths", Value::List(vec![Value::Vector(path.collect())])));
     }
     let mut verdict = Verdict::new(Validity::Invalid, entries);
-    // The last operation before it that changed the object is what it should have seen.
+    // It should have seen the last preceding operation that changed the object.
     let seen = order
         .iter()
         .rev()

@@ -1,4 +1,4 @@
-//! The end of a check: what is undecided is decided, in parallel, and the budget is shared.
+//! The end of a check: decides the remaining components in parallel, sharing the budget.
 
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,10 +10,10 @@ use super::budget::Allowance;
 use super::component::Component;
 use super::search::Outcome;
 
-/// How many events that are left to decide are worth a thread of their own.
+/// The number of undecided events that justifies another thread.
 const EVENTS_A_THREAD: usize = 1024;
 
-/// The outcome of each object, given its components. With 0 threads there are as many as processors.
+/// The outcome of each object, given its components. 0 threads means one per processor.
 ///
 /// Each component that is undecided may use an equal share of the steps that are left, so that the outcomes
 /// do not depend on which thread is faster.
@@ -44,8 +44,8 @@ pub(super) fn outcomes<M: Model>(
     objects.iter().map(together).map(|outcome| outcome.unwrap_or(Outcome::Linearizable)).collect()
 }
 
-/// Drops the components of an object that need not be decided. Once a monitor has found one that fits no order,
-/// the first violation that the monitors know of is the object's, and the others need no search.
+/// Drops the components of an object that need no decision. Once a monitor finds a violation, the earliest violation
+/// known to the monitors is the object's, and the other components need no search.
 fn keep_those_that_matter<M: Model>(components: &mut Vec<Component<M>>) {
     if components.iter().any(Component::is_violated) {
         return;

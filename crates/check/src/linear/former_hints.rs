@@ -1,7 +1,8 @@
-//! The hints that [`Model`](super::Model) had in an earlier version. Models that were written for it still compile, and still profit from them.
+//! The hints that [`Model`](super::Model) had in an earlier version. Models written for that version still compile and
+//! still benefit from them.
 
-/// Provided methods of `Model`. `effect`, `component` and `decomposes` say the same, and take their defaults
-/// from these. The others made some searches faster, and are not used any more.
+/// Provided methods of `Model`. `effect`, `component` and `decomposes` replace some of them and take their defaults
+/// from them. The others sped up some searches and are no longer used.
 macro_rules! former_hints {
     () => {
         #[doc(hidden)]

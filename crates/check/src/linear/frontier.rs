@@ -1,26 +1,25 @@
-//! The frontier of configurations: everything that the object may look like at one point of the history.
+//! The frontier: all configurations that are possible at one point of the history.
 //!
-//! The frontier holds every [`Configuration`] that some order of effects can reach. An operation is given its
-//! effect as late as possible: only when one ends that has none yet (just-in-time linearization; Gavin Lowe,
-//! *Testing for linearizability*, 2017). When an operation can end in no configuration, the history is not
-//! linearizable.
+//! The frontier holds every [`Configuration`] that some order of effects can reach. Effects are applied as late as
+//! possible: only when an operation ends without having taken effect (just-in-time linearization; Gavin Lowe, *Testing
+//! for linearizability*, 2017). When an operation can end in no configuration, the history is not linearizable.
 //!
-//! There may be far too many configurations, above all where operations have crashed: each may take effect at any
-//! later time. So a frontier has a [width](Width), and keeps the most promising configurations beyond that. An order
-//! that it finds is an order, and a violation is one if nothing was left out. If something was, the search begins
-//! anew with a greater width.
+//! There may be far too many configurations, especially with crashed operations, each of which may take effect at any
+//! later time. So a frontier has a [width](Width), beyond which it keeps only the most promising configurations. An
+//! order that it finds is always valid, but a violation is certain only if nothing was dropped. Otherwise the search
+//! restarts with a greater width.
 //!
 //! # What keeps it small, and why nothing is lost
 //!
 //! Each rule drops an order only if another order remains that ends in a configuration which
-//! [dominates](Configuration::dominates) that of the first. `tests/linear_pruning.rs` tries all rules on
-//! random automata, and some by themselves.
+//! [dominates](Configuration::dominates) that of the first. `tests/linear_pruning.rs` tries all rules on random
+//! automata, and some in isolation.
 //!
 //! 1. **Reads at once.** An action that never changes the state takes effect as soon as it is possible.
 //!    Moving it forward to that moment leaves every state as it was.
-//! 2. **Unseen overwrites.** When an action overwrites, all open actions that overwrite are *settled*: each
-//!    may have come just before, since it is possible in every state, and then nothing is left of it. It is
-//!    not *spent*: it may take an effect that is seen as long as it is open.
+//! 2. **Unseen overwrites.** When an action overwrites, all open actions that overwrite are *settled*: each may have
+//!    come just before, since it is possible in every state, and left no trace. A settled action is not *spent*: it may
+//!    still take a visible effect while it is open.
 //! 3. **Equal actions in order of their ends.** Of two open operations with the same action, the one that
 //!    ends first takes effect first. Exchanging the two changes no state, and each still has its effect while
 //!    it is open.
@@ -34,8 +33,8 @@
 //! 7. **Other components wait.** If every open and crashed action concerns one component of the state, only
 //!    those of the ending operation's component take effect before its end. The others commute with it and
 //!    can follow.
-//! 8. **Reads end at once.** When another's effect makes it possible that a read ends, nothing more happens
-//!    before its end: all that could happen there can happen after it.
+//! 8. **Reads end at once.** Once another operation's effect allows a read to end, nothing else is applied before that
+//!    end: anything that could happen there can also happen after it.
 
 mod explore;
 
@@ -51,8 +50,8 @@ use super::slots::Slots;
 use super::trail::{Entry, Placement, Trail};
 use crate::Interrupt;
 
-/// From how many known states on those are forgotten that are no longer possible. States of a log or a queue
-/// are large, and new ones come with every operation.
+/// The number of known states at which unreachable ones are dropped. States of a log or a queue are large, and every
+/// operation adds new ones.
 const FORGET_FROM_STATES: usize = 4096;
 
 /// Why a history could not be followed further.
@@ -60,7 +59,7 @@ const FORGET_FROM_STATES: usize = 4096;
 pub(super) enum Stop {
     /// No order of effects lets the operation end here.
     Violation,
-    /// No order that was followed does, and some were left out.
+    /// No tracked order lets the operation end here, but some orders were dropped.
     Lost,
     /// The limit of steps was reached.
     Steps,
@@ -75,11 +74,11 @@ pub(super) enum Stop {
 pub(super) struct Width(usize);
 
 impl Width {
-    /// Enough for nearly all histories. Moreover, crashed operations are used only where an operation can't end
-    /// without them. They remain for later, so that this seldom leads astray, and each end has far fewer orders.
+    /// Enough for nearly all histories. At this width, crashed operations are also used only when an operation cannot
+    /// end without them. They remain available, so this seldom misleads, and each completion has far fewer orders.
     pub(super) const NARROW: Self = Self(16);
 
-    /// All of them.
+    /// Unlimited.
     pub(super) const EXACT: Self = Self(usize::MAX);
 
     fn wider(self) -> Self {
@@ -92,7 +91,7 @@ impl Width {
     }
 }
 
-/// How far the frontier may go.
+/// The step and memory limits of a frontier.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
     /// How many steps it may take in all.
@@ -117,19 +116,19 @@ pub(super) struct Frontier {
     configurations: Vec<Configuration>,
     /// The orders that lead to the configurations, if they are wanted.
     trail: Option<Trail>,
-    /// When more states than this are known, or they take more memory, some can be forgotten.
+    /// Thresholds on the number and the memory of known states, above which unreachable ones are dropped.
     forget_from_states: usize,
     forget_from_bytes: usize,
     /// Scratch space of [`Frontier::end`], kept to spare allocations.
     seen: Antichain,
     next: Antichain,
     work: Vec<Configuration>,
-    /// The states to which actions that set the state lead from the configuration at hand.
+    /// The states reached from the current configuration by actions that set the state.
     reached: Vec<u32>,
 }
 
 impl Frontier {
-    /// The beginning of a history.
+    /// A frontier at the start of a history.
     pub(super) fn new(
         automaton: &mut dyn Automaton,
         width: Width,
@@ -157,14 +156,14 @@ impl Frontier {
         }
     }
 
-    /// Goes on from a waypoint, without whatever else may lead there.
+    /// Continues from a waypoint, ignoring all other configurations at that point.
     pub(super) fn go_on_from(&mut self, waypoint: Waypoint) {
         (self.is_late, self.is_truncated) = (true, true);
         (self.begun, self.pending) = (waypoint.begun, waypoint.pending);
         self.configurations = vec![waypoint.configuration];
     }
 
-    /// The width for the next attempt, from the beginning, if this one was led astray.
+    /// The width for the next attempt, which starts from the beginning, if this one gets lost.
     pub(super) fn next_width(&self) -> Width {
         if self.is_late { self.width } else { self.width.wider() }
     }
@@ -187,12 +186,12 @@ impl Frontier {
         &self.configurations
     }
 
-    /// The open operations, the one that ends first in front.
+    /// The open operations, earliest end first.
     pub(super) fn open(&self) -> impl Iterator<Item = &Open> {
         self.pending.open()
     }
 
-    /// Takes in the next event. On an error the configurations are those before it.
+    /// Processes the next event. On an error the configurations are unchanged.
     pub(super) fn follow(
         &mut self,
         event: Mark,
@@ -213,7 +212,7 @@ impl Frontier {
         Ok(())
     }
 
-    /// Lets a read that begins take effect where it is possible.
+    /// Applies a new read in every configuration that permits it.
     fn read(&mut self, number: u32, action: Action, slot: u32, automaton: &mut dyn Automaton) {
         for configuration in &mut self.configurations {
             if automaton.step(configuration.state, action.number).is_some() {
@@ -225,7 +224,7 @@ impl Frontier {
         }
     }
 
-    /// Lets the operation that ends first end.
+    /// Completes the open operation with the earliest end.
     fn end(&mut self, automaton: &mut dyn Automaton) -> Result<(), Stop> {
         let ending = self.pending.front();
         self.narrow();
@@ -238,7 +237,7 @@ impl Frontier {
             if is_settled {
                 let mut closed = configuration.clone();
                 if is_unseen && let Some(trail) = &mut self.trail {
-                    // It leaves the same whatever was there before.
+                    // An overwrite leaves the same state whatever came before.
                     let state = automaton.step(closed.state, ending.action.number).unwrap_or(closed.state);
                     let (operation, action) = (ending.operation, ending.action.number);
                     let entry = Entry { operation, action, state, placement: Placement::Unseen };
@@ -277,7 +276,7 @@ impl Frontier {
         }
     }
 
-    /// Forgets what is no longer possible, and what was worked out for it, when that is much.
+    /// Drops unreachable states and their cached data once they take too much space.
     fn forget(&mut self, automaton: &mut dyn Automaton) {
         let used = self.configurations.iter_mut().map(|configuration| &mut configuration.used);
         self.pending.crashes.forget_all_but(used);
@@ -301,9 +300,9 @@ impl Frontier {
         }
     }
 
-    /// About how much memory is in use.
+    /// Approximate memory in use.
     pub(super) fn bytes(&self, automaton: &dyn Automaton) -> usize {
-        // What is tried stands in two places.
+        // Configurations in `work` are also stored in `seen`.
         let configurations = self.configurations.len() + 2 * self.work.len() + self.next.len();
         let slots = 2 * Slots::heap_bytes(self.pending.open_count());
         configurations * (size_of::<Configuration>() + slots)

@@ -1,15 +1,14 @@
-//! A test of what a model promises.
+//! Tests the hints of a model.
 
 use super::monitor::Timed;
 use super::{Effect, Model};
 
-/// How many actions in a row are tried on a monitor, and how many are tried at all.
+/// The longest action sequence tried on a monitor, and the most sequences tried.
 const SEQUENCE: usize = 3;
 const SEQUENCES: usize = 20_000;
 
-/// Checks that a model's hints are true of these actions, in these states and in those that the actions lead
-/// to from the initial one. Call it in the tests of your own [`Model`]: a hint that is not true makes verdicts
-/// wrong.
+/// Checks that a model's hints hold for these actions, in these states and in those that the actions reach from the
+/// initial state. Call it in the tests of your own [`Model`]: a false hint causes wrong verdicts.
 ///
 /// ```
 /// use glomers_check::linear::{assert_hints, models::{Register, RegisterAction}};
@@ -20,7 +19,7 @@ const SEQUENCES: usize = 20_000;
 /// ```
 ///
 /// # Panics
-/// A hint is not true. The text says which, and shows a state and an action that refute it.
+/// A hint is false. The message names it, and shows a state and an action that refute it.
 pub fn assert_hints<M: Model>(model: &M, states: &[M::State], actions: &[M::Action]) {
     let components: Vec<Option<u64>> = actions.iter().map(|action| model.component(action)).collect();
     if model.decomposes() {
@@ -50,7 +49,7 @@ pub fn assert_hints<M: Model>(model: &M, states: &[M::State], actions: &[M::Acti
     assert_components(model, &reachable(model, states, actions), actions, &components);
 }
 
-/// These states, the initial one, and those to which two actions lead from there.
+/// These states, the initial state, and those reachable from it in up to two actions.
 fn reachable<M: Model>(model: &M, states: &[M::State], actions: &[M::Action]) -> Vec<M::State> {
     let mut all = vec![model.initial()];
     let mut from = 0;
@@ -123,7 +122,7 @@ fn assert_components<M: Model>(
     }
 }
 
-/// One action after the other, the monitor says what the steps say.
+/// On sequential histories, the monitor must agree with the model's steps.
 fn assert_monitor<M: Model>(model: &M, actions: &[M::Action]) {
     let mut sequences: Vec<Vec<&M::Action>> = vec![Vec::new()];
     let mut from = 0;

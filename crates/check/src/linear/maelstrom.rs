@@ -1,13 +1,12 @@
-//! The results of one key as Maelstrom's `lin-kv` has them, for scripts that read these.
+//! The results of one key in the format of Maelstrom's `lin-kv`, for scripts that read them.
 
 use super::counterexample::Counterexample;
 use super::delayed_events::Span;
 use super::search::Outcome;
 use crate::{Name, Operation, OperationKind, Value, edn};
 
-/// How an outcome looks, with the operations of the key, whose values have no key. Where Maelstrom lists the
-/// final configurations of a key whose operations fit, these results do not: a monitor decides without
-/// following any.
+/// The results for an outcome. `history` holds the key's operations, with the key removed from their values. Unlike
+/// Maelstrom's, the results of a valid key list no final configurations: a monitor does not track any.
 pub(super) fn results<A>(history: &[Operation], outcome: &Outcome<A, String>) -> Value {
     match outcome {
         Outcome::Linearizable => Value::record([("valid?", Value::from(true))]),

@@ -1,4 +1,4 @@
-//! What an object does when one thing happens at a time.
+//! Sequential models of objects.
 
 use std::fmt::{Debug, Display};
 use std::hash::Hash;
@@ -8,11 +8,10 @@ use crate::Operation;
 
 /// A sequential object: states, and what may happen in each.
 ///
-/// A checker of linearizability asks whether the operations of a concurrent history can be put one after the
-/// other, each between its beginning and its end, so that this object permits every one of them. Only
-/// [`initial`](Model::initial), [`action`](Model::action) and [`step`](Model::step) decide that. The other
-/// methods are hints that make the checker faster. A hint that is not true makes verdicts wrong:
-/// [`assert_hints`](crate::linear::assert_hints) tests them.
+/// A linearizability checker asks whether the operations of a concurrent history can be put in a sequence, each between
+/// its beginning and its end, that this object permits. Only [`initial`](Model::initial), [`action`](Model::action) and
+/// [`step`](Model::step) decide that. The other methods are hints that make the checker faster. A false hint causes
+/// wrong verdicts: [`assert_hints`](crate::linear::assert_hints) tests them.
 ///
 /// ```
 /// use glomers_check::linear::{Call, Linearizability, Model, Unsuitable};
@@ -52,29 +51,29 @@ use crate::Operation;
 /// # Ok::<(), glomers_check::HistoryError>(())
 /// ```
 pub trait Model: Clone + Debug + Send {
-    /// What the object is at one moment.
+    /// The object's state.
     type State: Clone + Debug + Display + Eq + Hash + Send;
 
-    /// What one operation does and what was seen of it. Equal actions are interchangeable.
+    /// One operation's request and observed result. Equal actions are interchangeable.
     type Action: Clone + Debug + Eq + Hash + Send + 'static;
 
     /// The state before anything happened.
     fn initial(&self) -> Self::State;
 
-    /// The action of an operation, or none if it neither changes nor shows anything.
+    /// The action of an operation, or `None` if it neither changes nor observes anything.
     ///
     /// # Errors
-    /// The operation is none of this object's: the verdict will be `unknown` and name it.
+    /// The object does not support the operation. The verdict will be `unknown` and name it.
     fn action(&self, call: &Call<'_>) -> Result<Option<Self::Action>, Unsuitable>;
 
-    /// The state after an action, or none if the action cannot happen in this state.
+    /// The state after an action, or `None` if the action cannot happen in this state.
     fn step(&self, state: &Self::State, action: &Self::Action) -> Option<Self::State>;
 
     /// The action in words, for a counterexample.
     fn describe_action(&self, action: &Self::Action) -> String;
 
-    /// What the action does to a state, whichever state it is. If the object [decomposes](Model::decomposes),
-    /// to whichever state the actions of its component lead.
+    /// The action's effect, which must hold in every state. If the object [decomposes](Model::decomposes), it must hold
+    /// in every state that the actions of its component can reach.
     fn effect(&self, action: &Self::Action) -> Effect {
         match () {
             () if self.is_pure(action) => Effect::Reads,
@@ -83,31 +82,30 @@ pub trait Model: Clone + Debug + Send {
         }
     }
 
-    /// Whether some state rules the action out, as it does a read.
+    /// Whether the action is impossible in some state, as a read is.
     fn is_refutable(&self, action: &Self::Action) -> bool {
         self.effect(action) != Effect::Overwrites
     }
 
-    /// Whether the verdict is `unknown` where no action that succeeded is [refutable](Self::is_refutable). By definition
-    /// such a history is linearizable.
+    /// Whether the verdict is `unknown` if no successful action is [refutable](Self::is_refutable). Such a history is
+    /// linearizable by definition.
     fn needs_reads(&self) -> bool {
         false
     }
 
-    /// The component of the state that the action looks at and changes, such as the number of a map's key.
-    /// None if it may concern all of them. Actions on different components must not influence each other.
+    /// The component of the state that the action looks at and changes, such as the number of a map's key. `None` if it
+    /// may concern all of them. Actions on different components must not influence each other.
     fn component(&self, action: &Self::Action) -> Option<u64> {
         self.part(action)
     }
 
-    /// Whether every action concerns one component, so that [`component`](Model::component) is never none.
-    /// Each component is then decided by itself: linearizability is local.
+    /// Whether every action concerns one component, so that [`component`](Model::component) is never `None`. Each
+    /// component is then decided separately: linearizability is local.
     fn decomposes(&self) -> bool {
         self.is_split()
     }
 
-    /// About how much memory a state takes, in bytes, shared parts not counted. It bounds what a search
-    /// keeps.
+    /// Approximate size of a state in bytes, excluding shared parts. Used to bound a search's memory.
     fn state_bytes(&self, _state: &Self::State) -> usize {
         size_of::<Self::State>()
     }
@@ -121,7 +119,7 @@ pub trait Model: Clone + Debug + Send {
     super::former_hints::former_hints!();
 }
 
-/// What an action does to a state. All that is claimed holds in every state.
+/// The effect of an action on the state. Each claim must hold in every state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// It leaves the state as it was, as a read does.
@@ -136,32 +134,32 @@ pub enum Effect {
     Changes,
 }
 
-/// One operation of a history, with what is known of its end.
+/// One operation of a history, with its outcome.
 #[derive(Clone, Copy, Debug)]
 pub enum Call<'a> {
-    /// It happened.
+    /// The operation took effect.
     Ok {
-        /// The entry with which it began.
+        /// The invocation.
         begin: &'a Operation,
-        /// The entry with which it ended.
+        /// The completion.
         end: &'a Operation,
     },
-    /// It did not happen, and its error may tell what it saw.
+    /// The operation did not take effect. Its error may reveal what it saw.
     Fail {
-        /// The entry with which it began.
+        /// The invocation.
         begin: &'a Operation,
-        /// The entry with which it ended.
+        /// The completion.
         end: &'a Operation,
     },
     /// Its outcome is unknown: it may have happened, may still happen, or never will.
     Unknown {
-        /// The entry with which it began.
+        /// The invocation.
         begin: &'a Operation,
     },
 }
 
 impl<'a> Call<'a> {
-    /// The entry with which the operation began.
+    /// The operation's invocation.
     pub fn begin(&self) -> &'a Operation {
         match self {
             Self::Ok { begin, .. } | Self::Fail { begin, .. } | Self::Unknown { begin } => begin,
@@ -169,18 +167,18 @@ impl<'a> Call<'a> {
     }
 }
 
-/// An operation that the model does not know.
+/// An operation that the model does not support.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("operation {index} does not suit the model: {reason}")]
 pub struct Unsuitable {
-    /// The index of the entry with which it began.
+    /// The index of its invocation.
     pub index: u64,
     /// What was expected.
     pub reason: String,
 }
 
 impl Unsuitable {
-    /// The operation with this beginning is not what the model expected.
+    /// Creates the error for the operation with this invocation.
     pub fn new(begin: &Operation, reason: impl Into<String>) -> Self {
         Self { index: begin.index, reason: reason.into() }
     }

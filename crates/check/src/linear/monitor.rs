@@ -4,23 +4,21 @@ use std::fmt::Debug;
 
 /// Decides histories of one object in polynomial time, where it can.
 ///
-/// Deciding linearizability is NP-complete in general, but for many objects it is easy when no value is
-/// written (or enqueued, or appended) twice, since every value that is seen then names the operation that it
-/// came from.
+/// Deciding linearizability is NP-complete in general, but for many objects it is easy when no value is written (or
+/// enqueued, or appended) twice, since every value that is seen then identifies the operation that it came from.
 pub trait Monitor<A>: Debug + Send {
-    /// Whether the history can still be decided if this action is part of it. After the first no it is not
-    /// asked again, and the history is left to the search.
+    /// Whether the monitor can still decide the history if it includes this action. After the first `false` the monitor
+    /// is not called again, and the search takes over.
     fn admits(&mut self, action: &A) -> bool;
 
     /// Whether these calls are linearizable. `None` if only a search can decide it.
     ///
-    /// The calls are sorted by their beginning. Events, which are beginnings and ends, have numbers that are
-    /// all different. A call that has no end may be left out of the order, or stand anywhere after its
-    /// beginning.
+    /// The calls are sorted by their beginning. All events (beginnings and ends) have distinct numbers. A call without
+    /// an end may be left out of the order, or placed anywhere after its beginning.
     fn is_linearizable(&self, calls: &[Timed<'_, A>]) -> Option<bool>;
 }
 
-/// An action, and when it was under way.
+/// An action with its interval.
 #[derive(Debug)]
 pub struct Timed<'a, A> {
     /// What the call did and saw.
@@ -39,7 +37,7 @@ impl<A> Clone for Timed<'_, A> {
 
 impl<A> Copy for Timed<'_, A> {}
 
-/// The number of the event at which a call ends that never does.
+/// The end event of a call that never ends.
 pub(super) const NEVER: u64 = u64::MAX;
 
 impl<A> Timed<'_, A> {

@@ -18,7 +18,7 @@ pub(super) struct ObjectChecker<M: Model> {
     events: DelayedEvents<M::Action>,
     /// One for each component of the state, if the model decomposes; else there is one.
     components: Vec<Component<M>>,
-    /// Where each component of the state stands, if there are several.
+    /// The index in `components` of each component of the state, if the model decomposes.
     places: Option<Box<FxHashMap<u64, usize>>>,
     /// Whether no order fits one of the components.
     is_violated: bool,
@@ -38,7 +38,7 @@ impl<M: Model> ObjectChecker<M> {
         }
     }
 
-    /// Whether no order can fit any more, whatever is still to come.
+    /// Whether a violation is certain, whatever follows.
     pub(super) fn is_violated(&self) -> bool {
         self.is_violated
     }
@@ -48,7 +48,7 @@ impl<M: Model> ObjectChecker<M> {
         self.events.begin()
     }
 
-    /// The operation that began at this event has ended, and this is what it did.
+    /// Completes the operation that began at event `begin`, with its action.
     pub(super) fn end(&mut self, begin: EventNumber, action: M::Action, span: Span) {
         let component = self.component(&action);
         self.events.end(begin, action, span, component);

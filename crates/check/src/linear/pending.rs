@@ -24,9 +24,9 @@ pub(super) struct Open {
 /// All pending operations, and what their effects lead to.
 #[derive(Debug)]
 pub(super) struct Pending {
-    /// By slot. What a free slot holds has ended.
+    /// Indexed by slot. A free slot holds a stale operation.
     operations: Vec<Open>,
-    /// The slots of the open operations, the one that ends first in front.
+    /// The slots of the open operations, earliest end first.
     order: VecDeque<u32>,
     taken_slots: Slots,
     /// The open operations that overwrite whatever was there.
@@ -35,18 +35,18 @@ pub(super) struct Pending {
     changes: Twins,
     /// Those that only read.
     reads: Twins,
-    /// How many of either name no component of the state that they concern.
+    /// How many open operations name no component of the state.
     without_component: usize,
     pub(super) crashes: Crashes,
     /// By state, the open reads that it permits.
     permitted_reads: Vec<PermittedReads>,
-    /// Changes with the open reads.
+    /// Incremented whenever the open reads change.
     reads_version: u64,
 }
 
 #[derive(Clone, Debug, Default)]
 struct PermittedReads {
-    /// The version for which they were worked out.
+    /// The `reads_version` for which the slots were computed.
     version: u64,
     slots: Slots,
 }
@@ -54,14 +54,14 @@ struct PermittedReads {
 /// The open operations that are still to be tried as the next one that takes effect.
 #[derive(Debug, Default)]
 pub(super) struct Untried {
-    /// Their slots, the one that ends first last.
+    /// Their slots, latest end first.
     slots: Vec<u32>,
-    /// Whether they have been looked up, for the first to be tried.
+    /// Whether `slots` has been filled, which happens on first use.
     is_known: bool,
 }
 
 impl Untried {
-    /// Begins anew, for another configuration.
+    /// Resets for another configuration.
     pub(super) fn restart(&mut self) {
         self.is_known = false;
     }
@@ -83,7 +83,7 @@ impl Pending {
         }
     }
 
-    /// The open operations, the one that ends first in front.
+    /// The open operations, earliest end first.
     pub(super) fn open(&self) -> impl Iterator<Item = &Open> {
         self.order.iter().map(|&slot| &self.operations[slot as usize])
     }
@@ -113,13 +113,13 @@ impl Pending {
             }
             return None;
         };
-        // It depends on the events alone, so that it is the same whenever a search comes here again.
+        // The slot depends only on the events, so it is the same whenever a search returns here.
         let slot = self.taken_slots.first_absent();
         self.insert(Open { end, operation: number, action, slot });
         Some(slot)
     }
 
-    /// Takes back the last beginning.
+    /// Undoes the last beginning.
     pub(super) fn undo_begin(&mut self, operation: &Begun<Action>) {
         if let Some(end) = operation.end {
             self.remove(self.place_of(end));
@@ -128,18 +128,18 @@ impl Pending {
         }
     }
 
-    /// The operation in front ends.
+    /// Completes the open operation with the earliest end.
     pub(super) fn end(&mut self) -> Open {
         self.remove(0)
     }
 
-    /// Takes back the end of an operation.
+    /// Undoes the end of an operation.
     pub(super) fn undo_end(&mut self, number: u32, operation: &Begun<Action>, slot: u32) {
         let end = operation.end.expect("the operation ended");
         self.insert(Open { end, operation: number, action: operation.action, slot });
     }
 
-    /// Where an operation that ends then stands among the open ones.
+    /// The position in `order` for an operation that ends at `end`.
     fn place_of(&self, end: EventNumber) -> usize {
         self.order.partition_point(|&slot| self.operations[slot as usize].end < end)
     }
@@ -180,8 +180,8 @@ impl Pending {
         operation
     }
 
-    /// The next open operation, in the order of their ends, that may take effect before the one in front ends, which
-    /// has not taken effect itself. Of those with the same action only the first that has no effect yet is tried.
+    /// The next open operation, in order of their ends, to try before the front operation takes effect and ends. Among
+    /// operations with the same action, only the first that has not taken effect is tried.
     pub(super) fn next_open(&self, from: &Configuration, untried: &mut Untried) -> Option<Open> {
         let Untried { slots, is_known } = untried;
         if !std::mem::replace(is_known, true) {
@@ -208,8 +208,7 @@ impl Pending {
         Some(after)
     }
 
-    /// The configuration after the operation in front, which has no effect yet, has taken it and ended. `None` if it
-    /// cannot, as a read can't.
+    /// The configuration after the front operation takes effect and ends. `None` if it cannot, or if it is a read.
     pub(super) fn after_end(
         &mut self,
         from: &Configuration,
@@ -266,7 +265,7 @@ impl Pending {
         after.settled.insert_all(&permitted.slots);
     }
 
-    /// Forgets what was worked out for states, whose numbers have changed.
+    /// Clears the per-state cache after states were renumbered.
     pub(super) fn forget_states(&mut self) {
         self.permitted_reads.clear();
     }

@@ -19,7 +19,7 @@ pub(super) enum Mark {
 }
 
 impl Recording {
-    /// What happened before the event of this number. The operations are sorted by their beginnings.
+    /// Records the events before `end`. `operations` must be sorted by beginning.
     pub(super) fn until(end: EventNumber, mut operations: Vec<Begun<Action>>) -> Self {
         operations.truncate(operations.partition_point(|operation| operation.begin < end));
         let begins = operations.iter().map(|operation| (operation.begin, Mark::Begin));
@@ -44,7 +44,7 @@ impl Recording {
         &self.events
     }
 
-    /// The operation that was the one of this number to begin.
+    /// The operation with this number, in order of beginning.
     pub(super) fn operation(&self, number: u32) -> &Begun<Action> {
         &self.operations[number as usize]
     }

@@ -1,8 +1,8 @@
-//! The search over the history of one component, for all that no monitor decides.
+//! The search over the history of one component, for everything that no monitor decides.
 //!
-//! Two searches follow the history while it grows. The first goes [depth first](DepthFirst), and often finds an
-//! order at once. When it gives up, the [`Frontier`] goes on from a place further back. If that leads nowhere, it begins anew and
-//! decides, with a greater width each time it must.
+//! Two searches follow the history as it grows. The first goes [depth first](DepthFirst), and often finds an order at
+//! once. When it gives up, the [`Frontier`] continues from an earlier point. If that fails, the frontier restarts from
+//! the beginning, with a greater width each time, until it decides.
 
 use super::automaton::{Action, Automaton};
 use super::budget::{Allowance, Budget};
@@ -17,14 +17,14 @@ use crate::Interrupt;
 const WHAT_HELPS: &str = ". It tries the orders in which operations that overlap or crashed can have happened: a shorter history, or fewer \
     clients at once, has fewer of them, and operations that name their key are judged key by key";
 
-/// What came out. Actions and states are of the types `A` and `S`.
+/// The outcome of a search. Actions have type `A` and states type `S`.
 #[derive(Clone, Debug)]
 pub(super) enum Outcome<A, S> {
     /// An order fits.
     Linearizable,
-    /// No order fits, and this is where the history breaks, unless that was not found.
+    /// No order fits. `None` if the violation was not located.
     Violated(Option<Box<Counterexample<A, S>>>),
-    /// The search ended at the limit that the sentence names.
+    /// The search gave up, for this reason.
     GaveUp(String),
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Search {
     followed: usize,
     /// How much memory it holds.
     held_bytes: usize,
-    /// Why the frontier ended before the history did.
+    /// Why the frontier stopped before the end of the history.
     stopped: Option<Stop>,
 }
 
@@ -89,13 +89,13 @@ impl Search {
         search
     }
 
-    /// Takes in the next event.
+    /// Processes the next event.
     pub(super) fn follow(&mut self, event: &Event<Action>, automaton: &mut dyn Automaton) {
         self.recording.push(event);
         self.advance(automaton);
     }
 
-    /// Whether no order fits, whatever else may come.
+    /// Whether a violation is certain, whatever follows.
     pub(super) fn is_violated(&self) -> bool {
         self.stopped == Some(Stop::Violation)
     }
@@ -142,7 +142,7 @@ impl Search {
         }
     }
 
-    /// Begins a frontier: where the search depth first could go on for long before it gave up, or else with the history.
+    /// Starts a frontier: well before the point where the depth-first search gave up, or else at the beginning.
     fn begin_anew(&mut self, width: Width, automaton: &mut dyn Automaton) {
         let frontier = Stage::frontier(width, automaton, &self.allowance, &self.interrupt);
         let former = std::mem::replace(&mut self.stage, frontier);
@@ -155,7 +155,7 @@ impl Search {
         }
     }
 
-    /// The outcome, when the history has ended. To describe a violation may take this budget.
+    /// The outcome at the end of the history. `budget` limits the work of describing a violation.
     pub(super) fn finish(self, automaton: &mut dyn Automaton, budget: Budget) -> Outcome<u32, u32> {
         match self.stopped {
             None => Outcome::Linearizable,

@@ -5,14 +5,14 @@ use std::sync::Arc;
 /// A set of small numbers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Slots {
-    /// The first 128, which nearly all histories do with.
+    /// The first 128 slots, which suffice for nearly all histories.
     first: [u64; 2],
-    /// The others, shared with the copies of this set until one changes. Words that are missing at the end are zero.
+    /// The other slots, copied on write. Missing trailing words are zero.
     rest: Option<Arc<Vec<u64>>>,
 }
 
 impl Slots {
-    /// How much memory such a set takes beside itself, when this many operations are open.
+    /// The heap memory of such a set when this many operations are open.
     pub(super) fn heap_bytes(open: usize) -> usize {
         if open <= 128 { 0 } else { open / 8 }
     }

@@ -3,7 +3,7 @@
 /// How far back an order is remembered.
 const REMEMBERED: u32 = 64;
 
-/// When more nodes than this are known, those that lead to no configuration can be forgotten.
+/// The number of nodes above which those that lead to no configuration can be dropped.
 const FORGET_FROM_NODES: usize = 1 << 18;
 
 /// The orders that lead to the configurations, as a tree: each configuration has the number of a leaf.
@@ -15,14 +15,14 @@ pub(super) struct Trail {
 /// An operation in an order, as a node of the tree.
 #[derive(Clone, Copy, Debug)]
 struct Node {
-    /// The node before; its own number if that is not remembered.
+    /// The previous node, or this node's own number if that was dropped.
     before: u32,
     /// How many operations the order has up to here.
     count: u32,
     entry: Entry,
 }
 
-/// An operation that takes effect, and what is there afterwards.
+/// An operation that takes effect, and the resulting state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     /// The number of the operation.
@@ -33,12 +33,12 @@ pub(super) struct Entry {
     pub(super) placement: Placement,
 }
 
-/// Where an operation stands in an order.
+/// An operation's position in an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Placement {
-    /// At its end.
+    /// At the end.
     Last,
-    /// At its end, and it overwrites whatever was there.
+    /// At the end, overwriting the state.
     Overwriting,
     /// Just before the last one that overwrites, so that its effect was not seen.
     Unseen,
@@ -74,7 +74,7 @@ impl Trail {
             let overwriter = order.iter().rposition(|other| other.placement == Placement::Overwriting);
             match (entry.placement, overwriter) {
                 (Placement::Unseen, Some(node)) => order.insert(node, entry),
-                // What overwrote it is further back than is remembered, and so is its node.
+                // The overwrite that hid it is too far back to be remembered, so its position is too.
                 (Placement::Unseen, None) => {}
                 _ => order.push(entry),
             }
@@ -89,7 +89,7 @@ impl Trail {
         self.nodes.len() > FORGET_FROM_NODES
     }
 
-    /// Forgets what leads to none of these configurations, and what is further back than [`REMEMBERED`].
+    /// Drops the nodes that lead to none of these leaves, and those further back than [`REMEMBERED`].
     pub(super) fn forget_all_but<'a>(&mut self, leaves: impl Iterator<Item = &'a mut u32>) {
         let old = std::mem::replace(&mut self.nodes, Self::new().nodes);
         let mut moved = vec![u32::MAX; old.len()];

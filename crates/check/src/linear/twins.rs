@@ -5,10 +5,11 @@ use rustc_hash::FxHashMap;
 use super::delayed_events::EventNumber;
 use super::slots::Slots;
 
-/// Stands for no slot.
+/// Marks the absence of a slot.
 const NONE: u32 = u32::MAX;
 
-/// A list for each action, of the slots of its operations. To add one takes constant time where it ends last or first.
+/// For each action, a linked list of its operations' slots. Inserting an operation that ends first or last takes
+/// constant time.
 #[derive(Debug, Default)]
 pub(super) struct Twins {
     /// By action.
@@ -36,7 +37,7 @@ impl Twins {
         self.lists.iter().map(|(&action, list)| (action, self.walk(list.first, |link| link.after)))
     }
 
-    /// Of each action the operation that ends first among those that are not in the set.
+    /// For each action, the operation that ends first among those not in `slots`.
     pub(super) fn first_outside<'a>(&'a self, slots: &'a Slots) -> impl Iterator<Item = u32> + 'a {
         let is_outside = |slot: &u32| !slots.contains(*slot);
         self.lists.values().filter_map(move |list| self.walk(list.first, |link| link.after).find(is_outside))

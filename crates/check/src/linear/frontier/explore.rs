@@ -8,8 +8,7 @@ use crate::linear::pending::{Open, Pending, Untried};
 use crate::linear::trail::Placement;
 
 impl Frontier {
-    /// Lets pending operations take effect, in every order that may matter, until the ending one has had its
-    /// own.
+    /// Applies pending operations in every order that may matter, until the ending operation has taken effect.
     pub(super) fn explore(&mut self, ending: &Open, automaton: &mut dyn Automaton) -> Result<(), Stop> {
         if self.width == Width::NARROW && self.pending.crashes.group_count() > 0 {
             let count = self.work.len();
@@ -23,7 +22,7 @@ impl Frontier {
         self.explore_with(self.pending.crashes.group_count(), ending, automaton)
     }
 
-    /// Does so with the crashed operations of the first groups.
+    /// Explores using only the first `crashed_groups` groups of crashed operations.
     fn explore_with(
         &mut self,
         crashed_groups: usize,
@@ -60,7 +59,7 @@ impl Frontier {
                     self.go_on(after, ending);
                 }
             }
-            // Those that overwrite come last, since they are spared where another action leads to their state.
+            // Overwrites come last, because they are skipped if another action reaches the same state.
             for overwriting in [false, true] {
                 for group in 0..crashed_groups {
                     let action = self.pending.crashes.action(group);
@@ -99,7 +98,7 @@ impl Frontier {
         }
     }
 
-    /// Keeps what an effect led to: as an end if a read can end by it, or for more effects.
+    /// Keeps the result of an effect: in the next frontier if the ending read can now end, or else as more work.
     fn go_on(&mut self, after: Configuration, ending: &Open) {
         if ending.action.reads() && after.settled.contains(ending.slot) {
             self.next.insert(after.closed(ending.slot), &self.pending.crashes);
@@ -152,7 +151,7 @@ enum Concerned {
 
 impl Concerned {
     fn by(ending: Action, pending: &Pending) -> Self {
-        // One that only reads counts too: it may have to stand between two components' effects.
+        // Reads count too: one may have to come between the effects on two components.
         match ending.component {
             Some(component) if pending.all_name_components() => Self::Only(component),
             _ => Self::All,

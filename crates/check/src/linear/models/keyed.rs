@@ -31,7 +31,7 @@ use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 #[derive(Clone, Debug)]
 pub struct Keyed<M> {
     model: M,
-    /// The keys seen so far, each with its number: a hash of the key could be that of another key too.
+    /// A number for each key seen so far. Hashes would not do, since they can collide.
     numbers: Arc<Mutex<FxHashMap<Value, u64>>>,
 }
 

@@ -9,9 +9,9 @@ use rustc_hash::FxHasher;
 use crate::Value;
 use crate::linear::{Call, Effect, Model, Unsuitable};
 
-/// Registers that a `:txn` reads and writes in one step: its value is a vector of micro-operations `[:r key
-/// value]` and `[:w key value]`, in order. What a read saw stands in the value that came back. Registers
-/// begin at the initial value.
+/// Registers that a `:txn` reads and writes in one step: its value is a vector of micro-operations `[:r key value]` and
+/// `[:w key value]`, in order. The completion's value holds the results of the reads. Registers begin at the initial
+/// value.
 ///
 /// Linearizability of transactions is strict serializability, decided by search: fit for short histories. For
 /// long ones use a checker of transactions.
@@ -33,7 +33,7 @@ pub struct MultiRegister {
     initial: Value,
 }
 
-/// Registers that are nil at first: the type once had no other values.
+/// Registers that start at nil. Kept from when the type was a unit struct.
 #[doc(hidden)]
 #[expect(non_upper_case_globals, reason = "programs name it like the type")]
 pub const MultiRegister: MultiRegister = MultiRegister { initial: Value::Nil };
@@ -48,9 +48,9 @@ impl MultiRegister {
 /// A part of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum MicroOperation {
-    /// The register had this value; none if its client did not learn it.
+    /// A read of a key, with the value that it saw; `None` if the client did not learn it.
     Read(Value, Option<Value>),
-    /// The register gets this value.
+    /// A write of a value to a key.
     Write(Value, Value),
 }
 
@@ -65,7 +65,7 @@ impl fmt::Display for MultiRegisterState {
     }
 }
 
-/// Whether the answer has the micro-operations that were asked for. A question that was left out is any.
+/// Whether the answer has the requested micro-operations. A nil request matches any answer.
 fn answers(asked: &Value, answer: &Value) -> bool {
     let (Some(asked), Some(answer)) = (asked.as_sequence(), answer.as_sequence()) else {
         return asked.is_nil();

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::linear::{Call, Effect, Model, Unsuitable};
 
-/// A lock that one process holds at a time: `:acquire` and `:release`. It does not ask who releases it.
+/// A lock that one process holds at a time: `:acquire` and `:release`. Any process may release it.
 ///
 /// ```
 /// use glomers_check::linear::{Linearizability, models::Mutex};
@@ -24,18 +24,18 @@ pub struct Mutex;
 /// What an operation does to a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MutexAction {
-    /// Takes it.
+    /// Acquires the lock.
     Acquire,
-    /// Gives it back.
+    /// Releases the lock.
     Release,
 }
 
 /// Whether a lock is held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MutexState {
-    /// It is free.
+    /// No process holds the lock.
     Free,
-    /// Somebody holds it.
+    /// A process holds the lock.
     Held,
 }
 
@@ -84,7 +84,7 @@ impl Model for Mutex {
     }
 
     fn effect(&self, _: &MutexAction) -> Effect {
-        // An acquire leaves a lock that is held, and a release one that is free, wherever they are possible.
+        // Whenever they are possible, an acquire leaves the lock held and a release leaves it free.
         Effect::Sets
     }
 }

@@ -41,20 +41,20 @@ pub enum QueueAction {
     Dequeue(Value),
     /// Removes the oldest item, whichever it was.
     DequeueUnseen,
-    /// Finds nothing.
+    /// Finds the queue empty.
     FindEmpty,
 }
 
-/// The items of a queue. States share what they have in common, so that an item takes constant time and memory.
+/// The items of a queue. States share structure, so each item takes constant time and memory.
 #[derive(Clone, Debug)]
 pub struct QueueState {
-    /// The older items, the oldest on top. None are here only if the queue is empty.
+    /// The older items, the oldest on top. Empty only if the queue is empty.
     older: Stack,
     /// The newer items, the newest on top.
     newer: Stack,
     /// The hashes of all items as the digits of a number, the newest last.
     hash: u64,
-    /// The value of a digit before the oldest.
+    /// The place value of the digit before the oldest.
     place_value: u64,
 }
 
@@ -79,7 +79,7 @@ impl QueueState {
         Self { older, newer, hash, place_value: self.place_value.wrapping_mul(BASE) }
     }
 
-    /// The queue without its oldest item. None if there is none, or if it is not the one that was seen.
+    /// The queue without its oldest item. `None` if the queue is empty, or if that item is not `seen`.
     fn dequeue(&self, seen: Option<&Value>) -> Option<Self> {
         let (oldest, older) = self.older.pop()?;
         if seen.is_some_and(|seen| seen != oldest) {

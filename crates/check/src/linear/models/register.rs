@@ -11,10 +11,9 @@ use crate::{Mode, Operation, Value};
 /// A register: `:read` (the value that came back is the value that was there), `:write`, `:delete`, which leaves
 /// nil, and `:cas` with a vector of the expected and the new value.
 ///
-/// Strictly, errors that tell something are held to it: a read or a compare-and-set that failed with
-/// `:key-does-not-exist` saw nil, and a compare-and-set that failed with `:precondition-failed` saw a value
-/// other than the expected one. [`Mode::Compat`] drops all failed operations, and a read of nil fits every
-/// state.
+/// In strict mode, errors that reveal the value are checked too: a read or a compare-and-set that failed with
+/// `:key-does-not-exist` saw nil, and a compare-and-set that failed with `:precondition-failed` saw a value other than
+/// the expected one. [`Mode::Compat`] drops all failed operations, and a read of nil fits every state.
 ///
 /// ```
 /// use glomers_check::linear::{Linearizability, models::Register};
@@ -42,7 +41,7 @@ impl Register {
         Self { initial, mode }
     }
 
-    /// What an error tells of the value.
+    /// The observation that an error implies.
     fn failed(&self, begin: &Operation, end: &Operation) -> Option<RegisterAction> {
         let kind = end.error.as_ref()?.as_sequence()?.first()?.as_keyword()?;
         match (self.mode, kind, begin.f.as_str()) {

@@ -1,4 +1,4 @@
-//! A stack of values that shares what it has in common with the stacks that it came from.
+//! A persistent stack of values, which shares structure with the stacks that it was derived from.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ struct Node {
     before: Stack,
     item: Value,
     len: usize,
-    /// Of all items up to this one.
+    /// The hash of all items up to this one.
     hash: u64,
 }
 
@@ -55,7 +55,7 @@ impl PartialEq for Node {
         if (self.len, self.hash) != (other.len, other.hash) {
             return false;
         }
-        // Not by recursion: there may be more items than the call stack has room for.
+        // Iterate, because recursion could overflow the call stack.
         let (mut a, mut b) = (self, other);
         loop {
             if a.item != b.item {
@@ -81,7 +81,7 @@ impl Hash for Node {
 
 impl Drop for Stack {
     fn drop(&mut self) {
-        // One node after the other, for the same reason.
+        // Drop the nodes one by one, because recursion could overflow the call stack.
         let mut last = self.0.take();
         while let Some(mut node) = last.and_then(|node| Arc::try_unwrap(node).ok()) {
             last = node.before.0.take();

@@ -1,11 +1,11 @@
-//! One object of a map.
+//! The monitor for one object of a map.
 
 use std::fmt::Debug;
 
 use crate::Value;
 use crate::linear::monitor::{Monitor, Timed};
 
-/// Shows the actions on one key, which is all that it is asked about, to that object's monitor.
+/// Strips the key from actions and forwards them to the object's monitor. It is only ever asked about one key.
 #[derive(Debug)]
 pub(super) struct KeyedMonitor<A> {
     monitor: Box<dyn Monitor<A>>,

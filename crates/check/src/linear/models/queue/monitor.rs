@@ -1,20 +1,20 @@
 //! A queue to which no value is enqueued twice, decided in *O(n log n)*.
 //!
-//! Every dequeue then names its enqueue. Write the enqueue of *a* as the interval of events [*eb*, *ee*], its
-//! dequeue as [*db*, *de*]; what never ends does so at infinity, and what is never dequeued is dequeued at
-//! infinity. A value cannot be dequeued before it was enqueued, so *eb* < *de* is necessary, and nothing is
+//! Every dequeue then identifies its enqueue. Write the enqueue of *a* as the interval of events [*eb*, *ee*], its
+//! dequeue as [*db*, *de*]; an operation that never ends ends at infinity, and a value that is never dequeued is
+//! dequeued at infinity. A value cannot be dequeued before it was enqueued, so *eb* < *de* is necessary, and nothing is
 //! lost if the enqueue's end is cut to *de* and the dequeue's beginning is raised to *eb*.
 //!
 //! *a* must come before *b* in the queue if *ee*(*a*) < *eb*(*b*) or *de*(*a*) < *db*(*b*). **An order of the
 //! enqueues and dequeues exists if no two values must come before each other.**
 //!
-//! - Both relations order intervals, and in such an order *a* < *b* and *c* < *d* imply *a* < *d* or *c* <
-//!   *b*. So a circle *a* <E *b* <D *c* <E *d* <D *a* has a circle of two inside: if *a* <E *d* it is that of
-//!   *a* and *d*, else *c* <E *b* and it is that of *b* and *c*. Hence without circles of two some order of
-//!   the values has both.
-//! - Enqueue the values in that order, dequeue them in that order, and each enqueue before its dequeue. Time
-//!   can forbid that only if a dequeue of *a* that ended before the enqueue of *b* began stands behind it;
-//!   but cut and raised intervals give *a* <E *b* then.
+//! - Both relations order intervals, and in such an order *a* < *b* and *c* < *d* imply *a* < *d* or *c* < *b*. So a
+//!   cycle *a* <E *b* <D *c* <E *d* <D *a* contains a cycle of two: if *a* <E *d* it is that of *a* and *d*, else *c*
+//!   <E *b* and it is that of *b* and *c*. Hence without cycles of two some order of the values satisfies both
+//!   relations.
+//! - Enqueue the values in that order, dequeue them in that order, and each enqueue before its dequeue. Time can forbid
+//!   that only if a dequeue of *a* that ended before the enqueue of *b* began is ordered after it; but cut and raised
+//!   intervals give *a* <E *b* then.
 //!
 //! (This is Thomas Henzinger, Ali Sezgin and Viktor Vafeiadis, *Aspect-oriented linearizability proofs*,
 //! CONCUR 2013.)
@@ -26,10 +26,10 @@
 //! follows *db*(*b*) > *t*. A later moment leaves before it whatever was before an earlier one, so that all
 //! these choices agree.
 //!
-//! **Crashed** operations: an enqueue that never ended and whose value no ended dequeue saw only adds to what
-//! must be dequeued, and is left out. Dequeues that crashed may have removed anything. Without them, what
-//! fits an order does so with them. If every value that nobody saw dequeued may be dequeued by any of them,
-//! and still no order fits, none does. Between these two the search decides.
+//! **Crashed** operations: a crashed enqueue whose value no completed dequeue returned only adds to what must be
+//! dequeued, and is left out. Crashed dequeues may have removed anything. If an order fits without them, one fits with
+//! them. If no order fits even when they may remove every value that was not seen dequeued, none does. The search
+//! decides the cases in between.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -79,8 +79,7 @@ struct Item {
     dequeue_end: u64,
 }
 
-/// The items that matter. None if one was dequeued twice, by nobody enqueued, or dequeued before it was
-/// enqueued.
+/// The items that matter. `None` if one was dequeued twice, never enqueued, or dequeued before it was enqueued.
 fn items(calls: &[Timed<'_, QueueAction>]) -> Option<Vec<Item>> {
     let mut items: FxHashMap<&Value, Item> = FxHashMap::default();
     for call in calls {
@@ -100,7 +99,7 @@ fn items(calls: &[Timed<'_, QueueAction>]) -> Option<Vec<Item>> {
                 (item.dequeue_begin, item.dequeue_end) = (call.begin, end);
             }
             (None, Some(_)) => return None,
-            // One that has not ended yet; another one, that has, is the one that happened.
+            // A dequeue that has not ended. If another dequeue of the item has ended, that one took it.
             (Some(item), None) if item.dequeue_end == NEVER => {
                 item.dequeue_begin = item.dequeue_begin.min(call.begin);
             }
@@ -120,12 +119,12 @@ fn items(calls: &[Timed<'_, QueueAction>]) -> Option<Vec<Item>> {
     Some(items)
 }
 
-/// Whether no two items, sorted by the beginning of their enqueue, must come before each other, and there is
-/// a moment for everybody who found the queue empty.
+/// Whether no two items must each precede the other, and every dequeue that found the queue empty has a moment at which
+/// it could be. `items` is sorted by the beginning of the enqueue.
 fn fits<'a>(items: &[Item], empties: impl Iterator<Item = &'a Timed<'a, QueueAction>>) -> bool {
     let mut by_enqueue_end = items.to_vec();
     by_enqueue_end.sort_unstable_by_key(|item| item.enqueue_end);
-    // The latest beginning of the dequeues of those that must be enqueued before the item at hand.
+    // The latest dequeue beginning among the items that must be enqueued before the current one.
     let mut latest_dequeue = 0;
     let mut before = by_enqueue_end.iter().peekable();
     for item in items {
@@ -136,7 +135,7 @@ fn fits<'a>(items: &[Item], empties: impl Iterator<Item = &'a Timed<'a, QueueAct
             return false;
         }
     }
-    // The times at which something is certainly there, one after the other.
+    // The intervals in which the queue is certainly not empty, in order.
     let mut full: Vec<(u64, u64)> = Vec::new();
     for item in by_enqueue_end.iter().filter(|item| item.enqueue_end < item.dequeue_begin) {
         match full.last_mut() {

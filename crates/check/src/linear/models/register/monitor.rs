@@ -8,10 +8,10 @@ use crate::Value;
 use crate::linear::distinct::{DistinctAction, DistinctRegister};
 use crate::linear::monitor::{Monitor, Timed};
 
-/// Gives values numbers and leaves the rest to [`DistinctRegister`], where the argument stands.
+/// Numbers the values and delegates to [`DistinctRegister`], which documents the algorithm.
 ///
-/// Reads that saw only what the value was *not* have no place in it. Without them, what fits no order still
-/// fits none with them; what fits one may not.
+/// Operations that saw only what the value was *not* are left out. If no order fits without them, none fits with them;
+/// if one does, a search must decide.
 #[derive(Debug)]
 pub(super) struct RegisterMonitor {
     initial: Value,

@@ -1,18 +1,17 @@
 //! A set that is read as a whole: every history is decided in time proportional to its size, up to sorting.
 //!
-//! Elements are never removed, so the sets that reads saw grow along any order: sorted by size, each must
-//! include the one before. That puts the operations in *stages*: the reads of the smallest set, the adds of
-//! what is new in the next one, its reads, and so on; last the adds of what no read saw. Operations of one
-//! stage may stand in any order, so that an order exists if no operation ends before one of an earlier stage
-//! begins.
+//! Elements are never removed, so the sets that reads saw grow along any order: sorted by size, each must include the
+//! one before. That puts the operations in *stages*: the reads of the smallest set, the adds of what is new in the next
+//! one, its reads, and so on; last the adds of what no read saw. Operations of one stage may come in any order, so that
+//! an order exists if no operation ends before one of an earlier stage begins.
 //!
-//! An element may be added more than once. Then one add of it must stand in its stage, and the others nowhere
-//! before it. The one that began first is chosen: every other choice asks at least as much of the later
-//! stages, and what is asked of its own end is asked of each add of that element. The others change nothing
-//! and can be inserted: *x* must stand after every operation of the order that ended before it began, and
-//! these lie before all that began after *x* ended, since the order respects time.
+//! An element may be added more than once. Then one add of it must be in its stage, and the others nowhere before it.
+//! The one that began first is chosen: every other choice asks at least as much of the later stages, and what is asked
+//! of its own end is asked of each add of that element. The others change nothing and can be inserted: *x* must come
+//! after every operation of the order that ended before it began, and these lie before all that began after *x* ended,
+//! since the order respects time.
 //!
-//! A crashed add whose element nobody saw is left out. One that was seen never ends.
+//! A crashed add whose element no read saw is left out. One that was seen never ends.
 
 use rustc_hash::FxHashMap;
 
@@ -36,10 +35,10 @@ impl Monitor<SetAction> for SetMonitor {
     }
 }
 
-/// The adds and the reads of what was first seen together.
+/// The adds and the reads of the elements that were first seen together.
 #[derive(Clone, Debug, Default)]
 struct Stage {
-    /// Of the adds that must stand in it, and of the reads.
+    /// Bounds over the adds that must be in this stage, and over its reads.
     adds_latest_begin: u64,
     reads_latest_begin: u64,
     adds_earliest_end: u64,
@@ -55,7 +54,7 @@ impl Stage {
     };
 }
 
-/// Nothing if no order fits.
+/// `None` if no order fits.
 fn is_linearizable(calls: &[Timed<'_, SetAction>]) -> Option<()> {
     let mut numbers: FxHashMap<&Value, usize> = FxHashMap::default();
     for call in calls {
