@@ -1,4 +1,4 @@
-//! What can be wrong with a history of transactions, and which wrong includes which.
+//! The anomalies of transactional histories, and which imply which.
 
 use std::fmt;
 use std::str::FromStr;
@@ -66,7 +66,7 @@ impl Anomaly {
         Self::NAMES[self.0 as usize]
     }
 
-    /// Everything that makes one of these present, these included.
+    /// All anomalies that imply one of these, including themselves.
     pub fn implying(anomalies: impl IntoIterator<Item = Self>) -> Set<Self> {
         static IMPLYING: LazyLock<Closure<Anomaly>> = LazyLock::new(|| {
             let steps = |(one, implied): &(&str, &[&str])| {
@@ -78,7 +78,7 @@ impl Anomaly {
         anomalies.into_iter().map(|anomaly| IMPLYING.of(anomaly)).collect()
     }
 
-    /// The anomaly of this name, for names that the tables of this crate spell.
+    /// Looks up a name that is hard-coded in this crate.
     pub(crate) const fn known(name: &str) -> Self {
         Self(place(Self::NAMES, name))
     }
@@ -133,8 +133,8 @@ impl Member for Anomaly {
 /// Each anomaly with those that it is a special case of.
 #[rustfmt::skip]
 const IMPLICATIONS: &[(&str, &[&str])] = &[
-    // A process does one thing at a time, so that its order is part of the real-time order; and what needs
-    // neither order to be wrong is wrong with them too.
+    // A process does one thing at a time, so process order is part of real-time order. A cycle that needs neither order
+    // is still a cycle with them.
     ("G0",                           &["G1c", "G0-process"]),
     ("G0-process",                   &["G1c-process", "G0-realtime"]),
     ("G0-realtime",                  &["G1c-realtime"]),
@@ -164,14 +164,14 @@ const IMPLICATIONS: &[(&str, &[&str])] = &[
     ("G2-process",                   &["G2-realtime"]),
     ("GSIa",                         &["GSI"]),
     ("GSIb",                         &["GSI"]),
-    // Of two reads that cannot both have happened to one list, one was dirty.
+    // If two reads of one list are incompatible, one of them was dirty.
     ("incompatible-order",           &["G1a"]),
     // A transaction that reads its own later write is a cycle of one.
     ("future-read",                  &["G1c"]),
     ("dirty-update",                 &["G1a"]),
     ("lost-update",                  &["write-skew", "G2-item"]),
     ("write-skew",                   &["G2"]),
-    // What nobody wrote, no committed transaction wrote.
+    // A value that was never written was not written by a committed transaction either.
     ("unwritten-read",               &["G1a"]),
     // Each level of the exact search includes the one before it.
     ("no-monotonic-view-order",      &["no-read-atomic-order"]),

@@ -12,7 +12,7 @@ pub(crate) struct Edge {
     pub(crate) relation: Relation,
 }
 
-/// Transactions that all precede each other, which no order can do. Its vertices are positions in `members`.
+/// Transactions that all precede each other, so that no order fits them. Vertices are positions in `members`.
 pub(crate) struct Component {
     pub(crate) members: Vec<TransactionId>,
     offsets: Vec<u32>,
@@ -20,7 +20,7 @@ pub(crate) struct Component {
 }
 
 impl Component {
-    /// Cuts the edges into one component for each group of transactions; edges between groups fall away.
+    /// Splits the edges into one component per group of transactions, dropping edges between groups.
     pub(crate) fn cut(
         groups: Vec<Vec<TransactionId>>,
         edges: impl Iterator<Item = Edge>,
@@ -64,7 +64,7 @@ impl Component {
         Self { members, offsets, edges }
     }
 
-    /// The same component where each edge keeps only its first relation in this order.
+    /// A copy in which each edge keeps only the relation that comes first in `order`.
     pub(crate) fn with_first_relations(&self, order: &[Relation]) -> Self {
         let first = |&(target, relations): &(u32, Relations)| {
             (target, relations.first(order).map_or(Relations::default(), Relations::from))
@@ -73,8 +73,8 @@ impl Component {
         Self { members: self.members.clone(), offsets: self.offsets.clone(), edges }
     }
 
-    /// The same component without the anti-dependencies between transactions that depend on each other by
-    /// what was written: a cycle that takes such an edge for an anti-dependency is a graver one without it.
+    /// A copy without the anti-dependencies on edges that also have a `ww` or `wr` dependency: a cycle through such an
+    /// edge is more severe when it uses that dependency instead.
     pub(crate) fn without_dominated(&self) -> Self {
         let written = Relations::of(&[Relation::WriteWrite, Relation::WriteRead]);
         let apart = Relations::from(Relation::ReadWrite);
@@ -120,9 +120,8 @@ impl Component {
         Digraph::new(self.len(), || self.edges(allowed)).components()
     }
 
-    /// The part in which no two edges of `apart` follow each other: each vertex stands twice, `vertex` where
-    /// the edge before it was of `base`, and `vertex + len` where it was of `apart`, so that only `base` may
-    /// follow.
+    /// The graph of walks without two consecutive `apart` edges. Each vertex appears twice: as `vertex` after a `base`
+    /// edge, and as `vertex + len` after an `apart` edge, from where only `base` edges lead on.
     pub(crate) fn alternation(&self, base: Relations, apart: Relations) -> Digraph {
         let len = self.len() as u32;
         Digraph::new(self.len() * 2, || {

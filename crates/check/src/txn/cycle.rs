@@ -1,13 +1,13 @@
 //! The search for cycles: which kinds a component holds, and the shortest of each.
 //!
-//! Anomalies are looked for from the gravest to the most subtle, and a kind that another found kind implies
-//! is not looked for. That makes every search exact: where there is no cycle of write dependencies, say, a
-//! cycle of write and read dependencies must have a read dependency, so that "at least one" need not be
-//! asked. What remains are questions of reachability, each answered for the whole component in linear time,
-//! or in one pass per 64 transactions. No search is cut off by a clock.
+//! Anomalies are searched from the most severe to the most subtle, skipping any kind that a kind already found implies.
+//! This makes every search exact. For example, if there is no cycle of write dependencies, a cycle of write and read
+//! dependencies must contain a read dependency, so the search need not require one. The remaining questions are about
+//! reachability, and each is answered for the whole component in linear time, or in one pass per 64 transactions. No
+//! search has a time limit.
 //!
 //! One kind of cycle can be missed, since finding it is NP-hard: a cycle of nonadjacent anti-dependencies in a
-//! component that also holds a cycle without anti-dependencies, with which it shares transactions. The graver
+//! component that also holds a cycle without anti-dependencies, with which it shares transactions. The more severe
 //! cycle is reported in every such case.
 
 use std::collections::BTreeMap;
@@ -22,8 +22,8 @@ use super::transactions::TransactionId;
 /// limit.
 const SHORTENING_EDGES: u64 = 3_000_000;
 
-/// The kinds of cycle by their data dependencies. Each implies those after it up to the next whose cycles
-/// have no anti-dependencies: G0 implies G1c, G-single implies the last two.
+/// The kinds of cycle by their data dependencies. G0 implies G1c. Among the three kinds with anti-dependencies, each
+/// implies the later ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Family {
     G0,
@@ -72,13 +72,13 @@ impl CycleKind {
         })
     }
 
-    /// Whether a cycle of this kind makes one of the other kind redundant.
+    /// Whether a cycle of this kind makes reporting one of the `other` kind redundant.
     pub(crate) fn implies(self, other: Self) -> bool {
         let same_side = (self.family <= Family::G1c) == (other.family <= Family::G1c);
         same_side && self.family <= other.family && self.scope <= other.scope
     }
 
-    /// The kind of a cycle with these relations; none if the data play no part in it.
+    /// The kind of a cycle with these relations. `None` if it has no data dependency.
     pub(crate) fn of(relations: &[Relation]) -> Option<Self> {
         let count = |relation| relations.iter().filter(|&&other| other == relation).count();
         let next = |position: usize| relations[(position + 1) % relations.len()];
@@ -118,7 +118,7 @@ pub(crate) fn shortest_cycle(component: &Component, allowed: Relations) -> Optio
     Some(Search::new(component).through_any(allowed)?.into_iter().map(|step| step.vertex).collect())
 }
 
-/// A step of a cycle: a vertex, and whether the edge that leaves it is taken for an anti-dependency.
+/// A step of a cycle: a vertex, and whether the edge that leaves it is used as an anti-dependency.
 #[derive(Clone, Copy)]
 struct Hop {
     vertex: u32,
@@ -191,8 +191,7 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// A cycle of these relations with exactly one edge that is of `apart`: from where such an edge leads,
-    /// back to where it comes from, over the base alone.
+    /// A cycle with exactly one `apart` edge, closed by a path of `base` edges from its target back to its source.
     fn through_one(&mut self, base: Relations, apart: Relations) -> Option<Vec<Hop>> {
         let component = self.component;
         let alternation = component.alternation(base, apart).components();
@@ -205,7 +204,7 @@ impl<'a> Search<'a> {
         self.close(&closed, base)
     }
 
-    /// A cycle of these relations that has an edge of `apart`, and any number of them.
+    /// A cycle of these relations with at least one `apart` edge.
     fn through_some(&mut self, allowed: Relations, apart: Relations) -> Option<Vec<Hop>> {
         let component = self.component;
         let parts = component.components(allowed);
@@ -214,7 +213,7 @@ impl<'a> Search<'a> {
         self.close(&edges, allowed)
     }
 
-    /// A cycle in which edges of `apart` stand between others of the base.
+    /// A cycle in which `base` edges separate the `apart` edges.
     fn alternating(&mut self, base: Relations, apart: Relations) -> Option<Vec<Hop>> {
         let component = self.component;
         let len = component.len() as u32;
@@ -268,8 +267,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// The edges whose target reaches their source over the base: for 64 targets at a time, in one pass over
-    /// the components of the base against their numbering.
+    /// The edges whose target reaches their source over `base`. Handles 64 targets at a time, in one pass over the
+    /// components of `base` in reverse order of their numbers.
     fn reachable(&self, base: Relations, edges: &[(u32, u32)]) -> Vec<(u32, u32)> {
         let parts = self.component.components(base);
         let mut across: Vec<(u32, u32)> = self
@@ -312,8 +311,8 @@ impl<'a> Search<'a> {
 
     /// The shortest of the cycles that the starts lead to, within the budget.
     ///
-    /// The first start leads to a cycle, except where a graver cycle without anti-dependencies cuts a walk
-    /// short, so that the budget bounds only how short the cycle is.
+    /// The first start yields a cycle, unless a more severe cycle without anti-dependencies cuts the walk short. So the
+    /// budget limits only how short the result is.
     fn shortest<S>(
         &mut self,
         starts: impl IntoIterator<Item = S>,
@@ -331,8 +330,8 @@ impl<'a> Search<'a> {
         best
     }
 
-    /// Gives each step of a cycle its relation: one of the base wherever the edge has one and is not taken
-    /// for an anti-dependency. Runs of edges that time alone orders become one edge.
+    /// Labels each step of a cycle with a relation, preferring `base` unless the edge is used as an anti-dependency.
+    /// Runs of process or real-time edges are merged into one.
     fn name(&self, hops: &[Hop], base: Relations) -> Option<Cycle> {
         let next = |position: usize| hops[(position + 1) % hops.len()].vertex;
         let relation = |(position, hop): (usize, &Hop)| {
@@ -358,8 +357,8 @@ fn is_order(relation: Relation) -> bool {
     matches!(relation, Relation::Process | Relation::RealTime)
 }
 
-/// The closed walk itself if it visits no vertex twice; else the part of it between two visits that still has
-/// an anti-dependency. None if no such part is left.
+/// Reduces a closed walk to a simple cycle by repeatedly keeping the part between two visits of a vertex. `None` if
+/// that part has no anti-dependency.
 fn simple(mut walk: Vec<Hop>) -> Option<Vec<Hop>> {
     let repeated = |walk: &[Hop]| {
         (0..walk.len()).find_map(|first| {
@@ -376,10 +375,10 @@ fn simple(mut walk: Vec<Hop>) -> Option<Vec<Hop>> {
     Some(walk)
 }
 
-/// Calls with each vertex that a vertex leads to.
+/// Calls the callback with each successor of a vertex.
 type Step<'s> = dyn FnMut(u32, &mut dyn FnMut(u32)) + 's;
 
-/// A breadth-first search whose memory is used again by the next.
+/// A breadth-first search that reuses its memory between runs.
 struct Walk {
     parents: Vec<u32>,
     met: Vec<u32>,
@@ -425,7 +424,7 @@ impl Walk {
         self.search(start, limit, budget, |vertex, _| is_goal(vertex), &mut step)
     }
 
-    /// The shortest path from `start` to a vertex that is the last, of at most `limit` vertices.
+    /// The shortest path of at most `limit` vertices from `start` to a vertex that satisfies `is_last`.
     fn search(
         &mut self,
         start: u32,

@@ -12,7 +12,7 @@ const BOX_HALF_HEIGHT_PX: f64 = 26.0;
 /// How many characters of a transaction fit into its box.
 const LABEL_CHARACTERS: usize = 38;
 
-/// The colours of lines and words, on light paper and on dark.
+/// The colours of lines and text, for light and dark themes.
 const STYLE: &str = "<style>\
     .f-text { fill: #1c2330 } .s-muted { stroke: #667085 } .f-muted { fill: #667085 } .f-paper { fill: #ffffff } \
     .f-ww { fill: #c81d5f } .s-ww { stroke: #c81d5f } .f-wr { fill: #2a78b8 } .s-wr { stroke: #2a78b8 } \
@@ -24,9 +24,9 @@ const STYLE: &str = "<style>\
 
 /// Draws a cycle as SVG: the transactions on a circle, each with an arrow to the one it came before.
 ///
-/// The cycle is one of a result's `:anomalies`, with its `:cycle` and `:steps`, so that it can be drawn from a
-/// `results.edn` long after the run. None if the value is not a cycle. What nodes printed is escaped. Browsers that
-/// prefer dark pages show it dark.
+/// `cycle` is an entry of a result's `:anomalies`, with its `:cycle` and `:steps`, so it can be drawn from a
+/// `results.edn` long after the run. Returns `None` if the value is not a cycle. Text from nodes is escaped. The
+/// picture follows the browser's preference for a dark theme.
 ///
 /// ```
 /// use glomers_check::{edn, txn::draw_cycle};
@@ -80,7 +80,7 @@ fn arrow(svg: &mut String, from: (f64, f64), to: (f64, f64), center: (f64, f64),
         None => relation.to_owned(),
     };
     let (start, end) = (at_border(from, to), at_border(to, from));
-    // Arrows bend outwards, so that the two of a cycle of two do not hide each other.
+    // Arrows bend outwards, so that they do not overlap in a cycle of two.
     let middle = ((start.0 + end.0) / 2.0, (start.1 + end.1) / 2.0);
     let along = (end.0 - start.0, end.1 - start.1);
     let length = along.0.hypot(along.1).max(1.0);

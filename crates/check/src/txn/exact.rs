@@ -20,16 +20,15 @@ const ANOMALIES: [(Anomaly, Level, bool); 4] = [
     (Anomaly::NO_CAUSAL_ORDER_PROCESS, Level::Causal, true),
 ];
 
-/// Vector clocks have an entry for each session, and in the worst case there is one for each transaction:
-/// half a gigabyte.
+/// The limit on vector clock entries: half a gigabyte. A clock has an entry per session, and in the worst case every
+/// transaction is its own session.
 const CLOCK_LIMIT: u64 = 1 << 27;
 
-/// Why a verdict is unknown then.
+/// The reason for an unknown verdict beyond that limit.
 pub(super) const TOO_LONG: &str =
     "The history is too long for causal consistency without sessions to be decided.";
 
-/// Reports the prohibited anomalies that are there. False if one was not decided, since the history is too
-/// long.
+/// Reports the prohibited anomalies that are present. Returns false if the history is too long to decide one of them.
 pub(super) fn report<V: InferredOrder>(
     history: &Judged<'_, V>,
     prohibited: Set<Anomaly>,
@@ -56,7 +55,7 @@ pub(super) fn report<V: InferredOrder>(
     is_decided
 }
 
-/// A transaction that saw something of this one, and read a key that it wrote as it was in the beginning.
+/// A transaction that saw one of `writer`'s writes, but read the initial value of a key that `writer` wrote.
 fn torn_reader<V: InferredOrder>(
     history: &Judged<'_, V>,
     ids: &[TransactionId],
@@ -79,7 +78,7 @@ fn torn_reader<V: InferredOrder>(
     })
 }
 
-/// The transactions that may have committed, each process a session, or each transaction one of its own.
+/// The transactions that may have committed, grouped into one session per process or one per transaction.
 struct Grouped {
     sessions: Sessions,
     session_count: u64,

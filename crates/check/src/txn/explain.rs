@@ -1,4 +1,4 @@
-//! Cycles in words and as values: which transaction saw or missed what of which other.
+//! Explains cycles as text and as result values: which transaction saw or missed which write.
 
 use super::cycle::Cycle;
 use super::judged::{InferredOrder, Judged};
@@ -24,7 +24,8 @@ pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> 
     for (position, &(source, target, relation)) in pairs.iter().enumerate() {
         let (one, other) = (format!("T{}", position + 1), format!("T{}", (position + 1) % pairs.len() + 1));
         let (value, reason) = step(history, source, target, relation, (&one, &other));
-        // What the second wrote or read: of an append that the first did not see, that append.
+        // The subject is the value that the second wrote or read. For an append that the first missed, that is the
+        // append.
         if let (Some(key), Some(written)) = (value.get("key"), value.get("value'").or(value.get("value"))) {
             subjects.push(Subject::entry(key, written));
         }

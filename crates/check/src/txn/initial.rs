@@ -6,9 +6,9 @@ use crate::{Operation, Value};
 
 /// The first transaction of a history, where it is known to have written the initial values.
 ///
-/// Without that knowledge it is a transaction like any other, which may come after others, and few anomalies
-/// can be shown. With it, its values are the beginning: leave it out, and let [`InitialTransaction::apply`]
-/// turn reads of them into nil.
+/// Without that knowledge it is an ordinary transaction that may come after others, and few anomalies can be shown.
+/// With it, its values are the initial state: leave the transaction out, and let [`InitialTransaction::apply`] turn
+/// reads of them into nil.
 ///
 /// ```
 /// use glomers_check::{History, txn::InitialTransaction};
@@ -30,7 +30,7 @@ impl InitialTransaction {
     /// Takes the values of a transaction that succeeded.
     ///
     /// # Errors
-    /// A sentence: it did not succeed, or it does anything but write values to keys, each once.
+    /// A message if the transaction did not succeed, or does anything other than write each key once.
     pub fn of(completed: &Operation) -> Result<Self, String> {
         let complain =
             |what: &str| Err(format!("the first operation can't have written the initial values: {what}"));
@@ -52,10 +52,10 @@ impl InitialTransaction {
         Ok(Self { values })
     }
 
-    /// Turns what another transaction read of the initial values into nil.
+    /// Replaces another transaction's reads of initial values with nil.
     ///
     /// # Errors
-    /// A sentence: it writes an initial value again, so that a read of it would say nothing.
+    /// A message if the transaction writes an initial value again, which would make reads of it ambiguous.
     pub fn apply(&self, operation: &mut Operation) -> Result<(), String> {
         let index = operation.index;
         let Some(steps) = operation.value.as_sequence_mut() else { return Ok(()) };

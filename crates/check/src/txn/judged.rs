@@ -1,4 +1,4 @@
-//! A judged history, as explanations and exact levels see it.
+//! A history with its version order, as used by explanations and the exact levels.
 
 use super::relation::Relation;
 use super::transactions::{DataType, TransactionId, Transactions};
@@ -6,12 +6,12 @@ use super::weak::Step;
 use crate::Value;
 use crate::interner::ElementId;
 
-/// The order of versions that a data type shows or lets infer, and what follows from it.
+/// The version order that a data type reveals or allows to infer, and its consequences.
 pub(crate) trait InferredOrder: Sized {
     type Data: DataType;
 
-    /// Why a data dependency is there, between two transactions that are named like this. None only for pairs that
-    /// have no such dependency.
+    /// Explains a data dependency between two transactions, calling them `names`. `None` only if there is no such
+    /// dependency.
     fn detail(
         history: &Judged<'_, Self>,
         source: TransactionId,
@@ -20,7 +20,7 @@ pub(crate) trait InferredOrder: Sized {
         names: (&str, &str),
     ) -> Option<Detail>;
 
-    /// What a transaction read of others, and what it wrote.
+    /// A transaction's reads of other transactions' writes, and its own writes.
     fn steps(history: &Judged<'_, Self>, transaction: TransactionId) -> impl Iterator<Item = Step>;
 
     /// Pairs of transactions of which the first is known to have written a key before the second. Where there are none,
@@ -39,13 +39,13 @@ pub(crate) struct Judged<'a, V: InferredOrder> {
 }
 
 impl<'a, V: InferredOrder> Judged<'a, V> {
-    /// A history of which nothing is assumed.
+    /// A history with no assumed version order.
     pub(crate) fn new(transactions: &'a Transactions<V::Data>, versions: &'a V) -> Self {
         Self { transactions, versions, assumed: &[] }
     }
 }
 
-/// What on which key makes one transaction precede another.
+/// The key and the versions that make one transaction precede another.
 pub(crate) struct Detail {
     pub(crate) key: Value,
     /// The version that the first wrote or read.
@@ -54,6 +54,6 @@ pub(crate) struct Detail {
     pub(crate) next: Option<Value>,
     /// The positions of both micro-operations in their transactions.
     pub(crate) positions: (usize, usize),
-    /// All that in words.
+    /// The explanation in words.
     pub(crate) reason: String,
 }

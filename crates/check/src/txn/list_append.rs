@@ -1,21 +1,20 @@
-//! Transactions over lists, which tell the order of their writes with every read.
+//! Transactions over lists, where every read reveals the order of the writes.
 //!
-//! Operations are `[:append key element]` and `[:r key list]`. Since every element is appended to a key once,
-//! a read of `[1 2 3]` says that 2 followed 1 and 3 followed 2: the version order that other data types keep
-//! to themselves. From it come all three of Adya's dependencies, by the method of Elle (Kingsbury and Alvaro,
-//! VLDB 2020):
+//! Operations are `[:append key element]` and `[:r key list]`. Since every element is appended to a key once, a read of
+//! `[1 2 3]` says that 2 followed 1 and 3 followed 2: the version order, which other data types hide. All three of
+//! Adya's dependencies follow from it, by the method of Elle (Kingsbury and Alvaro, VLDB 2020):
 //!
 //! * `ww` from the transaction that appended an element to the one that appended the next,
 //! * `wr` from the transaction that appended the last element of a list to each that read this list,
 //! * `rw` from each transaction that read a list to the one that appended the next element.
 //!
 //! An element that no read shows came after all those that were shown. What a transaction saw of its own appends says
-//! nothing about their place among those of others. Where several elements were not shown, the order that they may have
-//! had is searched for.
+//! nothing about their place among those of others. If several elements were never shown, the checker searches for a
+//! possible order of them.
 //!
 //! The version orders accumulate while the history is observed, so that only the graph remains for the end:
-//! `O(elements read + edges)`, where a key contributes an edge for each read and each append, and one for
-//! each pair of a read of its last shown version and an append that nobody saw.
+//! `O(elements read + edges)`, where a key contributes an edge for each read and each append, and one for each pair of
+//! a read of its last shown version and an append that no read saw.
 
 mod judged;
 mod lists;
@@ -103,8 +102,8 @@ impl TransactionChecker<Lists> {
         let edges = versions.edges(&self.transactions, self.options.edge_limit)?;
         let found = search::cycles(&self.transactions.spans, &edges, order, self.options.mode, &PREFERENCE);
         found.report(&Judged::new(&self.transactions, &versions), &mut self.report);
-        // Where nothing is wrong, and the order of all versions is known, an order that keeps the dependencies
-        // is one in which the transactions can have been executed, and every weaker level holds.
+        // If no anomaly was found and the order of all versions is known, any order that respects the dependencies is a
+        // valid execution order, and every weaker level holds.
         let have_order = found.have_order
             && self.report.is_empty()
             && (order != Scope::Data || !wanted.contains(Anomaly::NO_CAUSAL_ORDER_PROCESS));
@@ -114,7 +113,7 @@ impl TransactionChecker<Lists> {
         let is_explained = self.decide_orders(&versions, edges, order)
             && (order != Scope::Data || !wanted.contains(Anomaly::NO_CAUSAL_ORDER_PROCESS));
         let judged = Judged::new(&self.transactions, &versions);
-        // Where something else is wrong, that says more.
+        // Skip this if another anomaly was found, since that is more informative.
         if !is_explained
             && !self.report.has_any_of(self.options.prohibited())
             && !exact::report(&judged, wanted, &mut self.report)
@@ -135,7 +134,7 @@ impl TransactionChecker<Lists> {
         }
         known.sort_unstable();
         let Self { transactions, report, .. } = self;
-        // Nobody read them.
+        // No transaction read these appends.
         let readers = Digraph::new(transactions.interner.element_count(), std::iter::empty);
         let question = Question {
             spans: &transactions.spans,
@@ -196,8 +195,8 @@ impl TransactionChecker<Lists> {
         }
     }
 
-    /// Committed reads of these elements, each with the element: `which` is asked once for each list's
-    /// element.
+    /// The committed reads of elements that satisfy `which`, each with the element. `which` is called once per element
+    /// of each list.
     fn committed_reads(&self, which: impl Fn(ElementId) -> bool) -> Vec<(TransactionId, usize, ElementId)> {
         let marked = self.transactions.data.marked(which);
         if marked.is_empty() {

@@ -11,11 +11,10 @@ use crate::Mode;
 
 /// A consistency model, such as `serializable` or `read-committed`.
 ///
-/// The lattice is Elle's, drawn from Adya (*Weak Consistency*), Bailis and others (*Highly Available
-/// Transactions*), Cerone, Bernardi and Gotsman (*A Framework for Transactional Consistency Models with
-/// Atomic Visibility*), Daudjee and Salem (*Lazy Database Replication with Snapshot Isolation*), and
-/// <https://jepsen.io/consistency>. Some models have two names, such as Adya's `PL-3` for `serializable`:
-/// both are read, and the friendlier one is written.
+/// The lattice is Elle's, drawn from Adya (*Weak Consistency*), Bailis and others (*Highly Available Transactions*),
+/// Cerone, Bernardi and Gotsman (*A Framework for Transactional Consistency Models with Atomic Visibility*), Daudjee
+/// and Salem (*Lazy Database Replication with Snapshot Isolation*), and <https://jepsen.io/consistency>. Some models
+/// have two names, such as Adya's `PL-3` for `serializable`: both are parsed, and the friendlier one is printed.
 ///
 /// ```
 /// use glomers_check::txn::Model;
@@ -25,9 +24,8 @@ use crate::Mode;
 /// # Ok::<(), glomers_check::txn::UnknownModel>(())
 /// ```
 ///
-/// Not all of them are decided by themselves. In the strict mode one that is not, such as `PRAM`, is valid
-/// where a stronger one holds (`causal`), invalid where something is found that it forbids, and unknown
-/// otherwise.
+/// Not every model can be decided directly. In strict mode such a model, for example `PRAM`, is valid if a stronger one
+/// (`causal`) holds, invalid if an anomaly that it forbids is found, and unknown otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Model(u8);
 
@@ -39,7 +37,7 @@ pub struct UnknownModel {
     pub name: String,
 }
 
-/// Which models some anomalies rule out.
+/// The models that a set of anomalies rules out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Boundary {
     /// The weakest of them: what a result lists under `:not`.
@@ -49,10 +47,10 @@ pub struct Boundary {
 }
 
 impl Model {
-    /// What Maelstrom checks when nothing else is asked for.
+    /// Maelstrom's default model.
     pub const STRICT_SERIALIZABLE: Self = Self(place(Self::NAMES, "PL-SS"));
 
-    /// Every name that is read as a model, sorted.
+    /// All accepted model names, sorted.
     pub fn names() -> Vec<&'static str> {
         let friendly = CANONICAL_NAMES.iter().map(|(friendly, _)| *friendly);
         Self::NAMES.iter().copied().chain(friendly).collect::<BTreeSet<_>>().into_iter().collect()
@@ -81,7 +79,7 @@ impl Model {
         Self::prohibited_in(Mode::Strict, models)
     }
 
-    /// The same by the lattice of this mode.
+    /// Like `prohibited`, but with the lattice of `mode`.
     pub(crate) fn prohibited_in(mode: Mode, models: impl IntoIterator<Item = Self>) -> Set<Anomaly> {
         let lattice = Lattice::of(mode);
         models.into_iter().map(|model| lattice.prohibited[model.0 as usize]).collect()
@@ -99,7 +97,7 @@ impl Model {
         Self::boundary_in(Mode::Strict, anomalies)
     }
 
-    /// The same by the lattice of this mode.
+    /// Like `boundary`, but with the lattice of `mode`.
     pub(crate) fn boundary_in(mode: Mode, anomalies: impl IntoIterator<Item = Anomaly>) -> Boundary {
         let impossible = Self::ruled_out(mode, anomalies);
         let not = Lattice::of(mode).weakest(impossible);
@@ -124,8 +122,8 @@ impl Model {
             .weakest(DECIDED_MODELS.iter().filter(|decided| decided.implied().contains(self)).collect())
     }
 
-    /// The decided model that clients cannot tell from this one. Of operations on single keys, each of which
-    /// is executed at one moment, transactional models say the same as those of objects.
+    /// The decided model that clients cannot distinguish from this one. For atomic operations on single keys,
+    /// transactional models are equivalent to single-object models.
     pub(crate) fn seen_as(self, are_of_single_keys: bool) -> Self {
         Self::known(match self.canonical_name() {
             "view-serializable" | "1SR" => "serializable",
@@ -136,7 +134,7 @@ impl Model {
         })
     }
 
-    /// The model of this name, friendly or canonical, for names that the tables of this crate spell.
+    /// Looks up a friendly or canonical name that is hard-coded in this crate.
     pub(crate) fn known(name: &str) -> Self {
         let canonical = CANONICAL_NAMES.iter().find(|(friendly, _)| *friendly == name);
         Self(place(Self::NAMES, canonical.map_or(name, |(_, canonical)| canonical)))
@@ -154,7 +152,7 @@ impl FromStr for Model {
 
 impl fmt::Display for Model {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Results have Elle's name for it, and options Maelstrom's, which is the common one.
+        // Results use Elle's name for this model. Options use Maelstrom's, which is the common one.
         formatter.write_str(if *self == Self::STRICT_SERIALIZABLE {
             "strict-serializable"
         } else {
@@ -191,10 +189,10 @@ impl Member for Model {
     }
 }
 
-/// What follows from each model.
+/// The implications and prohibitions of each model.
 struct Lattice {
     implied: Closure<Model>,
-    /// By the places of the models.
+    /// Indexed by model.
     prohibited: Vec<Set<Anomaly>>,
 }
 
@@ -225,7 +223,7 @@ impl Lattice {
         Self { prohibited: (0..Model::NAMES.len() as u8).map(Model).map(prohibited).collect(), implied }
     }
 
-    /// Those that imply none of the others.
+    /// The models that imply none of the others.
     fn weakest(&self, models: Set<Model>) -> Set<Model> {
         models
             .iter()
@@ -234,10 +232,10 @@ impl Lattice {
     }
 }
 
-/// Names, each with others.
+/// Maps each name to a list of names.
 type Table = [(&'static str, &'static [&'static str])];
 
-/// Friendly names, each with the canonical one. Of two friendly names for one model, the first is written.
+/// Friendly names, each with the canonical one. Of two friendly names for one model, the first is printed.
 #[rustfmt::skip]
 const CANONICAL_NAMES: &[(&str, &str)] = &[
     ("consistent-view",                 "PL-2+"),
@@ -297,10 +295,10 @@ const IMPLICATIONS: &Table = &[
     ("PRAM",                        &["monotonic-reads", "monotonic-writes", "read-your-writes"]),
 ];
 
-/// Implications that Elle's lattice leaves out. Maelstrom's verdict is drawn without them.
+/// Implications that Elle's lattice lacks. Compat mode does not use them.
 #[rustfmt::skip]
 const FURTHER_IMPLICATIONS: &Table = &[
-    // Whoever sees something sees what led to it, by sessions or not.
+    // A transaction that sees a write also sees its causes, with or without sessions.
     ("causal",                      &["causal-cerone"]),
     // A transaction that sees a snapshot not older than its process's last transaction sees all that led to
     // it.
@@ -308,7 +306,7 @@ const FURTHER_IMPLICATIONS: &Table = &[
     ("strong-session-serializable", &["sequential"]),
 ];
 
-/// Anomalies that Elle's table leaves out. Maelstrom's verdict is drawn without them.
+/// Prohibitions that Elle's table lacks. Compat mode does not use them.
 #[rustfmt::skip]
 const FURTHER_PROSCRIPTIONS: &Table = &[
     // Committed versions have one order, whatever uncommitted ones were read.
@@ -317,7 +315,8 @@ const FURTHER_PROSCRIPTIONS: &Table = &[
     ("parallel-snapshot-isolation", &["G1", "G-single"]),
 ];
 
-/// The models that hold where nothing is found that they forbid. The others forbid more than is looked for.
+/// The models that hold if no anomaly that they forbid is found. The others also forbid anomalies that are not searched
+/// for.
 const DECIDED: &[&str] = &[
     "read-uncommitted",
     "strong-session-read-uncommitted",
@@ -357,8 +356,8 @@ const PROSCRIPTIONS: &Table = &[
     // Not `internal`, as in Elle's table: another transaction may commit between two steps of one. Read atomic is the
     // first model that forbids it.
     ("read-committed",              &["G1"]),
-    // Adya's histories have neither duplicates nor versions without a total order, so no model of theirs
-    // allows them. The last two are a node that makes things up, which no model allows either.
+    // Adya's histories have neither duplicates nor versions without a total order, so no model of theirs allows them.
+    // `unwritten-read` and `reply-mismatch` mean that a node makes things up, which no model allows either.
     ("read-uncommitted",            &["G0", "duplicate-elements", "cyclic-versions",
                                       "unwritten-read", "reply-mismatch", "append-order"]),
     ("prefix",                      &["internal", "G1a"]),

@@ -25,7 +25,7 @@ pub struct Options {
 }
 
 impl Default for Options {
-    /// Strict serializability, as Maelstrom checks it when nothing else is asked for.
+    /// Strict serializability, which is Maelstrom's default.
     fn default() -> Self {
         Self {
             mode: Mode::Strict,
@@ -50,8 +50,7 @@ impl Options {
         }
     }
 
-    /// What to look for: what is prohibited, and what would be if the models that are not decided were the
-    /// next stronger ones.
+    /// The anomalies to look for: the prohibited ones, plus those prohibited by the next stronger decided models.
     pub(crate) fn wanted(&self) -> Set<Anomaly> {
         match self.mode {
             Mode::Strict => {
@@ -62,8 +61,8 @@ impl Options {
         }
     }
 
-    /// What is prohibited, by the models and by those that decide for them, where the order of all writes matters: a cycle of one
-    /// anti-dependency is.
+    /// The sets of anomalies prohibited by the models and by those that decide for them. Keeps only sets that prohibit
+    /// a cycle with one anti-dependency, for which the order of all writes matters.
     pub(crate) fn needing_order(&self) -> Vec<Set<Anomaly>> {
         let deciding = self.models.iter().flat_map(|model| model.deciding().iter());
         let mut prohibited = vec![self.prohibited()];
@@ -78,15 +77,15 @@ impl Options {
         prohibited
     }
 
-    /// Replaces models by those that clients cannot tell from them.
+    /// Replaces each model with the decided one that clients cannot distinguish from it.
     pub(crate) fn resolve(&mut self, are_of_single_keys: bool) {
         if self.mode == Mode::Strict {
             self.models.iter_mut().for_each(|model| *model = model.seen_as(are_of_single_keys));
         }
     }
 
-    /// Where nothing was found that is prohibited: why this does not show that the models hold, if it does
-    /// not.
+    /// Explains why the absence of prohibited anomalies does not prove that the models hold. `None` if it does prove
+    /// it.
     pub(crate) fn undecided(&self, found: Set<Anomaly>) -> Option<String> {
         let undecided = |model: &Model| {
             let broken = |stronger: Model| {

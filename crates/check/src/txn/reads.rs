@@ -1,4 +1,4 @@
-//! Reads of what no transaction may see, found without any graph.
+//! Forbidden reads, found without a graph.
 
 use rustc_hash::FxHashSet;
 
@@ -60,7 +60,7 @@ impl<D: DataType> Transactions<D> {
         })
     }
 
-    /// A read that is wrong. The sentence goes on with the fault, and the results with these entries.
+    /// Builds the case for a wrong read. `fault` completes the sentence, and `entries` extend the results.
     pub(crate) fn wrong_read(
         &self,
         reader: TransactionId,
@@ -90,7 +90,7 @@ impl<D: DataType> Transactions<D> {
         });
     }
 
-    /// Reports the replies that do not answer what was asked.
+    /// Reports the replies that do not match their requests.
     pub(crate) fn report_mismatches(&self, report: &mut Report) {
         for mismatch in &self.mismatches {
             let span = self.span(mismatch.transaction);
@@ -113,7 +113,8 @@ impl<D: DataType> Transactions<D> {
         }
     }
 
-    /// Reports a read of an element that nobody tried to write. Returns why that is in doubt, if it is.
+    /// Reports a read of an element that no transaction tried to write. If that is uncertain, returns the reason
+    /// instead.
     pub(crate) fn report_unwritten(
         &self,
         report: &mut Report,
@@ -157,7 +158,7 @@ impl<D: DataType> Transactions<D> {
             let writer_name = Piece::operation(writer_index);
             let fault = text!("and so saw the {} of {}, {fault}", &element, writer_name);
             let subjects = vec![Subject::entry(&key, &element)];
-            // Of a register the micro-operation names it.
+            // For a register, the micro-operation already names the element.
             let element = D::IS_LIST.then_some(("element", element));
             let entries = [("writer", self.operation_value(writer))].into_iter().chain(element);
             let case = self.wrong_read(reader, position, fault, entries);

@@ -4,8 +4,8 @@ use std::fmt;
 
 /// One reason why a transaction precedes another.
 ///
-/// The first three are the dependencies of Adya's direct serialization graph (*Weak Consistency*, MIT 1999,
-/// section 3.1); the other two come from when and by whom the transactions were executed.
+/// The first three are the dependencies of Adya's direct serialization graph (*Weak Consistency*, MIT 1999, section
+/// 3.1); the other two come from process order and real-time order.
 ///
 /// ```
 /// use glomers_check::txn::Relation;
@@ -41,7 +41,7 @@ impl Relation {
         }
     }
 
-    /// The relation of this name.
+    /// Parses the name of a relation.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|relation| relation.name() == name)
     }

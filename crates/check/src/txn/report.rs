@@ -14,9 +14,9 @@ const CASE_LIMIT: usize = 64;
 
 /// One occurrence of an anomaly.
 pub(crate) struct Case {
-    /// What the results map shows.
+    /// The entry in the results map.
     pub(crate) value: Value,
-    /// What a person reads.
+    /// The explanation for the user.
     pub(crate) text: Text,
     /// The indices of the operations that the sentence is about.
     pub(crate) operations: Vec<u64>,
@@ -25,7 +25,7 @@ pub(crate) struct Case {
 }
 
 impl Case {
-    /// What stands in front of a case where it is a finding.
+    /// The prefix of a case's finding.
     pub(super) fn label(anomaly: &str) -> String {
         format!("{anomaly}: ")
     }
@@ -39,12 +39,12 @@ pub(crate) struct Cases {
 }
 
 impl Cases {
-    /// None so far. The results show this many at most.
+    /// An empty list that shows at most `limit` cases.
     pub(crate) fn up_to(limit: usize) -> Self {
         Self { limit, count: 0, shown: Vec::new() }
     }
 
-    /// Counts a case. It is only built while there is room for it.
+    /// Counts a case. `case` is called only if there is room to show it.
     pub(crate) fn add(&mut self, case: impl FnOnce() -> Case) {
         self.count += 1;
         if self.shown.len() < self.limit {
@@ -52,7 +52,7 @@ impl Cases {
         }
     }
 
-    /// The first of them in words, and how many more there are of the anomaly.
+    /// Findings for the first few cases, and one that counts the rest.
     pub(crate) fn findings(&self, anomaly: &str) -> Vec<Finding> {
         let finding = |case: &Case| {
             let text = text!("{}{}", Case::label(anomaly), &case.text);
@@ -70,7 +70,7 @@ impl Cases {
         findings
     }
 
-    /// What the results show.
+    /// The values of the shown cases.
     pub(crate) fn into_values(self) -> Vec<Value> {
         self.shown.into_iter().map(|case| case.value).collect()
     }
@@ -83,7 +83,7 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// Adds a case. It is only built while there is room for it.
+    /// Adds a case. `case` is called only if there is room to show it.
     pub(crate) fn add(&mut self, anomaly: Anomaly, case: impl FnOnce() -> Case) {
         self.found.entry(anomaly).or_insert_with(|| Cases::up_to(CASE_LIMIT)).add(case);
     }
@@ -103,7 +103,7 @@ impl Report {
         self.anomalies().any(|anomaly| anomalies.contains(anomaly))
     }
 
-    /// The anomalies that the verdict reports, the gravest first.
+    /// The anomalies that the verdict reports, the most severe first.
     fn by_gravity(&self, options: &Options) -> Vec<(Anomaly, &Cases)> {
         let prohibited = options.prohibited();
         let all = self.found.iter().map(|(anomaly, cases)| (*anomaly, cases));
@@ -115,7 +115,7 @@ impl Report {
         reported
     }
 
-    /// Judges what was found by what was promised; unknown, for this reason, where nothing is wrong.
+    /// Like `verdict`, but a valid verdict becomes unknown if `undecided` gives a reason.
     pub(crate) fn verdict_unless(self, undecided: Option<String>, options: &Options) -> Verdict {
         let verdict = self.verdict(options);
         match undecided {
@@ -124,7 +124,7 @@ impl Report {
         }
     }
 
-    /// Judges what was found by what was promised.
+    /// Compares the anomalies found with those that `options` prohibits.
     fn verdict(self, options: &Options) -> Verdict {
         let prohibited = options.prohibited();
         let findings: Vec<Finding> = self

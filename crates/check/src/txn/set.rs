@@ -1,23 +1,23 @@
-//! Sets of consistency models, and of anomalies. There are few of either, so that a set is one number.
+//! Sets of consistency models, and of anomalies. There are few of either, so a set is a bitmask.
 
 use std::fmt;
 use std::marker::PhantomData;
 
 use crate::name::are_equal;
 
-/// What a [`Set`] can hold: one of at most 128 things with names.
+/// An element of a [`Set`]: one of at most 128 named values.
 pub trait Member: Copy + PartialEq + fmt::Debug {
-    /// The names of all there are, in ascending order.
+    /// The names of all values, in ascending order.
     const NAMES: &'static [&'static str];
 
-    /// The one whose name stands at this place.
+    /// The value at this index of `NAMES`.
     fn at(place: u8) -> Self;
 
-    /// Where its name stands.
+    /// The value's index in `NAMES`.
     fn place(self) -> u8;
 }
 
-/// Where a name stands among these. Where that is a constant, a name that is not there does not compile.
+/// The index of `name` in `names`. In a constant, an unknown name is a compile error.
 pub(super) const fn place(names: &[&str], name: &str) -> u8 {
     let mut place = 0;
     while !are_equal(names[place], name) {
@@ -39,7 +39,7 @@ impl<T: Member> Set<T> {
         Self { bits, members: PhantomData }
     }
 
-    /// Whether this is one of them.
+    /// Whether the set contains `member`.
     pub fn contains(self, member: T) -> bool {
         self.intersects(member.into())
     }
@@ -49,7 +49,7 @@ impl<T: Member> Set<T> {
         (0..T::NAMES.len() as u8).filter(move |place| self.bits >> place & 1 == 1).map(T::at)
     }
 
-    /// All that there are.
+    /// The set of all values.
     pub(crate) fn all() -> Self {
         (0..T::NAMES.len() as u8).map(T::at).collect()
     }
@@ -85,7 +85,7 @@ impl<T: Member> FromIterator<T> for Set<T> {
     }
 }
 
-/// All that is in one of the sets.
+/// The union of the sets.
 impl<T: Member> FromIterator<Self> for Set<T> {
     fn from_iter<I: IntoIterator<Item = Self>>(sets: I) -> Self {
         sets.into_iter().fold(Self::default(), Self::union)
@@ -98,7 +98,7 @@ impl<T: Member> fmt::Debug for Set<T> {
     }
 }
 
-/// What follows from each of all there are: itself, and all that any number of these steps lead to.
+/// The reflexive transitive closure of a relation.
 pub(super) struct Closure<T>(Vec<Set<T>>);
 
 impl<T: Member> Closure<T> {

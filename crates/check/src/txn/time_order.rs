@@ -1,4 +1,4 @@
-//! The orders that come from when and by whom transactions were executed.
+//! Process order and real-time order.
 
 use rustc_hash::FxHashMap;
 
@@ -6,7 +6,7 @@ use super::graph::NO_VERTEX;
 use super::transactions::{Span, TransactionId};
 use crate::{Mode, OperationKind, Process};
 
-/// The real-time order of a whole history with one edge or two a transaction.
+/// The real-time order of a whole history with one or two edges per transaction.
 ///
 /// Time is cut into epochs: a new one begins with the first invocation after a completion. Every transaction
 /// that completed in an epoch precedes all that were invoked in a later one, so that a vertex per epoch
@@ -74,8 +74,8 @@ impl Epochs {
 
 /// Real-time edges among these transactions: enough of them that every other one follows.
 ///
-/// A transaction is linked to those invoked after its completion, until one of these has completed. That
-/// leaves at most as many edges a transaction as there are clients: `O(n · concurrency)`.
+/// A transaction is linked to those invoked after its completion, until one of these has completed. That leaves at most
+/// as many edges per transaction as there are clients: `O(n · concurrency)`.
 pub(crate) fn real_time_edges(
     spans: &[Span],
     members: &[TransactionId],

@@ -1,4 +1,4 @@
-//! What the checkers of transactions have in common: the history, what is wrong with it, and the verdict.
+//! The part shared by the transaction checkers: the history, its anomalies and the verdict.
 
 use super::anomaly::Anomaly;
 use super::options::Options;
@@ -16,7 +16,7 @@ pub(super) struct TransactionChecker<D: DataType> {
     pub(super) transactions: Transactions<D>,
     pub(super) report: Report,
     pub(super) updates: Updates<D::Observed>,
-    /// Why a history in which nothing is wrong cannot be called valid.
+    /// The reason why a history without anomalies still cannot be called valid.
     pub(super) undecided: Option<String>,
     /// Whether some orders of the writes were not tried.
     pub(super) is_cut_short: bool,
@@ -34,7 +34,7 @@ impl<D: DataType<Observed: Ord>> TransactionChecker<D> {
         }
     }
 
-    /// Takes in an entry of the history. Returns the transaction that it commits, if any.
+    /// Processes an entry of the history. Returns the transaction that it commits, if any.
     pub(super) fn observe(&mut self, operation: &Operation) -> Option<TransactionId> {
         let transaction = self.transactions.observe(operation)?;
         if !self.transactions.is_ok(transaction) {
@@ -51,7 +51,8 @@ impl<D: DataType<Observed: Ord>> TransactionChecker<D> {
         }
     }
 
-    /// What is prohibited where the order of all writes matters, as far as it was not found yet.
+    /// The sets of prohibited anomalies for which the order of all writes matters, except those with a member already
+    /// found.
     pub(super) fn prohibited_orders(&self) -> Vec<Set<Anomaly>> {
         let mut prohibited = self.options.needing_order();
         prohibited.retain(|set| !self.report.has_any_of(*set));

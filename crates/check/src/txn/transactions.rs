@@ -10,7 +10,7 @@ use crate::{Mode, Name, Operation, OperationKind, Process, Value};
 /// The number of a transaction, in the order in which transactions ended.
 pub(crate) type TransactionId = u32;
 
-/// One step of a transaction. `R` is what a read observed, as the data type tells it.
+/// One step of a transaction. `R` is what a read observed, in the data type's representation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MicroOperation<R> {
     pub(crate) key: KeyId,
@@ -20,11 +20,11 @@ pub(crate) struct MicroOperation<R> {
 /// What a micro-operation did.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Action<R> {
-    /// It read this.
+    /// A read with this result.
     Read(R),
-    /// It was to read, and what it saw is unknown.
+    /// A read whose result is unknown.
     ReadUnknown,
-    /// It wrote or appended this element.
+    /// A write or an append of this element.
     Write(ElementId),
 }
 
@@ -39,7 +39,8 @@ pub(crate) trait DataType {
 
     /// Whether a read can have observed this.
     fn is_observable(value: &Value) -> bool;
-    /// Takes in what a read observed, which [`DataType::is_observable`], after the transaction's `own` writes to the key.
+    /// Records a read's value, which must satisfy [`DataType::is_observable`]. `own` holds the transaction's earlier
+    /// writes to the key.
     fn observe(
         &mut self,
         interner: &mut Interner,
@@ -51,7 +52,7 @@ pub(crate) trait DataType {
     fn value(&self, interner: &Interner, key: KeyId, observed: Self::Observed, own: &[ElementId]) -> Value;
 }
 
-/// When and by whom a transaction was executed.
+/// The process, the outcome and the times of a transaction.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Span {
     pub(crate) process: Process,
@@ -68,7 +69,7 @@ pub(crate) struct Span {
     pub(crate) first: u32,
 }
 
-/// A reply that is not an answer to what was asked.
+/// A reply that does not match its request.
 #[derive(Clone, Debug)]
 pub(crate) struct Mismatch {
     pub(crate) transaction: TransactionId,
@@ -103,7 +104,7 @@ pub(crate) enum Unusable {
 
 /// An invoked transaction that has not completed.
 struct Pending {
-    /// Whether the history leaves out what was asked for: the reply says it.
+    /// Whether the invocation lacks its steps, which then come from the reply.
     is_blank: bool,
     index: u64,
     time_ns: u64,
@@ -121,18 +122,18 @@ pub(crate) struct Transactions<D: DataType> {
     pub(crate) spans: Vec<Span>,
     pub(crate) mismatches: Vec<Mismatch>,
     pub(crate) unusable: Option<Unusable>,
-    /// Whether a completion without an invocation was seen: its index.
+    /// The index of a completion without an invocation, if there was one.
     pub(crate) without_invocation: Option<u64>,
-    /// What the completions of some transactions say went wrong.
+    /// The errors in the completions that have one.
     errors: FxHashMap<TransactionId, Value>,
     micro_operations: Vec<MicroOperation<D::Observed>>,
     pending: FxHashMap<Process, Pending>,
-    /// Lists of steps whose transactions have completed, to be filled again.
+    /// Step buffers of completed transactions, kept for reuse.
     unused: Vec<Vec<Asked>>,
     invoked_writes: Vec<bool>,
     pub(crate) mode: Mode,
     events: u32,
-    /// Whether a transaction of unknown outcome wrote what the history leaves out.
+    /// Whether the history lacks the writes of some transaction of unknown outcome.
     pub(crate) lost_writes: bool,
 }
 
@@ -186,7 +187,7 @@ impl<D: DataType> Transactions<D> {
         })
     }
 
-    /// Takes in an entry of the history. Returns the transaction that it completes, if any.
+    /// Processes an entry of the history. Returns the transaction that it completes, if any.
     pub(crate) fn observe(&mut self, operation: &Operation) -> Option<TransactionId> {
         if !operation.is_client() || self.unusable.is_some() {
             return None;
@@ -204,7 +205,7 @@ impl<D: DataType> Transactions<D> {
         })
     }
 
-    /// Ends the history: what was invoked and never completed may have happened or not. Upstream ignores it.
+    /// Ends the history. Transactions that never completed get an unknown outcome; upstream ignores them.
     pub(crate) fn finish(&mut self) {
         let mut open: Vec<(Process, Pending)> = self.pending.drain().collect();
         if self.mode == Mode::Compat {
@@ -292,8 +293,8 @@ impl<D: DataType> Transactions<D> {
             return Ok(transaction);
         };
         self.lost_writes |= pending.is_blank && operation.kind == OperationKind::Info;
-        // What a client that gave up wrote down is not to be trusted more than what it asked for, and a reply
-        // to something else says nothing about what was asked.
+        // Use the request if the client gave up, since its completion is no more reliable, or if the reply does not
+        // match it.
         if operation.kind != OperationKind::Ok {
             self.record_asked(&pending.steps);
         } else if !self.record_reply(&operation.value, &pending.steps) {
@@ -309,7 +310,7 @@ impl<D: DataType> Transactions<D> {
         Ok(transaction)
     }
 
-    /// Records what was asked for; what was read is unknown.
+    /// Records the requested steps, with unknown read results.
     fn record_asked(&mut self, asked: &[Asked]) {
         self.micro_operations.extend(asked.iter().map(|&(key, element)| MicroOperation {
             key,
@@ -317,7 +318,7 @@ impl<D: DataType> Transactions<D> {
         }));
     }
 
-    /// Records what a reply says. False if it does not answer what was asked.
+    /// Records the steps of a reply. Returns false if it does not match the request.
     fn record_reply(&mut self, reply: &Value, asked: &[Asked]) -> bool {
         let Some(steps) = steps_of(reply).filter(|steps| steps.len() == asked.len()) else { return false };
         for (step, &asked) in steps.iter().zip(asked) {
@@ -329,7 +330,7 @@ impl<D: DataType> Transactions<D> {
         true
     }
 
-    /// Records a completion as it stands.
+    /// Records a completion as it is.
     fn record(&mut self, operation: &Operation) -> Result<(), Unusable> {
         for step in steps_of(&operation.value).ok_or_else(|| not_transaction::<D>(operation))? {
             let (key, element) = self.parse(step).ok_or_else(|| not_transaction::<D>(operation))?;
@@ -349,7 +350,7 @@ impl<D: DataType> Transactions<D> {
         Ok(())
     }
 
-    /// Takes in a read of the transaction that is being recorded.
+    /// Records a read of the current transaction.
     fn observe_read(&mut self, key: KeyId, value: &Value) -> D::Observed {
         let first = self.spans.last().map_or(0, |span| span.first as usize);
         let own = if D::IS_LIST && self.mode == Mode::Strict {
@@ -360,8 +361,7 @@ impl<D: DataType> Transactions<D> {
         self.data.observe(&mut self.interner, key, value, &own)
     }
 
-    /// The key of a micro-operation and, if it writes, the element. None if it is not a micro-operation of
-    /// the type.
+    /// The key of a micro-operation and, if it writes, the element. `None` if it is not a micro-operation of the type.
     fn parse(&mut self, step: &Value) -> Option<Asked> {
         let parts = step.as_sequence()?;
         let (function, key) = (parts.first()?, parts.get(1)?);
@@ -422,7 +422,7 @@ pub(crate) fn own_writes<R>(steps: &[MicroOperation<R>], key: KeyId) -> Vec<Elem
     written.collect()
 }
 
-/// What a read says that it saw; EDN histories may leave it out.
+/// The value in a read step. EDN histories may omit it.
 fn observed(step: &Value) -> &Value {
     step.as_sequence().and_then(|step| step.get(2)).unwrap_or(&Value::Nil)
 }

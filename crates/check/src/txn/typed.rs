@@ -8,23 +8,22 @@ use super::{Anomaly, Case, ListAppend, Model, Options, RwRegister, VersionOrders
 use crate::linear::Misuse;
 use crate::{Checker, Finding, Guarded, History, Operation, OperationKind, Validity, Value};
 
-/// A step of a transaction on lists: keys and elements are whatever a [`Value`] can be made from. Each
-/// element is appended once to a key at most.
+/// A step of a transaction on lists. Keys and elements can be anything that converts to a [`Value`]. Each element may
+/// be appended to a key at most once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ListStep<K, E> {
     /// Appends an element to the list of a key.
     Append(K, E),
-    /// Reads the list of a key: all elements, in order. What a transaction read that did not succeed is not
-    /// looked at.
+    /// Reads the list of a key: all elements, in order. Reads of unsuccessful transactions are ignored.
     Read(K, Vec<E>),
 }
 
-/// A step of a transaction on registers. Each value is written once to a key at most.
+/// A step of a transaction on registers. Each value may be written to a key at most once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegisterStep<K, V> {
     /// Writes a value.
     Write(K, V),
-    /// Reads a value; none where nothing was written before.
+    /// Reads a value; `None` if nothing was written before.
     Read(K, Option<V>),
 }
 
@@ -37,9 +36,9 @@ mod sealed {
     use super::{Checker, Options, Value};
 
     pub trait Step {
-        /// The step as it was asked for, and as it was answered.
+        /// The step's value in the invocation and in the completion.
         fn values(self) -> (Value, Value);
-        /// What decides transactions of such steps.
+        /// The checker for transactions of these steps.
         fn checker(options: Options) -> Box<dyn Checker>;
     }
 }
@@ -84,11 +83,10 @@ fn read(key: Value, seen: Value) -> (Value, Value) {
     (step("r", key.clone(), Value::Nil), step("r", key, seen))
 }
 
-/// Transactions of clients, as they were executed. They are numbered from 0, in the order in which they are
-/// recorded.
+/// Records the transactions of clients. They are numbered from 0, in the order in which they are recorded.
 ///
-/// A client executes one transaction at a time, and session guarantees are about their order. All times are
-/// of one clock, in any unit.
+/// A client executes one transaction at a time, and session guarantees refer to that order. All times come from one
+/// clock, in any unit.
 ///
 /// ```
 /// use glomers_check::txn::{ListStep::{Append, Read}, Transactions};
@@ -122,16 +120,16 @@ impl<S> Default for Transactions<S> {
 }
 
 impl<S: Step> Transactions<S> {
-    /// No transactions yet.
+    /// Creates an empty record.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A transaction was committed within this time. A transaction that begins at the time at which another
-    /// ends overlaps it. Returns its number.
+    /// Records a transaction that committed within `time`, and returns its number. A transaction that begins exactly
+    /// when another ends overlaps it.
     ///
     /// # Errors
-    /// The time ends before it begins.
+    /// The interval ends before it begins.
     pub fn ok(
         &mut self,
         client: u64,
@@ -141,10 +139,10 @@ impl<S: Step> Transactions<S> {
         self.push(client, &time, OperationKind::Ok, steps)
     }
 
-    /// A transaction was aborted, and has no effect. Returns its number.
+    /// Records a transaction that aborted and has no effect, and returns its number.
     ///
     /// # Errors
-    /// The time ends before it begins.
+    /// The interval ends before it begins.
     pub fn fail(
         &mut self,
         client: u64,
@@ -154,9 +152,9 @@ impl<S: Step> Transactions<S> {
         self.push(client, &time, OperationKind::Fail, steps)
     }
 
-    /// The outcome of a transaction is unknown: it may be committed at any time after its beginning, or
-    /// never. What the client does afterwards counts as the work of another client, since their order is
-    /// unknown. Returns its number.
+    /// Records a transaction of unknown outcome, and returns its number. It may commit at any time after its beginning,
+    /// or never. The client's later transactions count as those of a new client, since they may come before or after
+    /// it.
     pub fn info(&mut self, client: u64, begin: u64, steps: impl IntoIterator<Item = S>) -> usize {
         self.executed.push(Executed { client, begin, end: None, steps: steps.into_iter().collect() });
         self.executed.len() - 1
@@ -177,8 +175,7 @@ impl<S: Step> Transactions<S> {
         Ok(self.executed.len() - 1)
     }
 
-    /// Decides whether the transactions are isolated as the model promises. Costs what [`ListAppend`] and
-    /// [`RwRegister`] do.
+    /// Decides whether the transactions satisfy `model`. The cost is that of [`ListAppend`] or [`RwRegister`].
     ///
     /// # Errors
     /// A client had two transactions under way at once.
@@ -208,7 +205,7 @@ impl<S: Step> Transactions<S> {
 
     /// The operations in order of time, and the number of the transaction to which each belongs.
     fn into_history(self) -> Result<(History, BTreeMap<u64, usize>), Misuse> {
-        // Begins before ends at the same time, so that transactions that touch overlap.
+        // At equal times, beginnings sort before ends, so that transactions that touch overlap.
         let mut events: Vec<(u64, bool, usize)> = Vec::new();
         for (number, executed) in self.executed.iter().enumerate() {
             events.push((executed.begin, false, number));
@@ -286,7 +283,7 @@ pub struct Occurrence {
 }
 
 impl Occurrence {
-    /// What a finding is about, if that is an anomaly of some transactions and no remark on the whole.
+    /// The occurrence that a finding describes. `None` unless it is an anomaly of specific transactions.
     fn of(finding: &Finding, numbers: &BTreeMap<u64, usize>) -> Option<Self> {
         let anomaly: Anomaly = finding.kind.as_ref()?.parse().ok()?;
         let mut transactions: Vec<usize> =
@@ -305,18 +302,18 @@ impl Isolation {
         self.validity
     }
 
-    /// Whether no anomaly was found that the model forbids, and some could have been.
+    /// Whether no forbidden anomaly was found, in a history that could have shown one.
     pub fn is_valid(&self) -> bool {
         self.validity == Validity::Valid
     }
 
-    /// The gravest anomalies first, at most three of each kind.
+    /// The most severe anomalies first, at most three of each kind.
     pub fn occurrences(&self) -> &[Occurrence] {
         &self.occurrences
     }
 }
 
-/// All that there is to say, a line each.
+/// Prints the findings, one per line.
 impl fmt::Display for Isolation {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.sentences.is_empty() {

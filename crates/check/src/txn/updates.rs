@@ -19,7 +19,7 @@ impl<R> Default for Updates<R> {
 }
 
 impl<R: Copy + Ord> Updates<R> {
-    /// Takes in a committed transaction: for each key that it first read and then wrote, the version it read.
+    /// Records a committed transaction: for each key that it read and then wrote, the version that it read.
     pub(crate) fn observe(&mut self, transaction: TransactionId, steps: &[MicroOperation<R>]) {
         for (position, step) in steps.iter().enumerate() {
             let Action::Write(_) = step.action else { continue };
@@ -36,7 +36,7 @@ impl<R: Copy + Ord> Updates<R> {
         }
     }
 
-    /// Leaves out the updates of versions that are not these.
+    /// Keeps only the updates of versions that satisfy `is_kept`.
     pub(crate) fn retain(&mut self, is_kept: impl Fn(R) -> bool) {
         self.updates.retain(|&(_, observed, _)| is_kept(observed));
     }

@@ -1,23 +1,23 @@
 //! Read committed, monotonic atomic view, read atomic and causal consistency, decided exactly.
 //!
-//! These levels do not ask for one order of versions that all clients agree on, so that the search for
-//! cycles under an inferred order misses some violations. Each level is a rule about a commit order of all
-//! transactions that contains the order of each session and comes after what each transaction read (Biswas
-//! and Enea, *On the Complexity of Checking Transactional Consistency*, OOPSLA 2019). Say that T3 reads x
-//! from T1, and that T2 writes x too. Then T2 must have committed before T1 if,
+//! These levels do not require one version order that all clients agree on, so the search for cycles under an inferred
+//! order misses some violations. Each level is a rule about a commit order of all transactions that contains the order
+//! of each session and puts each transaction after those it read from (Biswas and Enea, *On the Complexity of Checking
+//! Transactional Consistency*, OOPSLA 2019). Say that T3 reads x from T1, and that T2 writes x too. Then T2 must have
+//! committed before T1 if,
 //!
 //! * for **monotonic atomic view**, T3 had read something of T2's before,
 //! * for **read atomic**, T3 reads anything of T2's, or T2 comes before T3 in its session,
 //! * for **causal consistency**, T2 comes before T3 by any chain of sessions and reads.
 //!
-//! Biswas and Enea call the first of these read committed. It is stronger than Adya's (PL-2), which lets a
-//! transaction go back behind another that it has read from; Bailis and others call it monotonic atomic view.
-//! **Read committed** here is Adya's: no demands, but that reads do not go in circles. **Causal consistency**
-//! is causal convergence: all agree on one order of concurrent writes, as they need not in causal memory.
+//! Biswas and Enea call the first of these read committed. It is stronger than Adya's (PL-2), which lets a transaction
+//! read versions older than those of another that it has read from; Bailis and others call it monotonic atomic view.
+//! **Read committed** here is Adya's: it only requires that the reads-from relation has no cycle. **Causal
+//! consistency** is causal convergence: unlike in causal memory, all sessions agree on one order of concurrent writes.
 //!
-//! The level holds just if these demands have no cycle. As AWDIT does (Møldrup and Pavlogiannis, *AWDIT: An
-//! Optimal Weak Database Isolation Tester*, PLDI 2025, arXiv 2504.06975), only demands that others do not
-//! follow from are built: `O(n^1.5)` for the first two of them in a history of `n` steps, `O(n·k·log n)` for
+//! The level holds exactly if these ordering constraints ("demands") have no cycle. As AWDIT does (Møldrup and
+//! Pavlogiannis, *AWDIT: An Optimal Weak Database Isolation Tester*, PLDI 2025, arXiv 2504.06975), only demands that do
+//! not follow from others are built: `O(n^1.5)` for the first two levels in a history of `n` steps, `O(n·k·log n)` for
 //! causal consistency with `k` sessions.
 //!
 //! ```
@@ -60,8 +60,8 @@ use super::relation::Relation;
 /// An isolation level that is decided exactly, the weakest first; each includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
-    /// Reads see what was committed and is final, and no two transactions see what the other wrote, directly
-    /// or by others: Adya's PL-2. Sessions do not count.
+    /// Reads see only committed, final writes, and no two transactions see each other's writes, directly or indirectly:
+    /// Adya's PL-2. Sessions are ignored.
     ReadCommitted,
     /// Once a transaction has read from another one, its later reads miss none of that one's writes.
     MonotonicAtomicView,
@@ -78,7 +78,7 @@ impl Level {
 }
 
 impl From<Level> for Model {
-    /// The consistency model of this name. Of the models only `causal` asks for the order of sessions.
+    /// The consistency model of the same name. Only `causal` takes session order into account.
     fn from(level: Level) -> Self {
         Self::known(match level {
             Level::ReadCommitted => "read-committed",
@@ -100,21 +100,21 @@ impl fmt::Display for Level {
     }
 }
 
-/// One step of a transaction. Nobody writes the same value to a key twice.
+/// One step of a transaction. No value may be written twice to one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A read of a key that saw this value; none if it saw that nothing had been written.
+    /// A read of a key.
     Read {
-        /// Where.
+        /// The key.
         key: u64,
-        /// What.
+        /// The value seen; `None` if nothing had been written.
         value: Option<u64>,
     },
-    /// A write of this value to a key.
+    /// A write to a key.
     Write {
-        /// Where.
+        /// The key.
         key: u64,
-        /// What.
+        /// The value written.
         value: u64,
     },
 }
@@ -133,8 +133,8 @@ pub struct Sessions {
 /// Why a level does not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Violation {
-    /// A transaction's read is wrong whatever the order: it contradicts the transaction's own steps, or saw
-    /// what nobody wrote, what its writer overwrote, or what the transaction itself wrote only later.
+    /// A transaction's read is wrong whatever the order: it contradicts the transaction's own steps, or saw a value
+    /// that was never written, that its writer overwrote, or that the transaction itself wrote only later.
     Read {
         /// The reader.
         transaction: usize,
@@ -159,7 +159,7 @@ impl Sessions {
         self.sessions.push(self.transactions.len());
     }
 
-    /// Adds a transaction to the session that was begun last, or to a first one.
+    /// Adds a transaction to the latest session, beginning one if there is none.
     pub fn push(&mut self, steps: impl IntoIterator<Item = Step>) {
         if self.sessions.is_empty() {
             self.begin();
@@ -168,19 +168,19 @@ impl Sessions {
         self.steps.extend(steps);
     }
 
-    /// The strongest level that holds; none if not even read committed does.
+    /// The strongest level that holds; `None` if not even read committed does.
     pub fn strongest_level(&self) -> Option<Level> {
         Level::ALL.into_iter().take_while(|&level| self.violation(level).is_none()).last()
     }
 
-    /// Why the level does not hold; none if it does.
+    /// Why the level does not hold; `None` if it does.
     pub fn violation(&self, level: Level) -> Option<Violation> {
         let (resolved, wrong) = Resolved::new(self, level == Level::ReadCommitted);
         wrong.or_else(|| resolved_violation(&resolved, level, &[]))
     }
 
-    /// A cycle that rules the level out, whatever reads are wrong in themselves. Each pair of `order`, by
-    /// numbers of transactions, is known to commit in this order.
+    /// A cycle that rules out the level, ignoring reads that are wrong by themselves. `order` holds pairs of
+    /// transaction numbers that are known to commit in that order.
     pub(crate) fn cycle(&self, level: Level, order: &[(u32, u32)]) -> Option<Vec<usize>> {
         let (resolved, _) = Resolved::new(self, true);
         match resolved_violation(&resolved, level, order) {
@@ -207,7 +207,7 @@ fn resolved_violation(resolved: &Resolved, level: Level, known: &[(u32, u32)]) -
         Level::MonotonicAtomicView => demands::monotonic_atomic_view(resolved, &mut order),
         Level::ReadAtomic => demands::read_atomic(resolved, &mut order),
         Level::Causal => {
-            // Clocks need an order to begin with.
+            // Vector clocks need an acyclic order.
             if let Some(violation) = cycle(resolved, &order) {
                 return Some(violation);
             }
@@ -226,7 +226,7 @@ fn cycle(resolved: &Resolved, order: &[(u32, u32)]) -> Option<Violation> {
     let edges = order.iter().map(|&(source, target)| Edge { source, target, relation: Relation::WriteWrite });
     let component = Component::cut(vec![smallest], edges, count).pop()?;
     let vertices = shortest_cycle(&component, Relation::WriteWrite.into())?;
-    // The state before all transactions stands for none of them.
+    // Skip the vertex of the initial state, which is not a transaction.
     let transactions =
         vertices.into_iter().filter_map(|vertex| resolved.transaction(component.members[vertex as usize]));
     Some(Violation::Cycle { transactions: transactions.collect() })

@@ -1,4 +1,4 @@
-//! The search held to all cycles of small graphs.
+//! Compares the search with an enumeration of all cycles of small graphs.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ fn component(edges: &[Edge]) -> Option<Component> {
     Component::cut(vec![(0..VERTICES).collect()], edges.iter().copied(), VERTICES as usize).pop()
 }
 
-/// Every kind of simple cycle, whichever of its relations each edge is taken for.
+/// The kinds of all simple cycles, for every choice of relation on each edge.
 fn every_kind(
     edges: &[Edge],
     path: &mut Vec<u32>,
@@ -72,7 +72,7 @@ proptest! {
         let found: BTreeSet<CycleKind> = cycles.iter().map(|cycle| cycle.kind).collect();
         let mut expected = gravest(&kinds);
         if kinds.iter().any(|kind| kind.family <= Family::G1c) {
-            // The documented exception: behind a graver cycle, one of nonadjacent anti-dependencies may hide.
+            // The documented exception: a more severe cycle may hide one of nonadjacent anti-dependencies.
             expected.retain(|kind| kind.family <= Family::GSingle);
             prop_assert!(expected.is_subset(&found), "expected {:?}, found {:?}", expected, found);
             prop_assert!(found.is_subset(&kinds), "found {:?} among {:?}", found, kinds);

@@ -1,4 +1,4 @@
-//! What follows from the order in which lists show their elements.
+//! The consequences of the order in which lists show their elements.
 
 use super::lists::{Lists, Prefix};
 use super::versions::Versions;
@@ -71,8 +71,7 @@ impl InferredOrder for Versions {
             match step.action {
                 Action::Write(element) => Some(Step::Write { key, value: element.into() }),
                 Action::Read(prefix) => {
-                    // What the transaction appended itself stands at the end, and hides the version that it
-                    // came upon.
+                    // The transaction's own appends come last, and hide the version that it found.
                     let list = transactions.data.elements(step.key, prefix);
                     let is_own = |element: &&ElementId| versions.writer(**element) == Some(transaction);
                     let found = list.iter().rev().find(|element| !is_own(element));

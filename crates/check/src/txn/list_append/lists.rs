@@ -1,4 +1,4 @@
-//! The lists that reads saw, stored once each: a list that grew is a prefix of its later self.
+//! The lists that reads saw, each stored once: earlier versions of a list are prefixes of later ones.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +8,24 @@ use crate::{Mode, Value};
 
 /// A list that a read saw: the first elements of one of its key's branches. Equal lists have equal prefixes.
 ///
-/// What a transaction appended itself before it read is left out where it stands at the end: until others have seen it,
-/// it has no place among the appends of others.
+/// The transaction's own earlier appends are left out if they are at the end: until other transactions see them, they
+/// have no position among the appends of others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Prefix {
     pub(crate) branch: u32,
     pub(crate) length: u32,
-    /// Whether the transaction's own appends stood behind these.
+    /// Whether the transaction's own appends followed these elements.
     pub(crate) precedes_own: bool,
 }
 
-/// How many branches of a key a list is compared with. Beyond them every list is a branch of its own: the
-/// history is invalid anyway, and a node that makes lists up costs no more than their size.
+/// The most branches of a key that a list is compared with. Beyond that, every list becomes a new branch: the history
+/// is invalid anyway, and a node that invents lists costs no more than their size.
 const COMPARED_BRANCHES: usize = 64;
 
 /// The empty list.
 const EMPTY: Prefix = Prefix { branch: 0, length: 0, precedes_own: false };
 
-/// A read of nil, which upstream does not take for an empty list.
+/// A read of nil, which upstream distinguishes from an empty list.
 const NIL: Prefix = Prefix { branch: u32::MAX, length: 0, precedes_own: false };
 
 /// Every list read, by key.
@@ -54,7 +54,8 @@ impl Lists {
         branch.map_or(&[], |branch| &branch[..prefix.length as usize])
     }
 
-    /// The list of a key with most of these elements; of several, the first that was read. Upstream takes the longest.
+    /// The key's list with the most elements that satisfy `counts`; on a tie, the first one read. Upstream takes the
+    /// longest.
     pub(super) fn longest(&self, key: KeyId, counts: impl Fn(&ElementId) -> bool) -> &[ElementId] {
         let branches = self.branches.get(key as usize).map_or([].as_slice(), Vec::as_slice);
         if let [only] = branches {
@@ -71,7 +72,7 @@ impl Lists {
         longest.map_or(&[], |(_, branch)| branch)
     }
 
-    /// For each branch that holds such elements, their positions.
+    /// The positions of the elements that satisfy `which`, by branch.
     pub(super) fn marked(
         &self,
         which: impl Fn(ElementId) -> bool,
@@ -112,7 +113,8 @@ impl Lists {
         pairs
     }
 
-    /// For each key two branches that still differ where only these elements are looked at, the shorter one first.
+    /// For each key, two branches that still conflict when only elements that satisfy `counts` are compared, the
+    /// shorter first.
     pub(super) fn contradictions(&self, counts: impl Fn(&ElementId) -> bool) -> Vec<(KeyId, u32, u32)> {
         let mut pairs = Vec::new();
         for (key, branches) in self.branches.iter().enumerate().filter(|(_, branches)| branches.len() > 1) {
@@ -137,7 +139,7 @@ impl Lists {
         &self.branches[key as usize][branch as usize]
     }
 
-    /// All that the read at this place among the steps of a transaction saw.
+    /// The whole list seen by the read at `position` of a transaction's steps.
     fn seen(&self, steps: &[MicroOperation<Prefix>], position: usize) -> Vec<ElementId> {
         let MicroOperation { key, action } = steps[position];
         let Action::Read(prefix) = action else { return Vec::new() };
@@ -148,7 +150,7 @@ impl Lists {
         seen
     }
 
-    /// What the step at this place must see if it reads; none if the steps before say nothing about its key.
+    /// What a read at `position` must see. `None` if the earlier steps say nothing about its key.
     pub(super) fn expectation(
         &self,
         steps: &[MicroOperation<Prefix>],
@@ -162,14 +164,14 @@ impl Lists {
             });
         let after = read.map_or(0, |(position, _)| position);
         let appended = own_writes(&steps[after..position], key);
-        // Upstream expects nothing of a read after one of nil alone, but counts appends from there on.
+        // Upstream expects nothing after a bare read of nil, but does count the appends that follow it.
         let says_nothing = |prefix: Prefix| prefix == NIL && appended.is_empty();
         let base =
             read.filter(|&(_, prefix)| !says_nothing(prefix)).map(|(position, _)| self.seen(steps, position));
         (base.is_some() || !appended.is_empty()).then_some(Expectation { base, appended })
     }
 
-    /// Whether the read at this place is as expected.
+    /// Whether the read at `position` is as expected.
     pub(super) fn meets(
         &self,
         steps: &[MicroOperation<Prefix>],
@@ -184,7 +186,7 @@ impl Lists {
             && seen.ends_with(&expected.appended)
     }
 
-    /// The prefix of this list, which is not empty.
+    /// Stores a non-empty list and returns its prefix.
     fn prefix(&mut self, interner: &mut Interner, key: KeyId, list: &[Value]) -> Prefix {
         if self.branches.len() <= key as usize {
             self.branches.resize_with(key as usize + 1, Vec::new);
@@ -256,7 +258,7 @@ impl DataType for Lists {
     }
 }
 
-/// A list without the transaction's own appends, if they stand at its end and nowhere else.
+/// A list without the transaction's own appends, if they appear at its end and nowhere else.
 fn without_own<'a>(interner: &Interner, list: &'a [Value], own: &[ElementId]) -> &'a [Value] {
     let Some(length) = list.len().checked_sub(own.len()).filter(|_| !own.is_empty()) else { return list };
     let (before, end) = list.split_at(length);
@@ -265,7 +267,7 @@ fn without_own<'a>(interner: &Interner, list: &'a [Value], own: &[ElementId]) ->
     if is_end && !before.iter().any(is_own) { before } else { list }
 }
 
-/// The elements without those that stood earlier in the list.
+/// The list without repeated elements.
 pub(super) fn distinct(list: &[ElementId], position_of: &mut [u32]) -> Vec<ElementId> {
     let mut distinct = Vec::with_capacity(list.len());
     for &element in list {

@@ -89,8 +89,8 @@ impl TransactionChecker<Lists> {
         }
     }
 
-    /// Looks for transactions whose appends to a key stand in another order than they made them, or of which
-    /// a later one is there and an earlier is not.
+    /// Looks for transactions whose appends to a key appear out of order, or whose later append appears without an
+    /// earlier one.
     pub(super) fn report_append_orders(&mut self, versions: &Versions) {
         let transactions = &self.transactions;
         let element_count = transactions.interner.element_count();
@@ -104,7 +104,7 @@ impl TransactionChecker<Lists> {
                 earlier[element as usize] = last.insert(step.key, element).unwrap_or(NO_ELEMENT);
             }
         }
-        // Every list counts, also one that contradicts the others.
+        // Check every list, even one that contradicts the others.
         let mut seen_in = vec![0_u32; element_count];
         let mut swapped: BTreeSet<(TransactionId, ElementId)> = BTreeSet::new();
         for (round, (_, _, list)) in (1..).zip(transactions.data.all()) {

@@ -25,9 +25,9 @@ pub(super) struct Versions {
 /// Which appends are part of the final lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Commitment {
-    /// Those that are known to have been committed: where uncommitted ones may be read, a read says nothing about that.
+    /// Those known to have committed. If uncommitted appends may be read, a read does not prove a commit.
     Known,
-    /// Those that may have been, since whatever is read has to be.
+    /// Those that may have committed, since anything that is read must have committed.
     Possible,
 }
 
@@ -73,7 +73,7 @@ impl Versions {
             let mut last = NO_ELEMENT;
             for &element in chain {
                 before[element as usize] = last;
-                // Upstream passes over nothing: behind an append that failed, it knows no earlier one.
+                // Upstream skips nothing: after a failed append, it knows no earlier one.
                 if transactions.mode == Mode::Compat || counts(&element) {
                     last = element;
                 }
@@ -94,7 +94,7 @@ impl Versions {
         transactions.data.contradictions(committed)
     }
 
-    /// The last append of each transaction to a key, of the keys where no read shows the order of several.
+    /// Each transaction's last append to a key, for the keys with several such appends that no read shows.
     pub(super) fn open_writes(&self, transactions: &Transactions<Lists>) -> Vec<Write> {
         let mut writes: Vec<Write> = Vec::new();
         for transaction in transactions.ids().filter(|&id| self.commitment.counts(transactions, id)) {
@@ -154,12 +154,12 @@ impl Versions {
         order
     }
 
-    /// Who appended this element.
+    /// The transaction that appended this element.
     pub(super) fn writer(&self, element: ElementId) -> Option<TransactionId> {
         Some(self.writers[element as usize]).filter(|&writer| writer != NO_VERTEX)
     }
 
-    /// The element that an append came next after; none if the list was empty.
+    /// The element directly before an append. `None` if the list was empty.
     pub(super) fn previous(&self, key: KeyId, element: ElementId) -> Option<ElementId> {
         let chain = &self.chains[key as usize];
         self.state_before(key, element).checked_sub(1).map(|position| chain[position])
@@ -217,7 +217,7 @@ impl Versions {
         Ok(edges)
     }
 
-    /// The committed element that an append came next after.
+    /// The committed element directly before an append.
     pub(super) fn committed_before(
         &self,
         transactions: &Transactions<Lists>,
@@ -243,7 +243,7 @@ impl Versions {
         self.writer(element).filter(|&writer| self.commitment.counts(transactions, writer))
     }
 
-    /// The number of each key's empty list; the states after it are numbered on from there.
+    /// The state number of each key's empty list. The key's later states are numbered consecutively from there.
     fn bases(&self) -> Vec<u32> {
         let mut next = 0;
         let end = |chain: &Vec<ElementId>| {
@@ -253,7 +253,7 @@ impl Versions {
         std::iter::once(0).chain(self.chains.iter().map(end)).collect()
     }
 
-    /// The transactions that read each state. States off the chain have no place among them.
+    /// The transactions that read each state. Reads of states off the chain are left out.
     fn readers(&self, transactions: &Transactions<Lists>, bases: &[u32]) -> Digraph {
         let mut reads = Vec::new();
         for transaction in transactions.ids().filter(|&transaction| transactions.is_possible(transaction)) {

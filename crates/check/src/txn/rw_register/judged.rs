@@ -1,4 +1,4 @@
-//! What follows from the order of versions that was inferred.
+//! The consequences of the inferred version order.
 
 use super::Registers;
 use super::shown::{External, all_reads, reads, writes};

@@ -1,11 +1,11 @@
-//! What a transaction shows to the outside.
+//! The externally visible reads and writes of a transaction.
 
 use rustc_hash::FxHashSet;
 
 use crate::interner::{ElementId, KeyId};
 use crate::txn::transactions::{Action, MicroOperation};
 
-/// A version that a transaction shows to the outside.
+/// A version in an external read or write.
 #[derive(Clone, Copy)]
 pub(super) struct External {
     pub(super) key: KeyId,

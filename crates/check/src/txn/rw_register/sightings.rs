@@ -1,4 +1,4 @@
-//! What follows for the order of versions from who saw whom.
+//! Infers version order from which transactions saw each other.
 
 use super::Registers;
 use super::shown::{all_reads, writes};
@@ -35,9 +35,9 @@ impl LastWrites {
 impl Versions {
     /// Pairs of versions of which the first is the older.
     ///
-    /// A transaction that saw another, on any key, comes after it: its own writes are newer than the other's. Where
-    /// transactions see the `whole` of each other, what it read of a key is newer, too, than what the other wrote there.
-    /// Each pair of transactions is compared from the side that has fewer keys.
+    /// A transaction that saw another, on any key, comes after it, so its writes are newer than the other's. With
+    /// `whole`, transactions see each other atomically, so its reads are also newer than the other's writes to the same
+    /// keys. Each pair of transactions is compared from the side with fewer keys.
     pub(super) fn sightings(
         &self,
         transactions: &Transactions<Registers>,

@@ -1,4 +1,4 @@
-//! What the order of a register's versions is inferred from.
+//! The assumptions from which a register's version order is inferred.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -9,20 +9,20 @@ use std::str::FromStr;
 /// does not hold: that is reported as `cyclic-versions`, and the order is not used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VersionOrders {
-    /// Where the system under test told the order in which its transactions committed: the place of each
-    /// transaction, by the index of its completion. Versions follow each other in this order.
+    /// The commit order, if the system under test reported it: each transaction's position, by the index of its
+    /// completion. Versions follow this order.
     pub transactions: Option<BTreeMap<u64, i128>>,
     /// A transaction that reads a version and writes another overwrites what it read.
     pub writes_follow_reads: bool,
     /// Each key is sequentially consistent: no process goes back to an older version.
     pub sequential_keys: bool,
-    /// Each key is linearizable: nobody goes back to a version older than one that somebody had seen or
-    /// written before. Implies `sequential_keys` for processes that do one thing at a time.
+    /// Each key is linearizable: no process goes back to a version older than one that any process had seen or written
+    /// before. Implies `sequential_keys` for processes that do one thing at a time.
     pub linearizable_keys: bool,
 }
 
 impl VersionOrders {
-    /// Nothing but that nil comes first.
+    /// Assumes only that nil comes first.
     pub const NONE: Self = Self {
         transactions: None,
         writes_follow_reads: false,
@@ -38,7 +38,7 @@ impl Default for VersionOrders {
     }
 }
 
-/// A name that stands for no source of a version order.
+/// An unknown name for a source of version order.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{name:?} is no source of a version order; there are wfr-keys, sequential-keys and linearizable-keys, or none alone"

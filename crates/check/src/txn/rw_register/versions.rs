@@ -15,7 +15,7 @@ use crate::txn::transactions::{Span, TransactionId, Transactions, Unusable};
 use crate::txn::version_search::Write;
 use crate::{Mode, OperationKind, Process, Subject, Value, text};
 
-/// Every version, who wrote and read it, and which version it came before.
+/// Every version, with its writers, its readers and its successors.
 pub(super) struct Versions {
     /// Each key's initial version.
     initial: Vec<ElementId>,
@@ -23,29 +23,28 @@ pub(super) struct Versions {
     is_initial: Vec<bool>,
     /// Whether a transaction that may have committed shows the version.
     is_shown: Vec<bool>,
-    /// The transaction that wrote each version last, whatever became of it.
+    /// The transaction that wrote each version last, whatever its outcome.
     last_writers: Vec<TransactionId>,
     failed_writers: Vec<TransactionId>,
-    /// The transactions that wrote each version as their last of its key, and are known or, in the strict
-    /// mode, not known to have failed.
+    /// The transactions whose last write to the key was this version, and that committed or, in strict mode, may have.
     writers: Digraph,
     /// The committed transactions that read the version: in their first step on the key or, in the strict
     /// mode, in any.
     readers: Digraph,
-    /// The initial versions of keys to which some transaction wrote that value again, so that a read of it
-    /// does not tell whether it saw the beginning. Their reads take no part.
+    /// The initial versions that some transaction wrote again, so that a read of one is ambiguous. Such reads are
+    /// ignored.
     is_untellable: Vec<bool>,
-    /// The transactions that left these versions. They overwrite others like any write.
+    /// The transactions that wrote these versions again. They overwrite other versions like any write.
     rewriters: Digraph,
     /// The first committed read of such a version.
     ambiguous_read: Option<(TransactionId, KeyId)>,
     /// Which version came before which, apart from the initial one, which came before all others; sorted.
     order: Vec<(ElementId, ElementId)>,
-    /// Where the order comes from.
+    /// The names of the sources of the order.
     sources: Vec<&'static str>,
 }
 
-/// Of the initial versions, those that a transaction which may have committed wrote again.
+/// Marks the initial versions that a possibly committed transaction wrote again.
 fn rewritten(transactions: &Transactions<Registers>, is_initial: &[bool]) -> Vec<bool> {
     let mut rewritten = vec![false; is_initial.len()];
     for transaction in transactions.ids().filter(|&transaction| transactions.is_possible(transaction)) {
@@ -154,7 +153,7 @@ impl Versions {
     ) -> Vec<Case> {
         type Source = fn(&Transactions<Registers>, &VersionOrders) -> Vec<(ElementId, ElementId)>;
         let sources: [(bool, &str, Source); 5] = [
-            // An order that was taken in before has it already.
+            // Only needed once: an order added earlier already includes it.
             (self.sources.is_empty(), "initial-state", |_, _| Vec::new()),
             (orders.transactions.is_some(), "transaction-order-keys", transaction_order),
             (orders.writes_follow_reads, "wfr-keys", |transactions, _| writes_follow_reads(transactions)),
@@ -229,7 +228,7 @@ impl Versions {
         self.writers.successors(version).first().copied()
     }
 
-    /// Versions that all come before the others, by these sources.
+    /// The case for a cycle of versions, naming the sources of the order.
     fn cyclic_case(&self, transactions: &Transactions<Registers>, versions: &[ElementId]) -> Case {
         let key = transactions.interner.key_value(transactions.interner.key_of(versions[0]));
         let mut values: Vec<Value> =
@@ -278,7 +277,7 @@ impl Versions {
         Digraph::new(count, || order.iter().copied().chain(after_nil())).components().cyclic(count)
     }
 
-    /// The first committed read that may have seen the beginning or a later write of the same value.
+    /// The first committed read that may have seen the initial value or a later write of the same value.
     pub(super) fn ambiguous_read(&self) -> Option<(TransactionId, KeyId)> {
         self.ambiguous_read
     }
@@ -288,7 +287,7 @@ impl Versions {
         !self.is_untellable[version as usize]
     }
 
-    /// Which version came before which, to be replaced by another order.
+    /// Mutable access to the version order, for replacing it.
     pub(super) fn order(&mut self) -> &mut Vec<(ElementId, ElementId)> {
         &mut self.order
     }
@@ -349,8 +348,7 @@ impl Versions {
     }
 }
 
-/// The last write of each transaction to a key before that of the transaction which committed next. Those
-/// without a place come first.
+/// Orders the last writes to each key by the reported commit order. Transactions without a position come first.
 fn transaction_order(
     transactions: &Transactions<Registers>,
     orders: &VersionOrders,
@@ -385,7 +383,7 @@ fn writes_follow_reads(transactions: &Transactions<Registers>) -> Vec<(ElementId
     order
 }
 
-/// What a transaction shows of a key: the version that it found, and the version that it left.
+/// A transaction's view of a key: the version that it found, and the version that it left.
 #[derive(Clone, Copy)]
 struct Passage {
     key: KeyId,
@@ -409,8 +407,8 @@ fn passages(transactions: &Transactions<Registers>, transaction: TransactionId) 
     passages
 }
 
-/// The version that a process left before the one that it came upon next. A transaction of unknown outcome is
-/// the last of its process: in the strict mode it came upon what it wrote, if it was executed.
+/// Orders the version that a process left before the one that it found next. A transaction of unknown outcome is the
+/// last of its process; in strict mode it counts as having found what it wrote, if it was executed.
 fn sequential_keys(transactions: &Transactions<Registers>) -> Vec<(ElementId, ElementId)> {
     let mut last: FxHashMap<(Process, KeyId), ElementId> = FxHashMap::default();
     let mut order = Vec::new();
@@ -428,9 +426,9 @@ fn sequential_keys(transactions: &Transactions<Registers>) -> Vec<(ElementId, El
     order
 }
 
-/// The version that a transaction left before the one that another, invoked later, came upon.
+/// Orders the version that a transaction left before the one found by a transaction invoked later.
 ///
-/// Key by key: the real-time order of the transactions on a key, thinned out to what the rest follows from.
+/// Works key by key, using only enough real-time edges to imply the rest.
 fn linearizable_keys(transactions: &Transactions<Registers>) -> Vec<(ElementId, ElementId)> {
     let mut by_key: Vec<(KeyId, TransactionId, Passage)> = Vec::new();
     for transaction in transactions.ids().filter(|&transaction| transactions.is_possible(transaction)) {

@@ -1,12 +1,12 @@
-//! What causal consistency demands of the commit order.
+//! The constraints that causal consistency puts on the commit order.
 
 use super::resolved::{INITIAL, Resolved};
 
 /// Adds the demands of causal consistency. The order given must have no cycle.
 ///
-/// Every transaction has a vector clock: how far into each session it sees. Of each session's writers of a
-/// key, only the last that a reader sees need come before the writer of what was read, and only if that one
-/// does not see it already. A clock lives until the last reader of its transaction has been dealt with.
+/// Every transaction has a vector clock: how far into each session it sees. Of each session's writers of a key, only
+/// the last that a reader sees need come before the writer of what was read, and only if that writer does not already
+/// see it. A clock lives until the last reader of its transaction has been processed.
 pub(super) fn demands(resolved: &Resolved, order: &mut Vec<(u32, u32)>) {
     let writers = Writers::new(resolved);
     let mut clocks = Clocks::new(resolved);
@@ -101,7 +101,7 @@ impl Clocks {
         Self { clocks, waiting, unused: Vec::new(), session_count: resolved.session_count }
     }
 
-    /// How far into each session a transaction sees, itself not counted.
+    /// How far into each session a transaction sees, excluding itself.
     fn before(&mut self, resolved: &Resolved, vertex: u32) -> Box<[u32]> {
         let mut clock = self.unused.pop().unwrap_or_else(|| vec![0; self.session_count].into());
         match &self.clocks[resolved.predecessor(vertex) as usize] {
@@ -126,8 +126,8 @@ impl Clocks {
         self.clocks[writer as usize].as_deref().is_some_and(|clock| clock[session as usize] >= place)
     }
 
-    /// Keeps a transaction's clock, itself counted, for those that will look at it; lets go of those it
-    /// looked at last.
+    /// Adds the transaction to its own clock and keeps that for later readers. Frees the clocks that it was the last to
+    /// need.
     fn keep(&mut self, resolved: &Resolved, vertex: u32, mut clock: Box<[u32]>) {
         let (session, place) = resolved.places[vertex as usize];
         clock[session as usize] = place;
@@ -147,11 +147,11 @@ impl Clocks {
     }
 }
 
-/// The vertices so that each edge of the order goes forwards.
+/// The vertices in topological order.
 fn topological(resolved: &Resolved, order: &[(u32, u32)]) -> Vec<u32> {
     let graph = super::Digraph::new(resolved.vertex_count(), || order.iter().copied());
     let components = graph.components();
-    // Without a cycle every vertex is a component, and these are numbered against the edges.
+    // Without a cycle every vertex is a component, and these are numbered in reverse topological order.
     let mut vertices = vec![INITIAL; resolved.vertex_count()];
     for (vertex, &component) in components.component_of.iter().enumerate() {
         vertices[components.count - 1 - component as usize] = vertex as u32;

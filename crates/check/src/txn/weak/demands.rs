@@ -1,13 +1,12 @@
-//! What monotonic atomic view and read atomic demand of the commit order.
+//! The constraints that monotonic atomic view and read atomic put on the commit order.
 
 use super::resolved::{INITIAL, Resolved};
 
 /// Adds the demands of monotonic atomic view.
 ///
-/// Of a key's reads by one transaction, each writer must come before the writer of the next read. Of another
-/// transaction that was read from, and that wrote the key too, it is enough to demand that it come before the
-/// writer of the first read after that: the rest follows along the key's reads. Keys are compared from the
-/// smaller side, which makes it `O(n^1.5)`.
+/// When a transaction reads a key several times, each read's writer must come before the next read's writer. If it read
+/// from another transaction that also wrote the key, that one need only precede the writer of the key's next read: the
+/// rest follows by transitivity. Keys are compared from the smaller side, which makes this `O(n^1.5)`.
 pub(super) fn monotonic_atomic_view(resolved: &Resolved, order: &mut Vec<(u32, u32)>) {
     let mut reads = Reads::default();
     for vertex in resolved.vertices() {
@@ -26,8 +25,8 @@ pub(super) fn monotonic_atomic_view(resolved: &Resolved, order: &mut Vec<(u32, u
 
 /// Adds the demands of read atomic.
 ///
-/// Of the transactions before it in its session, only the last that wrote a key need come before the writer
-/// of the key that was read: the others come before it.
+/// Among the reader's predecessors in its session, only the last that wrote a key need come before the writer of the
+/// value read: the others precede that one.
 pub(super) fn read_atomic(resolved: &Resolved, order: &mut Vec<(u32, u32)>) {
     let mut reads = Reads::default();
     let mut last_in_session = vec![(u32::MAX, INITIAL); resolved.key_count];
@@ -39,7 +38,7 @@ pub(super) fn read_atomic(resolved: &Resolved, order: &mut Vec<(u32, u32)>) {
                 order.extend(range.iter().filter(|read| read.2 != writer).map(|read| (writer, read.2)));
             });
         }
-        // Two reads of one key that differ demand each writer to come before the other.
+        // If two reads of one key differ, each writer must come before the other.
         let differing =
             reads.by_key.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[0].2 != pair[1].2);
         order.extend(differing.flat_map(|pair| [(pair[0].2, pair[1].2), (pair[1].2, pair[0].2)]));
@@ -83,7 +82,7 @@ impl Reads {
         self.keys.dedup_by_key(|key| key.0);
     }
 
-    /// Calls with the reads of each key that was also written, walking the shorter of the two lists.
+    /// Calls `visit` with the reads of each key in `written`, walking the shorter of the two lists.
     fn common_keys(&self, written: &[u32], mut visit: impl FnMut(&[(u32, u32, u32)])) {
         let range = |place: usize| {
             let end = self.keys.get(place + 1).map_or(self.by_key.len(), |next| next.1 as usize);

@@ -28,7 +28,7 @@ struct Writer {
     is_final: bool,
 }
 
-/// What is the same for all transactions while reads are resolved.
+/// State shared by all transactions while reads are resolved.
 struct Resolving {
     key_numbers: FxHashMap<u64, u32>,
     writers: FxHashMap<(u32, u64), Writer>,
@@ -48,10 +48,9 @@ impl Resolving {
 }
 
 impl Resolved {
-    /// Finds every read's writer: `O(steps)`, expected. Also returns the first read that is wrong whatever
-    /// the order: of what nobody wrote, what its writer overwrote, what the transaction wrote only later or,
-    /// unless `own_may_differ`, of something else than the transaction had just written. Such reads are left
-    /// out, but for the last.
+    /// Finds every read's writer, in expected `O(steps)`. Also returns the first read that is wrong in any order: its
+    /// value was never written, was overwritten by its writer, was written only later by the reader or, unless
+    /// `own_may_differ`, differs from the reader's own last write. Such reads are left out, except for the last kind.
     pub(super) fn new(sessions: &Sessions, own_may_differ: bool) -> (Self, Option<Violation>) {
         let count = sessions.transactions.len();
         let mut resolving =
@@ -71,7 +70,7 @@ impl Resolved {
             for step in sessions.transaction_steps(transaction).iter().rev() {
                 let Step::Write { key, value } = *step else { continue };
                 let key = resolving.key(key);
-                // Backwards, the first write to a key that is met is the last.
+                // Going backwards, the first write seen for a key is the final one.
                 let (last, _) = std::mem::replace(&mut resolving.own[key as usize], (vertex, value));
                 let is_final = last != vertex;
                 resolving.writers.insert((key, value), Writer { vertex, is_final });
@@ -104,7 +103,7 @@ impl Resolved {
         (resolved, wrong)
     }
 
-    /// Takes in a step of a transaction, and returns the key if it is a read that is wrong.
+    /// Processes a step of a transaction. Returns its key if it is a wrong read.
     fn take(
         &mut self,
         step: &Step,
@@ -166,7 +165,7 @@ impl Resolved {
         if self.places[vertex as usize].1 == 1 { INITIAL } else { vertex - 1 }
     }
 
-    /// Each read, from its writer.
+    /// An edge from writer to reader for each read.
     pub(super) fn reads_from(&self) -> impl Iterator<Item = (u32, u32)> + '_ {
         self.vertices().flat_map(|vertex| self.reads(vertex).iter().map(move |&(_, writer)| (writer, vertex)))
     }
