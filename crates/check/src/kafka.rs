@@ -1,4 +1,4 @@
-//! Whether logs kept what was sent to them, in one order, and showed it to those who polled.
+//! Checks that logs keep all messages, in one order, and show them to pollers.
 
 mod anomaly;
 mod contents;
@@ -15,40 +15,39 @@ use self::ledger::{Beginning, Function, Ledger};
 use crate::moment::Moment;
 use crate::{Checker, Mode, Operation, OperationKind, Pairing, Requirement, Stats, Value, Verdict};
 
-/// Judges append-only logs with offsets, as Kafka has them and the workload of that name demands.
+/// Checks append-only logs with offsets, as in Kafka and the workload of that name.
 ///
-/// Operations are `send`, `poll` and `txn`, whose values are lists of steps: `[:send key message]`, which
-/// comes back as `[:send key [offset message]]`, and `[:poll]`, which comes back as `[:poll {key [[offset
-/// message] …]}]`. `assign` and `subscribe` say which keys a process polls; other functions are passed over.
-/// A message is sent to a key once; offsets may be sparse, and as large as 64 bits hold.
+/// Operations are `send`, `poll` and `txn`, whose values are lists of steps: `[:send key message]`, which comes back as
+/// `[:send key [offset message]]`, and `[:poll]`, which comes back as `[:poll {key [[offset message] …]}]`. `assign`
+/// and `subscribe` say which keys a process polls; other functions are ignored. A message is sent to a key once;
+/// offsets may be sparse, and up to 64 bits wide.
 ///
-/// From all that was acknowledged and polled comes, for each key, the order of its messages. Then these are
-/// looked for:
+/// The order of each key's messages is derived from all acknowledged sends and all polls. Then the checker looks for:
 ///
 /// | anomaly | what was seen |
 /// |---|---|
-/// | `lost-write` | an acknowledged message that nobody polled, though a later one of its key was |
-/// | `unseen` | an acknowledged message that nobody polled until the end |
+/// | `lost-write` | an acknowledged message that was never polled, though a later one of its key was |
+/// | `unseen` | an acknowledged message that was never polled |
 /// | `G1a` | a poll of a message whose sending failed |
 /// | `inconsistent-offsets` | two messages at one offset |
 /// | `duplicate` | one message at two offsets |
-/// | `poll-skip`, `nonmonotonic-poll` | a process whose next poll jumped over messages, or did not go on after the last |
+/// | `poll-skip`, `nonmonotonic-poll` | a process whose next poll skipped messages, or did not advance |
 /// | `int-poll-skip`, `int-nonmonotonic-poll` | the same within one poll or transaction |
-/// | `nonmonotonic-send`, `int-nonmonotonic-send` | a later send that got a lower place, between operations or within one |
+/// | `nonmonotonic-send`, `int-nonmonotonic-send` | a later send that got a lower offset, within or across operations |
 /// | `precommitted-read` | a transaction that polled what it was sending itself |
-/// | `G1c`, `G1c-process`, `G1c-realtime` | operations that must have happened before themselves, such as a poll that ended before the send began |
+/// | `G1c`, `G1c-process`, `G1c-realtime` | a dependency cycle, such as a poll that ended before the send began |
 ///
-/// Upstream allows `int-send-skip` and, where anybody subscribes, `poll-skip` and `nonmonotonic-poll`: they
-/// are reported, and leave the history valid.
+/// Upstream allows `int-send-skip` and, if any client subscribes, `poll-skip` and `nonmonotonic-poll`: they are
+/// reported, and leave the history valid.
 ///
-/// Strictly, three more things count: `unsent-read`, a message that nobody sent (upstream gives up there); a
-/// jump over messages, or back, that a poll without messages of that key lies between; and sends that go back
-/// where other keys were assigned in between. A history in which nothing was acknowledged, or nothing polled,
-/// is unknown. [`Mode::Compat`] is upstream's verdict.
+/// Strict mode finds three more things: `unsent-read`, a polled message that was never sent (upstream gives up on it);
+/// a skip or a step back across a poll that returned nothing for the key; and sends that go back across an assignment
+/// of other keys. A history with no acknowledged message or no polled message is unknown. [`Mode::Compat`] gives
+/// upstream's verdict.
 ///
-/// Time is linear in what was sent and polled, but for the sort of the messages by offset; so is memory, with
-/// some 16 bytes for each message of a poll. Source: `jepsen.tests.kafka`, whose names and result keys these
-/// are; `:errs` shows as many cases as there, and at most 256.
+/// Time and memory are linear in the messages sent and polled, except for sorting them by offset; each polled message
+/// takes about 16 bytes. Source, names and result keys: `jepsen.tests.kafka`. `:errs` shows as many cases as it does
+/// there, and at most 256.
 ///
 /// ```
 /// use glomers_check::{History, Kafka, Mode, check};
@@ -130,11 +129,11 @@ use crate::{Checker, Mode, Operation, OperationKind, Pairing, Requirement, Stats
 /// ```
 pub struct Kafka {
     mode: Mode,
-    /// What Maelstrom judges a run by besides.
+    /// Maelstrom's verdict also depends on these statistics.
     stats: Stats,
     ledger: Ledger,
     open: Pairing<Open>,
-    /// How many beginnings and ends there were.
+    /// The number of invocations and completions so far.
     event_count: u32,
     has_subscribers: bool,
     /// The different errors of sends and polls of unknown outcome, in the order of their first appearance.
@@ -208,7 +207,7 @@ impl Checker for Kafka {
     }
 
     fn finish(mut self: Box<Self>) -> Verdict {
-        // What never ended may have happened.
+        // Operations that never completed may have taken effect.
         for (_, Open { beginning, operation }) in std::mem::take(&mut self.open).into_open() {
             if let Some(function) = Function::named(&operation.f).filter(|function| function.has_messages()) {
                 let unended = Operation { kind: OperationKind::Info, ..operation };

@@ -1,23 +1,22 @@
-//! What was found: an anomaly with its cases, as results show them and as a person reads them.
+//! An anomaly with its cases, as results and as findings.
 
 use crate::txn::Cases;
 use crate::{Finding, Value};
 
-/// How many cases the results show of anomalies of which upstream shows all: a broken node makes one with
-/// every message.
+/// The limit on shown cases for anomalies that upstream shows in full: a broken node produces one per message.
 pub(super) const SHOWN_LIMIT: usize = 256;
 
 /// An anomaly that was found.
 pub(super) struct Anomaly {
-    /// Upstream's name of it.
+    /// Upstream's name for it.
     pub(super) name: &'static str,
-    /// What the results say.
+    /// Its entry in the results.
     pub(super) value: Value,
     pub(super) findings: Vec<Finding>,
 }
 
 impl Anomaly {
-    /// The anomaly of these cases. None if there are none.
+    /// The anomaly of these cases. `None` if there are none.
     pub(super) fn new(name: &'static str, cases: Cases) -> Option<Self> {
         let (count, findings) = (cases.count, cases.findings(name));
         let errors = Value::List(cases.into_values());

@@ -1,4 +1,4 @@
-//! What is wrong with the logs themselves, and with which messages were polled at all.
+//! Anomalies in the contents of the logs, and in which messages were polled at all.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ const SHOWN_COUNT: usize = 32;
 /// them endless.
 const NAMED_LIMIT: usize = 1000;
 
-/// Messages that stand at several offsets.
+/// Messages that appear at several offsets.
 pub(super) fn duplicates(evidence: &Evidence) -> Option<Anomaly> {
     let logs = &evidence.logs;
     let several = |message: &Message| {
@@ -174,7 +174,7 @@ pub(super) fn precommitted_reads(evidence: &Evidence) -> Option<Anomaly> {
     Anomaly::new("precommitted-read", cases)
 }
 
-/// Messages that nobody polled, although a later one of the same key was.
+/// Messages that were never polled, although a later one of the same key was.
 pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
     let (ledger, logs) = (&evidence.ledger, &evidence.logs);
     let case = |key, message, bound, writer, first: Option<EntryId>, reader: Option<EntryId>| {
@@ -229,7 +229,7 @@ pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
         };
         // Any of the messages at that place shows how far the key was polled.
         let reader = last_at(bound).next().and_then(|message| evidence.reader(message));
-        // For each slot, the first operation that polled a message beyond it: that one passed over what is lost.
+        // For each slot, the first operation that polled a message beyond it: that one skipped the lost message.
         let slots = logs.slots_of(key).start..=bound;
         let mut first = None;
         let mut beyond: Vec<Option<EntryId>> = Vec::new();
@@ -250,7 +250,7 @@ pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
     Anomaly::new("lost-write", cases)
 }
 
-/// Messages that were polled and that nobody sent.
+/// Messages that were polled but never sent.
 pub(super) fn unsent_reads(evidence: &Evidence) -> Option<Anomaly> {
     let ledger = &evidence.ledger;
     let mut cases = Cases::up_to(SHOWN_LIMIT);

@@ -1,4 +1,4 @@
-//! Operations that must have happened before themselves.
+//! Dependency cycles between operations.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +11,9 @@ use crate::{Mode, OperationKind, Piece, Subject, Text, Value, text};
 /// How many cycles of a kind the results show.
 const SHOWN_COUNT: usize = 8;
 
-/// Cycles of who polled what others sent, and of real time.
+/// Cycles of send-to-poll dependencies and real-time order.
 ///
-/// The search is that for transactions: linear where there is no cycle.
+/// Uses the search for transactions, which is linear if there is no cycle.
 pub(super) fn cycles(evidence: &Evidence, mode: Mode) -> Vec<Anomaly> {
     // Only operations that send or poll take part; they get numbers without gaps.
     let members: Vec<EntryId> = evidence

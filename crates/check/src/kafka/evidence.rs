@@ -1,4 +1,4 @@
-//! What the whole history says of each message: who sent it, who polled it, and where it stands.
+//! What the whole history says of each message: who sent it, who polled it, and its position in the log.
 
 use super::ledger::{EntryId, Ledger, Message};
 use super::logs::{Logs, has_proof};
@@ -8,21 +8,21 @@ use crate::moment::Moment;
 /// No operation.
 const NOBODY: EntryId = EntryId::MAX;
 
-/// What the anomalies are looked for in.
+/// The indexed history that is searched for anomalies.
 pub(super) struct Evidence {
     pub(super) ledger: Ledger,
     pub(super) logs: Logs,
     /// For each message, the last operation that sent it, and the first that polled it.
     writer: Vec<EntryId>,
     reader: Vec<EntryId>,
-    /// Whether an operation that succeeded polled it, and whether one that succeeded or failed sent it.
+    /// For each message: whether a successful operation polled it, a successful one sent it, or a failed one sent it.
     pub(super) is_read: Vec<bool>,
     pub(super) is_acknowledged: Vec<bool>,
     pub(super) is_refused: Vec<bool>,
 }
 
 impl Evidence {
-    /// Linear in what was sent and polled, but for the sort of the messages.
+    /// Linear in the messages sent and polled, except for sorting them.
     pub(super) fn new(ledger: Ledger) -> Self {
         let count = ledger.message_count();
         let (mut writer, mut reader) = (vec![NOBODY; count], vec![NOBODY; count]);

@@ -7,7 +7,7 @@ use super::ledger::{Entry, Function};
 use crate::interner::KeyId;
 use crate::{OperationKind, Process, Value};
 
-/// A poll, and since when a key had more to offer than the poller had reached.
+/// A poll, and how long a key had held messages beyond the poller's position.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lag {
     /// When the poll began.
@@ -19,9 +19,9 @@ pub(super) struct Lag {
 
 /// The greatest lag of all polls and keys; of equal ones, the first.
 ///
-/// A poller that has reached offset `o` of a key lags since `o + 1` was known to exist. Where it stays, its
-/// lag grows from poll to poll, so that only the last poll before it moves on is looked at: linear in what
-/// was polled, however many keys a process follows.
+/// A poller at offset `o` of a key lags from the time when `o + 1` was known to exist. While it stays there its lag
+/// grows with every poll, so only the last poll before it advances is considered. This is linear in the polled
+/// messages, however many keys a process follows.
 pub(super) fn worst(evidence: &Evidence) -> Option<Lag> {
     let frontiers = Frontiers::new(evidence);
     let mut search = Search { frontiers, worst: None };
@@ -55,7 +55,7 @@ pub(super) fn shown(evidence: &Evidence, lag: Option<Lag>) -> Value {
     }
 }
 
-/// When offsets of each key were first known to exist: ascending offsets, each with all below it.
+/// When offsets of each key were first known to exist: ascending offsets, each of which also covers those below it.
 struct Frontiers {
     steps: Vec<Vec<(i64, u64)>>,
 }
@@ -97,13 +97,13 @@ impl Search {
     }
 }
 
-/// What one process has reached in the keys that it polls.
+/// The positions of one process in the keys that it polls.
 struct Follower {
     process: Process,
     poll_count: u64,
     /// When its last poll began.
     last_poll_ns: u64,
-    /// Keys in the order in which they came to it.
+    /// Its keys, in the order in which it got them.
     keys: Vec<KeyId>,
     reached: FxHashMap<KeyId, Reached>,
 }
@@ -111,7 +111,7 @@ struct Follower {
 #[derive(Clone, Copy)]
 struct Reached {
     offset: i64,
-    /// The first poll, by number, for which this holds.
+    /// The number of the first poll at this offset.
     since_poll: u64,
 }
 
@@ -120,7 +120,7 @@ impl Follower {
         Self { process, poll_count: 0, last_poll_ns: 0, keys: Vec::new(), reached: FxHashMap::default() }
     }
 
-    /// Polls other keys from now on. What it has reached in a key that it keeps, it keeps.
+    /// Handles an `assign`. The process keeps its position in any key that stays assigned.
     fn assign(&mut self, evidence: &Evidence, entry: &Entry, search: &mut Search) {
         let mut former = std::mem::take(&mut self.reached);
         self.keys = evidence.ledger.assigned(entry).collect();
@@ -134,7 +134,7 @@ impl Follower {
         }
     }
 
-    /// Polls whatever it is given from now on.
+    /// Forgets all keys and positions, as a `subscribe` requires.
     fn forget(&mut self, search: &mut Search) {
         for key in std::mem::take(&mut self.keys) {
             if let Some(reached) = self.reached.remove(&key) {
@@ -169,7 +169,7 @@ impl Follower {
         }
     }
 
-    /// What it had reached in a key holds no longer; the last poll for which it held lagged most.
+    /// The process leaves a position in a key. Its last poll at that position had the greatest lag.
     fn leave(&self, key: KeyId, reached: Reached, search: &mut Search) {
         if reached.since_poll < self.poll_count {
             search.consider(self.process, key, reached.offset, self.last_poll_ns);

@@ -1,19 +1,19 @@
-//! Everything that clients sent and polled, in little memory.
+//! A compact record of everything that clients sent and polled.
 //!
-//! Keys and messages become numbers, and all messages that were polled stand in one array. An operation can
-//! be put together again from its entry, for the results.
+//! Keys and messages are interned, and all polled messages are stored in one array. An operation can be rebuilt from
+//! its entry for the results.
 
 use crate::interner::{ElementId, Interner, KeyId};
 use crate::moment::Moment;
 use crate::{Name, Operation, OperationKind, Process, Value};
 
-/// A message: its number says of which key it is.
+/// An interned message. The number also identifies its key.
 pub(super) type Message = ElementId;
 
 /// The number of an entry.
 pub(super) type EntryId = u32;
 
-/// What an operation is about.
+/// The function of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Function {
     Send,
@@ -70,7 +70,7 @@ pub(super) struct Entry {
     extras: Option<Box<Extras>>,
 }
 
-/// What few operations have.
+/// Fields that few operations have.
 #[derive(Debug, Default)]
 struct Extras {
     rebalanced: Vec<KeyId>,
@@ -85,15 +85,15 @@ enum Part {
     Send { message: Message, offset: Option<i64>, is_answered: bool },
     /// A poll without an answer.
     Unanswered,
-    /// A poll, and of how many keys the answer speaks. Their batches follow.
+    /// A poll, and the number of keys in its answer. Their batches follow.
     Poll { batch_count: u32 },
-    /// What was polled of a key.
+    /// The messages polled from one key.
     Batch { key: KeyId, first: u32, end: u32 },
     /// A key that is polled from now on.
     Assigned(KeyId),
 }
 
-/// A message that was polled, and the offset at which it is said to be.
+/// A polled message and its reported offset.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Polled {
     pub(super) message: Message,
@@ -113,7 +113,7 @@ impl Ledger {
     /// Adds the end of an operation.
     ///
     /// # Errors
-    /// What in its value is not understood. Nothing is added then.
+    /// A description of the part of the value that is not understood. Nothing is added in that case.
     pub(super) fn push(
         &mut self,
         function: Function,
@@ -227,7 +227,7 @@ impl Ledger {
         })
     }
 
-    /// What it polled, key by key; a key may come again, and there may be nothing of it.
+    /// The polled messages, key by key. A key may repeat, and a batch may be empty.
     pub(super) fn batches(&self, entry: &Entry) -> impl Iterator<Item = (KeyId, &[Polled])> + '_ {
         self.parts(entry).iter().filter_map(|part| match *part {
             Part::Batch { key, first, end } => Some((key, &self.polled[first as usize..end as usize])),
@@ -248,8 +248,7 @@ impl Ledger {
         })
     }
 
-    /// Whether this key changed hands while the operation went on, so that nothing is to be expected of its
-    /// order.
+    /// Whether this key was rebalanced during the operation, so that no order can be expected of it.
     pub(super) fn is_rebalanced(&self, entry: &Entry, key: KeyId) -> bool {
         entry.extras.as_ref().is_some_and(|extras| extras.rebalanced.contains(&key))
     }
@@ -264,8 +263,7 @@ impl Ledger {
         })
     }
 
-    /// The offset that a key is known to reach by what the operation sent and polled; −1 where it was polled
-    /// in vain.
+    /// The offsets that keys are known to reach from the operation's sends and polls; −1 for an empty batch.
     pub(super) fn reached<'a>(&'a self, entry: &'a Entry) -> impl Iterator<Item = (KeyId, i64)> + 'a {
         let polled = self
             .batches(entry)
@@ -283,7 +281,7 @@ impl Ledger {
         self.names.key_count()
     }
 
-    /// The operation, as its end stood in the history.
+    /// Rebuilds the operation's completion as it was in the history.
     pub(super) fn operation(&self, id: EntryId) -> Operation {
         let entry = self.entry(id);
         let mut items = Vec::new();
@@ -340,7 +338,7 @@ impl Ledger {
     }
 }
 
-/// An offset: an integer that 64 bits hold, or none.
+/// Parses an offset: a 64-bit integer, or nil.
 fn offset_of(value: &Value) -> Result<Option<i64>, String> {
     match value {
         Value::Nil => Ok(None),

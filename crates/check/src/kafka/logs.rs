@@ -1,7 +1,6 @@
-//! The logs, as far as sends and polls tell: which messages stand at which offsets of a key.
+//! The logs as sends and polls reveal them: which messages are at which offsets of a key.
 //!
-//! Offsets are followed by a sort of those that were seen, so that it does not matter how large they are or
-//! how far apart.
+//! The observed offsets are sorted and ranked, so their size and the gaps between them do not matter.
 
 use std::ops::Range;
 
@@ -9,7 +8,7 @@ use super::ledger::{Entry, Ledger, Message};
 use crate::OperationKind;
 use crate::interner::KeyId;
 
-/// A place that a message does not have.
+/// Marks a message without a position.
 const NOWHERE: u32 = u32::MAX;
 
 /// An offset of a key at which some message was seen. Slots are numbered by key, and within a key by offset,
@@ -24,12 +23,11 @@ struct Slot {
 /// The logs of all keys.
 pub(super) struct Logs {
     slots: Vec<Slot>,
-    /// The messages by slot, those of a slot in the order in which they were first heard of.
+    /// The messages by slot, those of a slot in the order in which they were first seen.
     messages: Vec<Message>,
     /// The first slot of each key, and the end.
     first_slots: Vec<u32>,
-    /// For each message, where it stands in the order of its key. A message that shares all its slots with
-    /// earlier ones has no place.
+    /// Each message's position in its key's order. A message that shares all its slots with earlier ones has none.
     order: Vec<u32>,
     /// For each message, the first and the last slot that it was seen at.
     first_seen: Vec<u32>,
@@ -37,8 +35,8 @@ pub(super) struct Logs {
 }
 
 impl Logs {
-    /// Takes in all polls, and those sends that must have happened: acknowledged ones, and unknown ones of
-    /// which some message was polled. Linear in what was sent and polled, but for the sort of the messages.
+    /// Builds the logs from all polls and from the sends that must have happened: acknowledged ones, and unknown ones
+    /// with a polled message. Linear in the messages sent and polled, except for sorting them.
     pub(super) fn new(ledger: &Ledger, is_read: &[bool]) -> Self {
         let mut places = Places { single: vec![None; ledger.message_count()], others: Vec::new() };
         for (_, entry) in ledger.entries() {
@@ -104,14 +102,14 @@ impl Logs {
         self.slots[slot as usize].offset
     }
 
-    /// The messages that were seen at a slot. In a log, that is one.
+    /// The messages that were seen at a slot. A correct log has exactly one.
     pub(super) fn messages(&self, slot: u32) -> &[Message] {
         let end = self.slots.get(slot as usize + 1).map_or(self.messages.len(), |next| next.first as usize);
         &self.messages[self.slots[slot as usize].first as usize..end]
     }
 
-    /// Where a message stands in the order of its key. Of several messages at one offset the first that was
-    /// heard of counts; a message at several offsets stands at the last.
+    /// A message's position in its key's order. Among several messages at one offset, the first one seen counts. A
+    /// message at several offsets takes the last.
     pub(super) fn place(&self, message: Message) -> Option<u32> {
         known(self.order[message as usize])
     }
@@ -141,7 +139,7 @@ pub(super) fn has_proof(ledger: &Ledger, entry: &Entry, is_read: &[bool]) -> boo
     entry.kind == OperationKind::Info && ledger.sends(entry).any(|(message, _)| is_read[message as usize])
 }
 
-/// The offsets of messages. Nearly every message has one, which costs no search.
+/// The offsets of messages. Nearly every message has just one, which needs no search.
 struct Places {
     single: Vec<Option<i64>>,
     others: Vec<(Message, i64)>,

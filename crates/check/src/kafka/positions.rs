@@ -9,23 +9,23 @@ use crate::interner::KeyId;
 use crate::txn::{Case, Cases};
 use crate::{Mode, OperationKind, Piece, Process, Subject, Text, Value, text};
 
-/// How many cases of a jump the results show: the gravest.
+/// How many jumps the results show: the most severe ones.
 const SHOWN_COUNT: usize = 8;
 
 /// How many of the messages that were jumped over the results name.
 const SKIPPED_LIMIT: usize = 1000;
 
-/// From one message to the next of the same key, other than to the next place of the log.
+/// A step between two messages of a key that are not consecutive in the log.
 #[derive(Clone, Copy)]
 struct Jump {
     /// The operations that polled or sent the two; the same one for a jump within it.
     operations: (EntryId, EntryId),
     messages: (Message, Message),
-    /// How many places it leads ahead; zero or less leads back.
+    /// How many positions it moves forward; zero or less counts as backward.
     delta: i64,
 }
 
-/// Jumps by whether they lead ahead.
+/// Jumps, split by direction.
 #[derive(Default)]
 struct Jumps {
     ahead: Vec<Jump>,
@@ -48,7 +48,7 @@ impl Jumps {
     }
 }
 
-/// What the shapes of the four kinds of results differ in.
+/// The differences between the four kinds of jump in the results.
 struct Kind {
     name: &'static str,
     verb: &'static str,
@@ -56,7 +56,7 @@ struct Kind {
     leads_ahead: bool,
 }
 
-/// Jumps between what one operation polled, and between what it sent.
+/// Jumps within the polls of one operation, and within its sends.
 pub(super) fn internal(evidence: &Evidence) -> Vec<Anomaly> {
     let ledger = &evidence.ledger;
     let (mut polls, mut sends) = (Jumps::default(), Jumps::default());
@@ -107,8 +107,8 @@ struct Position {
 
 /// Jumps between successive polls of one process, and between its successive sends.
 ///
-/// Upstream forgets where a process left off in a key when a poll returns nothing of it, and where it sent
-/// last when it is assigned other keys to poll. The strict mode remembers both.
+/// Upstream forgets a process's poll position in a key when a poll returns nothing for that key, and its send position
+/// when it is assigned other keys. Strict mode remembers both.
 pub(super) fn external(evidence: &Evidence, mode: Mode) -> Vec<Anomaly> {
     let (mut polls, mut sends) = (Jumps::default(), Jumps::default());
     let mut positions: FxHashMap<Process, Position> = FxHashMap::default();
@@ -191,7 +191,7 @@ impl Position {
 fn found(evidence: &Evidence, kind: &Kind, mut jumps: Vec<Jump>) -> Option<Anomaly> {
     jumps.sort_by_key(|jump| jump.delta);
     if kind.leads_ahead {
-        // Those that skip most are the last.
+        // The jumps that skip the most come last.
         let gravest = jumps.len().saturating_sub(SHOWN_COUNT);
         jumps.rotate_left(gravest);
     }

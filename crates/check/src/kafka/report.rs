@@ -8,13 +8,13 @@ use super::{Kafka, contents, cycles, lag, positions, unseen};
 use crate::checker::upstream_finding;
 use crate::{Finding, Mode, Validity, Value, Verdict, text};
 
-/// What says nothing bad of a log: transactions interleave their messages freely.
+/// A harmless anomaly: transactions interleave their messages freely.
 const ALWAYS_ALLOWED: &str = "int-send-skip";
 
 /// Consumers that subscribe may be given other keys at any moment.
 const ALLOWED_TO_SUBSCRIBERS: [&str; 2] = ["poll-skip", "nonmonotonic-poll"];
 
-/// The order of the findings: first what was lost or made up, last what follows from it.
+/// The order of the findings: lost or invented messages first, their consequences last.
 const BY_GRAVITY: [&str; 12] = [
     "lost-write",
     "unsent-read",
@@ -76,7 +76,7 @@ pub(super) fn verdict(kafka: Kafka) -> Verdict {
     Verdict { validity, results: results(validity, lag, causes, found, is_allowed), findings }
 }
 
-/// The findings of what is not allowed, the gravest first.
+/// The findings for the anomalies that are not allowed, the most severe first.
 fn told(found: &mut [Anomaly], is_allowed: impl Fn(&str) -> bool) -> Vec<Finding> {
     let gravity = |found: &&mut Anomaly| {
         BY_GRAVITY.iter().position(|name| *name == found.name).unwrap_or(BY_GRAVITY.len())
