@@ -1,5 +1,4 @@
-//! EDN, the notation in which histories and results are kept: writing it on one line and pretty, and reading
-//! it.
+//! EDN, the notation of histories and results: reading, writing on one line, and pretty-printing.
 //!
 //! Writing is [`Value`](crate::Value)'s `Display` and [`pretty`]; reading is [`read`] and [`read_forms`].
 //! Format: <https://github.com/edn-format/edn>.

@@ -1,4 +1,4 @@
-//! The text formats of histories: which one a text is in, and its operations, one after the other.
+//! The text formats of histories: detecting the format, and streaming the operations.
 //!
 //! ```
 //! use glomers_check::formats::{Format, Reader};
@@ -9,9 +9,8 @@
 //! # Ok::<(), glomers_check::HistoryError>(())
 //! ```
 //!
-//! A byte order mark is passed over, and so is compression by gzip and zstd with the feature `compressed`.
-//! Files that are something else, such as Jepsen's binary format, are named in the error together with what
-//! to do.
+//! A byte order mark is skipped. With the feature `compressed`, gzip and zstd files are decompressed. For known but
+//! unsupported files, such as Jepsen's binary format, the error names the format and says what to do.
 
 mod awdit;
 mod edn;
@@ -44,8 +43,8 @@ use self::source::{Begun, Text};
 use self::steps::StepReader;
 use crate::Operation;
 
-/// The longest entry of a history that is read, in bytes. No honest operation comes near it, and a file that
-/// is not a history does not fill the memory.
+/// The longest accepted entry of a history, in bytes. No real operation comes near it, and it keeps a file that is not
+/// a history from filling the memory.
 pub(crate) const MAX_ENTRY_BYTES: usize = 64 << 20;
 
 /// A text format of histories.
@@ -54,28 +53,27 @@ pub enum Format {
     /// Jepsen's `history.edn`: maps, with or without the tag `#jepsen.history.Op`, one after the other or in
     /// one vector, as Knossos keeps them.
     ///
-    /// Where `:index` is missing, the entries are counted; where `:time` is missing, it is 0, and a float of
-    /// time is seconds. A process that has a name instead of a number gets a number from 1,000,000,000 on,
-    /// and its entries keep the name as `:process-name`; a number in quotes is that number. A transaction may
-    /// leave out its `:f`, as Elle's own histories do; one that has ended may also leave out its `:process`,
-    /// and then is of a process of its own.
+    /// Where `:index` is missing, the entries are counted; where `:time` is missing, it is 0, and a floating-point time
+    /// is in seconds. A process that has a name instead of a number gets a number from 1,000,000,000 on, and its
+    /// entries keep the name as `:process-name`; a number in quotes is that number. A transaction may leave out its
+    /// `:f`, as Elle's own histories do; one that has ended may also leave out its `:process`, and then gets a process
+    /// of its own.
     Edn,
     /// The same maps as JSON objects, one after the other or in one array. Keywords may keep their colon.
     ///
     /// Here and in EDN the fields may have other names and cases, such as `client` and `op`, and a record may be a whole
     /// operation, with the times of its `call` and its `return`.
     Json,
-    /// Columns of process, type, function and value, as in `history.txt`, in `jepsen.log`, and in what Jepsen
-    /// shows on a terminal. Other lines are passed over; see [`Reader::notes`].
+    /// Columns of process, type, function and value, as in `history.txt`, in `jepsen.log`, and in what Jepsen shows on
+    /// a terminal. Other lines are skipped; see [`Reader::notes`].
     ///
     /// A table with a header is read too, separated by commas, semicolons, tabs or bars: its columns are those of
     /// [`Format::Json`], in any order.
     Log,
     /// AWDIT's steps of transactions, by session.
     Awdit,
-    /// Steps of transactions as Plume, PolySI and IsoVista have them: `r(KEY,VALUE,SESSION,TRANSACTION)` and
-    /// `w(…)`. A key that nothing was written to reads as 0, and what belongs to a transaction `-1` was
-    /// aborted.
+    /// Steps of transactions as Plume, PolySI and IsoVista have them: `r(KEY,VALUE,SESSION,TRANSACTION)` and `w(…)`. A
+    /// key that nothing was written to reads as 0, and steps of transaction `-1` were aborted.
     Plume,
 }
 
@@ -83,7 +81,7 @@ impl Format {
     /// Every format.
     pub const ALL: [Self; 5] = [Self::Edn, Self::Json, Self::Log, Self::Awdit, Self::Plume];
 
-    /// What the format is called.
+    /// The name of the format.
     pub fn name(self) -> &'static str {
         match self {
             Self::Edn => "EDN",
@@ -94,7 +92,7 @@ impl Format {
         }
     }
 
-    /// The format of a text that begins like this; none if it resembles no history.
+    /// Detects the format from the beginning of a text. `None` if it does not look like a history.
     ///
     /// ```
     /// use glomers_check::formats::Format;
@@ -133,7 +131,7 @@ impl Format {
     }
 }
 
-/// A text format that is not read, and what to do with it.
+/// The error for a known but unsupported text format, with advice.
 fn foreign(beginning: &[u8]) -> Option<HistoryError> {
     let text = skip_gaps(beginning.utf8_chunks().next()?.valid());
     let map = text.strip_prefix('{').map(skip_gaps);
@@ -145,7 +143,7 @@ fn foreign(beginning: &[u8]) -> Option<HistoryError> {
     })
 }
 
-/// What follows blanks, commas and comments.
+/// Skips blanks, commas and comments.
 fn skip_gaps(text: &str) -> &str {
     let rest = text.trim_start_matches(|character: char| character.is_whitespace() || character == ',');
     match rest.strip_prefix(';') {
@@ -160,13 +158,13 @@ impl fmt::Display for Format {
     }
 }
 
-/// Something that a reader passed over, which a person should know.
+/// A warning about a line that a reader skipped.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
     /// The line that it is about, from 1.
     pub line: usize,
-    /// What there is to say of the line. It may quote it.
+    /// The description of the line, which may quote it.
     pub sentence: String,
 }
 
@@ -196,7 +194,7 @@ impl Notes {
 
 /// Reads the operations of a text in any [`Format`], without keeping them.
 ///
-/// Memory is that of the longest entry. After an error nothing more is read.
+/// Memory is bounded by the longest entry. Reading stops after an error.
 pub struct Reader<R> {
     format: Format,
     entries: Entries<Begun<Text<R>>>,
@@ -213,11 +211,10 @@ enum Entries<R> {
 }
 
 impl<R: BufRead> Reader<R> {
-    /// Looks at the beginning of this text to tell its format.
+    /// Creates a reader, detecting the format from the beginning of the text.
     ///
     /// # Errors
-    /// The source cannot be read, it is empty, it is in a format that is named and not read, or it resembles
-    /// no history.
+    /// The source cannot be read, is empty, is in a known but unsupported format, or does not look like a history.
     pub fn new(source: R) -> Result<Self, HistoryError> {
         let (format, source) = source::beginning(Text::open(source)?, Format::of)?;
         let beginning = source.get_ref().0.get_ref();
@@ -255,8 +252,7 @@ impl<R: BufRead> Reader<R> {
         self.format
     }
 
-    /// The lines of a log that were passed over although they look like a damaged operation, so far; the
-    /// first hundred.
+    /// The first hundred log lines skipped so far that look like damaged operations.
     ///
     /// ```
     /// use glomers_check::formats::Reader;
@@ -271,7 +267,7 @@ impl<R: BufRead> Reader<R> {
         &self.notes.kept
     }
 
-    /// How many cases there were, with those that [`Reader::notes`] leaves out.
+    /// The total number of notes, including those that [`Reader::notes`] leaves out.
     pub fn note_count(&self) -> usize {
         self.notes.count
     }

@@ -1,4 +1,4 @@
-//! The values that operations carry and checkers report: what JSON can say, and what EDN can say beyond it.
+//! The values that operations carry and checkers report: those of JSON, plus EDN's additions.
 
 mod json;
 mod number;
@@ -45,7 +45,7 @@ pub enum Value {
     Int(i128),
     /// A floating-point number.
     Float(f64),
-    /// A text.
+    /// A string.
     String(CompactString),
     /// A keyword, such as `:ok`, without its colon.
     Keyword(Name),
@@ -67,7 +67,7 @@ pub enum Value {
 }
 
 impl Value {
-    /// A text.
+    /// A string.
     pub fn string(text: impl AsRef<str>) -> Self {
         Self::String(CompactString::new(text))
     }
@@ -104,7 +104,7 @@ impl Value {
             return Self::Int(1);
         }
         let single = (numerator as f64 / denominator as f64) as f32;
-        // The shortest digits that name the single, read as a double, print as the same digits again.
+        // The shortest digits of the `f32`, parsed as a double, print as the same digits again.
         Self::Float(single.to_string().parse().unwrap_or(f64::from(single)))
     }
 
@@ -121,7 +121,8 @@ impl Value {
         self.as_map()?.iter().find_map(|(candidate, value)| (candidate == key).then_some(value))
     }
 
-    /// Puts a value under a keyword, in place or at the end. Anything but a map becomes one.
+    /// Sets the value under a keyword, replacing an entry or appending one. A non-map is first replaced by an empty
+    /// map.
     pub fn insert(&mut self, keyword: &'static str, value: impl Into<Self>) {
         if !matches!(self, Self::Map(_)) {
             *self = Self::Map(Vec::new());

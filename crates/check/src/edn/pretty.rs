@@ -5,8 +5,8 @@ use std::fmt::Write;
 use super::write::blank_after_tag;
 use crate::Value;
 
-/// A collection that ends within this many columns stays on one line. What follows it (a comma, the brackets
-/// of its parents) may stand beyond.
+/// A collection that ends within this many columns stays on one line. What follows it (a comma, the brackets of its
+/// parents) may extend beyond.
 const WIDTH_COLUMNS: usize = 70;
 
 /// Writes a value over several lines, without a newline at its end.

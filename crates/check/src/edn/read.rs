@@ -19,13 +19,13 @@ pub struct ReadError {
 
 /// Reads the one value that a text holds.
 ///
-/// Clojure's extensions that appear in histories are accepted: `##NaN`, namespaced maps, ratios, integers in
-/// another radix (`0x1f`, `2r101`, `017`), and numbers with the suffixes `N` and `M`. No number is rounded
-/// but a float, and that to the nearest double.
+/// Clojure's extensions that appear in histories are accepted: `##NaN`, namespaced maps, ratios, integers in another
+/// radix (`0x1f`, `2r101`, `017`), and numbers with the suffixes `N` and `M`. Only floats are rounded, to the nearest
+/// double.
 ///
 /// # Errors
-/// The text is empty, is not EDN, goes on after the value, nests deeper than [`MAX_DEPTH`], or has a number
-/// like `1e400`, which no double comes near.
+/// The text is empty, is not EDN, continues after the value, nests deeper than [`MAX_DEPTH`], or has a number like
+/// `1e400`, which overflows a double.
 ///
 /// ```
 /// use glomers_check::edn;
@@ -92,7 +92,7 @@ impl<'a> Parser<'a> {
         Self { text, position: 0, depth: 0, wants_more: false }
     }
 
-    /// The next value, or none at the end of the text.
+    /// The next value, or `None` at the end of the text.
     fn form(&mut self) -> Result<Option<Value>, ReadError> {
         self.skip_blanks()?;
         let Some(byte) = self.peek() else { return Ok(None) };
@@ -241,7 +241,7 @@ impl<'a> Parser<'a> {
         let Value::Map(entries) = self.map()? else { unreachable!("a map was read") };
         let within = |name: &Name| match name.split_once('/') {
             None => Name::new(format!("{namespace}/{name}")),
-            // What would not be a name by itself stays as it is.
+            // Keep the prefix if the rest would not be a valid name by itself.
             Some(("_", bare))
                 if bare.starts_with(char::is_alphabetic) && !matches!(bare, "nil" | "true" | "false") =>
             {
@@ -278,7 +278,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// A character literal stays what it looks like: a symbol that begins with a backslash.
+    /// A character literal is kept as a symbol that begins with a backslash.
     fn character(&mut self) -> Result<Value, ReadError> {
         let rest = &self.text[self.position..];
         let Some(character) = rest[1..].chars().next().filter(|character| !character.is_whitespace()) else {
@@ -294,8 +294,7 @@ impl<'a> Parser<'a> {
         self.take(rest.find(is_delimiter).unwrap_or(rest.len()))
     }
 
-    /// The next bytes as a name. Names are printed as they are, so that control characters have no place in
-    /// them.
+    /// The next bytes as a name. Names are printed as they are, so control characters are rejected.
     fn take(&mut self, length: usize) -> Result<&'a str, ReadError> {
         let token = &self.text[self.position..self.position + length];
         if token.contains(char::is_control) {

@@ -37,7 +37,7 @@ impl Display for Value {
     }
 }
 
-/// What stands between a tag and its value: nothing before a bracket. A set's sharp would belong to the tag.
+/// The separator between a tag and its value: none before a bracket. A set needs one, or its `#` would join the tag.
 pub(super) fn blank_after_tag(value: &Value) -> &'static str {
     match value {
         Value::List(_) | Value::Vector(_) | Value::Map(_) => "",
@@ -56,7 +56,7 @@ fn write_items(formatter: &mut Formatter<'_>, open: &str, items: &[Value], close
     formatter.write_str(close)
 }
 
-/// Integers beyond 64 bits carry the suffix that makes EDN's readers keep them whole.
+/// Integers beyond 64 bits carry the suffix that makes EDN's readers keep them exact.
 fn write_int(formatter: &mut Formatter<'_>, value: i128) -> fmt::Result {
     match i64::try_from(value) {
         Ok(small) => small.fmt(formatter),

@@ -1,12 +1,11 @@
-//! From the map of an entry to its operation, whichever notation the map was in.
+//! Converts the map of an entry to an operation, whatever its notation.
 
 use rustc_hash::FxHashMap;
 
 use super::fields::{self, take, text_of};
 use crate::{HistoryError, Name, Operation, OperationKind, Process, Value};
 
-/// What a reader remembers from entry to entry: the next index, and the numbers of processes that have names
-/// or none.
+/// A reader's state between entries: the next index, and the numbers given to named and unnamed processes.
 #[derive(Debug, Default)]
 pub(super) struct Numbering {
     next_index: u64,
@@ -19,7 +18,7 @@ pub(super) struct Numbering {
 /// Where an entry keeps the name of its process.
 pub(super) const PROCESS_NAME: Name = Name::from_static("process-name");
 
-/// The number of the first process that has a name. Tests that number their processes do not get so far.
+/// The number of the first process that has a name. Tests that number their processes never reach it.
 const FIRST_NAMED_PROCESS: u64 = 1_000_000_000;
 
 /// The number of the first process of an entry that names none.
@@ -33,7 +32,7 @@ impl Numbering {
         Ok(operation)
     }
 
-    /// The process of this name; whether the name is more than a number in quotes.
+    /// The process with this name, and whether the name is a real name rather than a number in quotes.
     pub(super) fn process(&mut self, name: &str) -> (Process, bool) {
         if name == "nemesis" {
             return (Process::Nemesis, false);
@@ -45,8 +44,8 @@ impl Numbering {
         (Process::Client(*self.named.entry(Name::new(name)).or_insert(next)), true)
     }
 
-    /// The process of an entry that names none. What ends is the only operation of such a process that is open; a
-    /// transaction may also lack its beginning, as where Elle records completions alone.
+    /// The process of an entry that names none. A completion belongs to the only open operation without a process. A
+    /// transaction may also lack its invocation, as in Elle histories of completions only.
     fn unnamed_process(&mut self, kind: OperationKind, is_transaction: bool) -> Result<Process, String> {
         let ends = kind != OperationKind::Invoke;
         let number = match self.unnamed_open[..] {
@@ -176,7 +175,7 @@ fn wrong(field: &str, value: &Value) -> String {
     format!(":{field} is {}", shown(value))
 }
 
-/// A sentence for a time that is none.
+/// The error message for an invalid time.
 pub(super) fn wrong_time(field: &str, time: &Value) -> String {
     format!("{}, which is neither a number nor a date such as 2021-04-13T23:32:29.761Z", wrong(field, time))
 }
@@ -199,14 +198,14 @@ pub(super) fn function_of(value: &Value) -> Result<Name, String> {
     }
 }
 
-/// The process, and its name if that is no number.
+/// The process, and its name if that is not a number.
 pub(super) fn process_of(
     value: Value,
     numbering: &mut Numbering,
 ) -> Result<(Process, Option<Value>), String> {
     let number = match value {
         Value::Int(number) => u64::try_from(number).ok(),
-        // Writers of JSON that know floats alone.
+        // Some JSON writers have only floats.
         Value::Float(number) if number >= 0.0 && number.fract() == 0.0 => Some(number as u64),
         _ => {
             let name =
@@ -230,8 +229,8 @@ fn is_transaction(value: &Value) -> bool {
     })
 }
 
-/// A transaction whose micro-operations are all written in one way: Knossos writes `[:read key]` and `[:write
-/// key value]` for what Elle writes as `[:r key nil]` and `[:w key value]`.
+/// Normalizes the micro-operations of a transaction: Knossos writes `[:read key]` and `[:write key value]` where Elle
+/// writes `[:r key nil]` and `[:w key value]`.
 fn with_short_functions(value: Value) -> Value {
     let is_long = |step: &Value| match step.as_sequence() {
         Some([Value::Keyword(function), ..]) if matches!(function.as_str(), "read" | "write") => true,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use crate::edn::ReadError;
 
-/// Why a history could not be read. What came before the place that it names has been read already.
+/// Why a history could not be read. The entries before the named position have already been read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HistoryError {
@@ -38,7 +38,7 @@ pub enum HistoryError {
     Line {
         /// The line, from 1.
         line: usize,
-        /// What the format has.
+        /// What the format expects.
         expected: &'static str,
         /// What the line begins with.
         found: String,
@@ -90,10 +90,10 @@ pub enum HistoryError {
         /// How many lines it has.
         lines: usize,
     },
-    /// The file is in a format that is known and not read.
+    /// The file is in a known but unsupported format.
     #[error("this is {format}, which is not read as it is: {advice}")]
     Foreign {
-        /// What the format is called.
+        /// The name of the format.
         format: &'static str,
         /// What to do.
         advice: &'static str,
@@ -134,8 +134,7 @@ pub enum HistoryError {
 }
 
 impl HistoryError {
-    /// Whether the history ends too early and is right up to there, as the history of a run that was killed
-    /// is.
+    /// Whether the history is truncated but otherwise well formed, as after a killed run.
     pub fn is_cut_short(&self) -> bool {
         match self {
             Self::CutShort { .. } | Self::Unclosed { .. } => true,

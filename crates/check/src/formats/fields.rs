@@ -2,7 +2,7 @@
 
 use crate::{Name, Value};
 
-/// What the fields are called, the name that counts first in front. Case, `-` and `_` make no difference.
+/// The accepted names of each field, in order of precedence. Case, `-` and `_` are ignored.
 pub(super) const TYPE: &[&str] = &["type"];
 pub(super) const PROCESS: &[&str] =
     &["process", "client", "clientid", "worker", "workerid", "thread", "threadid"];
@@ -12,7 +12,7 @@ pub(super) const TIME: &[&str] = &["time", "timestamp", "ts"];
 pub(super) const INDEX: &[&str] = &["index"];
 pub(super) const ERROR: &[&str] = &["error", "err"];
 
-/// Floats of time are seconds up to here, and nanoseconds above: in seconds, this is the year 5138.
+/// Floating-point times up to this value are seconds, larger ones nanoseconds. In seconds, this is the year 5138.
 const LARGEST_SECONDS: f64 = 1e11;
 
 /// Whether the field has this name, which is lower case.
@@ -30,7 +30,7 @@ pub(super) fn usual_name(field: &str) -> &str {
     USUAL.into_iter().find(|name| is_called(field, name)).unwrap_or(field)
 }
 
-/// Takes the first field out that has one of these names and is not nil.
+/// Removes and returns the first field that has one of these names and is not nil.
 pub(super) fn take(fields: &mut Vec<(Name, Value)>, names: &[&str]) -> Option<Value> {
     let has_value =
         |name: &&str| fields.iter().position(|(field, value)| !value.is_nil() && is_called(field, name));
@@ -64,7 +64,7 @@ pub(super) fn nanoseconds(time: &Value) -> Option<i128> {
             let number = || text.parse::<i128>().ok();
             let float = || text.parse::<f64>().ok().map(nanoseconds_of_float);
             let instant = || text.parse::<jiff::Timestamp>().ok();
-            // A date without a zone is taken for one of UTC: only differences matter.
+            // A date without a zone is taken as UTC: only differences matter.
             let date = || text.parse::<jiff::civil::DateTime>().ok()?.to_zoned(jiff::tz::TimeZone::UTC).ok();
             let date = || instant().or_else(|| date().map(|date| date.timestamp()));
             number().or_else(float).or_else(|| date().map(jiff::Timestamp::as_nanosecond))
@@ -74,7 +74,7 @@ pub(super) fn nanoseconds(time: &Value) -> Option<i128> {
 }
 
 fn nanoseconds_of_float(time: f64) -> i128 {
-    // What is no number becomes 0, and what is too large the greatest integer.
+    // NaN becomes 0, and values that are too large saturate.
     if time.abs() <= LARGEST_SECONDS { (time * 1e9) as i128 } else { time as i128 }
 }
 

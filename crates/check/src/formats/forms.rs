@@ -5,12 +5,10 @@ use std::io::{self, BufRead};
 use super::MAX_ENTRY_BYTES;
 use crate::HistoryError;
 
-/// Splits a text into its outermost maps, whatever lines they stand on. A vector or array around all of them
-/// is taken off.
+/// Splits a text into its outermost maps, regardless of line breaks. A vector or array around all of them is stripped.
 ///
-/// EDN and JSON agree in all that this has to know: brackets, strings and their escapes. What is inside a
-/// form, and whether its brackets match, is left to their parsers; so is a form that the end of the text cuts
-/// short.
+/// EDN and JSON agree on everything that matters here: brackets, strings and their escapes. What is inside a form, and
+/// whether its brackets match, is left to their parsers; so is a form that the end of the text cuts short.
 pub(super) struct Forms<R> {
     source: R,
     line: usize,
@@ -23,7 +21,7 @@ pub(super) struct Forms<R> {
 enum Place {
     /// Nothing but blanks has come yet.
     Start,
-    /// The forms stand by themselves.
+    /// The forms are not enclosed in a sequence.
     Bare,
     /// The forms are the elements of a sequence that began on this line.
     Within { line: usize },
@@ -92,8 +90,8 @@ impl<R: BufRead> Forms<R> {
     /// The next form.
     ///
     /// # Errors
-    /// The source cannot be read, a form is too long or no text, or the sequence around the forms does not
-    /// end, or is not the end.
+    /// The source cannot be read, a form is too long or not UTF-8, or the enclosing sequence is unclosed or followed by
+    /// more text.
     pub(super) fn next_form(&mut self) -> Result<Option<Form<'_>>, HistoryError> {
         let Some(first) = self.skip_to_form()? else { return Ok(None) };
         let line = self.line;
@@ -134,7 +132,7 @@ impl<R: BufRead> Forms<R> {
         }
     }
 
-    /// The first byte of the next form, which has been consumed; none at the end of the text.
+    /// The first byte of the next form, which has been consumed; `None` at the end of the text.
     fn skip_to_form(&mut self) -> Result<Option<u8>, HistoryError> {
         let mut comment = false;
         while let Some(byte) = self.next_byte()? {

@@ -9,9 +9,9 @@ use crate::{HistoryError, JsonError, Name, Operation, Value};
 
 /// Reads operations from JSON objects with the keys of `history.edn`, as strings.
 ///
-/// JSON has no keywords. Where histories have some, the strings are taken for them: the keys of an entry, of
-/// a reply under `value` and of an `exception`, the `type` and the `f`, the functions of micro-operations,
-/// and the kind of an `error`. They may begin with a colon, as some writers leave it.
+/// JSON has no keywords, so strings are converted where histories have keywords: the keys of an entry, of a reply under
+/// `value` and of an `exception`, the `type` and the `f`, the functions of micro-operations, and the kind of an
+/// `error`. A leading colon, which some writers keep, is accepted.
 pub(super) struct JsonReader<R> {
     forms: Forms<R>,
     maps: Maps,

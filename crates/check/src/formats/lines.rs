@@ -1,4 +1,4 @@
-//! The lines of a text, none of which may be endless.
+//! The lines of a text, with a limit on their length.
 
 use std::io::{BufRead, Read};
 
@@ -18,7 +18,7 @@ impl<R: BufRead> Lines<R> {
         Self { source, line: 0, text: Vec::new() }
     }
 
-    /// Whether the line that was read last has no end, which only the last one of a text may lack.
+    /// Whether the last line read lacks a newline, which only happens at the end of the text.
     pub(super) fn is_last_line_open(&self) -> bool {
         !self.text.ends_with(b"\n")
     }
@@ -26,7 +26,7 @@ impl<R: BufRead> Lines<R> {
     /// The next line without its end, and its number, from 1.
     ///
     /// # Errors
-    /// The source cannot be read, or the line is too long or no text.
+    /// The source cannot be read, or the line is too long or not UTF-8.
     pub(super) fn next_line(&mut self) -> Result<Option<(usize, &str)>, HistoryError> {
         self.text.clear();
         let limit = MAX_ENTRY_BYTES as u64 + 1;

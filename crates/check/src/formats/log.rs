@@ -7,14 +7,14 @@ use super::table::{self, Table};
 use super::{Notes, excerpt};
 use crate::{HistoryError, Name, Operation, OperationKind, Process, edn};
 
-/// How many words may stand before the columns of an operation: a date, a level, a thread and a logger.
+/// How many words may precede the columns of an operation: a date, a level, a thread and a logger.
 const PREFIX_WORDS: usize = 12;
 
-/// Reads lines of process, type, function, value and error. Jepsen's log has other lines between them, which
-/// are passed over; those among them that look like a damaged operation are noted.
+/// Reads lines of process, type, function, value and error. Jepsen's log has other lines between them, which are
+/// skipped; those among them that look like a damaged operation are noted.
 ///
-/// The columns stand alone, as in `history.txt`; behind ` - `, as Jepsen shows its log on a terminal; or
-/// behind the name of the logger and a colon, as in the file `jepsen.log`. They may also be those of a [`Table`].
+/// The columns appear alone, as in `history.txt`; after ` - `, as in Jepsen's terminal output; or after the logger's
+/// name and a colon, as in `jepsen.log`. They may also be those of a [`Table`].
 pub(super) struct LogReader<R> {
     lines: Lines<R>,
     table: Option<Table>,
@@ -75,7 +75,7 @@ pub(super) fn is_entry(line: &str) -> bool {
     Entry::of(line).is_some()
 }
 
-/// Whether operations stand on this line or below it: it is one, or the header of a table.
+/// Whether operations start at this line: it is an operation or the header of a table.
 pub(super) fn is_beginning(line: &str) -> bool {
     is_entry(line) || Table::below(line).is_some() || saved_by_spreadsheet(1, line).is_some()
 }
@@ -89,7 +89,7 @@ fn saved_by_spreadsheet(number: usize, line: &str) -> Option<Table> {
     Some(Table::new(columns.to_vec(), separator, Some((number, line.to_owned()))))
 }
 
-/// Whether the line is one of a log: it begins with a level or a date.
+/// Whether the line is a log line: it begins with a level or a date.
 pub(super) fn is_log_line(line: &str) -> bool {
     let first = line.split_whitespace().next().unwrap_or_default();
     let is_date = |word: &str| {
@@ -107,7 +107,7 @@ pub(super) fn is_log_line(line: &str) -> bool {
     matches!(first, "INFO" | "WARN" | "ERROR" | "DEBUG") || is_date(first)
 }
 
-/// Whether the type of an operation and its function stand among the first words.
+/// Whether the type of an operation and its function appear among the first words.
 fn looks_damaged(line: &str) -> bool {
     let words = || line.split_whitespace().take(PREFIX_WORDS);
     words().zip(words().skip(1)).any(|(word, next)| kind(word).is_some() && next.starts_with(':'))
@@ -124,7 +124,7 @@ fn process(word: &str) -> Option<Process> {
     }
 }
 
-/// A line that is an operation, as its first two columns tell.
+/// A line whose first two columns identify it as an operation.
 struct Entry<'a> {
     process: Process,
     kind: OperationKind,
@@ -137,8 +137,7 @@ impl<'a> Entry<'a> {
         for _ in 0..PREFIX_WORDS {
             let (word, behind) = column(rest)?;
             let [before_last, last, number] = words;
-            // Before the process stands nothing, a dash, a logger behind a dash, a logger with a colon, or a date in
-            // brackets.
+            // The process follows nothing, a dash, a logger after a dash, a logger with a colon, or a date in brackets.
             let is_prefix = last.is_empty()
                 || last == "-"
                 || before_last == "-"
@@ -162,7 +161,7 @@ impl<'a> Entry<'a> {
         let value = edn::read_forms(rest).next()?.ok()?;
         let operation =
             Operation { process: self.process, kind: self.kind, ..Operation::invoke(0, f, value) };
-        // An error stands as a person would write it, so that only some can be read back.
+        // Errors are printed as free text, so only some can be parsed.
         let error = rest.rsplit_once('\t').and_then(|(_, error)| edn::read(error).ok());
         let has_error = operation.kind != OperationKind::Invoke && rest.trim_start().contains('\t');
         Some(match error {

@@ -7,8 +7,8 @@ use super::fields::{is_called, text_of};
 use super::whole::{WholeOperations, is_whole};
 use crate::{HistoryError, Operation, Value};
 
-/// Makes operations of maps. Each is one entry; or each is a [whole operation](super::whole), as the first one tells.
-/// Or the first one holds all others in a list.
+/// Converts maps to operations. The first map decides the layout: each map is one entry, or each is a [whole
+/// operation](super::whole), or the first holds all others in a list.
 pub(super) struct Maps {
     notation: Notation,
     numbering: Numbering,
@@ -17,7 +17,7 @@ pub(super) struct Maps {
     listed: VecDeque<Value>,
     list_line: usize,
     whole: Option<WholeOperations>,
-    /// The entries of whole operations, and what follows them.
+    /// The entries of whole operations, and the error to return after them, if any.
     ready: VecDeque<Operation>,
     end: Option<HistoryError>,
 }
@@ -28,11 +28,11 @@ pub(super) struct Notation {
     pub(super) example: &'static str,
     /// What a whole operation looks like.
     pub(super) whole_example: &'static str,
-    /// An entry with the keywords that the notation may lack.
+    /// Adds to an entry the keywords that the notation may lack.
     pub(super) with_keywords: fn(Value) -> Value,
 }
 
-/// What a list of all operations is called.
+/// Accepted names for the list of all operations.
 const LISTS: &[&str] = &["ops", "operations", "history", "events", "entries"];
 
 impl Maps {
@@ -99,7 +99,7 @@ impl Maps {
     }
 }
 
-/// The list of all operations in a map that is none itself.
+/// The list of all operations, if the map is a wrapper around one.
 fn list_in(map: &Value) -> Option<Vec<Value>> {
     let is_list = |key: &Value| text_of(key).is_some_and(|key| LISTS.iter().any(|list| is_called(key, list)));
     let (_, list) = map.as_map()?.iter().find(|(key, _)| is_list(key))?;

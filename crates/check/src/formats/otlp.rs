@@ -1,4 +1,4 @@
-//! Traces of OpenTelemetry as histories: each span that says so is an operation.
+//! OpenTelemetry traces as histories: each span that the mapping selects is an operation.
 //!
 //! The file is what the collector's file exporter writes, JSON in the encoding of OTLP
 //! (<https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding>): one object of `resourceSpans` after
@@ -38,36 +38,35 @@ use super::forms::Forms;
 use super::source::{self, Text};
 use crate::{HistoryError, Operation, OperationKind, Value};
 
-/// Which spans are operations, and where they say what.
+/// Says which spans are operations, and which attributes hold their parts.
 ///
 /// Most fields name attributes of a span, or of its resource where the span has none of that name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Mapping {
-    /// The attribute that holds the operation, such as `read`; spans without it are none. None for the name
-    /// of the span.
+    /// The attribute that holds the operation, such as `read`; spans without it are skipped. `None` uses the span's
+    /// name.
     pub operation: Option<String>,
-    /// What operations are called in the trace, and the function that each is in the history; others are not
-    /// read. If it is empty, all are, and keep their names.
+    /// Maps operation names in the trace to functions in the history; other operations are skipped. If empty, all are
+    /// read and keep their names.
     pub functions: Vec<(String, String)>,
     /// The attribute that holds the key, which every operation must have. Values then are pairs of key and
     /// value.
     pub key: Option<String>,
-    /// The attribute that holds what was asked for, such as the value to write.
+    /// The attribute that holds the argument, such as the value to write.
     pub value: Option<String>,
-    /// The attribute that holds what came back. Where a span has none, it is the value.
+    /// The attribute that holds the result. If a span lacks it, the result is the value.
     pub result: Option<String>,
     /// The answer of an operation that succeeded and has neither attribute, such as nil for a read of a
     /// missing key. If it is not set, that is an error, unless neither `value` nor `result` is set.
     pub absent: Option<Value>,
-    /// The attributes that together name the process, which every operation must have. If there are none,
-    /// operations that do not overlap may be of one process, which adds no order to that of time.
+    /// The attributes that together name the process, which every operation must have. If there are none, operations
+    /// that do not overlap may share a process, which adds no order beyond real time.
     pub process: Vec<String>,
     /// Attributes and values that show that an operation did not happen and never will, such as `error.type`
     /// and `conflict`.
     pub failures: Vec<(String, String)>,
-    /// How far the clocks of two services may be apart, in nanoseconds. Each operation counts as half of it
-    /// longer at both ends. It can't be combined with `process`, since consecutive operations of a process
-    /// would overlap.
+    /// How far the clocks of two services may be apart, in nanoseconds. Each operation is extended by half of this at
+    /// both ends. It can't be combined with `process`, since consecutive operations of a process would overlap.
     pub clock_error_ns: u64,
 }
 
@@ -78,22 +77,20 @@ pub struct Trace {
     pub operations: Vec<Operation>,
     /// The span of each operation, by its name and its id.
     pub spans: Vec<Arc<str>>,
-    /// How many spans were no operations.
+    /// How many spans were not operations.
     pub other_spans: usize,
 }
 
 /// Reads all spans of a trace. Where times are equal, operations count as concurrent.
 ///
-/// A span that has not ended, or has the status `Error`, is of unknown outcome (`info`): an error does not
-/// say that nothing happened. [`Mapping::failures`] tells those that failed for certain (`fail`). All others
-/// are `ok`.
+/// A span that has not ended, or has the status `Error`, is of unknown outcome (`info`): an error does not say that
+/// nothing happened. [`Mapping::failures`] identifies those that failed for certain (`fail`). All others are `ok`.
 ///
-/// Memory is that of the operations, since traces are not in the order of time; O(n log n).
+/// Keeps all operations in memory, since traces are not sorted by time. Takes O(n log n).
 ///
 /// # Errors
-/// The source can't be read, it is no JSON, or none of its spans is an operation. Or one is and lacks an
-/// attribute, has it twice with different values, has no times, ends before it starts, or overlaps another
-/// one of its process.
+/// The source can't be read, is not JSON, or has no span that is an operation. Or such a span lacks an attribute, has
+/// it twice with different values, has no times, ends before it starts, or overlaps another span of its process.
 pub fn read(source: impl BufRead, mapping: &Mapping) -> Result<Trace, HistoryError> {
     let (_, text) = source::beginning(Text::open(source)?, |_| Some(()))?;
     let mut forms = Forms::new(text);
@@ -152,7 +149,7 @@ fn operations(
         }
         events.push((invoke, span.label));
     }
-    // Of events at one time the beginnings come first, so that their operations overlap.
+    // At equal times invocations come first, so that the operations overlap.
     events.sort_by_key(|(event, _)| (event.time_ns, !event.is_invoke()));
     for ((event, _), index) in events.iter_mut().zip(0..) {
         event.index = index;
@@ -165,7 +162,7 @@ fn operations(
 struct Processes {
     /// Ended spans' processes and when they ended, the earliest first; unnamed ones only.
     free: BinaryHeap<Reverse<(u64, u64)>>,
-    /// The number of a name, and its last operation; none once its outcome is unknown.
+    /// The number of a name, and its last operation; `None` once its outcome is unknown.
     named: FxHashMap<Value, (u64, Option<Last>)>,
     next: u64,
 }
@@ -202,7 +199,7 @@ impl Processes {
                      what runs one operation at a time in `process`, or nothing"
                 ));
             }
-            // At equal times the two count as concurrent, so they can't be of one process.
+            // At equal times the two count as concurrent, so they can't share a process.
             Some(_) | None => self.number(),
         };
         let last = until.map(|ended_ns| Last { ended_ns, label: Arc::clone(&span.label) });

@@ -5,11 +5,11 @@ use rustc_hash::FxHashSet;
 use super::steps::{Executed, StepFormat};
 use crate::{OperationKind, Value};
 
-/// `w(KEY,VALUE,SESSION,TRANSACTION)` and `r(…)`, those of a transaction after one another. A transaction `-1` was
+/// `w(KEY,VALUE,SESSION,TRANSACTION)` and `r(…)`, with the lines of a transaction consecutive. A transaction `-1` was
 /// aborted.
 ///
-/// Keys begin at 0: a read of 0 is of the beginning, unless a line before it writes 0 to that key, as the
-/// first transaction of some files does.
+/// Keys start at 0: a read of 0 sees the initial value, unless an earlier line writes 0 to that key, as the first
+/// transaction of some files does.
 #[derive(Default)]
 pub(super) struct Plume {
     /// The session and the number of the transaction whose lines are being read.
@@ -17,7 +17,7 @@ pub(super) struct Plume {
     steps: Vec<Value>,
     /// The transactions that have ended.
     ended: FxHashSet<(u64, u64)>,
-    /// The keys that 0 was written to, and those that were read at their beginning.
+    /// The keys that 0 was written to, and those that were read with their initial value.
     zeros: FxHashSet<u64>,
     beginnings: FxHashSet<u64>,
 }
@@ -71,7 +71,7 @@ impl Plume {
                 }
                 self.steps.push(value);
             }
-            // Nobody may read what it wrote; what it read says nothing.
+            // An aborted transaction's writes must never be read; its reads are irrelevant.
             None if step.is_write => executed.push(step.session, OperationKind::Fail, vec![value]),
             None => {}
         }
@@ -88,7 +88,7 @@ struct Step {
     key: u64,
     value: u64,
     session: u64,
-    /// None if it was aborted.
+    /// `None` if it was aborted.
     transaction: Option<u64>,
 }
 

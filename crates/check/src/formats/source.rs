@@ -1,17 +1,17 @@
-//! What a file is before it is a history: plain text, compressed, or something that is named and not read.
+//! Detects whether a file is plain text, compressed, or in a known but unsupported format.
 
 use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 
 use super::utf16::Utf16;
 use crate::HistoryError;
 
-/// How much of a file is looked at first to tell what it is, in bytes.
+/// How many bytes are read first to detect the format.
 const BEGINNING_BYTES: usize = 8 << 10;
 
 /// How far a log's first operation is looked for, in bytes: Jepsen prints its whole configuration before it.
 const PREAMBLE_BYTES: usize = 4 << 20;
 
-/// A source, with what has been read of it to tell its format put back.
+/// A source with the bytes that were read for format detection put back.
 pub(super) type Begun<R> = Chain<Cursor<Vec<u8>>, R>;
 
 /// A file as the text that it holds.
@@ -28,7 +28,7 @@ impl<R: BufRead> Text<R> {
     /// Looks at the beginning of a file, and undoes its compression.
     ///
     /// # Errors
-    /// The source cannot be read, or it is in a format that is named and not read.
+    /// The source cannot be read, or it is in a known but unsupported format.
     pub(super) fn open(mut source: R) -> Result<Self, HistoryError> {
         let mut beginning = Vec::new();
         source.by_ref().take(8).read_to_end(&mut beginning)?;
@@ -75,7 +75,7 @@ fn zstd<R>(_: Begun<R>) -> Result<Text<R>, HistoryError> {
     })
 }
 
-/// The name of a format that is not read, and what to do with it, as the first bytes of the file tell.
+/// Recognizes an unsupported format by its first bytes. Returns its name and advice.
 fn foreign(bytes: &[u8]) -> Option<(&'static str, &'static str)> {
     Some(match bytes {
         [b'J', b'E', b'P', b'S', b'E', b'N', ..] => (
@@ -89,7 +89,7 @@ fn foreign(bytes: &[u8]) -> Option<(&'static str, &'static str)> {
     })
 }
 
-/// Looks at the beginning of a text until it can be told apart, and puts it back without its byte order mark.
+/// Reads the beginning of a text until `tell` recognizes it, then puts it back without its byte order mark.
 ///
 /// # Errors
 /// The source cannot be read.

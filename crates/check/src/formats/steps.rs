@@ -1,4 +1,4 @@
-//! Transactions of which a text tells the steps and the sessions, and no times: a step a line.
+//! Formats that list the steps and sessions of transactions, one step per line, without times.
 
 use std::collections::VecDeque;
 use std::io::BufRead;
@@ -9,7 +9,7 @@ use crate::{HistoryError, Operation, OperationKind, Value};
 
 /// A format of such texts.
 pub(super) trait StepFormat: Default {
-    /// Takes in the next line. An error is what was expected in its place.
+    /// Processes the next line. The error says what was expected instead.
     fn read(&mut self, line: &str, executed: &mut Executed) -> Result<(), &'static str>;
 
     /// The text has ended.
@@ -54,7 +54,7 @@ impl<R: BufRead, F: StepFormat> StepReader<R, F> {
     }
 }
 
-/// The entries of transactions, until they are read.
+/// A queue of transaction entries waiting to be read.
 #[derive(Default)]
 pub(super) struct Executed {
     ready: VecDeque<Operation>,
@@ -62,7 +62,7 @@ pub(super) struct Executed {
 }
 
 impl Executed {
-    /// A session executed a transaction with these steps; nothing if there are none.
+    /// Adds a transaction of a session, unless it has no steps.
     pub(super) fn push(&mut self, session: u64, kind: OperationKind, steps: Vec<Value>) {
         if steps.is_empty() {
             return;
@@ -77,7 +77,7 @@ impl Executed {
     }
 }
 
-/// What a transaction asked for with this step: a read has not been answered yet.
+/// The step as it appears in the invocation: a read has no value yet.
 fn question(step: &Value) -> Value {
     match step.as_sequence() {
         Some([function, key, _]) if function.as_keyword() == Some("r") => {

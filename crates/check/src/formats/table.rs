@@ -55,7 +55,7 @@ impl Table {
     }
 }
 
-/// The cells of a line by each separator that it may have.
+/// Splits a line into cells with each plausible separator.
 pub(super) fn separated(line: &str) -> impl Iterator<Item = (char, Vec<String>)> {
     let has_columns = |separator: &char| line.matches(*separator).nth(1).is_some();
     [',', ';', '\t', '|'].into_iter().filter(has_columns).map(|separator| (separator, cells(line, separator)))
@@ -67,7 +67,7 @@ fn is_header(cells: &[String]) -> bool {
     has(fields::FUNCTION) && (has(fields::TYPE) || cells.iter().any(|cell| whole::is_time(cell.trim())))
 }
 
-/// The cells of a row. One in quotes may hold the separator, and two quotes for one.
+/// The cells of a row. A quoted cell may contain the separator, and a doubled quote stands for a quote.
 fn cells(row: &str, separator: char) -> Vec<String> {
     let mut cells = vec![String::new()];
     let mut is_quoted = false;

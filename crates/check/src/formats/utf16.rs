@@ -6,7 +6,7 @@ use std::io::{self, BufRead, Read};
 pub(super) struct Utf16<R> {
     source: R,
     is_little_endian: bool,
-    /// The first half of a character whose second half has not come yet.
+    /// A high surrogate whose low surrogate has not come yet.
     high: Option<u16>,
     /// What was decoded and is yet to be read.
     decoded: Vec<u8>,
@@ -14,8 +14,8 @@ pub(super) struct Utf16<R> {
 }
 
 impl<R> Utf16<R> {
-    /// Whether the lower byte of each unit comes first, as the beginning of a text tells: by its byte order mark, or by
-    /// the zero beside its first character. None if it is not in UTF-16.
+    /// Detects the byte order from the byte order mark, or from the zero byte next to the first character. `None` if
+    /// the text is not UTF-16.
     pub(super) fn is_little_endian(beginning: &[u8]) -> Option<bool> {
         match beginning {
             [0xff, 0xfe, ..] => Some(true),

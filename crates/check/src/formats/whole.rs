@@ -8,16 +8,16 @@ use super::entry::{Numbering, PROCESS_NAME, function_of, map_of, process_of, sho
 use super::fields::{self, is_called, nanoseconds, take, text_of};
 use crate::{Name, Operation, OperationKind, Process, Value};
 
-/// What the time of the call is called, without its unit.
+/// Accepted names for the time of the call, without a unit.
 const CALL: &[&str] = &["call", "start", "begin", "invoke", "invocation"];
 
-/// What the time of the return is called.
+/// Accepted names for the time of the return.
 const RETURN: &[&str] = &["return", "end", "finish", "complete", "completion"];
 
-/// The time of the return, if there is no other. Otherwise it is what came back.
+/// Names the time of the return if no other field does; otherwise the result.
 const RESPONSE: &[&str] = &["response"];
 
-/// How long the operation took, if there is neither.
+/// Accepted names for the duration, used if there is no time of return.
 const DURATION: &[&str] = &["duration", "latency", "elapsed", "took"];
 
 const INPUT: &[&str] = &["input", "args", "arg", "argument"];
@@ -35,7 +35,7 @@ const TIMED_OUT: &[&str] = &["timedout", "timeout"];
 const EXPECTED: &[&str] = &["expected", "expect", "expectedvalue", "old", "oldvalue", "from"];
 const NEW: &[&str] = &["new", "newvalue", "update", "desired", "to"];
 
-/// Functions whose value, where there is no output, is what came back.
+/// Functions whose value is the result if there is no output field.
 const READS: &[&str] = &["read", "get", "load", "dequeue", "generate"];
 
 /// Where an entry keeps the line of its operation in the file.
@@ -46,14 +46,14 @@ const LINE: Name = Name::from_static("recorded-line");
 pub(super) struct WholeOperations {
     calls: Vec<Call>,
     numbering: Numbering,
-    /// What the time of the return is called, as the first operation has it.
+    /// The names for the time of the return that the operations so far use.
     end: Option<&'static [&'static str]>,
 }
 
 #[derive(Debug)]
 struct Call {
     client: Option<Process>,
-    /// What the file calls the client, if that is no number.
+    /// The client's name in the file, if it is not a number.
     client_name: Option<Value>,
     call_ns: i128,
     /// None if the outcome is unknown: it may have taken effect at any later time.
@@ -82,7 +82,7 @@ pub(super) fn is_time(field: &str) -> bool {
     [CALL, RETURN, RESPONSE, DURATION].into_iter().any(|edge| unit_of(field, edge).is_some())
 }
 
-/// How many nanoseconds the unit of a time has, if the field is one of these times: `call`, `start_time`, `return_us`.
+/// Nanoseconds per unit, if the field is one of these times: `call`, `start_time`, `return_us`.
 fn unit_of(field: &str, edge: &[&str]) -> Option<i128> {
     const UNITS: &[(&str, i128)] = &[
         ("", 1),
@@ -125,7 +125,7 @@ impl WholeOperations {
             Some(end) => end,
             None if has(RESPONSE) => RESPONSE,
             None if has(DURATION) => DURATION,
-            // Later operations may leave it out. Here it may be in a field that is not known.
+            // Later operations may omit it, but in the first one it may be under an unrecognized name.
             None => {
                 return Err("the time of its return is missing; null means that there was none".to_owned());
             }
@@ -175,7 +175,7 @@ impl WholeOperations {
         };
         let is_refused = is_cas && found == Value::Bool(false);
         let kind = match outcome.as_ref().map(kind_of).transpose()? {
-            // A compare-and-set that says no has changed nothing.
+            // A compare-and-set that returns false has changed nothing.
             None | Some(OperationKind::Ok) if is_refused => OperationKind::Fail,
             Some(kind) => kind,
             None if error.is_some() => OperationKind::Info,
@@ -235,7 +235,8 @@ impl WholeOperations {
     }
 }
 
-/// The time of the call or of the return, in nanoseconds. None if it is missing, as for an operation that never returned.
+/// The time of the call or of the return, in nanoseconds. `None` if it is missing, as for an operation that never
+/// returned.
 fn take_time(fields: &mut Vec<(Name, Value)>, edge: &[&str]) -> Result<Option<i128>, String> {
     let Some((place, unit)) =
         fields.iter().enumerate().find_map(|(place, (field, _))| Some((place, unit_of(field, edge)?)))
@@ -263,13 +264,14 @@ fn unpack(part: &mut Option<Value>, fields: &mut Vec<(Name, Value)>) {
     fields.append(&mut inner);
 }
 
-/// Takes the field out that says whether the operation succeeded.
+/// Removes and returns the field that says whether the operation succeeded.
 fn take_success(fields: &mut Vec<(Name, Value)>) -> Option<Value> {
     let success = take(fields, SUCCESS)?;
     Some(success.as_int().map_or(success, |number| Value::Bool(number != 0)))
 }
 
-/// Takes the field out that says whether the client gave up. The outcome is unknown if it did; otherwise other fields have it.
+/// Removes the field that says that the client gave up, which makes the outcome unknown. Otherwise other fields give
+/// the outcome.
 fn take_time_out(fields: &mut Vec<(Name, Value)>) -> Option<Value> {
     let is_true = |(field, value): &(Name, Value)| {
         *value == Value::Bool(true) && TIMED_OUT.iter().any(|name| is_called(field, name))
@@ -298,7 +300,7 @@ fn kind_of(outcome: &Value) -> Result<OperationKind, String> {
     }
     match outcome.as_int() {
         Some(200..300) => return Ok(OperationKind::Ok),
-        // Of HTTP's other codes, few say for certain that nothing happened.
+        // Few of the other HTTP codes guarantee that nothing happened.
         Some(300..600) => return Ok(OperationKind::Info),
         _ => {}
     }

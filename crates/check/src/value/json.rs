@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use self::read::Options;
 use super::Value;
 
-/// Why a text is not a JSON value that can be kept.
+/// Why a text is not JSON that a `Value` can represent.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a JSON value: line {line}, column {column}: {reason}")]
 pub struct JsonError {
@@ -23,12 +23,12 @@ pub struct JsonError {
 impl Value {
     /// Reads JSON with all keys as strings.
     ///
-    /// Integers stay whole, however long; a number with a fraction or an exponent becomes the nearest double.
-    /// Of a key written twice the last entry counts. Linear in the text.
+    /// Integers stay exact, however long; a number with a fraction or an exponent becomes the nearest double. If a key
+    /// repeats, the last entry wins. Linear in the text.
     ///
     /// # Errors
-    /// The text is not one JSON value, is nested deeper than [`MAX_DEPTH`](crate::MAX_DEPTH), or has a number
-    /// like `1e400`, which no double comes near.
+    /// The text is not one JSON value, is nested deeper than [`MAX_DEPTH`](crate::MAX_DEPTH), or has a number like
+    /// `1e400`, which overflows a double.
     ///
     /// ```
     /// use glomers_check::Value;
@@ -41,8 +41,7 @@ impl Value {
         read::parse(text, Options { keyword_keys: false, repeated_keys: true })
     }
 
-    /// Like [`Value::from_json`], but a key written twice is an error: in a record, nobody knows which entry
-    /// was meant.
+    /// Like [`Value::from_json`], but a key written twice is an error: it would make the record ambiguous.
     pub(crate) fn from_json_record(text: &str) -> Result<Self, JsonError> {
         read::parse(text, Options { keyword_keys: false, repeated_keys: false })
     }
@@ -57,9 +56,9 @@ impl Value {
         read::parse(text, Options { keyword_keys: true, repeated_keys: true })
     }
 
-    /// The value as JSON text. Keywords and symbols become their names; lists, vectors and sets arrays; a tag
-    /// is dropped; a ratio and a decimal beyond all doubles become strings, and a key that is no text its EDN
-    /// form; NaN and the infinities, which JSON lacks, become null.
+    /// The value as JSON text. Keywords and symbols become their names. Lists, vectors and sets become arrays. Tags are
+    /// dropped. Ratios, and decimals that overflow a double, become strings. A non-text key becomes its EDN form. NaN
+    /// and the infinities, which JSON lacks, become null.
     ///
     /// ```
     /// use glomers_check::edn;
@@ -72,12 +71,12 @@ impl Value {
             .expect("a value has nothing that JSON refuses: keys are made strings")
     }
 
-    /// The value as it serializes into JSON; by itself it serializes into the compact form of journals.
+    /// A wrapper that serializes as JSON. The value itself serializes in the compact form of journals.
     pub fn as_json(&self) -> impl Serialize + '_ {
         AsJson(self)
     }
 
-    /// The value as JSON in several lines, for people.
+    /// The value as pretty-printed JSON.
     pub fn to_json_pretty(&self) -> String {
         serde_json::to_string_pretty(&AsJson(self))
             .expect("a value has nothing that JSON refuses: keys are made strings")

@@ -8,8 +8,8 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 
 use super::Value;
 
-/// The most digits of a number in another radix than ten. Converting takes time that grows with their square;
-/// decimal digits are kept as they are, and have no limit of their own.
+/// The digit limit for numbers in a radix other than ten, whose conversion takes quadratic time. Decimal digits are
+/// kept as they are, and have no limit of their own.
 const MAX_RADIX_DIGITS: usize = 4096;
 
 /// An exact number that neither an `i128` nor an `f64` holds: an integer beyond 128 bits, a ratio or a
@@ -45,13 +45,13 @@ impl Number {
         &self.0
     }
 
-    /// Whether it is an integer, and then one beyond 128 bits.
+    /// Whether it is an integer, in which case it exceeds 128 bits.
     pub fn is_integer(&self) -> bool {
         self.kind() == Kind::Integer
     }
 
-    /// The number as JSON writes it. None for a ratio, which JSON lacks, and for a decimal that readers of
-    /// JSON refuse since no double comes near.
+    /// The number in JSON. `None` for a ratio, which JSON lacks, and for a decimal that overflows a double, which JSON
+    /// readers refuse.
     pub(super) fn json(&self) -> Option<&str> {
         let digits = &self.0[..self.0.len() - 1];
         match self.kind() {
@@ -76,8 +76,7 @@ impl Number {
 }
 
 impl Value {
-    /// The integer of these decimal digits, which may follow a sign, whole however many they are. None if the
-    /// text is anything else.
+    /// Parses an optionally signed decimal integer of any length, exactly. `None` if the text is anything else.
     ///
     /// ```
     /// use glomers_check::Value;
@@ -107,8 +106,8 @@ impl Value {
         }
     }
 
-    /// The ratio of two integers in lowest terms; an integer if the lower one divides the upper one. None if
-    /// a part is no integer or is beyond 128 bits, or the lower one is zero.
+    /// The ratio of two integers in lowest terms, or an integer if the division is exact. `None` if a part is not an
+    /// integer or exceeds 128 bits, or if the denominator is zero.
     pub(crate) fn exact_ratio(numerator: &str, denominator: &str) -> Option<Self> {
         if !denominator.bytes().all(|byte| byte.is_ascii_digit()) {
             return None;
@@ -126,7 +125,7 @@ impl Value {
         })
     }
 
-    /// The decimal of this text, which has no suffix: exactly, and without zeros that mean nothing.
+    /// Parses a decimal without its suffix, exactly, dropping insignificant zeros.
     pub(crate) fn decimal(text: &str) -> Option<Self> {
         let (mantissa, exponent) = match text.split_once(['e', 'E']) {
             Some((mantissa, exponent)) => (mantissa, exponent.parse::<i32>().ok()?),
@@ -158,7 +157,7 @@ impl Value {
         Some(Self::Number(Number(CompactString::from(text))))
     }
 
-    /// The integer of these digits in this radix, from 2 to 36; the sign stands apart.
+    /// Parses unsigned digits in a radix from 2 to 36; the sign is given separately.
     pub(crate) fn radix_integer(is_negative: bool, digits: &str, radix: u32) -> Option<Self> {
         if digits.is_empty()
             || digits.len() > MAX_RADIX_DIGITS
@@ -191,7 +190,7 @@ impl Value {
     }
 }
 
-/// The sign as it is kept, and the digits after it; none if there is anything but digits, or nothing.
+/// Splits a text into its canonical sign and its digits. `None` if there are no digits, or anything else.
 fn signed(text: &str) -> Option<(&'static str, &str)> {
     let (sign, digits) = match text.as_bytes().first()? {
         b'-' => ("-", &text[1..]),
@@ -242,7 +241,7 @@ impl fmt::Display for Number {
 }
 
 impl Number {
-    /// The number of this text, which has to be in canonical form: nothing else makes equal numbers equal.
+    /// Parses a number, which must be in canonical form, because equality compares the texts.
     fn from_canonical(text: &str) -> Option<Self> {
         let read = match text.split_at_checked(text.len().saturating_sub(1)) {
             Some((digits, "N")) => Value::integer(digits),

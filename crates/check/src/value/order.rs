@@ -67,13 +67,12 @@ impl Hash for Value {
     }
 }
 
-/// Where values of different kinds stand to each other. Lists and vectors share a rank, since they may be
-/// equal.
+/// The order between values of different kinds. Lists and vectors share a rank, since they may be equal.
 fn rank(value: &Value) -> u8 {
     match value {
         Value::Nil => 0,
         Value::Bool(_) => 1,
-        // Integers of any size are in the order of numbers.
+        // Integers of any size are ordered numerically.
         Value::Number(number) if number.is_below_int() => 2,
         Value::Int(_) => 3,
         Value::Number(_) => 4,
@@ -88,7 +87,7 @@ fn rank(value: &Value) -> u8 {
     }
 }
 
-/// Zero has two signs and one meaning.
+/// Maps -0.0 to 0.0.
 fn positive_zero(value: f64) -> f64 {
     if value == 0.0 { 0.0 } else { value }
 }

@@ -10,10 +10,10 @@ use crate::{Name, OperationKind, Value};
 
 /// A span that is an operation.
 pub(super) struct Span {
-    /// What a person finds it by.
+    /// Identifies the span in messages.
     pub(super) label: Arc<str>,
     pub(super) start_ns: u64,
-    /// None if it has not ended.
+    /// `None` if it has not ended.
     pub(super) end_ns: Option<u64>,
     pub(super) function: Name,
     pub(super) process: Option<Value>,
@@ -24,7 +24,7 @@ pub(super) struct Span {
     pub(super) error: Option<Value>,
 }
 
-/// What the spans of a trace have that a mapping could name, for the error that nothing was found.
+/// The names seen in a trace that a mapping could use, for the error when no span is an operation.
 #[derive(Default)]
 pub(super) struct Seen {
     attributes: BTreeSet<String>,
@@ -96,7 +96,7 @@ impl<'a> Attributes<'a> {
     }
 }
 
-/// The operation of a span; none if it is not one.
+/// The operation of a span; `None` if it is not one.
 ///
 /// # Errors
 /// A sentence about the span: what is missing, ambiguous or wrong.
@@ -163,7 +163,7 @@ fn operation(
     let answered = optional(&mapping.result)?.or_else(|| asked.clone());
     let answered = match (answered, mapping.absent.clone()) {
         (Some(value), _) | (None, Some(value)) => value,
-        // Without an answer nothing is said of one.
+        // An operation that did not succeed needs no result.
         (None, None) if outcome != OperationKind::Ok || end_ns.is_none() => Value::Nil,
         (None, None) => match (&mapping.value, &mapping.result) {
             (None, None) => Value::Nil,
@@ -222,7 +222,7 @@ fn is_text(value: &Value, text: &str) -> bool {
     value.as_str().map_or_else(|| value.to_string() == text, |value| value == text)
 }
 
-/// What a span says of its failure, if it failed.
+/// The span's error, if it failed.
 fn error(span: &Value) -> Option<Value> {
     let status = field(span, &["status"])?;
     let is_error = match field(status, &["code"])? {
