@@ -1,4 +1,4 @@
-//! Which share of the operations succeeded, and whether that is enough.
+//! Checks that a large enough share of the operations succeeded.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,9 +19,9 @@ pub enum AvailabilityGoal {
 
 /// Compares the share of successful operations with a goal. Constant memory, constant time per operation.
 ///
-/// The share, `:ok-fraction`, is taken over all operations that ended, in single precision; it is 1 when none did.
-/// One that is under way when the history ends counts for nothing. Source: `maelstrom.checker/availability-checker`,
-/// which takes all that began: in a history of Maelstrom they have all ended.
+/// The share, `:ok-fraction`, is computed in single precision over all completed operations; it is 1 if there are none.
+/// Operations still open at the end of the history are ignored. Source: `maelstrom.checker/availability-checker`, which
+/// counts all invocations; in a Maelstrom history these have all completed.
 ///
 /// ```
 /// use glomers_check::{Availability, AvailabilityGoal, History, Operation, OperationKind, Requirement, Validity, check};
@@ -38,7 +38,7 @@ pub struct Availability {
 }
 
 impl Availability {
-    /// Checks this goal.
+    /// Creates a checker for `goal`.
     pub fn new(goal: AvailabilityGoal) -> Self {
         Self { goal, counts: Counts::default() }
     }

@@ -1,25 +1,24 @@
-//! Whether transfers between accounts keep their total.
+//! Checks that transfers between accounts preserve the total.
 
 use crate::checker::jepsen_finding;
 use crate::moment::{Moment, tell};
 use crate::{Checker, Finding, Mode, Operation, Requirement, Text, Validity, Value, Verdict, text};
 
-/// Demands that every read of all accounts (`read`, of a map from accounts to balances) shows the same total,
-/// and no balance below zero: `transfer` moves money and makes none.
+/// Checks that every `read` (a map from accounts to balances) shows the same total and no negative balance: `transfer`
+/// moves money but never creates it.
 ///
-/// Whatever the total is, reads that differ in it are wrong. Without [`Bank::with_total`] it is taken from
-/// the first read whose balances are integers, so that a first read that is wrong by itself makes the others
-/// seem wrong; the verdict is the same. Without [`Bank::with_accounts`] any account may appear.
+/// Reads must agree on the total, whatever it is. Without [`Bank::with_total`], the total is taken from the first read
+/// with integer balances. If that read is the wrong one, the others are reported instead, but the verdict is the same.
+/// Without [`Bank::with_accounts`], any account may appear.
 ///
-/// What is judged is whether reads are of one moment, as snapshot isolation and everything stronger promises.
-/// It is not judged whether the balances are those that the transfers led to, nor how recent they are.
+/// This checks that each read sees one snapshot, as snapshot isolation and all stronger models guarantee. It does not
+/// check that the balances match the transfers, or how recent they are.
 ///
-/// Strictly, a read that shows no balances, or one that is no integer, is wrong, and a history without reads
-/// is unknown. [`Mode::Compat`] judges as Jepsen's test `bank`: such reads make its verdict unknown, as its
-/// crash there amounts to, and a history without reads is valid.
+/// In strict mode, a read without balances or with a non-integer balance is wrong, and a history without reads is
+/// unknown. [`Mode::Compat`] follows Jepsen's `bank` test: such reads make the verdict unknown, because Jepsen's
+/// checker crashes on them, and a history without reads is valid.
 ///
-/// Constant time per balance; memory is that of the wrong reads. Source: `jepsen.tests.bank`, whose result
-/// keys these are.
+/// Takes constant time per balance and stores only the wrong reads. Source and result keys: `jepsen.tests.bank`.
 #[derive(Debug)]
 pub struct Bank {
     mode: Mode,
@@ -44,7 +43,7 @@ enum Fault {
     NilBalance(Vec<Value>),
     WrongTotal(i128),
     Negative(Vec<Value>),
-    /// Jepsen's checker crashes.
+    /// The read has no usable balances. Jepsen's checker crashes on this.
     NoBalances,
 }
 
@@ -54,28 +53,28 @@ impl Bank {
         Self { mode, accounts: None, total: None, allows_negative: false, read_count: 0, errors: Vec::new() }
     }
 
-    /// The accounts that there are; a read may show fewer.
+    /// Sets the accounts that exist. A read may omit some.
     #[must_use]
     pub fn with_accounts(mut self, accounts: impl IntoIterator<Item = Value>) -> Self {
         self.accounts = Some(accounts.into_iter().collect());
         self
     }
 
-    /// The total of all accounts.
+    /// Sets the expected total of all accounts.
     #[must_use]
     pub fn with_total(mut self, total: i128) -> Self {
         self.total = Some((total, None));
         self
     }
 
-    /// Balances may be below zero.
+    /// Allows negative balances.
     #[must_use]
     pub fn allowing_negative_balances(mut self) -> Self {
         self.allows_negative = true;
         self
     }
 
-    /// What is wrong with a read, if anything; of several things the first in Jepsen's order.
+    /// The read's fault, if any. If there are several, the first in Jepsen's order.
     fn fault(&mut self, operation: &Operation) -> Option<Fault> {
         let Some(balances) = operation.value.as_map() else { return Some(Fault::NoBalances) };
         if let Some(accounts) = &self.accounts {
@@ -137,7 +136,7 @@ impl Bank {
 }
 
 impl Fault {
-    /// Jepsen's name of it.
+    /// Jepsen's name for this fault.
     fn name(&self) -> &'static str {
         match self {
             Self::UnexpectedKey(_) => "unexpected-key",
@@ -186,7 +185,7 @@ impl Checker for Bank {
         }
     }
 
-    /// Nothing: what a read saw counts by itself.
+    /// No requirement: each read is checked on its own.
     fn requirement(&self) -> Requirement {
         Requirement::Entries
     }

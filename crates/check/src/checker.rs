@@ -1,4 +1,4 @@
-//! What every checker is, and how several become one.
+//! The checker trait, and wrappers that guard and combine checkers.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -7,27 +7,27 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use crate::well_formed::{Before, WellFormedness};
 use crate::{Finding, History, Operation, Requirement, Stats, Validity, Verdict};
 
-/// A checker: it is shown every operation as it happens, and gives its verdict at the end.
+/// Observes every operation as it happens, and gives a verdict at the end.
 ///
-/// A checker sees each entry once, in the history's order, so that its verdict can stand when the test ends.
-/// It reads no clock, draws no chance and does no input or output: the same history has the same verdict.
+/// A checker sees each entry once, in history order, so that its verdict can be ready when the test ends. It uses no
+/// clock, randomness or I/O: the same history always gets the same verdict.
 pub trait Checker {
-    /// Takes in the next entry of the history.
+    /// Processes the next entry of the history.
     fn observe(&mut self, operation: &Operation);
 
-    /// Whether it is certain already that the verdict will be invalid, whatever is still to come. A checker
-    /// that decides only at the end says no until then. Must be *O(1)*: it is called after every operation.
+    /// Whether the verdict is already certain to be invalid, whatever follows. A checker that decides only at the end
+    /// returns `false`. Must be *O(1)*: it is called after every operation.
     fn has_violation(&self) -> bool {
         false
     }
 
-    /// What the checker requires of a history, for [`Guarded`] to see to.
+    /// The checker's requirement on the history, which [`Guarded`] enforces.
     fn requirement(&self) -> Requirement {
         Requirement::default()
     }
 
-    /// The beginning that the history lacks of an operation that ended, if the verdict depends on it. Another checker
-    /// that observes this entry before all others can tell more.
+    /// The missing invocation of a completed operation, if the verdict depends on it. A new checker that observes this
+    /// entry before all others can give a more definite verdict.
     #[doc(hidden)]
     fn missing_beginning(&self) -> Option<&Operation> {
         None
@@ -62,7 +62,7 @@ impl Checker for Box<dyn Checker> {
 /// Whose verdict a checker gives: ours or Maelstrom's.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
-    /// The promise is checked in full. Where Maelstrom would pass what this refuses, a finding says so.
+    /// Checks the guarantee in full. If Maelstrom would accept a history that this mode rejects, a finding says so.
     #[default]
     Strict,
     /// Maelstrom's verdict exactly, its leniencies included.
@@ -70,8 +70,8 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// What a checker of single operations requires in this mode: Maelstrom's verdict is to be had on every
-    /// history.
+    /// The requirement of a checker of single operations. Compat mode must give Maelstrom's verdict on any history, so
+    /// it requires nothing.
     pub(crate) fn requirement(self) -> Requirement {
         match self {
             Self::Strict => Requirement::Operations,
@@ -80,7 +80,7 @@ impl Mode {
     }
 }
 
-/// Shows a checker a whole history and returns its verdict. The checker is [`Guarded`].
+/// Runs a checker over a whole history and returns its verdict. The checker is [`Guarded`].
 pub fn check(history: &History, checker: impl Checker + 'static) -> Verdict {
     let mut guarded = Guarded::new(Box::new(checker));
     if let Some(beginning) = guarded.missing_beginning_of(history) {
@@ -92,15 +92,15 @@ pub fn check(history: &History, checker: impl Checker + 'static) -> Verdict {
     Box::new(guarded).finish()
 }
 
-/// The stage in front of every checker. It gives the end of a write, or of anything else that changes something, the
-/// value that was asked for. A client that goes on after an operation of unknown outcome counts as another process from
-/// there on, since that operation may still be executed. The verdict is `unknown`
+/// The stage in front of every checker. It copies the invocation's value to the completion of a write or other update.
+/// A client that continues after an operation of unknown outcome counts as a new process from then on, since that
+/// operation may still take effect. The verdict is `unknown`
 ///
-/// - where the history is malformed, with the entry that shows it: see [`Malformed`](crate::Malformed). The
-///   checker says what it [requires](Checker::requirement). A violation that came before is one all the same, unless
-///   what is missing or out of order can explain it;
-/// - where no operation of a client has ended, so that nothing was judged;
-/// - where the checker panics, with the panic's text.
+/// - if the history is [`Malformed`](crate::Malformed) for what the checker [requires](Checker::requirement); the
+///   verdict names the offending entry. An earlier violation still counts, unless the missing or misordered entry could
+///   explain it;
+/// - if no client operation has completed, so that nothing was checked;
+/// - if the checker panics; the verdict includes the panic message.
 ///
 /// ```
 /// use glomers_check::{Checker, Guarded, Operation, OperationKind, Validity, Verdict};
@@ -126,10 +126,10 @@ pub struct Guarded {
     stopped: Option<Stopped>,
 }
 
-/// Why a checker is shown no more entries.
+/// The reason why a checker receives no more entries.
 struct Stopped {
     reason: String,
-    /// The beginning that would have to be known for a verdict on the entries before.
+    /// The missing invocation that a verdict on the earlier entries depends on.
     missing: Option<Operation>,
 }
 
@@ -140,7 +140,7 @@ impl Guarded {
         Self { checker: Some(checker), well_formedness, stopped: None }
     }
 
-    /// The beginning that the history lacks of the first operation that ended without one.
+    /// Reconstructs the invocation of the first completion that lacks one.
     fn missing_beginning_of(&self, history: &History) -> Option<Operation> {
         let mut stage = self.well_formedness.as_ref()?.anew();
         let fault = |operation| Some((stage.observe(operation).err()?, operation));
@@ -194,7 +194,7 @@ impl Checker for Guarded {
         self.checker.as_ref().is_some_and(Checker::has_violation)
     }
 
-    /// Nothing: it sees to the requirement itself.
+    /// No requirement: the guard enforces the inner checker's requirement itself.
     fn requirement(&self) -> Requirement {
         Requirement::Entries
     }
@@ -239,8 +239,8 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
         .unwrap_or("it gave no reason")
 }
 
-/// A strict checker beside the one that judges as upstream does. The verdict is the strict one; where
-/// upstream would say something else, a finding tells.
+/// Runs a strict checker alongside one that mimics upstream. The verdict is the strict one; a finding notes when
+/// upstream's would differ.
 ///
 /// ```
 /// use glomers_check::txn::{Options, RwRegister, VersionOrders};
@@ -258,12 +258,12 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
 pub struct Compared {
     strict: Guarded,
     compat: Guarded,
-    /// Maelstrom also demands that of every function some operation succeeded.
+    /// Maelstrom also requires at least one successful operation for every function.
     stats: Stats,
 }
 
 impl Compared {
-    /// Compares these two checkers of the same promise. The second sees every history, however malformed.
+    /// Compares two checkers of the same guarantee. `compat` sees every history, however malformed.
     pub fn new(strict: impl Checker + 'static, compat: impl Checker + 'static) -> Self {
         Self {
             strict: Guarded::new(Box::new(strict)),
@@ -284,7 +284,7 @@ impl Checker for Compared {
         self.strict.has_violation()
     }
 
-    /// Nothing: both are guarded by themselves.
+    /// No requirement: each checker has its own guard.
     fn requirement(&self) -> Requirement {
         Requirement::Entries
     }
@@ -302,17 +302,17 @@ impl Checker for Compared {
     }
 }
 
-/// What there is to say where upstream would judge otherwise.
+/// A remark with upstream's verdict, if it differs from the strict one.
 pub(crate) fn upstream_finding(strict: Validity, upstream: Validity) -> Option<Finding> {
     (strict != upstream).then(|| Finding::new(upstream_sentence(upstream), []))
 }
 
-/// The same where it is the checker of one of Jepsen's own tests that would judge otherwise.
+/// Like `upstream_finding`, but for the checker of one of Jepsen's own tests.
 pub(crate) fn jepsen_finding(strict: Validity, jepsen: Validity) -> Option<Finding> {
     (strict != jepsen).then(|| Finding::new(format!("Jepsen would call this {jepsen}."), []))
 }
 
-/// The remark on a verdict that upstream judges otherwise: as this.
+/// The sentence that reports upstream's differing verdict.
 pub fn upstream_sentence(upstream: Validity) -> String {
     format!("Maelstrom would call this {upstream}.")
 }

@@ -1,33 +1,33 @@
-//! The order of events where the entries of a history stand in another one.
+//! Restores the order of events when a history's entries are not in time order.
 //!
-//! A recorder that writes an operation when it has ended writes its beginning then, too, below others that began later.
-//! Logs of several clients may stand one after the other. In both cases the times tell what came first.
+//! A recorder that logs an operation on completion writes the invocation late, after others that began later. The logs
+//! of several clients may also be concatenated. In both cases the timestamps give the real order.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::{Operation, Process};
 
-/// How much earlier an entry may be than those above it and still stand in its place: a thread reads the clock, and may
+/// How far an entry's time may precede those above it and still count as in order: a thread reads the clock, and may
 /// have to wait before it writes.
 const JITTER_NS: u64 = 1_000_000;
 
-/// Compares the times of a history with the order of its entries. A time of 0 is one that the history leaves out.
+/// Compares the times of a history with the order of its entries. A time of 0 means that the time is missing.
 #[derive(Clone, Debug, Default)]
 pub struct Chronology {
     latest_end_ns: u64,
-    /// The process of the last entry, if that began an operation.
+    /// The process of the last entry, if that was an invocation.
     begun: Option<Process>,
-    /// Whether an operation ended with others in between.
+    /// Whether other entries came between some invocation and its completion.
     has_overlap: bool,
-    /// Whether an operation began before the end of one that stands above it.
+    /// Whether an invocation's time precedes that of a completion listed above it.
     is_early: bool,
-    /// The same, by more than jitter.
+    /// Like `is_early`, but by more than the jitter.
     is_contradictory: bool,
 }
 
 impl Chronology {
-    /// Takes in the next entry of a client. Returns how many nanoseconds it began before the end of one that stands above
-    /// it, if that is more than jitter.
+    /// Processes the next client entry. If it is an invocation whose time precedes that of a completion above it by
+    /// more than the jitter, returns the gap in nanoseconds.
     pub fn observe(&mut self, operation: &Operation) -> Option<u64> {
         let Operation { process, time_ns, .. } = *operation;
         if !operation.is_invoke() {
@@ -45,19 +45,19 @@ impl Chronology {
         (gap_ns > JITTER_NS).then_some(gap_ns)
     }
 
-    /// Whether the entries observed so far stand in another order than their times: some of them are far too early, or
-    /// each operation ends right below its beginning, although others were under way.
+    /// Whether the order of the entries so far contradicts their times: some are far too early, or every completion
+    /// directly follows its invocation although operations overlapped in time.
     pub fn is_contradicted(&self) -> bool {
         self.is_contradictory || self.is_early && !self.has_overlap
     }
 }
 
-/// A history in the order of its times.
+/// A history sorted by time.
 #[derive(Clone, Debug)]
 pub struct Sorted {
     /// The entries, numbered in this order.
     pub operations: Vec<Operation>,
-    /// The index that each had.
+    /// The original index of each entry.
     pub indices: Vec<u64>,
 }
 
@@ -65,8 +65,8 @@ impl Sorted {
     /// Sorts the entries of a history by time if their order [contradicts](Chronology::is_contradicted) the times.
     ///
     /// # Errors
-    /// The entries as they were, where nothing is contradicted, or where the times are no help: some are missing, or
-    /// they go back within a process.
+    /// Returns the entries unchanged if there is no contradiction, or if the times are unusable: some are missing, or
+    /// they decrease within a process.
     pub fn by_time(operations: Vec<Operation>) -> Result<Self, Vec<Operation>> {
         let mut chronology = Chronology::default();
         for operation in operations.iter().filter(|operation| operation.is_client()) {
@@ -85,7 +85,7 @@ impl Sorted {
     }
 }
 
-/// Whether all times are there, but for the first, and each process goes forwards.
+/// Whether all times are present, except possibly the first, and never decrease within a process.
 fn have_order(operations: &[Operation]) -> bool {
     let mut last: FxHashMap<Process, u64> = FxHashMap::default();
     let timeless = operations.iter().filter(|operation| operation.time_ns == 0).count();
@@ -95,7 +95,7 @@ fn have_order(operations: &[Operation]) -> bool {
     timeless <= 1 && operations.iter().all(goes_forwards)
 }
 
-/// The places of the entries in the order of time.
+/// The positions of the entries, sorted by time.
 fn order(operations: &[Operation]) -> Vec<usize> {
     let mut by_time: Vec<usize> = (0..operations.len()).collect();
     by_time.sort_by_key(|&place| operations[place].time_ns);
@@ -109,8 +109,8 @@ fn order(operations: &[Operation]) -> Vec<usize> {
     order
 }
 
-/// Entries of one time, so that as many operations as possible overlap: what begins comes first, unless its process has
-/// something to end before.
+/// Orders entries with equal times so that as many operations as possible overlap: an invocation comes first, unless
+/// its process must complete another operation before it.
 fn simultaneous(operations: &[Operation], group: &[usize]) -> Vec<usize> {
     let mut next_of: FxHashMap<usize, usize> = FxHashMap::default();
     let mut last: FxHashMap<Process, usize> = FxHashMap::default();
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(sorted(restarted), None);
     }
 
-    /// Of operations that touch, only those of one process follow each other.
+    /// Operations that touch in time are ordered only if they belong to the same process.
     #[test]
     fn what_happens_at_one_time_overlaps() {
         let coarse = "{:type :invoke :process 0 :f :read :time 1} {:type :ok :process 0 :f :read :time 5}

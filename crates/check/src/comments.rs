@@ -1,4 +1,4 @@
-//! Whether inserts and reads of the whole are strictly serializable, reported as Jepsen's test `comments` does.
+//! Checks that inserts and full reads are strictly serializable, with results as in Jepsen's `comments` test.
 
 use rustc_hash::FxHashMap;
 
@@ -8,24 +8,24 @@ use crate::linear::models::Set;
 use crate::moment::{Moment, tell};
 use crate::{Checker, Finding, Mode, Name, Operation, Validity, Value, Verdict, text};
 
-/// Demands that inserts (`write`) and reads of all that was inserted (`read`) are strictly serializable: that they
-/// are those of a linearizable [`Set`].
+/// Checks that inserts (`write`) and reads of all inserted values (`read`) are strictly serializable, that is, that
+/// they behave like a linearizable [`Set`].
 ///
-/// [`Mode::Compat`] judges as Jepsen's test `comments` of CockroachDB: where a read shows an insert, it must
-/// show every insert that was acknowledged before that one began. It does not compare reads, nor reads with
-/// what was acknowledged before them. Result keys are those of Jepsen's test.
+/// [`Mode::Compat`] follows Jepsen's `comments` test for CockroachDB: a read that shows an insert must also show every
+/// insert acknowledged before that one began. It does not compare reads with each other, or with the inserts
+/// acknowledged before them. The result keys are those of Jepsen's test.
 #[derive(Debug)]
 pub struct Comments {
     mode: Mode,
     set: Linearizability<Set>,
-    /// By value.
+    /// The number of each insert, by value.
     numbers: FxHashMap<Value, u32>,
     inserts: Vec<Insert>,
-    /// Each with the numbers of what it shows, ascending.
+    /// Each read with the numbers of the inserts that it shows, in ascending order.
     reads: Vec<(Moment, Vec<u32>)>,
-    /// Whether a read is no collection.
+    /// Whether some read returned a value that is not a collection.
     has_unreadable: bool,
-    /// Entries so far: the clock of the history.
+    /// A logical clock: the number of entries so far.
     clock: u64,
 }
 
@@ -38,7 +38,7 @@ struct Insert {
     index: u64,
 }
 
-/// A read that lacks an insert which was acknowledged before another one began, which it shows.
+/// A read that shows one insert but lacks another that was acknowledged before the first began.
 struct Lacking<'a> {
     read: Moment,
     missing: &'a Insert,
@@ -65,7 +65,7 @@ impl Comments {
         let mut acknowledged: Vec<(u64, &Insert)> = ended.collect();
         acknowledged.sort_unstable_by_key(|(end, _)| *end);
         let lacks = |(read, numbers): &(Moment, Vec<u32>)| {
-            // Inserts are numbered in the order of their beginnings, so that the last one expects the most.
+            // Inserts are numbered in invocation order, so the last one implies the most predecessors.
             let shown = &self.inserts[*numbers.last()? as usize];
             let expected = &acknowledged[..acknowledged.partition_point(|(end, _)| *end < shown.begin)];
             let is_missing = |insert: &Insert| numbers.binary_search(&self.numbers[&insert.value]).is_err();

@@ -1,4 +1,4 @@
-//! Whether a counter shows what was added to it, at every read.
+//! Checks every read of a counter against the additions.
 
 use crate::checker::jepsen_finding;
 use crate::linear::{Call, Effect, Linearizability, Model, Unsuitable};
@@ -8,30 +8,30 @@ use crate::{
     Checker, Finding, Interrupt, Mode, Operation, OperationKind, Pairing, Validity, Value, Verdict, text,
 };
 
-/// Demands that every read of a counter, which begins at zero, shows a sum that additions (`add`) can have
-/// made it by then.
+/// Checks that every read of a counter, which starts at zero, shows a sum that the additions (`add`) could have
+/// produced by then.
 ///
 /// An addition that was acknowledged before the read began is in the sum. One that failed is not. Any other
 /// that began before the read ended may be in it or not.
 ///
-/// Strictly, the counter has to be linearizable. What no set of additions explains is found for each read by
-/// itself; for the rest a [search](crate::linear) decides whether all reads fit one order. Amounts may be
-/// negative. A read that is no integer is wrong.
+/// In strict mode the counter must be linearizable. Each read is first checked on its own for a subset of additions
+/// that explains it; then a [search](crate::linear) decides whether all reads fit one order. Amounts may be negative. A
+/// non-integer read is wrong.
 ///
-/// [`Mode::Compat`] judges as Jepsen's `checker/counter`: by the least and the greatest possible sum alone.
-/// An amount below zero, and a value that is no integer, make its verdict unknown, as its crash there amounts
-/// to. For a counter that is read in the end only, use [`PnCounter`](crate::PnCounter).
+/// [`Mode::Compat`] follows Jepsen's `checker/counter`, which checks only the lowest and highest possible sum. A
+/// negative amount or a non-integer value makes the verdict unknown, because Jepsen's checker crashes on it. For a
+/// counter that is only read at the end, use [`PnCounter`](crate::PnCounter).
 ///
-/// Memory is that of the additions and the reads. Time is linear where amounts are few; where many different
-/// ones overlap or crashed, the search can reach its [`Budget`](crate::linear::Budget), and the verdict is
-/// unknown. Result keys are those of Jepsen.
+/// Stores all additions and reads. Time is linear if there are few distinct amounts. If many different amounts overlap
+/// or crashed, the search can exhaust its [`Budget`](crate::linear::Budget), and the verdict is unknown. The result
+/// keys are Jepsen's.
 #[derive(Debug)]
 pub struct Counter {
     mode: Mode,
     open: Pairing<Open>,
     additions: Vec<Addition>,
     reads: Vec<Read>,
-    /// The first addition of something that is no integer of 64 bits.
+    /// The first addition whose amount is not a 64-bit integer.
     unsuitable: Option<(Moment, Value)>,
     clock: u64,
     search: Linearizability<Sum>,
@@ -47,7 +47,7 @@ enum Open {
 struct Addition {
     amount: i64,
     begin: u64,
-    /// When it was acknowledged; never, if its outcome is unknown.
+    /// When it was acknowledged; `u64::MAX` if its outcome is unknown.
     end: u64,
     has_failed: bool,
 }
@@ -60,7 +60,7 @@ struct Read {
     value: Value,
 }
 
-/// Up to this many additions that may or may not be in a read are tried one by one.
+/// The most uncertain additions per read for which the exact set of sums is computed.
 const UNCERTAIN_LIMIT: usize = 64;
 
 impl Counter {
@@ -77,7 +77,7 @@ impl Counter {
         }
     }
 
-    /// Gives up, with `unknown`, soon after this was raised.
+    /// Gives up with `unknown` soon after `interrupt` is raised.
     #[must_use]
     pub fn with_interrupt(mut self, interrupt: Interrupt) -> Self {
         self.search = self.search.with_interrupt(interrupt);
@@ -114,11 +114,9 @@ impl Counter {
         }
     }
 
-    /// For each read, in the order of their ends: the sum that is certain, and the least and the greatest
-    /// one.
+    /// The certain, lowest and highest sum for each read, in completion order.
     fn bounds(&self) -> Vec<Bounds> {
-        // Sums by the time of the beginning, of the negative and the positive amounts, and by that of the
-        // end, of all.
+        // Prefix sums of the negative and of the positive amounts, by invocation time and by completion time.
         let counted = || self.additions.iter().filter(|addition| !addition.has_failed);
         let begun = |keeps: fn(i64) -> bool| {
             Prefix::of(
@@ -175,21 +173,21 @@ impl Counter {
     }
 }
 
-/// The sums that a read can show, without regard to which of those between the bounds can be made.
+/// Bounds on the sum that a read can show. Not every value between them need be reachable.
 struct Bounds {
     certain: i128,
     lower: i128,
     upper: i128,
 }
 
-/// Sums of amounts by time.
+/// Prefix sums of amounts, by time.
 struct Prefix(Vec<(u64, i128)>);
 
 impl Prefix {
     fn of(amounts: impl Iterator<Item = (u64, i64)>) -> Self {
         let mut sums: Vec<(u64, i128)> = amounts.map(|(time, amount)| (time, amount.into())).collect();
         sums.sort_unstable_by_key(|(time, _)| *time);
-        // Amounts of 64 bits do not add up to more than 128 bits hold.
+        // Sums of 64-bit amounts cannot overflow 128 bits.
         sums.iter_mut().fold(0, |sum, (_, amount)| {
             *amount += sum;
             *amount
@@ -203,16 +201,16 @@ impl Prefix {
     }
 }
 
-/// The additions that may be in a read or not.
+/// The additions that a read may or may not include.
 struct Uncertain<'a> {
-    /// Those that were acknowledged, in the order of their beginnings, each with the latest end up to there.
+    /// Acknowledged additions in invocation order, each with the latest completion time so far.
     acknowledged: Vec<(&'a Addition, u64)>,
-    /// Those whose outcome is unknown, in the order of their beginnings.
+    /// Additions of unknown outcome, in invocation order.
     unacknowledged: Vec<&'a Addition>,
 }
 
 impl<'a> Uncertain<'a> {
-    /// The additions are in the order of their beginnings.
+    /// `additions` must be in invocation order.
     fn of(additions: &'a [Addition]) -> Self {
         let happened = additions.iter().filter(|addition| !addition.has_failed);
         let (acknowledged, unacknowledged): (Vec<_>, Vec<_>) =
@@ -225,11 +223,11 @@ impl<'a> Uncertain<'a> {
         Self { acknowledged: acknowledged.collect(), unacknowledged }
     }
 
-    /// What the read may show; none if that is too much to try.
+    /// The sums that the read may show. `None` if there are too many to try.
     fn sums(&self, read: &Read, bounds: &Bounds) -> Option<Sums> {
         let begun = self.acknowledged.partition_point(|(addition, _)| addition.begin < read.end);
         let crashed = self.unacknowledged.partition_point(|addition| addition.begin < read.end);
-        // Before one up to which all had ended, none is uncertain.
+        // Scan backwards until all earlier additions had completed before the read began.
         let overlapping = self.acknowledged[..begun].iter().rev();
         let overlapping = overlapping.take_while(|(_, latest_end)| *latest_end >= read.begin);
         let uncertain = overlapping
@@ -320,7 +318,7 @@ impl Checker for Counter {
     }
 }
 
-/// A counter as an object.
+/// The sequential model of a counter.
 #[derive(Clone, Debug)]
 struct Sum;
 
@@ -338,7 +336,7 @@ impl Model for Sum {
         0
     }
 
-    /// What is no integer is judged without a search.
+    /// Non-integer values are checked outside the search.
     fn action(&self, call: &Call<'_>) -> Result<Option<SumAction>, Unsuitable> {
         Ok(match (call.begin().f.as_str(), call) {
             ("add", Call::Ok { begin, .. } | Call::Unknown { begin }) => {

@@ -1,4 +1,4 @@
-//! Whether every echo came back as it was sent.
+//! Checks that every echo came back unchanged.
 
 use std::collections::VecDeque;
 
@@ -13,23 +13,23 @@ const RECENT_LIMIT: usize = 64;
 
 /// Compares the payload of every `echo` with the one that came back.
 ///
-/// Strictly: an operation that succeeded must bring back the payload, in `:echo` as Maelstrom records it, or as
-/// its value. An operation that failed was no echo at all, right or wrong. A history in which none succeeded is
-/// unknown, not valid.
+/// In strict mode, a successful operation must return the payload, either under `:echo` as Maelstrom records it or as
+/// its value. A failed operation is neither right nor wrong. A history without a successful operation is unknown, not
+/// valid.
 ///
-/// [`Mode::Compat`] does what Maelstrom does: an operation that failed or never ended counts as wrong, one of
-/// which nobody knows does not count, and a history without any is valid.
+/// [`Mode::Compat`] follows Maelstrom: an operation that failed or never completed counts as wrong, one of unknown
+/// outcome is ignored, and an empty history is valid.
 ///
 /// A finding names the recent request that the reply belongs to, if there is one.
 ///
-/// Memory is that of the open operations and the wrong replies; constant time per operation. `:errors` lists
-/// `["Expected a message with :echo" payload "But received" reply]`, in the history's order (upstream's order
-/// is that of its hash table).
+/// Stores the open operations and the wrong replies; takes constant time per operation. `:errors` lists
+/// `["Expected a message with :echo" payload "But received" reply]`, in the history's order (upstream's order is that
+/// of its hash table).
 #[derive(Debug)]
 pub struct Echo {
     mode: Mode,
     open: Pairing<(u64, Value)>,
-    /// The latest requests: the index of the beginning and the payload.
+    /// The latest requests: invocation index and payload.
     recent: VecDeque<(u64, Value)>,
     ok_count: u64,
     fail_count: u64,
@@ -40,7 +40,7 @@ pub struct Echo {
 #[derive(Debug)]
 struct Wrong {
     process: Process,
-    /// The indices of the beginning and, where there is one, of the end.
+    /// The indices of the invocation and, if there is one, the completion.
     operations: Vec<u64>,
     sent: Value,
     received: Value,

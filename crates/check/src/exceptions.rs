@@ -1,4 +1,4 @@
-//! What went wrong on the clients' side of the test.
+//! Reports exceptions raised in the test's clients.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use crate::{Checker, Finding, Operation, OperationKind, Requirement, Validity, V
 
 /// Lists the unhandled exceptions by class, the most frequent first, each with its first example.
 ///
-/// An operation that a client could not understand, such as a malformed reply, ends as info with an
-/// `:exception`: a map whose `:via` begins with a map that has the class under `:type`. They are listed and
-/// never invalidate a run, since the operation itself counts as unknown. Memory grows with the number of
-/// classes. Keys are those of Jepsen's `checker/unhandled-exceptions`.
+/// When a client cannot understand a reply, for example a malformed one, the operation completes as info with an
+/// `:exception`: a map whose `:via` starts with a map that has the class under `:type`. Exceptions never make a run
+/// invalid, since the operation already counts as unknown. Memory grows with the number of classes. The keys are those
+/// of Jepsen's `checker/unhandled-exceptions`.
 #[derive(Clone, Debug, Default)]
 pub struct Exceptions {
     classes: BTreeMap<Value, Class>,

@@ -1,4 +1,4 @@
-//! Histories: operations in their order, read from files, paired with their ends.
+//! Histories: ordered lists of operations, reading them from files, and pairing invocations with completions.
 
 use std::io::BufReader;
 use std::path::Path;
@@ -15,8 +15,8 @@ pub struct History {
 }
 
 impl History {
-    /// A history of these entries, in the order of the events. Their indices are what findings name, and have
-    /// to increase; entries that were never numbered, and so all have the index 0, are numbered here.
+    /// Creates a history from entries in event order. Findings refer to entries by index, and indices must increase. If
+    /// all indices are 0, the entries are numbered here.
     pub fn new(mut operations: Vec<Operation>) -> Self {
         if operations.iter().all(|operation| operation.index == 0) {
             operations.iter_mut().zip(0..).for_each(|(operation, index)| operation.index = index);
@@ -24,8 +24,8 @@ impl History {
         Self { operations }
     }
 
-    /// A history of these entries as a recorder wrote them. Where their order contradicts the times, because operations
-    /// were written when they had ended or logs stand one after the other, they are sorted by time and numbered anew.
+    /// Creates a history from entries as a recorder wrote them. If their order contradicts their times, because
+    /// operations were logged on completion or logs were concatenated, they are sorted by time and renumbered.
     ///
     /// ```
     /// use glomers_check::{History, Operation, OperationKind};
@@ -42,8 +42,8 @@ impl History {
         }
     }
 
-    /// Reads a file in any of the [formats](Format), such as `history.edn`, as [recorded](Self::recorded). To read one
-    /// without keeping it, or to see what its reader passed over, use a [`Reader`].
+    /// Reads a file in any of the [formats](Format), such as `history.edn`, as [recorded](Self::recorded). To stream a
+    /// file, or to see what was skipped, use a [`Reader`].
     ///
     /// # Errors
     /// The file cannot be read, or an entry is not an operation. The error names the file.
@@ -76,11 +76,9 @@ impl FromIterator<Operation> for History {
     }
 }
 
-/// Finds the beginning of an operation when its end is observed, whatever the checker wants to remember of
-/// it.
+/// Pairs completions with invocations. `T` is the data that a checker keeps about an invocation.
 ///
-/// Memory is bounded by the number of processes, however long the history: a beginning is forgotten when its
-/// end has come.
+/// Memory is bounded by the number of processes, however long the history: an invocation is dropped on completion.
 ///
 /// ```
 /// use glomers_check::{Pairing, Process};
@@ -95,23 +93,23 @@ pub struct Pairing<T> {
 }
 
 impl<T> Pairing<T> {
-    /// A pairing in which no operation has begun.
+    /// Creates a pairing with no open operations.
     pub fn new() -> Self {
         Self { open: FxHashMap::default() }
     }
 
-    /// An operation of this process begins. If the process had one open, which no client does, that one is
-    /// returned.
+    /// Records an invocation. Returns the previous one if the process still had one open, which never happens for a
+    /// client.
     pub fn begin(&mut self, process: Process, beginning: T) -> Option<T> {
         self.open.insert(process, beginning)
     }
 
-    /// The operation of this process ends; what was remembered at its beginning is returned.
+    /// Completes the open operation of `process`, and returns the data stored at its invocation.
     pub fn end(&mut self, process: Process) -> Option<T> {
         self.open.remove(&process)
     }
 
-    /// What has begun and not ended, in the order of processes.
+    /// The operations that are still open, sorted by process.
     pub fn into_open(self) -> Vec<(Process, T)> {
         let mut open: Vec<(Process, T)> = self.open.into_iter().collect();
         open.sort_unstable_by_key(|(process, _)| *process);

@@ -1,12 +1,12 @@
-//! Ending a check from outside.
+//! Stops a check from another thread.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A flag that ends a check. Any clone can raise it, from any thread.
 ///
-/// A checker that looks at it gives up soon after it was raised, and says `unknown` with that reason. What it
-/// knows already it still says.
+/// A checker that polls the flag gives up soon after it is raised, and reports `unknown` with that reason. It still
+/// reports what it has already found.
 ///
 /// ```
 /// use glomers_check::Interrupt;
@@ -24,7 +24,7 @@ impl Interrupt {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    /// Whether somebody asked for the end.
+    /// Whether the flag has been raised.
     pub fn is_raised(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }

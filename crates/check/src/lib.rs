@@ -1,7 +1,8 @@
 //! Checkers of distributed histories: a history in, a verdict out.
 //!
-//! A test of a distributed system records what its clients asked for and what came back. This crate says whether
-//! that is what the system promised. It knows no network and no process; whatever can produce a history can use it.
+//! A test of a distributed system records the clients' requests and their results. This crate decides whether such a
+//! history meets the system's guarantees. It knows nothing about networks or processes, so anything that can produce a
+//! history can use it.
 //!
 //! | You have | Use |
 //! |---|---|
@@ -31,8 +32,9 @@
 //! ```
 //!
 //! A [`Verdict`] is valid, invalid or unknown, with [`Finding`]s for people and results for scripts. A history is a
-//! list of [`Operation`]s, which carry [`Value`]s: [`edn`] and JSON are read and written. [`formats`] reads the formats
-//! of other tools, and OpenTelemetry's spans. For a promise that no checker here knows, write a [`Checker`].
+//! list of [`Operation`]s, which carry [`Value`]s that can be read and written as [`edn`] or JSON. [`formats`] reads
+//! the formats of other tools, and OpenTelemetry spans. To check a guarantee that is not covered here, write a
+//! [`Checker`].
 
 pub mod edn;
 pub mod formats;

@@ -1,4 +1,4 @@
-//! Whether two reads see two writes in opposite orders, reported as Jepsen's test `long-fork` does.
+//! Detects two reads that see two writes in opposite orders, with results as in Jepsen's `long-fork` test.
 
 use std::collections::BTreeMap;
 
@@ -9,26 +9,25 @@ use crate::moment::{Moment, tell};
 use crate::txn::{Model, Options, RwRegister, VersionOrders};
 use crate::{Checker, Finding, Mode, Operation, Requirement, Validity, Value, Verdict, text};
 
-/// Demands that all reads are of one order of the writes. What breaks that first is a long fork: one read
-/// sees a write and not another, and a second read sees the other and not the first.
+/// Checks that all reads agree on one order of the writes. The simplest violation is a long fork: one read sees write A
+/// but not B, and another sees B but not A.
 ///
-/// Transactions either write one key (`[[:w k v]]`), each key at most once, or read several (`[[:r k v] …]`);
-/// the function `:f` does not matter. Snapshot isolation forbids long forks, and so does everything stronger;
-/// parallel snapshot isolation allows them. Nothing else is judged: not how recent reads are, and not real
-/// time.
+/// Transactions either write one key (`[[:w k v]]`), each key at most once, or read several (`[[:r k v] …]`); the
+/// function `:f` does not matter. Snapshot isolation forbids long forks, and so does everything stronger; parallel
+/// snapshot isolation allows them. Recency of reads and real-time order are not checked.
 ///
-/// Strictly, the transactions have to be those of [registers](RwRegister) under snapshot isolation.
-/// [`Mode::Compat`] judges as Jepsen's `long-fork`: it compares reads of exactly the same keys, believes every value,
-/// and does not know the verdict where reads are of more or fewer keys than [`LongFork::with_group_size`] says, or
-/// show different values of one key. In both, a second write of a key makes the verdict unknown.
+/// In strict mode the transactions are checked as [registers](RwRegister) under snapshot isolation. [`Mode::Compat`]
+/// follows Jepsen's `long-fork`: it compares only reads of exactly the same keys and trusts every value. Its verdict is
+/// unknown if a read has more or fewer keys than [`LongFork::with_group_size`] says, or if reads show different values
+/// for one key. In both modes, a second write to a key makes the verdict unknown.
 ///
-/// Source: `jepsen.tests.long-fork`, whose result keys these are; of each two keys one fork is shown.
+/// Source and result keys: `jepsen.tests.long-fork`. One fork is reported for each pair of keys.
 pub struct LongFork {
     mode: Mode,
     group_size: usize,
     registers: Box<RwRegister>,
     written: FxHashSet<Value>,
-    /// The first second write of a key.
+    /// The first write to a key that was already written.
     rewritten: Option<(Moment, Value)>,
     reads: Vec<Read>,
 }
@@ -36,7 +35,7 @@ pub struct LongFork {
 #[derive(Debug)]
 struct Read {
     at: Moment,
-    /// Keys and what they showed, by key, each once.
+    /// The keys read and their values, sorted by key, without duplicates.
     keys: Vec<(Value, Value)>,
     operation: Operation,
 }
@@ -48,7 +47,7 @@ struct Fork<'a> {
 }
 
 impl LongFork {
-    /// A checker in this mode, of groups of two keys.
+    /// A checker in this mode, with a group size of two keys.
     pub fn new(mode: Mode) -> Self {
         Self {
             mode,
@@ -60,15 +59,15 @@ impl LongFork {
         }
     }
 
-    /// How many keys each read reads, which [`Mode::Compat`] insists on.
+    /// Sets the number of keys per read, which [`Mode::Compat`] enforces.
     #[must_use]
     pub fn with_group_size(mut self, key_count: usize) -> Self {
         self.group_size = key_count;
         self
     }
 
-    /// One fork for each two keys that have any, in the order of the keys. Where `within_groups`, only reads
-    /// of the same keys are compared.
+    /// One fork for each pair of keys that has any, in key order. With `within_groups`, only reads of the same keys are
+    /// compared.
     fn forks(&self, within_groups: bool) -> Vec<Fork<'_>> {
         type Sides<'a> = [Option<&'a Read>; 2];
         let mut groups: BTreeMap<Vec<&Value>, Vec<&Read>> = BTreeMap::new();

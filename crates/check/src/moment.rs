@@ -1,4 +1,4 @@
-//! Where an entry stands in its history, for sentences that a person reads.
+//! The position of an entry in its history, and helpers for writing findings.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use crate::{Finding, Operation, Piece, Process, Text, text};
 /// How many cases of one kind are described in words.
 pub(crate) const TOLD_LIMIT: usize = 3;
 
-/// Where an entry stands in its history: small enough to be kept for every operation that may be spoken of.
+/// The position of an entry in its history. Small enough to keep for every operation that a finding may mention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Moment {
     pub(crate) index: u64,
@@ -27,7 +27,7 @@ impl fmt::Display for Moment {
     }
 }
 
-/// The same with its operation and its time as pieces.
+/// Formats a moment with its operation and its time as linkable pieces.
 impl From<Moment> for Text {
     fn from(moment: Moment) -> Self {
         let Moment { index, time_ns, process } = moment;
@@ -45,7 +45,7 @@ pub(crate) fn listed<T: fmt::Display>(things: impl ExactSizeIterator<Item = T>, 
     if rest > 0 { format!("{} and {rest} more", told.join(joint)) } else { told.join(joint) }
 }
 
-/// Tells the first few of many cases, and how many more there are: `more` is what one calls several of them.
+/// Adds findings for the first few cases, and one that counts the rest. `more` is the plural phrase for that count.
 pub(crate) fn tell<Case>(
     findings: &mut Vec<Finding>,
     cases: &[Case],

@@ -56,7 +56,7 @@ impl Name {
     }
 }
 
-/// Whether two texts are equal, for constants, which can't compare them otherwise.
+/// String equality for `const` contexts, where `==` is not available.
 pub(crate) const fn are_equal(one: &str, other: &str) -> bool {
     let (one, other) = (one.as_bytes(), other.as_bytes());
     let mut place = 0;

@@ -1,16 +1,16 @@
-//! What EDN and JSON have in common: strings with escapes, and collections without repetition.
+//! Parsing shared by EDN and JSON: strings with escapes, and duplicates in collections.
 
 use compact_str::CompactString;
 
-/// Why a text is no string, and at which of its bytes.
+/// Why a string literal is invalid, and at which byte.
 #[derive(Debug)]
 pub(crate) struct StringError {
     pub(crate) place: usize,
     pub(crate) reason: &'static str,
 }
 
-/// Reads a string up to its closing quote; the text begins after the opening one. Returns it with how many bytes of
-/// the text it took.
+/// Reads a string up to its closing quote; `text` starts after the opening quote. Returns the string and the number of
+/// bytes consumed.
 ///
 /// JSON refuses control characters that are not escaped; EDN, where `allows_controls` is set, does not.
 pub(crate) fn string(text: &str, allows_controls: bool) -> Result<(CompactString, usize), StringError> {
@@ -40,8 +40,7 @@ pub(crate) fn string(text: &str, allows_controls: bool) -> Result<(CompactString
     }
 }
 
-/// The character that an escape sequence stands for, and the length of the sequence; else the place of what is wrong
-/// with it.
+/// Decodes an escape sequence into its character and its length. The error is a position and a reason.
 fn escape(text: &str) -> Result<(char, usize), (usize, &'static str)> {
     const HALF: &str = "half of a surrogate pair stands alone";
     let character = match text.as_bytes().get(1) {
@@ -58,7 +57,7 @@ fn escape(text: &str) -> Result<(char, usize), (usize, &'static str)> {
             if !(0xD800..0xDC00).contains(&first) {
                 return char::from_u32(first).map(|character| (character, 6)).ok_or((6, HALF));
             }
-            // What lies beyond the basic plane is written as two halves.
+            // Characters beyond the Basic Multilingual Plane are written as surrogate pairs.
             return match text.get(6..).filter(|rest| rest.starts_with("\\u")).and_then(code_unit) {
                 Some(second @ 0xDC00..0xE000) => {
                     let code = 0x10000 + ((first - 0xD800) << 10) + (second - 0xDC00);
@@ -72,13 +71,13 @@ fn escape(text: &str) -> Result<(char, usize), (usize, &'static str)> {
     Ok((character, 2))
 }
 
-/// The code unit of `\uXXXX`, which begins here.
+/// Parses the code unit of the `\uXXXX` at the start of `text`.
 fn code_unit(text: &str) -> Option<u32> {
     let digits = text.get(2..6).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
     u32::from_str_radix(digits, 16).ok()
 }
 
-/// An item that stands twice. Small collections, which are nearly all, are compared in pairs.
+/// Finds an item that occurs twice. Small collections, which are nearly all, are compared pairwise.
 pub(crate) fn repeated<'a, T: Ord>(items: impl Iterator<Item = &'a T> + Clone) -> Option<&'a T> {
     if items.clone().nth(16).is_none() {
         let stands_before =

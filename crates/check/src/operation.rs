@@ -1,4 +1,4 @@
-//! Operations: what a client asked for and what came of it.
+//! Operations: the requests of clients and their outcomes.
 
 use std::fmt;
 
@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Name, Value};
 
-/// One entry of a history: an operation begins or ends.
+/// One entry of a history: an invocation or a completion.
 ///
-/// An operation is two entries of one process: an [`OperationKind::Invoke`] and its completion. A process
-/// that ends with [`OperationKind::Info`] never appears again, since nobody knows whether its operation goes
-/// on.
+/// An operation is two entries of one process: an [`OperationKind::Invoke`] and its completion. A process that ends
+/// with [`OperationKind::Info`] never appears again, since its operation may still be running.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     /// The position in the history, from 0. It decides the order of events; times do not.
@@ -19,46 +18,46 @@ pub struct Operation {
     pub time_ns: u64,
     /// Whether the operation begins here, or how it ended.
     pub kind: OperationKind,
-    /// Who does it.
+    /// The process that performs the operation.
     pub process: Process,
-    /// What it does: `read`, `write`, `txn`.
+    /// The function: `read`, `write`, `txn`.
     pub f: Name,
-    /// What it does it with, and what came back.
+    /// The argument or the result.
     pub value: Value,
-    /// Why it did not succeed.
+    /// The error, if the operation did not succeed.
     pub error: Option<Value>,
-    /// Further entries that some workloads and clients record, such as `:final?` and `:exception`.
+    /// Extra fields that some workloads and clients record, such as `:final?` and `:exception`.
     pub extra: Vec<(Name, Value)>,
 }
 
 /// Whether an operation begins or how it ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum OperationKind {
-    /// It begins.
+    /// The operation begins.
     Invoke,
-    /// It happened.
+    /// The operation took effect.
     Ok,
-    /// It did not happen, and never will.
+    /// The operation did not take effect, and never will.
     Fail,
     /// Unknown: it may have happened, may happen at any later time, or never.
     Info,
 }
 
-/// The errors with which a node refuses an operation because of the state that it met, as histories name them.
+/// The errors with which a node refuses an operation because of its current state, as histories name them.
 pub const REFUSALS: [&str; 4] =
     ["key-does-not-exist", "key-already-exists", "precondition-failed", "txn-conflict"];
 
-/// Who does an operation.
+/// The performer of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Process {
     /// A client, which does one operation at a time.
     Client(u64),
-    /// What injects faults. Both entries of its operations are [`OperationKind::Info`].
+    /// The fault injector. Both entries of its operations are [`OperationKind::Info`].
     Nemesis,
 }
 
 impl Operation {
-    /// An operation of a client that begins, at index and time 0; set what differs.
+    /// Creates a client invocation with index and time 0.
     ///
     /// ```
     /// use glomers_check::Operation;
@@ -78,7 +77,7 @@ impl Operation {
         }
     }
 
-    /// An entry of the nemesis, at index and time 0; set what differs.
+    /// Creates a nemesis entry with index and time 0.
     ///
     /// ```
     /// use glomers_check::Operation;
@@ -90,13 +89,13 @@ impl Operation {
         Self { kind: OperationKind::Info, process: Process::Nemesis, ..Self::invoke(0, f, value) }
     }
 
-    /// The end of this operation, with the value that came back.
+    /// Creates the completion of this operation, with the returned value.
     #[must_use]
     pub fn completed(&self, kind: OperationKind, value: impl Into<Value>) -> Self {
         Self { kind, value: value.into(), ..self.clone() }
     }
 
-    /// The same entry at another place in the history.
+    /// Sets the index and the time.
     #[must_use]
     pub fn at(mut self, index: u64, time_ns: u64) -> Self {
         self.index = index;
@@ -104,24 +103,24 @@ impl Operation {
         self
     }
 
-    /// The same entry with a reason why it did not succeed.
+    /// Sets the error.
     #[must_use]
     pub fn with_error(mut self, error: impl Into<Value>) -> Self {
         self.error = Some(error.into());
         self
     }
 
-    /// One of the further entries.
+    /// Looks up an extra field.
     pub fn get(&self, key: &str) -> Option<&Value> {
         self.extra.iter().find_map(|(name, value)| (name == key).then_some(value))
     }
 
-    /// Whether the entry begins an operation.
+    /// Whether the entry is an invocation.
     pub fn is_invoke(&self) -> bool {
         self.kind == OperationKind::Invoke
     }
 
-    /// Whether the entry ends an operation that happened.
+    /// Whether the entry is a successful completion.
     pub fn is_ok(&self) -> bool {
         self.kind == OperationKind::Ok
     }
@@ -131,22 +130,22 @@ impl Operation {
         self.error.as_ref()?.as_sequence()?.first()?.as_keyword()
     }
 
-    /// Why its client gave up, if the reply was none that it could use: the last line of the exception's message.
+    /// The last line of the exception's message, if the client gave up on an unusable reply.
     #[doc(hidden)]
     pub fn exception(&self) -> Option<&str> {
         let exception = self.get("exception")?.get("via")?.as_sequence()?.first()?;
         let line = exception.get("message")?.as_str()?.lines().rfind(|line| !line.trim().is_empty())?;
-        // Earlier versions wrote these words before it.
+        // Earlier versions wrote this prefix.
         Some(line.trim().trim_start_matches("which is wrong: "))
     }
 
-    /// Whether a node refused it because of the state that it met, such as a compare-and-set that found another value. That is an ordinary
-    /// result: see [`REFUSALS`].
+    /// Whether a node refused the operation because of its current state, such as a compare-and-set that found another
+    /// value. This is an ordinary result: see [`REFUSALS`].
     pub fn is_refused(&self) -> bool {
         self.kind == OperationKind::Fail && self.error_name().is_some_and(|error| REFUSALS.contains(&error))
     }
 
-    /// Whether a client does it, and not the nemesis.
+    /// Whether the process is a client rather than the nemesis.
     pub fn is_client(&self) -> bool {
         matches!(self.process, Process::Client(_))
     }
@@ -191,7 +190,7 @@ impl Operation {
         let mut line = format!("{}\t:{}\t:{}\t{}", self.process, self.kind, self.f, self.value);
         match &self.error {
             None => {}
-            // Upstream prints the error as a person would write it: a text stands without quotes.
+            // Upstream prints a string error without quotes.
             Some(Value::String(text)) => {
                 line.push('\t');
                 line.extend(
@@ -211,7 +210,7 @@ impl fmt::Display for Operation {
     /// The entry's line of `history.edn`, without its newline.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { kind, f, value, error, extra, .. } = self;
-        // As values, so that a number beyond 64 bits is marked as EDN asks for it.
+        // Format as values, so that a number beyond 64 bits gets the suffix that EDN requires.
         let (index, time) = (Value::from(self.index), Value::from(self.time_ns));
         let process = self.process.to_value();
         write!(
@@ -239,7 +238,7 @@ impl OperationKind {
         }
     }
 
-    /// The kind of this name.
+    /// Parses the name of a kind.
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::Invoke, Self::Ok, Self::Fail, Self::Info].into_iter().find(|kind| kind.name() == name)
     }

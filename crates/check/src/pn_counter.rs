@@ -1,4 +1,4 @@
-//! Whether a counter ends at the sum of what was added to it.
+//! Checks that a counter's final value is the sum of its additions.
 
 use crate::checker::upstream_finding;
 use crate::moment::{Moment, tell};
@@ -8,33 +8,31 @@ use crate::{
     text,
 };
 
-/// Demands that every final read is the sum of all additions that were acknowledged, and any of those of
-/// which nobody knows. For the workloads pn-counter and g-counter, which differ in what is added only.
+/// Checks that every final read is the sum of all acknowledged additions plus any subset of those of unknown outcome.
+/// Used by the pn-counter and g-counter workloads, which differ only in the amounts added.
 ///
-/// A final read is one with `:final?`. What reads say before the end is not judged: the counter is eventually
-/// consistent.
+/// A final read is one with `:final?`. Earlier reads are not checked: the counter is eventually consistent.
 ///
-/// Strictly, a final read that is no integer is wrong, and so it is if the final reads were tried and none
-/// succeeded: faults are healed by then, and a counter that cannot be read counts nothing. Where no final
-/// read has ended the verdict is unknown. [`Mode::Compat`] calls both valid, and an answer that is no integer
-/// unknown, as upstream's crash there amounts to.
+/// In strict mode a non-integer final read is wrong. The history is also invalid if final reads were tried and none
+/// succeeded, because faults are healed by then. If no final read has completed, the verdict is unknown.
+/// [`Mode::Compat`] accepts both histories without a successful final read, and reports a non-integer read as unknown,
+/// because upstream crashes on it.
 ///
-/// The possible sums are kept as ranges; time is linear in the operations, and in the additions of unknown
-/// outcome times the ranges, which run together where the amounts are small. Sums too scattered, or beyond
-/// 128 bits, make the verdict unknown. Source: `maelstrom.workload.pn-counter`, whose result keys these are.
+/// The possible sums are kept as ranges, which merge when the amounts are small. Time is linear in the operations, plus
+/// the number of additions of unknown outcome times the number of ranges. If the sums are too scattered or exceed 128
+/// bits, the verdict is unknown. Source and result keys: `maelstrom.workload.pn-counter`.
 #[derive(Debug)]
 pub struct PnCounter {
     mode: Mode,
-    /// What Maelstrom judges a run by besides.
+    /// Maelstrom's verdict also depends on these statistics.
     stats: Stats,
     sum: Option<i128>,
     acknowledged_count: u64,
     /// The amounts of additions whose outcome is unknown, in the history's order.
     unknown: Vec<i128>,
-    /// Additions that have begun, by process. An amount that is no integer makes the counter's sum
-    /// meaningless.
+    /// Open additions, by process. A non-integer amount makes the counter's sum meaningless.
     open: Pairing<Value>,
-    /// The first addition of something that is no integer.
+    /// The first addition of a non-integer.
     unsuitable: Option<(Moment, Value)>,
     unsuccessful_final_reads: u64,
     final_reads: Vec<Operation>,
@@ -77,10 +75,10 @@ impl PnCounter {
         }
     }
 
-    /// The sums that the counter may stand at.
+    /// The possible final values of the counter.
     ///
     /// # Errors
-    /// Why they are unknown.
+    /// The reason why the sums cannot be computed.
     fn sums(&self) -> Result<Sums, String> {
         if let Some((moment, amount)) = &self.unsuitable {
             return Err(format!("No sum can be told: {moment} added {amount}, which is no integer."));
@@ -97,7 +95,7 @@ impl PnCounter {
         })
     }
 
-    /// A final read that cannot be.
+    /// The finding for an impossible final read.
     fn wrong_read(&self, read: &Operation, sums: &Sums) -> Finding {
         let moment = Moment::of(read);
         let value = &read.value;
@@ -142,7 +140,7 @@ impl Checker for PnCounter {
     fn finish(mut self: Box<Self>) -> Verdict {
         let is_strict = self.mode == Mode::Strict;
         if is_strict {
-            // A history that breaks off leaves additions whose outcome is unknown.
+            // In a truncated history, open additions have an unknown outcome.
             let open = std::mem::take(&mut self.open).into_open();
             self.unknown.extend(open.into_iter().filter_map(|(_, amount)| amount.as_int()));
         }

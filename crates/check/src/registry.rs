@@ -1,4 +1,4 @@
-//! Every checker by its name: what a command line, a fuzzer, a test or a service chooses from.
+//! All checkers by name, for command lines, fuzzers, tests and services to choose from.
 //!
 //! ```
 //! use glomers_check::registry::{self, CheckOptions};
@@ -23,19 +23,19 @@ use crate::{
     txn::{ListAppend, Model, Options, RwRegister, VersionOrders, weak::Level},
 };
 
-/// A checker and what it takes.
+/// A checker and the options that it accepts.
 pub struct Entry {
     /// Its name on the command line.
     pub name: &'static str,
     /// What it checks, in one sentence.
     pub doc: &'static str,
-    /// Whether consistency models mean anything to it.
+    /// Whether it accepts consistency models.
     pub takes_models: bool,
     /// Whether it infers the order of a register's versions.
     pub takes_version_orders: bool,
     /// Whether it can judge each key by itself.
     pub takes_keys: bool,
-    /// Whether what it judges has an initial value that may differ.
+    /// Whether it accepts an initial value.
     pub takes_initial: bool,
     /// Whether a truncated history can look wrong to it, because elements are still missing.
     pub needs_the_end: bool,
@@ -43,8 +43,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// A checker of your own, for a workload of your own: a name, what it checks in one sentence, and how to make
-    /// it.
+    /// Describes a custom checker for a custom workload: its name, a one-sentence description and its constructor.
     pub const fn new(
         name: &'static str,
         doc: &'static str,
@@ -68,7 +67,7 @@ impl Entry {
     }
 }
 
-/// The options of a check. Each checker uses those that mean something to it; its [`Entry`] says which.
+/// The options of a check. Each checker uses only some; its [`Entry`] says which.
 #[derive(Debug, Clone, Default)]
 pub struct CheckOptions {
     /// Whether the verdict is the strict one or Maelstrom's.
@@ -79,10 +78,10 @@ pub struct CheckOptions {
     pub initial: Value,
     /// The consistency models of transactions; empty for strict serializability.
     pub models: Vec<Model>,
-    /// What the order of a register's versions is inferred from, besides what the models promise; none for
-    /// what Maelstrom assumes in the compatible mode, and for nothing in the strict mode.
+    /// Assumptions for inferring the order of a register's versions, beyond what the models guarantee. `None` means
+    /// Maelstrom's assumptions in compat mode, and no assumptions in strict mode.
     pub version_orders: Option<VersionOrders>,
-    /// Whether the history is of one of Maelstrom's workloads, whose own verdict can be told too.
+    /// Whether the history comes from a Maelstrom workload, so that Maelstrom's verdict can be reported too.
     pub is_workload: bool,
     /// Ends a long search from another thread.
     pub interrupt: Interrupt,
@@ -94,7 +93,7 @@ impl CheckOptions {
         Self { mode, keys, models, is_workload: true, ..Self::default() }
     }
 
-    /// A checker of this mode; the strict one says where Maelstrom's verdict differs.
+    /// Builds a checker in this mode. The strict one also reports when Maelstrom's verdict differs.
     fn compared<C: Checker + 'static>(&self, new: impl Fn(Mode) -> C) -> Box<dyn Checker> {
         match self.mode {
             Mode::Strict => Box::new(Compared::new(new(Mode::Strict), new(Mode::Compat))),
@@ -103,7 +102,7 @@ impl CheckOptions {
     }
 }
 
-/// Where operations name the object that they concern.
+/// Where an operation names its key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Keys {
     /// Nowhere: there is one object.
@@ -255,14 +254,14 @@ pub const ALL: &[Entry] = &[
     }),
 ];
 
-/// What a checker takes besides a history.
+/// An input that a checker accepts or needs besides the history.
 #[derive(Clone, Copy)]
 enum Takes {
     Models,
     VersionOrders,
     Keys,
     Initial,
-    /// A history that does not break off.
+    /// A history that is not truncated.
     TheEnd,
 }
 
@@ -287,12 +286,12 @@ const fn entry(
     entry
 }
 
-/// The checker of that name.
+/// Looks up a checker by name.
 pub fn find(name: &str) -> Option<&'static Entry> {
     ALL.iter().find(|entry| entry.name == name)
 }
 
-/// The checker of a name that is known to be right. In a constant, a wrong one does not compile.
+/// Looks up a checker that is known to exist. In a constant, a wrong name is a compile error.
 ///
 /// # Panics
 /// If there is no such checker.

@@ -1,4 +1,4 @@
-//! What earlier versions offered under other names. Programs that were written for them still compile.
+//! Names from earlier versions, kept so that existing programs still compile.
 
 use std::collections::BTreeSet;
 use std::io::BufRead;
@@ -9,14 +9,14 @@ use crate::linear::models::{Log, RegisterAction};
 use crate::txn::{Anomaly, Set, SetMember};
 use crate::{Checker, Guarded, HistoryError, Kafka, Name, Operation, Requirement, Validity, Value, Verdict};
 
-/// Several checkers as one. The results have those of each checker under its name, and `:valid?` for all of them.
+/// Combines several checkers. The results hold each checker's results under its name, and an overall `:valid?`.
 #[derive(Default)]
 pub struct Composition {
     parts: Vec<(Name, Box<Guarded>)>,
 }
 
 impl Composition {
-    /// No checkers.
+    /// Creates an empty composition.
     pub fn new() -> Self {
         Self::default()
     }
@@ -27,7 +27,7 @@ impl Composition {
         self.with_boxed(name, Box::new(checker))
     }
 
-    /// Adds a checker that is in a box already.
+    /// Adds a boxed checker under a name.
     #[must_use]
     pub fn with_boxed(mut self, name: impl Into<Name>, checker: Box<dyn Checker>) -> Self {
         self.parts.push((name.into(), Box::new(Guarded::new(checker))));
@@ -46,7 +46,7 @@ impl Checker for Composition {
         self.parts.iter().any(|(_, checker)| checker.has_violation())
     }
 
-    /// Nothing: each part is guarded by itself.
+    /// No requirement: each part has its own guard.
     fn requirement(&self) -> Requirement {
         Requirement::Entries
     }
@@ -69,7 +69,7 @@ impl Checker for Composition {
 pub struct HistoryReader<R>(Reader<R>);
 
 impl<R: BufRead> HistoryReader<R> {
-    /// Reads from here. Nothing is read before the first operation is asked for.
+    /// Creates a reader. Nothing is read until the first operation is requested.
     pub fn new(source: R) -> Self {
         Self(Reader::with_format(source, Format::Edn))
     }
@@ -84,13 +84,13 @@ impl<R: BufRead> Iterator for HistoryReader<R> {
 }
 
 impl Log {
-    /// The log.
+    /// Creates the log model.
     #[doc(hidden)]
     pub fn new() -> Self {
         Self
     }
 
-    /// The log: one to which nothing is put is recognized by itself.
+    /// Creates the log model. Append-only logs are now detected automatically.
     #[doc(hidden)]
     pub fn append_only() -> Self {
         Self
@@ -106,7 +106,7 @@ impl RegisterAction {
 }
 
 impl Kafka {
-    /// The same checker. Cycles of the order in which messages were sent were once listed, and decided no verdict.
+    /// Does nothing. It used to list cycles in the send order, which never affected the verdict.
     #[doc(hidden)]
     #[must_use]
     pub fn with_write_order(self) -> Self {
@@ -115,7 +115,7 @@ impl Kafka {
 }
 
 impl Anomaly {
-    /// Everything that is present too where one of these is, these included.
+    /// All anomalies implied by any of these, including themselves.
     #[doc(hidden)]
     pub fn implied_by(anomalies: impl IntoIterator<Item = Self>) -> Set<Self> {
         let given: Set<Self> = anomalies.into_iter().collect();

@@ -4,13 +4,13 @@ use std::io::{self, BufRead, Read};
 
 use crate::{Value, edn};
 
-/// How much of a log is looked at, in bytes: the options stand before the first operation.
+/// How much of a log is read, in bytes: the options come before the first operation.
 const BEGINNING_BYTES: u64 = 4 << 20;
 
 /// The options of a run of Jepsen or Maelstrom, from the beginning of the `jepsen.log` in its directory.
 ///
-/// Jepsen logs its command line there, as `lein run test …`, and then the whole test as a map. A run's
-/// history says neither which workload it is of nor which consistency models were promised; this does.
+/// Jepsen logs its command line there, as `lein run test …`, and then the whole test as a map. These name the workload
+/// and the consistency models, which the history does not.
 ///
 /// ```
 /// use glomers_check::RunOptions;
@@ -31,7 +31,7 @@ pub struct RunOptions {
 }
 
 impl RunOptions {
-    /// Reads the options from a log. None if it shows neither a command line nor a test.
+    /// Reads the options from a log. `None` if it has neither a command line nor a test map.
     ///
     /// # Errors
     /// The source cannot be read.
@@ -47,7 +47,7 @@ impl RunOptions {
             {
                 options.arguments = words(command);
             } else if line.ends_with("Running test:") {
-                // The map stands on the lines that follow; so does all else, which is not read.
+                // The map starts on the next line. The rest of the log is not parsed.
                 let from = lines
                     .clone()
                     .next()
@@ -75,8 +75,7 @@ impl RunOptions {
         models.unwrap_or_default().iter().filter_map(name).collect()
     }
 
-    /// The value of an option of the command line that goes by any of these names; of several the last. What
-    /// comes after `--` are no options of the run.
+    /// The last value of the command-line option with any of these names. Arguments after `--` are ignored.
     pub fn get(&self, names: &[&str]) -> Option<&str> {
         let options: Vec<&str> =
             self.arguments.iter().map(String::as_str).take_while(|word| *word != "--").collect();
@@ -94,7 +93,7 @@ impl RunOptions {
     }
 }
 
-/// The name that a keyword, a symbol or a string is.
+/// The text of a keyword, a symbol or a string.
 fn name(value: &Value) -> Option<String> {
     match value {
         Value::Keyword(name) | Value::Symbol(name) => Some(name.as_str().to_owned()),
@@ -103,7 +102,7 @@ fn name(value: &Value) -> Option<String> {
     }
 }
 
-/// The words of a command line, as a shell divides them: Jepsen quotes what it has to.
+/// Splits a command line into words as a shell does; Jepsen quotes arguments where needed.
 fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -1,15 +1,15 @@
-//! How many operations succeeded, failed, and ended unknown.
+//! Counts the operations that succeeded, failed or had an unknown outcome.
 
 use std::collections::BTreeMap;
 
 use crate::{Checker, Finding, Mode, Name, Operation, OperationKind, Requirement, Validity, Value, Verdict};
 
-/// Counts the ends of clients' operations, in all and by function.
+/// Counts the completions of client operations, in total and by function.
 ///
-/// A function of which no operation succeeded makes the verdict invalid: a test in which nothing worked
-/// proves nothing. Functions that are not meant to succeed (a client that crashes on purpose) are excused.
+/// A function without a successful operation makes the verdict invalid: a test in which nothing worked proves nothing.
+/// Functions that are not meant to succeed (a client that crashes on purpose) are exempt.
 ///
-/// Strictly, bad luck is excused too: a function works if up to 100 of its operations were
+/// Strict mode also allows for bad luck: a function counts as working if 1 to 100 of its operations were
 /// [refused](Operation::is_refused), such as compare-and-sets that all found another value.
 ///
 /// Constant memory, constant time per operation. Keys and meaning are those of Jepsen's `checker/stats`, as
@@ -30,36 +30,36 @@ pub struct Stats {
     by_f: BTreeMap<Name, Counts>,
 }
 
-/// Whether operations of a function are meant to succeed. Two of kafka's always end unknown, by intent: a client that
-/// crashes, and one that looks around.
+/// Whether operations of this function are meant to succeed. Two Kafka functions always end unknown by design: one
+/// crashes the client, and one fetches debug information.
 #[doc(hidden)]
 pub fn is_meant_to_succeed(f: &str) -> bool {
     !matches!(f, "crash" | "debug-topic-partitions")
 }
 
-/// So many operations may all be refused by chance. That all of a hundred compare-and-sets over five values are refused happens in one
-/// run of billions.
+/// The most operations that may all be refused by chance. A hundred compare-and-sets over five values are all refused
+/// once in billions of runs.
 const MAX_UNLUCKY: u64 = 100;
 
-/// How operations ended.
+/// Counts of completions by outcome.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Counts {
     pub(crate) ok: u64,
     fail: u64,
     info: u64,
-    /// Of the failed ones, those without a reply in time.
+    /// Failed operations that timed out.
     timed_out_fail: u64,
-    /// The same of the unknown ones.
+    /// Operations of unknown outcome that timed out.
     timed_out_info: u64,
-    /// Of the failed ones, those that were refused because of the state that they met.
+    /// Failed operations that were refused because of the current state.
     refused: u64,
-    /// The first that did not succeed, by the index of its end.
+    /// The completion index of the first unsuccessful operation.
     pub(crate) first_failure: Option<u64>,
-    /// What is known of the first that has a reason.
+    /// The reason of the first unsuccessful operation that has one.
     pub(crate) first_reason: Option<String>,
 }
 
-/// The error of an operation without a reply in time.
+/// The error of an operation that timed out.
 const TIMED_OUT: &str = "net-timeout";
 
 impl Counts {
@@ -67,7 +67,7 @@ impl Counts {
         self.ok + self.fail + self.info
     }
 
-    /// Counts an operation if it ends here.
+    /// Counts the entry if it is a completion.
     pub(crate) fn count(&mut self, operation: &Operation) {
         let error = operation.error.as_ref().and_then(Value::as_keyword);
         let timed_out = u64::from(error == Some(TIMED_OUT));
@@ -92,7 +92,7 @@ impl Counts {
         }
     }
 
-    /// How those that did not succeed ended, such as `3 failed, 1 timed out`.
+    /// Summarizes the unsuccessful operations, such as `3 failed, 1 timed out`.
     fn describe_failures(&self) -> String {
         let ends = [
             (self.fail - self.timed_out_fail, "failed"),
@@ -117,7 +117,7 @@ impl Counts {
     }
 }
 
-/// What is known of an operation that did not succeed, to follow the words "the first".
+/// Why an operation did not succeed, phrased to follow the words "the first".
 fn reason(operation: &Operation) -> Option<String> {
     if let Some(exception) = operation.exception() {
         return Some(format!("because {}", exception.trim_end_matches('.')));
@@ -130,7 +130,7 @@ fn reason(operation: &Operation) -> Option<String> {
 }
 
 impl Stats {
-    /// Strictly, or as upstream judges.
+    /// A checker in this mode.
     pub fn new(mode: Mode) -> Self {
         Self { mode, ..Self::default() }
     }
@@ -140,7 +140,7 @@ impl Stats {
         counts.ok > 0 || (self.mode == Mode::Strict && (1..=MAX_UNLUCKY).contains(&counts.refused))
     }
 
-    /// Whether nothing speaks against any function.
+    /// Valid if every function that is meant to succeed works.
     pub(crate) fn validity(&self) -> Validity {
         Validity::from(self.unsuccessful().next().is_none())
     }

@@ -1,9 +1,8 @@
-//! What sums are possible, where some of the terms may be left out.
+//! The possible sums of terms of which some are optional.
 
 use std::fmt;
 
-/// How many separate ranges are followed before it is given up: terms that grow by factors double them each
-/// time.
+/// The most separate ranges to track before giving up: geometrically growing terms double their number each time.
 const RANGE_LIMIT: usize = 1 << 16;
 
 /// The sums that are possible, as closed ranges in ascending order that neither overlap nor touch.
@@ -15,7 +14,7 @@ pub(crate) struct Sums {
 /// Why the possible sums are unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Untold {
-    /// A sum does not fit.
+    /// A sum exceeds 128 bits.
     Overflow,
     /// The sums are too scattered.
     Scattered,
@@ -27,7 +26,7 @@ impl Sums {
         Self { ranges: vec![(sum, sum)] }
     }
 
-    /// Any sum so far, with this term or without it. Linear in the number of ranges.
+    /// Adds an optional term to every sum so far. Linear in the number of ranges.
     pub(crate) fn with_or_without(&self, term: i128) -> Result<Self, Untold> {
         let shifted = self
             .ranges
@@ -66,7 +65,7 @@ impl Sums {
 }
 
 impl fmt::Display for Sums {
-    /// The first few ranges, as a person says them: `1, 3 to 5 or 9`.
+    /// Formats the first few ranges: `1, 3 to 5 or 9`.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         const LISTED_LIMIT: usize = 8;
         let said: Vec<String> = self

@@ -1,4 +1,4 @@
-//! Whether ids that were generated are all different.
+//! Checks that generated ids are unique.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,18 +13,18 @@ use crate::{
     text,
 };
 
-/// Demands that no two operations `generate` that succeeded brought back the same id.
+/// Checks that no two successful `generate` operations returned the same id.
 ///
 /// Ids may be anything; they are compared as [`Value`]s are. A history in which none was acknowledged is
 /// unknown; [`Mode::Compat`] calls it valid, as Maelstrom does.
 ///
-/// Constant time per operation. Memory is that of the ids: about 30 bytes for an integer, for a text some 60
-/// and its length. Source: `unique-ids` in `jepsen.checker`, whose result keys these are: `:duplicated` shows
-/// the 48 most frequent, and `:range` the smallest and the greatest id.
+/// Takes constant time per operation and stores every id: about 30 bytes for an integer, and about 60 plus its length
+/// for a string. Source and result keys: `unique-ids` in `jepsen.checker`. `:duplicated` shows the 48 most frequent
+/// duplicates, and `:range` the smallest and the greatest id.
 #[derive(Debug)]
 pub struct UniqueIds {
     mode: Mode,
-    /// What Maelstrom judges a run by besides.
+    /// Maelstrom's verdict also depends on these statistics.
     stats: Stats,
     attempted_count: u64,
     acknowledged_count: u64,
@@ -36,17 +36,17 @@ pub struct UniqueIds {
 /// How many of the duplicated ids the results show.
 const SHOWN_COUNT: usize = 48;
 
-/// An id that was given several times.
+/// An id that was returned more than once.
 #[derive(Clone, Copy, Debug)]
 struct Duplicate {
     count: u64,
-    /// The index of the operation that was given it first.
+    /// The index of the first operation that received it.
     first: u64,
-    /// The operation that was given it next.
+    /// The second operation that received it.
     second: Moment,
 }
 
-/// Ids with the index of the operation that was given them first, each kind as small as it can be.
+/// Each id with the index of the first operation that received it. Split by type to save memory.
 #[derive(Debug, Default)]
 struct Seen {
     integers: FxHashMap<i64, u64>,
@@ -55,7 +55,7 @@ struct Seen {
 }
 
 impl Seen {
-    /// The operation that was given the id first. None if it is this one, which has this index.
+    /// The index of the first operation that received `id`. If the id is new, records `index` and returns `None`.
     fn first(&mut self, id: &Value, index: u64) -> Option<u64> {
         if let Value::Int(number) = id
             && let Ok(number) = i64::try_from(*number)
@@ -68,7 +68,7 @@ impl Seen {
                 }
             };
         }
-        // A text that is known already is not allocated again.
+        // Avoid allocating a string that is already known.
         match id {
             Value::String(text) => {
                 let first = self.texts.get(text.as_str()).copied();
@@ -105,7 +105,7 @@ impl UniqueIds {
         }
     }
 
-    /// The most frequent duplicates; of equally frequent ones, the greatest. By id.
+    /// The most frequent duplicates, sorted by id. On a tie, the greatest ids are kept.
     fn shown(&self) -> Value {
         let mut shown: Vec<(&Value, u64)> =
             self.duplicates.iter().map(|(id, duplicate)| (id, duplicate.count)).collect();
@@ -154,7 +154,7 @@ impl Checker for UniqueIds {
         !self.duplicates.is_empty()
     }
 
-    /// Nothing: each id counts by itself.
+    /// No requirement: each id is checked on its own.
     fn requirement(&self) -> Requirement {
         Requirement::Entries
     }

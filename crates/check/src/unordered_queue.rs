@@ -1,4 +1,4 @@
-//! Queues without an order: what is dequeued was enqueued, and in the end all of it.
+//! Unordered queues: only enqueued elements are dequeued, and eventually all of them.
 
 use std::collections::BTreeMap;
 
@@ -8,49 +8,47 @@ use crate::{
     Checker, Finding, Mode, Operation, OperationKind, Pairing, Requirement, Validity, Value, Verdict, text,
 };
 
-/// Demands that everything that is dequeued was enqueued before, and no more often. Whether all comes out in
-/// the end is [`TotalQueue`]'s matter, and the order that of
-/// [`linear::models::Queue`](crate::linear::models::Queue).
+/// Checks that every dequeued element was enqueued before, and at least as often. [`TotalQueue`] checks that everything
+/// comes out eventually, and [`linear::models::Queue`](crate::linear::models::Queue) checks the order.
 ///
-/// Strictly, this decides exactly whether the history is linearizable as a bag without tests for emptiness:
-/// each element that was dequeued can be matched with an enqueue of it that did not fail and began before the
-/// dequeue ended. A `drain` is a dequeue of each of its elements. [`Mode::Compat`] judges as Jepsen's
-/// `checker/queue` with an unordered queue: an enqueue that failed may be dequeued, and drains are passed
-/// over.
+/// Strict mode decides exactly whether the history is linearizable as a bag without emptiness tests: each dequeue can
+/// be matched with an enqueue of its element that did not fail and began before the dequeue ended. A `drain` counts as
+/// a dequeue of each of its elements. [`Mode::Compat`] follows Jepsen's `checker/queue` with an unordered queue: a
+/// failed enqueue may be dequeued, and drains are ignored.
 ///
-/// O(n log n); memory is that of the elements.
+/// Takes O(n log n) time and stores all elements.
 #[derive(Debug)]
 pub struct UnorderedQueue {
     mode: Mode,
     queue: Contents,
 }
 
-/// Demands that what goes in comes out: every element that was acknowledged is dequeued, by a `dequeue` or a
-/// `drain`, and nothing else is.
+/// Checks that what goes in comes out: every element that was acknowledged is dequeued, by a `dequeue` or a `drain`,
+/// and nothing else is.
 ///
-/// Strictly, an element may come out as often as its enqueue was tried without failing, after that has begun.
-/// Where elements are missing, the verdict is invalid only if they can only have been lost: the queue was
-/// seen empty, or was drained, after they were in it, and no dequeue of unknown outcome can have taken them;
-/// otherwise it is unknown. [`Mode::Compat`] judges as Jepsen's `checker/total-queue`, whose result keys
-/// these are: duplicates are counted and pass, an enqueue that failed may come out, and whatever did not come
-/// out is lost. A drain of unknown outcome makes its verdict unknown, as its crash there amounts to.
+/// In strict mode, an element may come out once for each enqueue of it that has begun and did not fail. Missing
+/// elements make the verdict invalid only if they must have been lost: the queue was seen empty or drained after they
+/// were in it, and no dequeue of unknown outcome can have taken them. Otherwise the verdict is unknown.
+/// [`Mode::Compat`] follows Jepsen's `checker/total-queue`, which also defines the result keys: duplicates are counted
+/// but allowed, a failed enqueue may come out, and every missing element is lost. A drain of unknown outcome makes that
+/// verdict unknown, because Jepsen's checker crashes on it.
 ///
-/// O(n log n); memory is that of the elements.
+/// Takes O(n log n) time and stores all elements.
 #[derive(Debug)]
 pub struct TotalQueue {
     mode: Mode,
     queue: Contents,
 }
 
-/// What went into a queue and what came out, by element.
+/// The enqueues and dequeues of a queue, by element.
 #[derive(Debug, Default)]
 struct Contents {
     elements: BTreeMap<Value, Element>,
     open: Pairing<Open>,
-    /// Operations that took an unknown number of elements, or one unknown.
+    /// Dequeues of unknown outcome may have taken one element each; such drains, any number.
     crashed_dequeues: u64,
     crashed_drains: u64,
-    /// When the last operation began that found nothing left.
+    /// The invocation time of the last operation that found or left the queue empty.
     last_emptied: Option<u64>,
     /// Acknowledged enqueues and successful dequeues, each element of a drain counted.
     judged_count: u64,
@@ -82,7 +80,7 @@ struct Dequeue {
 #[derive(Debug)]
 struct Open {
     begin: u64,
-    /// The element and the number of its enqueue; none for what takes out.
+    /// The element and the number of its enqueue. `None` for a dequeue or a drain.
     enqueue: Option<(Value, usize)>,
     is_drain: bool,
 }
@@ -124,7 +122,7 @@ impl Contents {
                 }
                 self.last_emptied = self.last_emptied.max(Some(open.begin));
             }
-            // A dequeue that brings nothing found the queue empty. One that failed may have other reasons.
+            // A dequeue that returns nil found the queue empty. A failed one may have other reasons.
             (None, OperationKind::Ok) if operation.value.is_nil() => {
                 self.last_emptied = self.last_emptied.max(Some(open.begin));
             }
@@ -155,9 +153,8 @@ impl Contents {
         }
     }
 
-    /// The first dequeue of each element that no enqueue is left for: how many enqueues had begun by then,
-    /// and how many of them were dequeued already. Enqueues that failed count where `with_failed`; drains
-    /// where `with_drains`.
+    /// For each element, the first dequeue without a matching enqueue, with the number of enqueues begun and already
+    /// dequeued by then. `with_failed` counts failed enqueues; `with_drains` counts drains.
     fn unmatched(&self, with_failed: bool, with_drains: bool) -> Vec<Unmatched<'_>> {
         let mut unmatched = Vec::new();
         for (value, element) in &self.elements {
@@ -315,7 +312,7 @@ impl Checker for TotalQueue {
 
     fn finish(mut self: Box<Self>) -> Verdict {
         let jepsen_crashes = self.queue.crashed_drains > 0;
-        // What never ended may have taken something, too.
+        // Operations that never completed may have taken elements too.
         for (_, open) in std::mem::take(&mut self.queue.open).into_open() {
             if open.enqueue.is_none() {
                 self.queue.crash(open.is_drain);
@@ -344,7 +341,7 @@ impl Checker for TotalQueue {
 }
 
 impl Contents {
-    /// The verdict on what was dequeued, of which this was not in the queue.
+    /// The verdict on the dequeues, given those without a matching enqueue.
     fn dequeues_judged(&self, unmatched: &[Unmatched<'_>]) -> (Validity, Vec<Finding>) {
         let mut findings = Vec::new();
         tell(
@@ -361,13 +358,13 @@ impl Contents {
         (Validity::from(unmatched.is_empty()), findings)
     }
 
-    /// The strict verdict on a queue that everything has to come out of.
+    /// The strict verdict on a queue from which every element must come out.
     fn totally_judged(&self, totals: &Totals<'_>) -> (Validity, Vec<Finding>) {
         let (mut validity, mut findings) = self.dequeues_judged(&self.unmatched(false, true));
         if self.judged_count == 0 || totals.lost.is_empty() {
             return (validity, findings);
         }
-        // Elements that were in the queue for certain when somebody began to empty it.
+        // Elements that were certainly in the queue when the last operation that emptied it began.
         let mut lost: Vec<(&Value, Moment)> = Vec::new();
         for (value, element) in &self.elements {
             let ends = element.enqueues.iter().filter_map(|enqueue| enqueue.end);

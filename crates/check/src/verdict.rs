@@ -1,4 +1,4 @@
-//! What a checker says in the end.
+//! The result of a check.
 //!
 //! - `text`: sentences in pieces, so that a page can link what they name.
 
@@ -12,9 +12,9 @@ use crate::{Name, Value};
 
 pub use text::{Pen, Piece, Text};
 
-/// Whether a history is what the system promised.
+/// Whether a history meets the system's guarantees.
 ///
-/// The order is that of composition: the greatest of several validities is the validity of all of them.
+/// The variants are ordered so that the validity of several parts is their maximum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Validity {
     /// The history is correct.
@@ -22,7 +22,7 @@ pub enum Validity {
     Valid,
     /// The checker crashed, gave up, ran out of its budget, or had nothing to judge.
     Unknown,
-    /// The history breaks the promise.
+    /// The history violates a guarantee.
     Invalid,
 }
 
@@ -39,7 +39,7 @@ impl Validity {
         validities.into_iter().max().unwrap_or_default()
     }
 
-    /// What `:valid?` says in a results map: true, false or `:unknown`.
+    /// The value of `:valid?` in a results map: true, false or `:unknown`.
     pub fn to_value(self) -> Value {
         match self {
             Self::Valid => Value::Bool(true),
@@ -81,12 +81,12 @@ impl fmt::Display for Validity {
     }
 }
 
-/// One thing that a person should know, in one sentence.
+/// One fact for the user, in one sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
-    /// What kind of finding it is: `lost`, `node-exited`, `G1c`. Failures are grouped by it. None for a remark,
-    /// which is no reason for the verdict by itself.
+    /// The kind of finding: `lost`, `node-exited`, `G1c`. Failures are grouped by it. `None` for a remark, which is not
+    /// a reason for the verdict by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<Name>,
     /// The sentence. It may quote what a node sent: escape it before it reaches a terminal or a page.
@@ -100,7 +100,7 @@ pub struct Finding {
     /// a log.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub subjects: Vec<Subject>,
-    /// The node that the sentence is about, where it is about what one node did.
+    /// The node that the sentence is about, if it concerns a single node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
 }
@@ -132,7 +132,7 @@ impl Finding {
         Self { kind: Some(kind.into()), ..Self::remark(text, operations) }
     }
 
-    /// What belongs to another finding, or explains the verdict without being its reason.
+    /// A finding without a kind: it supports another finding, or explains the verdict without causing it.
     pub fn remark(text: impl Into<Text>, operations: impl Into<Vec<u64>>) -> Self {
         let text = text.into();
         Self {
@@ -145,26 +145,26 @@ impl Finding {
         }
     }
 
-    /// The same finding in other words.
+    /// Replaces the sentence.
     #[must_use]
     pub fn with_text(self, text: impl Into<Text>) -> Self {
         let Self { sentence, pieces, .. } = Self::remark(text, []);
         Self { sentence, pieces, ..self }
     }
 
-    /// The sentence in pieces. It is a single one where the sentence was written, or stored, without any.
+    /// The sentence in pieces. A sentence that was written or stored without pieces is a single piece.
     pub fn text(&self) -> Text {
         self.pieces.clone().or_plain(&self.sentence)
     }
 
-    /// The same about a value too.
+    /// Adds a value to the subjects.
     #[must_use]
     pub fn about(mut self, value: &Value) -> Self {
         self.subjects.push(Subject { key: None, value: value.clone() });
         self
     }
 
-    /// The same about these too.
+    /// Adds subjects, skipping duplicates.
     #[must_use]
     pub fn about_all(mut self, subjects: impl IntoIterator<Item = Subject>) -> Self {
         for subject in subjects {
@@ -175,21 +175,21 @@ impl Finding {
         self
     }
 
-    /// The same about a node.
+    /// Sets the node that the finding is about.
     #[must_use]
     pub fn of_node(mut self, node: impl Into<String>) -> Self {
         self.node = Some(node.into());
         self
     }
 
-    /// Whether it names something whose way can be told.
+    /// Whether the finding names a value, an operation or a node that can be traced.
     pub fn names_something(&self) -> bool {
         !self.subjects.is_empty() || !self.operations.is_empty() || self.node.is_some()
     }
 }
 
 impl Subject {
-    /// A value of a key.
+    /// A value under a key.
     pub fn entry(key: &Value, value: &Value) -> Self {
         Self { key: Some(key.clone()), value: value.clone() }
     }
@@ -202,12 +202,12 @@ pub struct Verdict {
     pub validity: Validity,
     /// The results map, with upstream's keys where upstream has some; `:valid?` agrees with `validity`.
     pub results: Value,
-    /// What a person should know, the most important first.
+    /// The findings, the most important first.
     pub findings: Vec<Finding>,
 }
 
 impl Verdict {
-    /// A verdict whose results start with `:valid?` and go on with these entries.
+    /// A verdict whose results are `:valid?` followed by these entries.
     ///
     /// ```
     /// use glomers_check::{Validity, Verdict};
@@ -223,7 +223,7 @@ impl Verdict {
         Self { validity, results: Value::record(first.chain(rest)), findings: Vec::new() }
     }
 
-    /// A verdict that says no more than whether the history is correct.
+    /// A verdict with nothing but a validity.
     pub fn bare(validity: Validity) -> Self {
         Self::new::<Value>(validity, [])
     }

@@ -3,14 +3,13 @@
 use crate::txn::{Model, Options, RwRegister, VersionOrders, weak::Level};
 use crate::{Checker, Finding, Operation, Requirement, Value, Verdict};
 
-/// Decides whether transactions of `[:r key value]` and `[:w key value]` keep a weak isolation level, and
-/// which is the strongest of them that holds.
+/// Decides whether transactions of `[:r key value]` and `[:w key value]` satisfy a weak isolation level, and finds the
+/// strongest level that holds.
 ///
-/// The verdict is that of [`RwRegister`] for the [`Model`] of this name: for causal consistency each process
-/// is a session, for the others sessions do not count. A transaction that failed did not happen. One of
-/// unknown outcome counts with what it wrote, and comes last in its session. No value may be written twice to
-/// one key, or the verdict is `unknown`. Memory is that of all steps; for the time see
-/// [`txn::weak`](crate::txn::weak).
+/// The verdict is that of [`RwRegister`] for the [`Model`] of the same name. For causal consistency each process is a
+/// session; the other levels ignore sessions. A failed transaction did not happen. One of unknown outcome counts with
+/// its writes, and comes last in its session. If a value is written twice to one key, the verdict is `unknown`. All
+/// steps are stored; for the running time see [`txn::weak`](crate::txn::weak).
 ///
 /// Results: those of [`RwRegister`], then `:level`, and `:strongest-level`, nil if not even read committed
 /// holds.
@@ -43,7 +42,7 @@ impl WeakIsolation {
         Self { level, registers: RwRegister::new(options, VersionOrders::NONE) }
     }
 
-    /// Every register holds this value before it is written; otherwise nil.
+    /// Sets the initial value of every register. The default is nil.
     #[must_use]
     pub fn with_initial(mut self, initial: Value) -> Self {
         self.registers = self.registers.with_initial(initial);

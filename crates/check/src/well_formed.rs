@@ -1,9 +1,9 @@
 //! What makes a history well formed.
 //!
-//! Checkers pair the beginning of an operation with its end by process, and take the order of the entries for
-//! the order of the events. A history can contradict that: two logs one after the other, two clients under one
-//! process, a missing beginning. From that entry on it is [`Malformed`], and no verdict on the whole history is
-//! possible. One on the entries before may be.
+//! Checkers pair an invocation with its completion by process, and assume that entries are in event order. A history
+//! can break these assumptions: concatenated logs, two clients sharing a process, a missing invocation. From that entry
+//! on it is [`Malformed`], and no verdict on the whole history is possible. A verdict on the earlier entries may still
+//! be.
 
 mod asked;
 mod malformed;
@@ -19,22 +19,21 @@ pub(crate) use malformed::Before;
 pub use malformed::Malformed;
 use malformed::UNRECORDED;
 
-/// What a checker requires of the history that it is shown. [`Guarded`](crate::Guarded) sees to it.
+/// What a checker requires of a history. [`Guarded`](crate::Guarded) enforces it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Requirement {
-    /// Nothing: every entry counts by itself, or the verdict is to be Maelstrom's, whatever the history.
+    /// Nothing: each entry is checked on its own, or the verdict must match Maelstrom's on any history.
     Entries,
-    /// Operations, each with its beginning and its end; or ends alone, if no operation has a beginning.
+    /// Invocations paired with completions, or only completions if there is no invocation at all.
     Completions,
-    /// Operations, each with its beginning.
+    /// Every operation has an invocation.
     #[default]
     Operations,
-    /// The same, and the history to its end: what is missing from a part of it may come later.
+    /// Like `Operations`, and the history must be complete: what a prefix lacks may still come later.
     Whole,
 }
 
-/// Follows a history, and finds where it is malformed. Memory is that of the open operations and the crashed
-/// processes.
+/// Scans a history for the point where it is malformed. Stores the open operations and the crashed processes.
 #[derive(Debug)]
 pub(crate) struct WellFormedness {
     requirement: Requirement,
@@ -43,17 +42,17 @@ pub(crate) struct WellFormedness {
     processes: FxHashMap<Process, State>,
     /// The processes that continued after an operation of unknown outcome, and the process that each has counted as since.
     successors: FxHashMap<Process, Process>,
-    /// The first of them: what it was, what it became, and the index.
+    /// The first such process, its successor, and the index at which it continued.
     first_successor: Option<(Process, Process, u64)>,
     /// Whether an operation has begun.
     has_begun: bool,
-    /// Whether the operation whose beginning is missing was observed beforehand.
+    /// Whether the missing invocation was supplied ahead of the history.
     knows_missing: bool,
-    /// The first end without a beginning.
+    /// The first completion without an invocation.
     first_orphan: Option<(u64, Process, Name)>,
     /// Whether the outcome of any operation is known.
     has_outcome: bool,
-    /// The latest time at which any operation began that has ended.
+    /// The latest invocation time of any completed operation.
     latest_begun_ns: u64,
 }
 
@@ -72,19 +71,19 @@ struct Begun {
     time_ns: u64,
     f: Name,
     asked: Asked,
-    /// The latest time at which any operation began that had ended before this one began.
+    /// The latest invocation time of any operation that completed before this one began.
     latest_before_ns: u64,
 }
 
 impl Requirement {
-    /// The same for a checker that judges a history by its end.
+    /// Adapts the requirement for a checker that needs the end of the history.
     pub(crate) fn whole(self) -> Self {
         if self == Self::Operations { Self::Whole } else { self }
     }
 }
 
 impl WellFormedness {
-    /// Follows a history for a checker with this requirement; none if it has none.
+    /// Creates the stage for this requirement. `None` if nothing is required.
     pub(crate) fn new(requirement: Requirement) -> Option<Self> {
         (requirement != Requirement::Entries).then(|| Self::of(requirement))
     }
@@ -105,16 +104,16 @@ impl WellFormedness {
         }
     }
 
-    /// Another one that has seen nothing yet.
+    /// A fresh stage with the same requirement.
     pub(crate) fn anew(&self) -> Self {
         Self::of(self.requirement)
     }
 
-    /// Takes in the next entry: constant time, and no allocation but for values that the end has to repeat.
+    /// Processes the next entry in constant time. Allocates only for values that the completion must repeat.
     ///
-    /// Returns the entry as the checker is to see it. An end has the argument of the operation where it has something else
-    /// in its place, or nothing: what a client noted of the reply, such as `"OK"`. A process that went on after an operation
-    /// of unknown outcome is another one.
+    /// Returns the entry as the checker should see it. A completion gets the invocation's argument if its own value is
+    /// missing or is the client's note of the reply, such as `"OK"`. A process that continued after an operation of
+    /// unknown outcome is replaced by its successor.
     pub(crate) fn observe<'a>(&mut self, operation: &'a Operation) -> Result<Cow<'a, Operation>, Malformed> {
         let Operation { index, process, .. } = *operation;
         if process == UNRECORDED {
@@ -144,7 +143,7 @@ impl WellFormedness {
         Ok(Cow::Owned(operation))
     }
 
-    /// What this fault leaves of a verdict on the entries before.
+    /// How this fault affects a verdict on the earlier entries.
     pub(crate) fn leaves(&self, malformed: &Malformed, entry: &Operation) -> Before {
         match malformed.before(entry) {
             _ if self.requirement == Requirement::Whole => Before::Doubtful,
@@ -158,7 +157,7 @@ impl WellFormedness {
         self.has_outcome
     }
 
-    /// What a reader should know of how the history was read.
+    /// A remark for the user if a process was replaced by a successor.
     pub(crate) fn into_remark(self) -> Option<Finding> {
         let (process, successor, index) = self.first_successor?;
         let sentence = format!(
@@ -194,12 +193,12 @@ impl WellFormedness {
         }
     }
 
-    /// What a process counts as.
+    /// The process's successor, or the process itself if it has none.
     fn counted(&self, process: Process) -> Process {
         self.successors.get(&process).copied().unwrap_or(process)
     }
 
-    /// Another process for one that goes on, by a number that histories seldom have.
+    /// Assigns a successor to a process that continues, with a number that histories rarely use.
     fn succeed(&mut self, process: Process, counted: Process, index: u64) -> Process {
         const STRIDE: u64 = 1_000_000;
         let mut successor = counted;
@@ -230,7 +229,7 @@ impl WellFormedness {
             let found = operation.f.clone();
             return Err(Malformed::Function { begun: begun.index, index, process, asked: begun.f, found });
         }
-        // A time of 0 is one that the history leaves out.
+        // A time of 0 means that the time is missing.
         if time_ns > 0 && time_ns < begun.latest_before_ns {
             let gap_ns = begun.latest_before_ns - time_ns;
             return Err(Malformed::Time { begun: begun.index, index, process, gap_ns });

@@ -1,4 +1,4 @@
-//! One element: what is known of it, and what came of it.
+//! The state and the outcome of one element.
 
 use std::rc::Rc;
 
@@ -9,39 +9,39 @@ use crate::{Operation, OperationKind, Value};
 /// What is known of an element so far.
 #[derive(Debug)]
 pub(super) struct Element {
-    /// Since when it must have been there.
+    /// The point from which it must have been present.
     pub(super) known: Option<Known>,
-    /// The index and the time at which the read began that, of those which found it, began last.
+    /// The invocation index and time of the latest-invoked read that found it.
     pub(super) last_present: Option<(u64, u64)>,
-    /// The beginning of the read that, of those which missed it, began last.
+    /// The invocation of the latest-invoked read that missed it.
     pub(super) last_absent: Option<Rc<Operation>>,
-    /// The reads that ended before this number have been taken in.
+    /// The number of completed reads that have been accounted for.
     pub(super) counted_reads: u64,
-    /// How often it stands in the last read that contains it.
+    /// How often it occurs in the last read that contains it.
     pub(super) copies: u32,
-    /// How many final reads found it, of those that began after it was known.
+    /// The number of final reads that began after it was known and found it.
     pub(super) final_finds: u64,
     /// How often it was added, and how many of these additions failed.
     pub(super) adds: u32,
     pub(super) failed_adds: u32,
 }
 
-/// What showed that an element was there.
+/// The evidence that an element was present.
 #[derive(Debug)]
 pub(super) struct Known {
     pub(super) moment: Moment,
-    /// The end of the read that found it; none if its addition was acknowledged first.
+    /// The completion of the read that found it. `None` if its addition was acknowledged first.
     pub(super) read: Option<Rc<Operation>>,
 }
 
-/// What came of an element.
+/// The outcome for an element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// Found by the last read; for how long some read did not find it.
+    /// Found by the last read. The latency is how long reads still missed it.
     Stable {
         latency_ms: u64,
     },
-    /// Not found any more; for how long some read still found it.
+    /// No longer found. The latency is how long reads still found it.
     Lost {
         latency_ms: u64,
     },
@@ -59,7 +59,7 @@ impl Outcome {
 }
 
 impl Element {
-    /// An element whose addition begins after so many reads have ended.
+    /// An element whose addition begins after `read_count` reads have completed.
     pub(super) fn added(read_count: u64) -> Self {
         Self {
             known: None,
@@ -73,14 +73,14 @@ impl Element {
         }
     }
 
-    /// The read with this beginning contains it.
+    /// Records that the read with this invocation contains the element.
     pub(super) fn present_in(&mut self, beginning: &Operation) {
         if self.last_present.is_none_or(|(index, _)| index < beginning.index) {
             self.last_present = Some((beginning.index, beginning.time_ns));
         }
     }
 
-    /// Takes in the reads that did not contain it since the last that did.
+    /// Accounts for the reads that missed the element since the last one that found it.
     pub(super) fn count_absences(&mut self, reads: &RecentReads) {
         if let Some(read) = reads.last_begun_since(self.counted_reads)
             && self.last_absent.as_ref().is_none_or(|absent| absent.index < read.index)
@@ -98,13 +98,13 @@ impl Element {
         }
     }
 
-    /// What came of it, where the final reads began at these indices, in ascending order. Each of them that began after the
-    /// element was known has to find it.
+    /// The element's outcome. `final_reads` holds the invocation indices of the final reads, in ascending order. Each
+    /// one that began after the element was known must find it.
     pub(super) fn outcome(&self, final_reads: &[u64]) -> Outcome {
         let present = self.last_present.map(|(index, _)| index);
         let absent = self.last_absent.as_ref().map(|read| read.index);
         let Some(known) = &self.known else { return Outcome::NeverRead };
-        // A moment later than the last one that speaks against it; zero if none does.
+        // The latency ends just after the last read that contradicts the outcome; it is zero if there is none.
         let latency_ms = |last_ns: Option<u64>| {
             last_ns.map_or(0, |last_ns| (last_ns + 1).saturating_sub(known.moment.time_ns)) / 1_000_000
         };
@@ -126,7 +126,7 @@ impl Known {
         Self { moment: Moment::of(end), read: None }
     }
 
-    /// The operation that showed it.
+    /// The operation that proved the element present.
     pub(super) fn operation(&self, element: &Value) -> Operation {
         if let Some(read) = &self.read {
             return (**read).clone();

@@ -1,20 +1,19 @@
-//! Which read, of those that an element was absent from, began last.
+//! Finds the latest-invoked read among those that missed an element.
 
 use std::rc::Rc;
 
 use crate::Operation;
 
-/// Reads by the order in which they ended, as far as they matter for absences.
+/// The reads that matter for absences, in completion order.
 ///
-/// An element that some reads in a row did not contain is only looked at when it is seen again: of these
-/// reads, the one that began last is asked for. A read that ended before another and began before it too is
-/// never the answer, so that what remains is bounded by how many reads overlap.
+/// An element that several consecutive reads missed is updated only when it is seen again, and then only the
+/// latest-invoked of those reads matters. A read that both began and ended before another is never that read and is
+/// dropped, so the size is bounded by the number of overlapping reads.
 #[derive(Debug, Default)]
 pub(super) struct RecentReads {
     /// How many reads have ended.
     count: u64,
-    /// The number of a read in the order of ends, and its beginning. The later it ended, the earlier it
-    /// began.
+    /// Each read's number in completion order, and its invocation. The later it ended, the earlier it began.
     undominated: Vec<(u64, Rc<Operation>)>,
 }
 
@@ -24,7 +23,7 @@ impl RecentReads {
         self.count
     }
 
-    /// A read ends.
+    /// Records a completed read.
     pub(super) fn push(&mut self, beginning: Rc<Operation>) {
         while self.undominated.last().is_some_and(|(_, earlier)| earlier.index < beginning.index) {
             self.undominated.pop();
@@ -33,7 +32,7 @@ impl RecentReads {
         self.count += 1;
     }
 
-    /// Of the reads that ended from this number on, the one that began last.
+    /// The latest-invoked read among those numbered `number` or higher in completion order.
     pub(super) fn last_begun_since(&self, number: u64) -> Option<&Rc<Operation>> {
         let place = self.undominated.partition_point(|(ended, _)| *ended < number);
         self.undominated.get(place).map(|(_, beginning)| beginning)

@@ -12,7 +12,7 @@ use crate::{Finding, Mode, Operation, Piece, Validity, Value, Verdict, text};
 /// How many of the most stale elements are shown in full.
 const WORST_STALE_COUNT: usize = 8;
 
-/// An element with its value and what came of it.
+/// An element with its value and its outcome.
 struct Judged<'a> {
     number: KeyId,
     value: Value,
@@ -49,7 +49,7 @@ fn judge(set: &SetFull) -> Vec<Judged<'_>> {
     judged
 }
 
-/// The elements by what came of them, each list in the order of values.
+/// The elements grouped by outcome, each list sorted by value.
 struct Summary<'a> {
     set: &'a SetFull,
     all: &'a [Judged<'a>],
@@ -58,14 +58,14 @@ struct Summary<'a> {
     never_read: Vec<&'a Judged<'a>>,
     /// Stable, and missed for at least a millisecond.
     stale: Vec<&'a Judged<'a>>,
-    /// Stable, and missed although the set is to be linearizable.
+    /// Stable, but missed by a read although the set must be linearizable.
     late: Vec<&'a Judged<'a>>,
-    /// In the strict mode only, as is the next.
+    /// Filled only in strict mode, like `unexpected`.
     duplicated: Vec<&'a Judged<'a>>,
     unexpected: Vec<Unexpected<'a>>,
 }
 
-/// What was read although nobody had added it: the value, the read, the reason.
+/// An element that was read but never added: the value, the read and the reason.
 type Unexpected<'a> = (&'a Value, Moment, &'static str);
 
 impl<'a> Summary<'a> {
@@ -103,7 +103,7 @@ impl<'a> Summary<'a> {
         self.upstream_validity().max(Validity::from(is_clean))
     }
 
-    /// Upstream's keys.
+    /// The results map, with upstream's keys.
     fn results(&self, validity: Validity) -> Value {
         let latencies_ms = |of: fn(Outcome) -> Option<u64>| {
             distribution(self.all.iter().filter_map(|judged| of(judged.outcome)).collect())
@@ -137,7 +137,7 @@ impl<'a> Summary<'a> {
         Value::record(entries)
     }
 
-    /// The most stale; of equally stale ones, the greatest first.
+    /// The stalest elements; on a tie, the greatest first.
     fn worst_stale(&self) -> Value {
         let mut worst = self.stale.clone();
         worst.reverse();
@@ -183,7 +183,7 @@ impl<'a> Summary<'a> {
     }
 }
 
-/// What was read although nobody had added it, in the order of values.
+/// The elements that were read but never added, sorted by value.
 fn unexpected<'a>(set: &'a SetFull, judged: &'a [Judged<'a>]) -> Vec<Unexpected<'a>> {
     let mut unexpected: Vec<_> = set
         .unexpected
@@ -226,7 +226,7 @@ fn shown(judged: &Judged<'_>) -> Value {
     ])
 }
 
-/// Latencies at some shares of the whole, as upstream reports them; none if there is no latency.
+/// Latency quantiles, as upstream reports them. `None` if there are no latencies.
 fn distribution(mut latencies_ms: Vec<u64>) -> Option<Value> {
     latencies_ms.sort_unstable();
     let last = latencies_ms.len().checked_sub(1)?;

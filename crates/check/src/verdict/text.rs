@@ -1,4 +1,4 @@
-//! Sentences in pieces: a terminal joins them, and a page makes a link of what they name.
+//! Sentences in pieces: a terminal joins the pieces, and a web page turns references into links.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Value;
 
-/// A piece of a [`Text`]: plain words, or the name of something in the history with the words that name it.
+/// A piece of a [`Text`]: plain words, or a reference to something in the history with its label.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, rename_all_fields = "kebab-case")]
 pub enum Piece {
@@ -15,7 +15,7 @@ pub enum Piece {
     Text(String),
     /// An operation.
     Operation {
-        /// The index of its beginning or its end.
+        /// The index of its invocation or its completion.
         operation: u64,
         /// `operation 5`.
         text: String,
@@ -31,7 +31,7 @@ pub enum Piece {
     Node {
         /// Its id.
         node: String,
-        /// The id as people read it.
+        /// The id as displayed.
         text: String,
     },
     /// A value or a message, as the history or the node wrote it.
@@ -64,8 +64,8 @@ impl Piece {
     }
 }
 
-/// A text for people that knows which operations, moments, nodes and values it names. [`text!`](crate::text!)
-/// writes one.
+/// Human-readable text that keeps its references to operations, moments, nodes and values. Build one with
+/// [`text!`](crate::text!).
 ///
 /// It may quote what a node sent: escape it before it reaches a terminal or a page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,23 +73,24 @@ impl Piece {
 pub struct Text(Vec<Piece>);
 
 impl Text {
-    /// The pieces in order. No two plain ones stand side by side.
+    /// The pieces in order. Plain pieces are never adjacent.
     pub fn pieces(&self) -> &[Piece] {
         &self.0
     }
 
-    /// Whether it names nothing.
+    /// Whether the text has no references.
     pub fn is_plain(&self) -> bool {
         self.0.iter().all(|piece| matches!(piece, Piece::Text(_)))
     }
 
-    /// These pieces if together they are the sentence, which is stored and can be changed beside them; otherwise the sentence as one piece.
+    /// Returns `self` if its pieces spell `sentence`, and otherwise `sentence` as one piece. The sentence is stored
+    /// separately and may have been changed.
     #[must_use]
     pub fn or_plain(self, sentence: &str) -> Self {
         if self.to_string() == sentence { self } else { sentence.into() }
     }
 
-    /// As results hold it: a list of texts, and of maps for what is named.
+    /// The form stored in results: a list of strings, with a map for each reference.
     pub fn to_value(&self) -> Value {
         let text = |text: &String| ("text", Value::from(text.as_str()));
         let piece = |piece: &Piece| match piece {
@@ -130,7 +131,7 @@ impl Text {
         }
     }
 
-    /// Several texts with the same words between them.
+    /// Joins texts with a separator.
     pub fn join(texts: impl IntoIterator<Item = Self>, separator: &str) -> Self {
         let mut joined = Self::default();
         for (place, text) in texts.into_iter().enumerate() {
@@ -142,7 +143,7 @@ impl Text {
         joined
     }
 
-    /// The same with a capital at the beginning.
+    /// Capitalizes the first letter.
     #[must_use]
     pub fn capitalized(mut self) -> Self {
         // A name or a value stays as it is.
@@ -159,7 +160,7 @@ impl Text {
         Self::join(operations.iter().map(|index| Piece::index(*index).into()), ", ")
     }
 
-    /// The first line and the others, if there are any.
+    /// Splits the text into its first line and the rest, if any.
     pub fn split_line(mut self) -> (Self, Option<Self>) {
         let end = self.0.iter().position(|piece| matches!(piece, Piece::Text(words) if words.contains('\n')));
         let Some(end) = end else { return (self, None) };
@@ -216,9 +217,8 @@ impl From<&Text> for Text {
     }
 }
 
-/// Writes a [`Text`] as [`format!`] writes a string. An argument in the list may be another text, a
-/// [`Piece`] or a [`Value`], and the text then knows that it names it; what stands inside the braces is plain
-/// words.
+/// Builds a [`Text`] as [`format!`] builds a string. A positional argument may be another text, a [`Piece`] or a
+/// [`Value`], and is kept as a reference. A variable named inside the braces becomes plain words.
 ///
 /// ```
 /// use glomers_check::{Piece, Value, text};
@@ -236,7 +236,7 @@ macro_rules! text {
     }};
 }
 
-/// What [`text!`](crate::text!) writes with. Its parts add their pieces when it is their turn to be formatted.
+/// The writer behind [`text!`](crate::text!). Each part appends its pieces when it is formatted.
 #[derive(Debug, Default)]
 #[doc(hidden)]
 pub struct Pen(RefCell<Text>);

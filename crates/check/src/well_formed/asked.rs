@@ -1,12 +1,12 @@
-//! What was asked for when an operation began, and whether its end answers that.
+//! Checks that a completion matches the request of its invocation.
 
 use crate::{Operation, Value};
 
-/// What the end of an operation must repeat of its beginning.
+/// The part of an invocation that its completion must repeat.
 #[derive(Debug)]
 pub(super) enum Asked {
     Anything,
-    /// A value of a key and nil: the end has that key.
+    /// A `[key nil]` pair: the completion must have the same key.
     Key(Value),
     /// The argument of a function that changes something.
     Argument(Value),
@@ -29,7 +29,7 @@ impl Asked {
         }
     }
 
-    /// Which part of what was asked for the end contradicts. An end that leaves the value out contradicts nothing.
+    /// The part of the request that the completion contradicts. A completion without a value contradicts nothing.
     pub(super) fn contradiction(&self, end: &Operation) -> Option<&'static str> {
         let found = &end.value;
         if found.is_nil() {
@@ -42,7 +42,7 @@ impl Asked {
                     !end.is_ok() || matches!(found.as_sequence(), Some([found, _]) if found == key);
                 (!is_answer).then_some("key")
             }
-            // What did not succeed may have the reason where the value stands.
+            // An unsuccessful operation may have the reason in place of the value.
             Self::Argument(asked) => (end.is_ok() && is_another(asked, found)).then_some("value"),
             Self::Sends(asked) => {
                 let is_answer = found.as_sequence().is_none()
@@ -62,8 +62,8 @@ impl Asked {
     }
 }
 
-/// Whether an answer is the argument of another call: a number or a collection like the one that was asked for, and
-/// not the same. Anything else, such as a text or `true`, is what the client noted of the reply.
+/// Whether `found` looks like the argument of another call: a number or a collection like `asked`, but different.
+/// Anything else, such as a string or `true`, is the client's note of the reply.
 fn is_another(asked: &Value, found: &Value) -> bool {
     let are_alike = match (asked, found) {
         (Value::String(_), _) => false,

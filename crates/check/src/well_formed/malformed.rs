@@ -1,8 +1,8 @@
-//! Why a history is malformed, and what that leaves of a verdict.
+//! Why a history is malformed, and how that affects the verdict.
 
 use crate::{Name, Operation, OperationKind, Process, Value};
 
-/// Why a history is malformed. Each names the entry by its index, and what to do.
+/// Why a history is malformed. Each message names the entry by its index and suggests a fix.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Malformed {
@@ -19,7 +19,7 @@ pub enum Malformed {
         /// The index before.
         previous: u64,
     },
-    /// An operation began, by its time, well before another ended that stands above it.
+    /// An invocation's time is well before that of a completion listed above it.
     #[error(
         "by :time, process {process} began its operation at index {index} {} before another operation ended, but the history has \
          that end first. Did the recorder write operations when they had ended? Sort the entries by :time",
@@ -30,10 +30,10 @@ pub enum Malformed {
         index: u64,
         /// Its process.
         process: Process,
-        /// How many nanoseconds too late its beginning stands.
+        /// The gap between the two times, in nanoseconds.
         gap_ns: u64,
     },
-    /// The times order two operations the other way round than the entries do.
+    /// The times and the entries put two operations in opposite orders.
     #[error(
         "by :time, the operation of process {process} from index {begun} to {index} ended {} before another operation began, but \
          the history has the other first. Are these two logs, one after the other? Sort the entries by :time",
@@ -49,17 +49,17 @@ pub enum Malformed {
         /// How many nanoseconds it ended too early.
         gap_ns: u64,
     },
-    /// An operation ends that never began.
+    /// A completion has no invocation.
     #[error(
         "the entry of index {index} ends an operation of process {process} (:{f}) that never began. \
          Is the beginning of the history missing?"
     )]
     NoInvocation {
-        /// The index of the end.
+        /// The index of the completion.
         index: u64,
         /// The process.
         process: Process,
-        /// The function of the end.
+        /// The function of the completion.
         f: Name,
     },
     /// A process begins an operation before its last one has ended.
@@ -68,82 +68,82 @@ pub enum Malformed {
          A process does one thing at a time: give each client a process of its own"
     )]
     Overlap {
-        /// The index of the second beginning.
+        /// The index of the second invocation.
         index: u64,
         /// The process.
         process: Process,
-        /// The index of the first beginning.
+        /// The index of the first invocation.
         begun: u64,
     },
-    /// An operation ends a second time, after its outcome was said to be unknown.
+    /// An operation completes a second time, after an `:info`.
     #[error(
         "process {process} ends an operation at index {index}, which had ended with :info at index {ended}. \
          Record the outcome once: when it is known, or :info when the client gives up"
     )]
     AfterInfo {
-        /// The index of the second end.
+        /// The index of the second completion.
         index: u64,
         /// The process.
         process: Process,
         /// The index of the `:info`.
         ended: u64,
     },
-    /// An operation ends as another than the one that began.
+    /// The completion has a different function than the invocation.
     #[error(
         "process {process} began :{asked} at index {begun}, and ended :{found} at index {index}: which of them is it?"
     )]
     Function {
-        /// The index of the beginning.
+        /// The index of the invocation.
         begun: u64,
-        /// The index of the end.
+        /// The index of the completion.
         index: u64,
         /// The process.
         process: Process,
-        /// The function that began.
+        /// The function of the invocation.
         asked: Name,
-        /// The function that ended.
+        /// The function of the completion.
         found: Name,
     },
-    /// The end has another key or another value than the beginning.
+    /// The completion has a different key or value than the invocation.
     #[error(
         "process {process} asked for {asked} at index {begun}, and {found}, at index {index}, is no answer to that: \
          the {part} differs"
     )]
     Answer {
-        /// The index of the beginning.
+        /// The index of the invocation.
         begun: u64,
-        /// The index of the end.
+        /// The index of the completion.
         index: u64,
         /// The process.
         process: Process,
-        /// What was asked for.
+        /// The value of the invocation.
         asked: Value,
-        /// What came back.
+        /// The value of the completion.
         found: Value,
-        /// What differs: the key, the value, the steps.
+        /// The part that differs: the key, the value or the message.
         part: &'static str,
     },
 }
 
-/// What a fault leaves of a verdict on the entries before it.
+/// How a fault affects a verdict on the entries before it.
 pub(crate) enum Before {
-    /// A violation there is one.
+    /// A violation among them still counts.
     Certain,
-    /// A violation there is one unless this operation explains it, whose beginning the history lacks.
+    /// A violation among them counts unless this missing invocation explains it.
     Depends(Operation),
     /// The entries before are in doubt too.
     Doubtful,
 }
 
-/// The process of an operation whose beginning is missing, which a checker observes before the history.
+/// The process of a reconstructed invocation, which a checker observes before the history.
 pub(super) const UNRECORDED: Process = Process::Client(u64::MAX);
 
 impl Malformed {
-    /// What this fault, at this entry, leaves of a verdict on the entries before.
+    /// How this fault, found at `entry`, affects a verdict on the earlier entries.
     pub(crate) fn before(&self, entry: &Operation) -> Before {
         match self {
             Self::Index { .. } | Self::Late { .. } | Self::Time { .. } => Before::Doubtful,
-            // Ends alone, and now a beginning: the entry is not the one at fault.
+            // An invocation after nothing but completions: the fault lies in the earlier entries.
             Self::NoInvocation { .. } if entry.is_invoke() => Before::Doubtful,
             Self::Overlap { .. } | Self::AfterInfo { .. } => Before::Certain,
             // Whatever a read saw, it changed nothing.
