@@ -37,7 +37,7 @@ pub struct OperationRequest {
     pub f: Name,
     /// Its argument.
     pub value: Value,
-    /// Further entries, which its completion has too, such as `:final?`.
+    /// Extra entries such as `:final?`, which the completion also carries.
     pub extra: Vec<(Name, Value)>,
 }
 
@@ -47,7 +47,7 @@ impl OperationRequest {
         Self { thread, f: f.into(), value: value.into(), extra: Vec::new() }
     }
 
-    /// The same with a further entry.
+    /// Adds an extra entry.
     #[must_use]
     pub fn with(mut self, name: impl Into<Name>, value: impl Into<Value>) -> Self {
         self.extra.push((name.into(), value.into()));
@@ -64,7 +64,7 @@ pub enum Next {
     Later(Time),
     /// Nothing before an operation has completed.
     WhenFree,
-    /// Never again.
+    /// There are no more operations.
     Done,
 }
 
@@ -73,8 +73,8 @@ pub trait Generator {
     /// The next operation, if one may start now.
     fn next(&mut self, context: &mut Context<'_>) -> Next;
 
-    /// Is called for every operation of this thread that was invoked or has completed. A generator around another has to pass it on: what comes
-    /// next may depend on it.
+    /// Called for every invocation and completion on `thread`. A wrapping generator must forward the call, because the
+    /// inner generator's next operation may depend on it.
     fn observe(&mut self, thread: usize, operation: &Operation);
 }
 
@@ -170,7 +170,7 @@ impl<G: Generator> Generator for TimeLimit<G> {
     }
 }
 
-/// No operation at all: what a rate of zero asks for.
+/// Generates no operations, for a rate of zero.
 pub struct Idle;
 
 impl Generator for Idle {

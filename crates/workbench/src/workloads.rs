@@ -1,7 +1,8 @@
 //! The workloads: what clients ask nodes to do, and how the answers are checked.
 //!
-//! Each is a [`Definition`]. Ours are here, one file each. A program adds its own with [`add`], and then everything that knows a workload by its
-//! name knows them too. A plan may also bring a [mod@file] that describes its workload. [`of`] finds the workload of a plan, whichever it is.
+//! Each workload is a [`Definition`]. The built-in ones are here, one per file. A program registers its own with
+//! [`add`], after which they can be used by name everywhere. A plan may also carry a [mod@file] that describes its
+//! workload. [`of`] finds a plan's workload in all these cases.
 //!
 //! A workload of your own is one file. This one asks nodes to store a number, and its checker accepts whatever comes back:
 //!
@@ -88,7 +89,7 @@ use crate::{
     schema::Rpc,
 };
 
-/// What the file of a workload uses.
+/// The imports that a workload's source file needs.
 pub mod prelude {
     pub use glomers_check::{
         Name, Operation, OperationKind, Value,
@@ -110,7 +111,7 @@ pub mod prelude {
     };
 }
 
-/// What a workload is, before it is built for a plan.
+/// The definition of a workload, from which it is built for a plan.
 pub struct Definition {
     /// Its name on the command line: lower-case letters, digits and `-`. Its runs are in a directory of this name.
     pub name: &'static str,
@@ -122,7 +123,8 @@ pub struct Definition {
     pub build: fn(&Plan) -> Workload,
     /// Its options.
     pub settings: &'static [&'static Setting],
-    /// What judges its operations: [`registry::named`](glomers_check::registry::named) finds ours, and [`Entry::new`] makes one of your own.
+    /// Its checker. [`registry::named`](glomers_check::registry::named) finds a built-in one, and [`Entry::new`] makes
+    /// your own.
     pub checker: &'static Entry,
     /// Where its operations name their key.
     pub keys: Keys,
@@ -138,7 +140,7 @@ impl Definition {
         workload
     }
 
-    /// Its own checker alone, for a run with these settings.
+    /// Builds only the workload's own checker, for a run with these settings.
     pub fn build_checker(&self, settings: &Settings, mode: Mode) -> Box<dyn Checker> {
         let models = self.settings.iter().find(|setting| matches!(setting.kind, SettingKind::Models));
         let models = models.map(|setting| settings.models(setting)).unwrap_or_default();
@@ -160,7 +162,7 @@ pub struct Workload {
     pub final_generator: Option<Box<dyn Generator>>,
     /// The request that every node gets after it has answered init.
     pub set_up: Option<SetUp>,
-    /// How an operation is carried out.
+    /// The client that executes the operations.
     pub client: Rc<dyn Client>,
 }
 
@@ -170,7 +172,7 @@ impl Workload {
         Self { generator: Box::new(generator), final_generator: None, set_up: None, client: Rc::new(client) }
     }
 
-    /// The same with a final phase.
+    /// Adds a final phase.
     #[must_use]
     pub fn ending_with(mut self, generator: impl Generator + 'static) -> Self {
         self.final_generator = Some(Box::new(generator));
@@ -190,7 +192,7 @@ pub struct SetUp {
 /// The workloads whose clients in Maelstrom do not catch errors.
 const UNCAUGHT_ERRORS: [&str; 3] = ["g-counter", "g-set", "pn-counter"];
 
-/// Those that Maelstrom has too, in alphabetical order.
+/// The workloads that Maelstrom has too, in alphabetical order.
 const MAELSTROMS: &[Definition] = &[
     broadcast::DEFINITION,
     echo::DEFINITION,
@@ -204,18 +206,18 @@ const MAELSTROMS: &[Definition] = &[
     unique_ids::DEFINITION,
 ];
 
-/// Those that this program has added.
+/// The workloads that this program has added.
 static ADDED: RwLock<Vec<&'static Definition>> = RwLock::new(Vec::new());
 
-/// Adds a workload to those that this program knows by name. To add it again changes nothing.
+/// Registers a workload under its name. Adding it again has no effect.
 ///
 /// # Panics
-/// If there is another workload of that name, or if it can't be the name of a directory.
+/// If another workload has that name, or if the name is not valid for a directory.
 pub fn add(workload: &'static Definition) {
     assert!(is_name(workload.name), "{:?} is no name for a workload: use {NAME}", workload.name);
     let mut added = ADDED.write().unwrap_or_else(PoisonError::into_inner);
     match MAELSTROMS.iter().chain(added.iter().copied()).find(|other| other.name == workload.name) {
-        // A constant may have several addresses, so it is compared by what it says.
+        // A constant may have several addresses, so compare contents.
         Some(other) => assert!(
             (other.doc, other.checker.name) == (workload.doc, workload.checker.name),
             "there are two workloads named {:?}",
@@ -225,7 +227,7 @@ pub fn add(workload: &'static Definition) {
     }
 }
 
-/// What the name of a workload consists of.
+/// The characters allowed in a workload's name.
 const NAME: &str = "lower-case letters, digits and `-`";
 
 fn is_name(name: &str) -> bool {
@@ -278,7 +280,7 @@ pub enum WorkloadError {
         /// The known names.
         known: String,
     },
-    /// The file that describes it is wrong.
+    /// The workload file is invalid.
     #[error("workload file, {0}")]
     File(#[from] FileError),
     /// The plan and its file have different names for it.

@@ -8,18 +8,18 @@ use super::{Context, Generator, Next, OperationRequest};
 pub struct EachThread {
     /// What each thread invokes.
     request: OperationRequest,
-    /// Whether each repeats it until there is nothing left.
+    /// Whether each thread repeats it until it fails or returns nil.
     is_repeated: bool,
     is_done: Vec<bool>,
 }
 
 impl EachThread {
-    /// Every thread invokes this; the request's own thread means nothing.
+    /// Every thread invokes `request`. Its `thread` field is ignored.
     pub fn new(request: OperationRequest) -> Self {
         Self { request, is_repeated: false, is_done: Vec::new() }
     }
 
-    /// Every thread invokes this until it fails or brings nil, such as a dequeue until the queue is empty.
+    /// Every thread invokes `request` until it fails or returns nil, such as a dequeue until the queue is empty.
     pub fn until_nothing(request: OperationRequest) -> Self {
         Self { is_repeated: true, ..Self::new(request) }
     }
@@ -45,7 +45,7 @@ impl Generator for EachThread {
             OperationKind::Fail => true,
             OperationKind::Invoke | OperationKind::Info => false,
         };
-        // What another generator began may end now.
+        // The completion may belong to an operation of another generator.
         if found_nothing && operation.f == self.request.f && thread < self.is_done.len() {
             self.is_done[thread] = true;
         }

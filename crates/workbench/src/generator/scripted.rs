@@ -12,7 +12,7 @@ use crate::plan::PlannedOperation;
 pub struct Scripted {
     /// The generator that they replace. It still observes them, because the workload's final operations may depend on what it has seen.
     replaced: Box<dyn Generator>,
-    /// What each thread has still to invoke.
+    /// The remaining operations of each thread.
     by_thread: Vec<VecDeque<(Time, OperationRequest)>>,
 }
 

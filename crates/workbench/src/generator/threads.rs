@@ -37,7 +37,7 @@ impl FreeThreads {
         self.free.len()
     }
 
-    /// Whether no operation is under way.
+    /// Whether no operation is in progress.
     pub fn are_all(&self) -> bool {
         self.free.len() == self.position.len()
     }

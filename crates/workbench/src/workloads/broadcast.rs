@@ -85,8 +85,8 @@ fn build(plan: &Plan) -> Workload {
     workload
 }
 
-/// A message that a node only passes on unchanged if it treats messages as any JSON. The keys are not in alphabetical order, because some libraries sort
-/// them: the message is still the same.
+/// A message that survives only if a node treats messages as arbitrary JSON. The keys are deliberately unsorted: some
+/// libraries sort them, and the message must still count as the same.
 fn object(number: u64) -> Value {
     let text = format!("Message {number}: \"naïve\"\n");
     let entries = [

@@ -22,8 +22,9 @@
 //! # Ok::<(), file::FileError>(())
 //! ```
 //!
-//! In a message, a string that begins with a dollar sign is a variable: in a request it is replaced by its value, and in a reply it marks the value that
-//! the checker gets. [`reference()`] lists all keys, the operations of each checker, and their variables.
+//! In a message, a string that begins with a dollar sign is a variable. In a request it is replaced by its value; in a
+//! reply it marks the value that the checker gets. [`reference()`] lists all keys, the operations of each checker, and
+//! their variables.
 
 mod client;
 mod functions;
@@ -67,7 +68,7 @@ struct FileOperation {
     rpc: &'static Rpc,
     /// The fields of the request.
     request: Entries,
-    /// The replies that are no errors, and what each means.
+    /// The replies other than errors, and what each means.
     replies: Vec<Reply>,
     meanings: Vec<(OperationKind, Entries)>,
     /// What errors mean, by their code. All others mean what the protocol says.
@@ -78,23 +79,23 @@ struct FileOperation {
     last: Last,
 }
 
-/// What clients do at the end.
+/// Whether and how clients invoke an operation in the final phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Last {
     Nothing,
-    /// Each does it once.
+    /// Each client invokes it once.
     Once,
-    /// Each does it until there is nothing left.
+    /// Each client repeats it until there is nothing left.
     Drain,
 }
 
-/// What every node gets before the first operation.
+/// The request that every node gets before the first operation.
 struct FileSetUp {
     rpc: &'static Rpc,
     request: Entries,
 }
 
-/// All that is wrong with the text of a workload.
+/// All errors in the text of a workload.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileError {
     /// In the order of the text; at least one.
@@ -112,15 +113,15 @@ impl fmt::Display for FileError {
     }
 }
 
-/// The workload that a text describes. The same text is read only once, and the workload stays in memory until the program ends.
+/// Parses a workload. The result is cached by text, and stays in memory until the program ends.
 ///
 /// # Errors
-/// [`FileError`], with all that is wrong.
+/// [`FileError`], with all errors in the text.
 pub fn read(text: &str) -> Result<&'static Definition, FileError> {
     Ok(&find(text)?.definition)
 }
 
-/// The plan of a test with the workload that a text describes, with all else as [`Plan::new`] has it.
+/// A plan for the workload that a text describes, with the defaults of [`Plan::new`].
 ///
 /// # Errors
 /// As [`read`].

@@ -56,7 +56,7 @@ fn build(plan: &Plan) -> Workload {
     let repeated = plan.settings.fraction(&REPEATED_ADDS);
     let mut count = 0;
     let elements = move |random: &mut Random| {
-        // Without repetition nothing is drawn, so a seed gives the run that it always gave.
+        // Skip the draw if repetition is off, so that existing seeds keep their runs.
         if count > 0 && repeated > 0.0 && random.chance(repeated) {
             return Value::from(random.below(count));
         }

@@ -108,7 +108,7 @@ const SUB_VIA: Setting = Setting {
 /// The operation that chooses keys.
 const ASSIGN: &str = "assign";
 
-/// How long the final polls may take, however much they still bring.
+/// The time limit for the final polls, even if they still make progress.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(300);
 
 fn build(plan: &Plan) -> Workload {
@@ -116,8 +116,8 @@ fn build(plan: &Plan) -> Workload {
     let has_group = plan.settings.text(&SUB_VIA) == SUBSCRIBE.name;
     let max_length = plan.settings.count(&MAX_TXN_LENGTH) as u64;
     let traffic = Traffic::new(plan, has_group, max_length, Rc::clone(&progress));
-    // A transaction whose answer was lost may have committed what it polled. Then the group is done with messages that no client has seen, and only a look
-    // at the whole logs shows whether they are there.
+    // A transaction whose reply was lost may have committed what it polled. The group has then consumed messages that
+    // no client has seen, and only reading the whole logs shows whether they exist.
     let ends_as_group = has_group && max_length == 1;
     Workload::new(traffic, LogClient::default())
         .ending_with(TimeLimit::new(CATCH_UP_LIMIT, CatchUp::new(ends_as_group, progress)))

@@ -71,8 +71,8 @@ const DELETES: Setting = Setting {
     kind: SettingKind::Fraction,
 };
 
-/// A key is replaced by a new one once this many processes have used it, because each process that ended unknown makes it harder to
-/// check.
+/// A key is replaced by a new one once this many processes have used it, because each process with an unknown outcome
+/// makes it harder to check.
 const PROCESSES_PER_KEY: usize = 20;
 
 /// There are few values, so that a compare-and-set has a chance to succeed.
@@ -102,7 +102,8 @@ struct Group {
 }
 
 impl Registers {
-    /// Two threads a node make a group, so that every node is read from and written to; with fewer threads all of them are one group.
+    /// A group has two threads per node, so that every node is read from and written to. With fewer threads, all form
+    /// one group.
     fn new(thread_count: usize, node_count: usize, deletes: f64) -> Self {
         let group_size = (2 * node_count).min(thread_count);
         let group_count = thread_count / group_size;
@@ -111,7 +112,7 @@ impl Registers {
         Self { groups: groups.collect(), group_size, is_mixed, next_key: group_count as u64, deletes }
     }
 
-    /// The group of a thread, and its place in there. Threads that are left over join the last group.
+    /// The group of a thread, and its index in that group. Threads that are left over join the last group.
     fn place(&self, thread: usize) -> (usize, usize) {
         let group = (thread / self.group_size).min(self.groups.len() - 1);
         (group, thread - group * self.group_size)
@@ -137,7 +138,7 @@ impl Generator for Registers {
         let (f, argument) = if reads {
             ("read", Value::Nil)
         } else if context.random.below(3) == 0 {
-            // Without deletes nothing more is drawn, so a seed gives the run that it always gave.
+            // Skip the draw if deletes are off, so that existing seeds keep their runs.
             match self.deletes > 0.0 && context.random.chance(self.deletes) {
                 true => ("delete", Value::Nil),
                 false => ("write", drawn(context.random)),

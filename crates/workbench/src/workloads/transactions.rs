@@ -17,9 +17,9 @@ use crate::{
 
 pub(super) const SETTINGS: &[&Setting] =
     &[&CONSISTENCY_MODELS, &KEY_COUNT, &MAX_TXN_LENGTH, &MAX_WRITES_PER_KEY];
-/// Those without the level, for checkers that judge one only.
+/// The settings without the consistency models, for checkers of one fixed level.
 pub(super) const SETTINGS_OF_ONE_LEVEL: &[&Setting] = &[&KEY_COUNT, &MAX_TXN_LENGTH, &MAX_WRITES_PER_KEY];
-/// Those of operations on one key.
+/// The settings for operations on a single key.
 pub(super) const SETTINGS_OF_KEYS: &[&Setting] = &[&KEY_COUNT, &MAX_WRITES_PER_KEY];
 
 const CONSISTENCY_MODELS: Setting = Setting {
@@ -53,8 +53,8 @@ pub(super) const MAX_WRITES_PER_KEY: Setting = Setting {
 /// A read in a request.
 pub(super) const READ_REQUEST: Shape = Shape::Tuple(&[Shape::Word("r"), Shape::Any, Shape::Null]);
 
-/// The keys in use. The later its place, the more often a key is drawn: each twice as often as the one before. One that was written often
-/// enough is replaced.
+/// The keys in use. Each is drawn twice as often as the one before it. A key is replaced once it has been written often
+/// enough.
 pub(super) struct Keys {
     in_use: Vec<u64>,
     next: u64,
@@ -72,19 +72,19 @@ impl Keys {
         Self { in_use, next: count, write_counts: BTreeMap::new(), max_writes }
     }
 
-    /// The place of a key.
+    /// Draws the index of a key.
     pub(super) fn draw(&self, random: &mut Random) -> usize {
         let from_the_end = (1.0 - random.f64()).log2().abs() as usize;
-        // What is drawn beyond the first key begins again at the last.
+        // Draws beyond the first key wrap around to the last.
         self.in_use.len() - 1 - from_the_end % self.in_use.len()
     }
 
-    /// The key at a place, to be read.
+    /// The key at this index, for a read.
     pub(super) fn read(&self, place: usize) -> u64 {
         self.in_use[place]
     }
 
-    /// The key at a place, to be written, and which of its writes this is, from 1.
+    /// The key at this index, for a write, and the number of that write to the key, from 1.
     pub(super) fn write(&mut self, place: usize) -> (u64, u64) {
         let mut key = self.in_use[place];
         if self.write_counts.get(&key).is_some_and(|count| *count >= self.max_writes) {

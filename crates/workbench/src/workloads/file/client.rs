@@ -1,4 +1,4 @@
-//! Clients that do what a file says.
+//! The client of a workload file.
 
 use glomers_check::{Operation, OperationKind, Value};
 
@@ -69,7 +69,7 @@ impl FileOperation {
         key.is_some() == self.has_key && self.function.takes.fits(&argument)
     }
 
-    /// The operation as a replay has it, such as `write [KEY VALUE]`.
+    /// The operation's syntax in a replay, such as `write [KEY VALUE]`.
     fn form(&self) -> String {
         let argument = self.function.takes.form();
         match self.has_key {
@@ -86,7 +86,7 @@ impl FileOperation {
         }
     }
 
-    /// The operation as it succeeded, with what the reply showed.
+    /// The successful completion of an operation, with the result from the reply.
     fn succeeded(&self, invoked: Operation, key: Option<Value>, shown: Value) -> Operation {
         let value = match self.function.shows {
             Shown::Nothing => return Operation { kind: OperationKind::Ok, ..invoked },

@@ -1,4 +1,4 @@
-//! What each checker can judge: the operations that it knows, what each takes, and what it shows.
+//! The operations that each checker supports, with their arguments and results.
 
 use glomers_check::Value;
 use glomers_node::Random;
@@ -6,7 +6,7 @@ use glomers_node::Random;
 /// The operations of an object, and the checkers that judge them.
 pub(super) struct Judged {
     pub(super) checkers: &'static [&'static str],
-    /// Empty where any will do.
+    /// Empty if the checker accepts any operation.
     pub(super) functions: &'static [Function],
 }
 
@@ -20,17 +20,17 @@ pub(super) struct Function {
     pub(super) is_read: bool,
 }
 
-/// What an operation is given.
+/// The argument of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Argument {
     Nothing,
     /// A number that no other operation has: 0, 1, 2, …
     New,
-    /// One of a few numbers, so that they come again.
+    /// One of a few numbers, so that values repeat.
     Few,
-    /// Two of these: what is expected, and what takes its place.
+    /// Two of those few numbers: the expected value and its replacement.
     Change,
-    /// A number from `lowest`, one of `count`.
+    /// One of `count` consecutive numbers, starting at `lowest`.
     Amount {
         lowest: i64,
         count: u64,
@@ -45,7 +45,7 @@ pub(super) enum Argument {
     RecentKeys,
 }
 
-/// What the reply shows.
+/// The result that a reply carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shown {
     /// Nothing that a checker looks at.
@@ -83,7 +83,7 @@ const fn transaction(write: &'static str) -> Function {
     Function { name: "txn", takes, shows: Shown::Transaction, is_read: false }
 }
 
-/// All that a file can have judged.
+/// All checkers that a workload file can use.
 pub(super) const ALL: &[Judged] = &[
     Judged {
         checkers: &["register", "cas-register"],
@@ -170,7 +170,7 @@ pub(super) const ALL: &[Judged] = &[
     Judged { checkers: &["stats"], functions: &[] },
 ];
 
-/// What a file can't have judged, and why.
+/// The checkers that a workload file can't use, each with the reason.
 pub(super) const NOT_JUDGED: [(&str, &str); 2] = [
     ("kafka", "its clients remember how far they have read. Use `-w kafka`, or write a workload in Rust"),
     ("exceptions", "every run has it already"),
@@ -199,7 +199,7 @@ impl Argument {
         }
     }
 
-    /// What these variables stand for in a request with this argument.
+    /// The values of the variables in a request with this argument.
     pub(super) fn parts(self, argument: &Value) -> Vec<(&'static str, Value)> {
         let variables = self.variables().iter().enumerate();
         let value = |(place, name): (usize, &&'static str)| {
@@ -208,7 +208,7 @@ impl Argument {
         variables.map(value).collect()
     }
 
-    /// What one of the variables stands for.
+    /// The value of one variable.
     fn part<'a>(self, argument: &'a Value, place: usize, name: &str) -> Option<&'a Value> {
         match self {
             Self::Change => argument.as_sequence()?.get(place),
@@ -223,7 +223,7 @@ impl Argument {
         variables.all(|(place, name)| self.part(argument, place, name).is_some())
     }
 
-    /// The argument as a replay has it.
+    /// The argument's syntax in a replay.
     pub(super) fn form(self) -> &'static str {
         match self {
             Self::Nothing => "nil",
@@ -239,7 +239,8 @@ impl Argument {
         matches!(self, Self::New | Self::Few | Self::Change)
     }
 
-    /// Draws one. `next` counts what is new, and `values` are drawn from if there are any. Transactions are drawn elsewhere.
+    /// Draws an argument. `next` is the counter for unique values. A non-empty `values` replaces the default numbers.
+    /// Transactions are drawn elsewhere.
     pub(super) fn draw(self, next: &mut u64, values: &[Value], random: &mut Random) -> Value {
         let mut few = || match values.len() as u64 {
             0 => Value::from(random.below(FEW)),

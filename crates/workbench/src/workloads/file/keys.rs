@@ -1,6 +1,6 @@
 //! The keys that a file may have.
 
-/// A key, and what it says.
+/// A key and its documentation.
 pub(super) struct Key {
     pub(super) name: &'static str,
     pub(super) is_needed: bool,
@@ -15,7 +15,7 @@ const fn optional(name: &'static str, doc: &'static str) -> Key {
     Key { name, is_needed: false, doc }
 }
 
-/// Those of the file itself.
+/// The top-level keys.
 pub(super) const FILE: &[Key] = &[
     needed(
         "name",
@@ -31,7 +31,7 @@ pub(super) const FILE: &[Key] = &[
     optional("timeout", "How long a client waits for a reply, such as `\"500ms\"`. Default: 5 s."),
 ];
 
-/// Those of an operation.
+/// The keys of an operation.
 pub(super) const OPERATION: &[Key] = &[
     needed("request", "The message that a client sends: its `type` and its fields."),
     needed("ok", "The reply that means success, or a list of several."),
@@ -50,7 +50,7 @@ pub(super) const OPERATION: &[Key] = &[
     ),
 ];
 
-/// Those of the set-up.
+/// The keys of the set-up.
 pub(super) const SET_UP: &[Key] = &[
     needed("request", "The message. `$nodes` stands for the list of all nodes."),
     needed("ok", "The reply."),

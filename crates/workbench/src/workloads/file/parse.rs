@@ -1,4 +1,4 @@
-//! From text to a workload, with every mistake and its place.
+//! The parser for workload files. It reports every error with its position.
 
 mod message;
 
@@ -25,13 +25,13 @@ use crate::{
     workloads::{self, Definition, MAELSTROMS, transactions},
 };
 
-/// The variable for the key of an operation, whose checker judges each key by itself.
+/// The variable for an operation's key, for checkers that judge each key separately.
 const KEY: &str = "key";
 
 /// Reads a workload.
 ///
 /// # Errors
-/// All that is wrong, in the order of the text.
+/// All errors, in the order of the text.
 pub(super) fn read(text: &str) -> Result<FileWorkload, Vec<Mistake>> {
     let mut reader = Reader { text, mistakes: Vec::new() };
     let (document, errors) = DeTable::parse_recoverable(text);
@@ -214,7 +214,7 @@ impl Reader<'_> {
         })
     }
 
-    /// What clients do with an operation at the end.
+    /// Whether and how clients invoke an operation in the final phase.
     fn last(
         &mut self,
         table: &DeTable<'_>,

@@ -1,11 +1,11 @@
-//! Messages with variables: what a request is made of, and what is taken from a reply.
+//! Message patterns with variables, for building requests and extracting values from replies.
 
 use glomers_check::Value;
 
 use super::keep;
 use crate::schema::{Field, Shape};
 
-/// Whatever stands in this place.
+/// The wildcard variable.
 pub(super) const ANY: &str = "any";
 
 /// A part of a message.
@@ -13,7 +13,7 @@ pub(super) const ANY: &str = "any";
 pub(super) enum Pattern {
     /// `"$value"`, by its name without the dollar sign.
     Variable(&'static str),
-    /// This and nothing else.
+    /// Exactly this value.
     Literal(Value),
     List(Vec<Pattern>),
     Record(Entries),
@@ -23,7 +23,7 @@ pub(super) enum Pattern {
 pub(super) type Entries = Vec<(&'static str, Pattern)>;
 
 impl Pattern {
-    /// The value that it makes with these variables.
+    /// Substitutes these variables into the pattern.
     pub(super) fn fill(&self, variables: &[(&'static str, Value)]) -> Value {
         match self {
             Self::Variable(name) => {
@@ -39,7 +39,7 @@ impl Pattern {
         }
     }
 
-    /// What stands in a value where the variable of that name is.
+    /// The part of `value` at the position of the variable `name`.
     pub(super) fn find<'a>(&self, name: &str, value: &'a Value) -> Option<&'a Value> {
         match self {
             Self::Variable(variable) => (*variable == name).then_some(value),
@@ -62,7 +62,7 @@ impl Pattern {
         }
     }
 
-    /// The shape of what it matches. A variable has the shape of its name.
+    /// The shape of the values that it matches. `of` gives the shape of a variable by its name.
     pub(super) fn shape(&self, of: &dyn Fn(&str) -> Shape) -> Shape {
         match self {
             Self::Variable(name) => of(name),
@@ -74,7 +74,7 @@ impl Pattern {
         }
     }
 
-    /// Whether it matches whatever the other one does.
+    /// Whether it matches every value that `other` matches.
     pub(super) fn covers(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Variable(_), _) => true,
@@ -95,12 +95,12 @@ pub(super) fn fields(entries: &Entries, of: &dyn Fn(&str) -> Shape) -> &'static 
     keep(fields.collect::<Vec<_>>())
 }
 
-/// Whether a variable stands in one of these fields.
+/// Whether a variable occurs in one of these fields.
 pub(super) fn mention(entries: &Entries, name: &str) -> bool {
     entries.iter().any(|(_, pattern)| pattern.mentions(name))
 }
 
-/// Whether a message with the first fields is always one with the second.
+/// Whether every message that matches `entries` also matches `by`.
 pub(super) fn are_covered(entries: &Entries, by: &Entries) -> bool {
     let is_covered = |(name, pattern): &(&str, Pattern)| {
         by.iter().any(|(other, covering)| other == name && covering.covers(pattern))

@@ -1,4 +1,4 @@
-//! What a file may say, in Markdown: from the same tables that it is read by.
+//! The reference for workload files in Markdown, generated from the parser's own tables.
 
 use std::fmt::Write as _;
 

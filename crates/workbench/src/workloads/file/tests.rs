@@ -1,4 +1,4 @@
-//! Every checker on a file of its own, with a server that is right and one that is wrong; and what is said of files that are wrong.
+//! Tests each checker with its own file, against a correct and a broken server, and the errors for invalid files.
 
 use std::{cell::RefCell, collections::BTreeMap, mem, rc::Rc, time::Duration};
 
@@ -54,7 +54,7 @@ impl Server {
             }
             ("read", "counter" | "pn-counter") => json!(object.sum + i64::from(self.is_wrong)),
             ("transfer", _) => Json::Null,
-            // Nothing is ever transferred, which is no matter of this checker.
+            // Nothing is ever transferred, which this checker does not mind.
             ("read", "bank") => json!({"0": 10, "1": 10 + if self.is_wrong { object.next() % 2 } else { 0 }}),
             ("read", _) => json!(object.items[usize::from(self.is_wrong).min(object.items.len())..]),
             ("dequeue", _) if object.items.is_empty() => Json::Null,
@@ -94,7 +94,7 @@ impl Object {
         Ok(Json::Null)
     }
 
-    /// A server that is wrong reads what nobody has written.
+    /// A broken server reads values that were never written.
     fn transact(&mut self, transaction: &Json, is_wrong: bool) -> Json {
         let step = |step: &Json| {
             let register = self.registers.entry(step[1].to_string()).or_default();
@@ -182,7 +182,7 @@ request = { type = "ask", f = "dequeue" }
 ok = { type = "ask_ok", value = "$value" }
 "#;
 
-/// What is said of the file about a queue with one text in the place of another.
+/// The errors for the queue's file after replacing `old` by `new`.
 fn mistakes(old: &str, new: &str) -> Vec<String> {
     assert!(QUEUE.contains(old), "{old}");
     let error = read(&QUEUE.replacen(old, new, 1)).err().unwrap_or_else(|| panic!("{new} was accepted"));
@@ -319,7 +319,7 @@ fn a_queue_is_drained_at_the_end() {
     let outcome = run(&text, "total-queue", false);
     outcome.assert_valid();
     let drained = outcome.history.iter().filter(|operation| operation.get("final?").is_some());
-    // Of three enqueues for each dequeue two elements are left.
+    // With three enqueues per dequeue, two of three elements are left.
     assert!(drained.count() > 100, "{}", outcome.history_edn());
 }
 

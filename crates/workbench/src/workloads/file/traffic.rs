@@ -12,8 +12,8 @@ use crate::{
     workloads::transactions::{Keys, Transactions},
 };
 
-/// How long each of the final operations may be repeated, and how often in a second. A node that makes up elements would never run out of them, and
-/// one under virtual time would take no time for it.
+/// The time limit and rate for repeating each final operation. A node that invents elements would never run out, and
+/// under virtual time its replies would take no time.
 const DRAIN_LIMIT: Duration = Duration::from_secs(10);
 const DRAIN_RATE_HZ: f64 = 1000.0;
 
@@ -21,7 +21,7 @@ const DRAIN_RATE_HZ: f64 = 1000.0;
 pub(super) struct Traffic {
     workload: &'static FileWorkload,
     total_weight: u64,
-    /// What counts the values that are new.
+    /// The counter for unique values.
     next: u64,
     keys: Keys,
     transactions: Option<Transactions>,

@@ -1,5 +1,5 @@
-//! The final operations: each client starts again and polls every log from its beginning, up to the highest known offset. In a consumer group
-//! the clients together poll what is left.
+//! The final operations: each client restarts and polls every log from its beginning, up to the highest known offset.
+//! In a consumer group, the clients together poll the remaining messages.
 
 use std::{cell::RefCell, rc::Rc, time::Duration};
 
@@ -13,17 +13,17 @@ use super::{
 };
 use crate::generator::{Context, Generator, Next, OperationRequest};
 
-/// The mean pause between two polls of one client, the first of which brought nothing new.
+/// The mean pause before a client polls again, after a poll that returned nothing new.
 const MEAN_PAUSE: Duration = Duration::from_millis(200);
-/// The same after a poll that did: a node may answer with one message at a time.
+/// The pause after a poll that returned something new. It is short because a node may return one message at a time.
 const SHORT_PAUSE: Duration = Duration::from_millis(5);
-/// How long polls may bring nothing new. Where messages were lost, they would never end.
+/// How long to keep polling without progress. If messages were lost, polling would otherwise never end.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Every client crashes, is replaced by a new one, chooses all keys, and polls.
 ///
-/// Upstream reads all logs from the beginning even where clients subscribe, so a message that the group has skipped is still seen in the end. Here only the
-/// group polls, so such a message is lost.
+/// Upstream reads all logs from the beginning even if clients subscribe, so a message that the group skipped is still
+/// seen in the end. Here only the group polls, so such a message counts as lost.
 pub(super) struct CatchUp {
     has_group: bool,
     progress: Rc<RefCell<Progress>>,
@@ -36,7 +36,7 @@ struct Thread {
     step: Step,
     /// How far it has polled.
     polled: Offsets,
-    /// What it has not seen yet; in a group, what no member has seen.
+    /// The offsets that it has not reached yet; in a group, those that no member has reached.
     awaited: Offsets,
     poll_due: Time,
 }
@@ -162,7 +162,7 @@ mod tests {
             self.generator.next(&mut context)
         }
 
-        /// The next operation, which ends like this.
+        /// Runs the next operation and completes it with this outcome.
         fn run(&mut self, kind: OperationKind, polled: Option<&str>) -> String {
             let request = loop {
                 match self.next() {

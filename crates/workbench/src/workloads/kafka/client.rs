@@ -15,7 +15,7 @@ use crate::clients::{Client, Completion, Connection, DEFAULT_TIMEOUT, RequestFai
 /// The clients of all processes.
 #[derive(Default)]
 pub(super) struct LogClient {
-    /// What each process polls. One that ends unknown never comes back.
+    /// The consumer state of each process. A process with an unknown outcome never returns, so its state is dropped.
     consumers: Rc<RefCell<BTreeMap<Process, Consumer>>>,
 }
 
@@ -77,7 +77,7 @@ impl Client for LogClient {
 }
 
 impl Consumer {
-    /// Carries out the operation, and returns its value with the results.
+    /// Executes the operation, and returns its value with the results filled in.
     async fn carry_out(
         &mut self,
         connection: &Connection,
@@ -125,7 +125,8 @@ impl Consumer {
         Ok(Value::Vector(done.collect()))
     }
 
-    /// Chooses these keys: each is polled from the client's own position, else from the committed offset, else from the beginning.
+    /// Assigns these keys. Each is polled from the client's own position, else from the committed offset, else from the
+    /// beginning.
     async fn assign(&mut self, connection: &Connection, operation: &Operation) -> Result<(), RequestFailure> {
         let keys = keys_of(operation);
         if operation.get("seek-to-beginning?").is_some() {
@@ -140,7 +141,7 @@ impl Consumer {
         Ok(())
     }
 
-    /// Asks the group for these keys, and polls what it is given.
+    /// Asks the group for these keys, and takes over the keys and offsets that it is given.
     async fn subscribe(&mut self, connection: &Connection, keys: Vec<String>) -> Result<(), RequestFailure> {
         let mut body = connection.call(&SUBSCRIBE, &WithKeys { keys: &keys }, DEFAULT_TIMEOUT).await?;
         self.position = offsets(&body.remove("offsets").unwrap_or_default());
@@ -148,7 +149,7 @@ impl Consumer {
         Ok(())
     }
 
-    /// Polls, commits the offsets of what came, and advances.
+    /// Polls, commits the offsets of the returned messages, and advances.
     async fn poll(&mut self, connection: &Connection) -> Result<Value, RequestFailure> {
         let mut body = self
             .with_position(connection, async |offsets| {
@@ -160,8 +161,8 @@ impl Consumer {
         if !polled.is_empty() {
             let request = WithOffsets { offsets: &polled };
             let committed = connection.call(&COMMIT_OFFSETS, &request, DEFAULT_TIMEOUT).await;
-            // If committing fails, the client does not advance, so nothing is skipped. In a group it may have succeeded without an answer. Then no client polls
-            // these messages again, so they have to be in the history.
+            // If the commit fails, the client does not advance, so nothing is skipped. In a group the commit may have
+            // succeeded without a reply. No client then polls these messages again, so they must be in the history.
             if self.subscribed.is_none() {
                 committed?;
             }
@@ -170,7 +171,7 @@ impl Consumer {
         Ok(messages)
     }
 
-    /// Asks for messages from the client's position on. If its group has divided the keys anew, it subscribes again and asks once more.
+    /// Requests messages from the client's position. If its group has rebalanced, it subscribes again and retries once.
     async fn with_position(
         &mut self,
         connection: &Connection,
@@ -201,7 +202,7 @@ fn sent([send, key, message]: &[Value; 3], offset: Value) -> Value {
     Value::Vector(vec![send.clone(), key.clone(), Value::Vector(vec![offset, message.clone()])])
 }
 
-/// A step that polled, with what came.
+/// A poll step, with the returned messages.
 fn polled(messages: Value) -> Value {
     Value::Vector(vec![Value::keyword("poll"), messages])
 }

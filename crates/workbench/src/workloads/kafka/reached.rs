@@ -19,12 +19,12 @@ pub(super) struct Reached {
 pub(super) struct Progress {
     /// The highest known offset of each key.
     pub(super) highest: Offsets,
-    /// The keys with messages that were sent and not polled: up to where each was sent, and up to where polled.
+    /// The keys with messages that were sent but not polled, with the highest sent and polled offsets of each.
     pub(super) unseen: Reached,
 }
 
 impl Progress {
-    /// Takes in the end of an operation.
+    /// Processes the completion of an operation.
     pub(super) fn observe(&mut self, operation: &Operation) {
         let Reached { sent, polled } = Reached::by(operation);
         for (offsets, unseen) in [(sent, &mut self.unseen.sent), (polled, &mut self.unseen.polled)] {
@@ -41,7 +41,7 @@ impl Progress {
 }
 
 impl Reached {
-    /// What an operation that succeeded reached; nothing for any other.
+    /// The offsets that a successful operation reached. Empty for any other operation.
     pub(super) fn by(operation: &Operation) -> Self {
         let mut reached = Self::default();
         if !operation.is_ok() || !matches!(operation.f.as_str(), "send" | "poll" | "txn") {
@@ -64,7 +64,7 @@ impl Reached {
     }
 }
 
-/// The highest offset of each key that a poll returned messages of.
+/// The highest offset of each key for which a poll returned messages.
 pub(super) fn highest(batches: &Value) -> Offsets {
     let highest = |(key, batch): &(Value, Value)| {
         let offset = batch.as_sequence()?.iter().filter_map(offset).max()?;
@@ -73,7 +73,7 @@ pub(super) fn highest(batches: &Value) -> Offsets {
     batches.as_map().unwrap_or_default().iter().filter_map(highest).collect()
 }
 
-/// Raises the offset of a key, if that is higher than what it has.
+/// Raises the offset of a key to `offset`, if that is higher.
 fn raise_to(offsets: &mut Offsets, key: &str, offset: Option<i64>) {
     let Some(offset) = offset else { return };
     match offsets.get_mut(key) {

@@ -29,7 +29,7 @@ pub(super) struct Traffic {
     accesses: Transactions,
     /// The largest number of sends and polls in one operation.
     max_length: u64,
-    /// Drawn, and put off for an assignment of its keys.
+    /// Accesses that were drawn, and postponed until their keys are assigned.
     put_off: Option<Vec<Access>>,
     /// How clients get their keys.
     sub_via: &'static str,
@@ -67,7 +67,7 @@ impl Traffic {
     }
 
     fn draw(&mut self, random: &mut Random) -> Vec<Access> {
-        // Where nothing is to be chosen nothing is drawn, so a seed gives the run that it always gave.
+        // Skip the draw if there is no choice, so that existing seeds keep their runs.
         let length = if self.max_length > 1 { 1 + random.below(self.max_length) } else { 1 };
         (0..length).map(|_| self.accesses.draw_access(random)).collect()
     }
@@ -115,7 +115,7 @@ impl Generator for Traffic {
             Some(Value::from(step))
         };
         let mut steps: Vec<Value> = accesses.iter().filter_map(send).collect();
-        // A poll is of all keys that the client has, so one is enough.
+        // A poll covers all the client's keys, so one is enough.
         let polls = steps.len() < accesses.len();
         Next::Operation(match (polls, steps.is_empty()) {
             (true, true) => poll(thread),

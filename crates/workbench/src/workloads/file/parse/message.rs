@@ -19,7 +19,7 @@ use crate::{
     schema::{Reply, Shape},
 };
 
-/// The variable for what a reply shows.
+/// The variable for the result in a reply.
 const VALUE: &str = "value";
 
 /// The replies to a request, in the order in which they are tried.
@@ -44,7 +44,7 @@ impl Answer {
         matches!(&self.kind, AnswerKind::Message(_, fields) if pattern::mention(fields, VALUE))
     }
 
-    /// Whether it matches whatever the other one does.
+    /// Whether it matches every reply that `other` matches.
     fn covers(&self, other: &Self) -> bool {
         match (&self.kind, &other.kind) {
             (AnswerKind::Message(one, fields), AnswerKind::Message(other, others)) => {
@@ -63,7 +63,7 @@ impl Answers {
         })
     }
 
-    /// The shapes of the replies that are no errors.
+    /// The shapes of the replies other than errors.
     pub(super) fn replies(&self, function: &Function) -> Vec<Reply> {
         let shape = |variable: &str| match function.shows {
             Shown::Integer if variable == VALUE => Shape::Integer,
@@ -76,7 +76,7 @@ impl Answers {
             .collect()
     }
 
-    /// What each of these means.
+    /// The outcome and fields of each of those replies.
     pub(super) fn meanings(&self) -> Vec<(OperationKind, Entries)> {
         self.messages().map(|(outcome, _, fields)| (outcome, fields.clone())).collect()
     }
@@ -90,7 +90,7 @@ impl Answers {
         errors.collect()
     }
 
-    /// All but the first, for those who write the node.
+    /// Documents all replies but the first, for the author of a node.
     pub(super) fn describe(&self, function: &Function) -> String {
         let others = self.0.iter().skip(1).map(|answer| {
             let name = match &answer.kind {
@@ -143,7 +143,7 @@ impl Reader<'_> {
         entries(table).into_iter().map(field).collect()
     }
 
-    /// A value in a message, or one that stands for itself.
+    /// Parses a value in a message, or a standalone literal.
     pub(super) fn pattern(&mut self, item: &Item<'_>, variables: &[&'static str]) -> Pattern {
         match item.get_ref() {
             DeValue::String(text) => match text.strip_prefix('$') {
@@ -185,7 +185,7 @@ impl Reader<'_> {
         Pattern::Literal(Value::Nil)
     }
 
-    /// What the replies to an operation mean. With `is_any`, the checker does not look at what they show.
+    /// Parses the replies of an operation. With `is_any`, the checker ignores their results.
     pub(super) fn answers(&mut self, table: &DeTable<'_>, function: &Function, is_any: bool) -> Answers {
         let before = self.mistakes.len();
         let mut answers: Vec<Answer> = Vec::new();
