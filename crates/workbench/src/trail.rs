@@ -2,13 +2,15 @@
 //!
 //! - `subjects`: what a trail follows: values, operations, a node.
 //! - `value`: whether a message carries a value.
-//! - `tracer`: reads the journal once, shows each entry to the modules below, and puts their steps in order.
+//! - `tracer`: reads the journal once, passes each entry to the modules below, and sorts their steps.
 //! - `spread`: where a value went, which nodes had it, and which lost it.
-//! - `requests`: those without an answer; `operation`: an operation's requests and replies.
-//! - `additions`: what was added to a counter; `repeats`: messages that a node got more than once; `maxima`: parts that were merged by their maximum.
-//! - `stored`: what nodes kept in services; `split`: a compare-and-set that a node made of a read and a write; `seq_kv`: answers of `seq-kv` from the past.
-//! - `node`: what one node did wrong.
-//! - `sentences`: what their sentences are made of.
+//! - `requests`: unanswered requests; `operation`: an operation's requests and replies.
+//! - `additions`: additions to a counter; `repeats`: messages that a node got more than once; `maxima`: parts that were
+//!   merged by their maximum.
+//! - `stored`: data that nodes kept in services; `split`: a compare-and-set implemented as a read and a write;
+//!   `seq_kv`: stale replies of `seq-kv`.
+//! - `node`: the errors of one node.
+//! - `sentences`: shared helpers for wording.
 
 mod additions;
 mod maxima;
@@ -38,14 +40,14 @@ pub(crate) use sentences::{duration, name, seconds};
 use subjects::Subjects;
 pub use value::CarriedValue;
 
-/// How many steps a trail has at most. Of a longer one the rest is counted.
+/// The maximum number of steps in a trail. Further steps are only counted.
 const MAX_STEPS: usize = 24;
 /// How much of a message a step quotes, in characters.
 const QUOTE_CHARS: usize = 160;
 /// A shorter delay is not mentioned.
 const SLOW: Duration = Duration::from_millis(100);
 
-/// What happened to some things.
+/// What happened to some values, operations or a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Trail {
@@ -55,9 +57,10 @@ pub struct Trail {
     pub steps: Vec<Step>,
     /// How many more steps there were.
     pub left_out: u64,
-    /// What follows from it, in sentences.
+    /// The conclusions drawn from the steps, as sentences.
     pub conclusions: Vec<String>,
-    /// The same sentences in pieces. The run page links them; they are in the results, and in no answer to a script.
+    /// The conclusions as structured text, which the run page turns into links. Stored in the results, but omitted from
+    /// output for scripts.
     #[serde(default, skip_serializing)]
     conclusion_pieces: Vec<Text>,
 }
@@ -68,21 +71,21 @@ pub struct Step {
     /// When, counted from when the first operation could start, as in the history.
     #[serde(rename = "time-ns", with = "nanoseconds")]
     pub time: Time,
-    /// The number of the journal's entry with which it began.
+    /// The sequence number of the journal entry with which it began.
     pub sequence: u64,
-    /// The nodes and clients that took part: of messages, first who sent them.
+    /// The nodes and clients involved. For messages, the sender comes first.
     pub hosts: Vec<NodeId>,
-    /// Those that were sent a message and never got it.
+    /// The hosts that were sent a message and never got it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<NodeId>,
-    /// The messages, by their numbers in the journal; of many, the first.
+    /// The messages, by their numbers in the journal. If there are many, only the first few.
     pub messages: Vec<u64>,
-    /// What happened, as a sentence without its end.
+    /// What happened, as a sentence without a full stop.
     pub text: String,
-    /// The same in pieces.
+    /// `text` as structured text.
     #[serde(default, skip_serializing)]
     pieces: Text,
-    /// Whether it is left out first where there are too many.
+    /// Whether it is among the first to be dropped if there are too many steps.
     #[serde(skip)]
     is_minor: bool,
 }
@@ -101,7 +104,7 @@ mod nanoseconds {
     }
 }
 
-/// Where something stands in the journal.
+/// The position of an entry in the journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     sequence: u64,
@@ -130,7 +133,7 @@ impl Place {
 }
 
 impl Step {
-    /// What happened, in pieces. It is a single one in runs that were stored without any.
+    /// The step as structured text. Runs that were stored without pieces give a single plain piece.
     pub fn pieces(&self) -> Text {
         self.pieces.clone().or_plain(&self.text)
     }
@@ -144,7 +147,7 @@ impl Step {
     }
 }
 
-/// When the first operation could start, in the time of the journal. The first operation shows it.
+/// When the first operation could start, in the time of the journal. Derived from the first operation.
 #[derive(Default)]
 pub(crate) struct Origin(Option<Duration>);
 
@@ -162,12 +165,12 @@ impl Origin {
         }
     }
 
-    /// Where an entry stands, as the history counts time. Earlier entries stand at its beginning.
+    /// The position of an entry, on the history's clock. Entries before the origin get time zero.
     pub(crate) fn place_of(&self, record: &Record) -> Place {
         Place { sequence: record.sequence, time: self.time_of(record) }
     }
 
-    /// When an entry was made, as the history counts time.
+    /// The time of an entry, on the history's clock.
     pub(crate) fn time_of(&self, record: &Record) -> Time {
         let since_start = record.time.since(Time::ZERO);
         Time::ZERO + since_start.saturating_sub(self.0.unwrap_or_default())
@@ -180,13 +183,15 @@ impl Trail {
         Self { subject, steps, left_out, conclusions: sentences, conclusion_pieces: conclusions }
     }
 
-    /// The trail of a value. A message carries it if its body, apart from the protocol's own keys, holds an equal JSON value or a key of that text.
-    /// For a small number that can be a coincidence; the trail says what a message contains, not what it means.
+    /// The trail of a value. A message carries the value if its body, apart from the protocol's own keys, holds an
+    /// equal JSON value or a key with that text. For a small number that can be a coincidence: the trail says what a
+    /// message contains, not what it means.
     pub fn of_value(records: impl IntoIterator<Item = Record>, value: &Value) -> Self {
         tracer::trace(records, Subjects::value(value))
     }
 
-    /// The trail of an operation, by the index of its beginning or its end in the history. None if there is none. Reads the journal twice.
+    /// The trail of an operation, by the history index of its invocation or completion. `None` if there is no such
+    /// operation. Reads the journal twice.
     pub fn of_operation<R: IntoIterator<Item = Record>>(
         mut journal: impl FnMut() -> R,
         index: u64,
@@ -195,7 +200,8 @@ impl Trail {
         (!subjects.is_empty()).then(|| tracer::trace(journal(), subjects))
     }
 
-    /// The trail of all that a finding names. None if the journal has nothing of it. Reads the journal twice.
+    /// The trail of everything that a finding names. `None` if the journal has nothing about it. Reads the journal
+    /// twice.
     pub fn of_finding<R: IntoIterator<Item = Record>>(
         mut journal: impl FnMut() -> R,
         finding: &Finding,
@@ -208,7 +214,7 @@ impl Trail {
         trail.filter(|trail| !trail.steps.is_empty() || !trail.conclusions.is_empty())
     }
 
-    /// What follows, in pieces; see [`Step::pieces`].
+    /// The conclusions as structured text; see [`Step::pieces`].
     pub fn conclusion_pieces(&self) -> impl Iterator<Item = Text> {
         let pieces = self.conclusion_pieces.iter().cloned().chain(std::iter::repeat(Text::default()));
         self.conclusions.iter().zip(pieces).map(|(sentence, pieces)| pieces.or_plain(sentence))
@@ -240,7 +246,7 @@ impl Trail {
         ])
     }
 
-    /// Reads what [`Trail::to_value`] wrote. None of anything else.
+    /// Reads what [`Trail::to_value`] wrote. `None` for any other value.
     pub fn from_value(value: &Value) -> Option<Self> {
         serde_json::from_str(&value.to_json()).ok()
     }

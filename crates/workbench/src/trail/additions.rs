@@ -21,12 +21,12 @@ use crate::text::count;
 /// Additions up to the beginning of one read.
 #[derive(Default)]
 pub(super) struct Additions {
-    /// The index with which the read begins.
+    /// The history index of the read's invocation.
     until: u64,
     is_over: bool,
-    /// The operation of the entry before, whose request is the next one.
+    /// The addition just invoked, with its sequence number. The next entry is its request.
     begun: Option<(u64, Process)>,
-    /// What is being added, the index with which that began, and the node.
+    /// Open additions by process: the amount, the index of the invocation, and the node.
     open: BTreeMap<Process, (i128, u64, Option<NodeId>)>,
     acknowledged: BTreeMap<NodeId, Sum>,
     /// Additions of unknown outcome.
@@ -36,17 +36,17 @@ pub(super) struct Additions {
     sent: BTreeMap<NodeId, u64>,
     in_flight: BTreeMap<u64, NodeId>,
     lost: BTreeMap<NodeId, u64>,
-    /// How often each node was killed, and when last. It starts again without what it had in memory.
+    /// How often each node was killed, and when last. A kill loses the node's memory.
     kills: BTreeMap<NodeId, (u64, Time)>,
-    /// Writes over what another node had put there, which was not read, by service and key: the first, and how many there were.
+    /// Writes that overwrote another node's value without reading it, by service and key: the first, and their count.
     overwrites: BTreeMap<(NodeId, String), (Overwrite, u64)>,
     /// How often each amount was acknowledged, and by which operation and node last.
     amounts: BTreeMap<i128, (u64, Addition)>,
     repeats: Repeats,
-    /// Only where something was subtracted: parts that only grow may be merged by their maximum.
+    /// Used only if there was a subtraction: merging by maximum is correct for parts that only grow.
     maxima: Maxima,
     has_subtraction: bool,
-    /// The process that reads, the node that it asks, and what it got.
+    /// The reading process, the node that it asks, and the result.
     reader: Option<Process>,
     asked: Option<NodeId>,
     /// Whether that node sent a request to a service before it replied.
@@ -56,7 +56,7 @@ pub(super) struct Additions {
 
 /// An addition that a node acknowledged.
 struct Addition {
-    /// The index of its beginning.
+    /// The index of its invocation.
     index: u64,
     node: NodeId,
 }
@@ -85,7 +85,7 @@ impl Additions {
         operation.value.as_int().filter(|_| operation.f == "add")
     }
 
-    /// Whether the read has begun, so that what comes later explains nothing.
+    /// Whether the read has begun. Later additions are irrelevant.
     pub(super) fn is_over(&self) -> bool {
         self.is_over
     }
@@ -95,7 +95,7 @@ impl Additions {
         self.overwrites.entry(place).or_insert((overwrite, 0)).1 += 1;
     }
 
-    /// The first write over the total of another node that was not read, and how many there were.
+    /// The first write that overwrote another node's total without reading it, and the number of such writes.
     fn overwritten(&self, stored: &Stored) -> Option<(&Overwrite, u64)> {
         let overwrites =
             self.overwrites.values().filter(|(first, _)| stored.is_read(&first.service, &first.key));
@@ -104,7 +104,7 @@ impl Additions {
             .reduce(|one, other| (if other.0.at < one.0.at { other.0 } else { one.0 }, one.1 + other.1))
     }
 
-    /// Takes in an entry, and the operation that it holds.
+    /// Processes a journal entry, and the operation in it, if any.
     pub(super) fn observe(&mut self, record: &Record, time: Time, operation: Option<&Operation>) {
         if self.is_over {
             if let Entry::Sent { src, dest, .. } = &record.entry {
@@ -178,19 +178,21 @@ impl Additions {
         }
     }
 
-    /// By how much the total is higher than what was acknowledged.
+    /// The total that was read, minus the acknowledged sum.
     fn surplus(&self) -> Option<i128> {
         let acknowledged: i128 = self.acknowledged.values().map(|sum| sum.sum).sum();
         Some(self.returned? - acknowledged)
     }
 
-    /// By how much the total is too high. `None` where that is not known: then an addition of unknown outcome may be in it.
+    /// The surplus, if it is a certain error. `None` if it is zero, or if an addition of unknown outcome may account
+    /// for it.
     fn excess(&self) -> Option<i128> {
         let is_known = self.unknown.count == 0 && self.open.is_empty();
         self.surplus().filter(|surplus| is_known && *surplus != 0)
     }
 
-    /// By how much the total is too low, whatever became of additions of unknown outcome.
+    /// The surplus if it is negative and nothing was subtracted: then the total is too low, whatever became of
+    /// additions of unknown outcome.
     fn shortfall(&self) -> Option<i128> {
         self.surplus().filter(|surplus| *surplus < 0 && !self.has_subtraction)
     }
@@ -242,7 +244,7 @@ impl Additions {
         conclusions
     }
 
-    /// Why the total is wrong: only what makes exactly the difference.
+    /// Explains the wrong total. Only causes that account for exactly the difference are given.
     fn differences(&self, stored: &Stored) -> Vec<Text> {
         let Some(excess) = self.excess() else {
             return self.shortfall().and_then(|excess| self.share(excess, stored)).into_iter().collect();
@@ -287,7 +289,7 @@ impl Additions {
         by_one.into_iter().chain(self.share(excess, stored)).collect()
     }
 
-    /// That the node replied with a number from its memory, while the services had the right sum.
+    /// Reports a node that replied from memory while the services had the right sum.
     fn outdated(&self, excess: i128, stored: &Stored) -> Option<Text> {
         let (node, right) = (self.asked.as_ref()?, self.returned? - excess);
         let is_right = !self.has_asked_service && stored.total() == Some(right);
@@ -299,7 +301,7 @@ impl Additions {
         })
     }
 
-    /// The node whose changes in services don't agree with what it acknowledged, if that makes the difference.
+    /// Reports a node whose changes in services don't match what it acknowledged, if that accounts for the difference.
     fn share(&self, excess: i128, stored: &Stored) -> Option<Text> {
         let shares = self.nodes.iter().map(|node| {
             let acknowledged = self.acknowledged.get(node).map_or(0, |sum| sum.sum);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use glomers_protocol::NodeId;
 use serde_json::{Map, Value};
 
-/// How many messages are read.
+/// The maximum number of messages to parse.
 const MAX_MESSAGES: usize = 100_000;
 
 /// For each node, the largest number that any message held under its name.
@@ -16,7 +16,7 @@ pub(super) struct Maxima {
 }
 
 impl Maxima {
-    /// Takes in a message between nodes.
+    /// Processes a message between nodes.
     pub(super) fn observe(&mut self, body: &str, nodes: &[NodeId]) {
         let may_hold = |node: &NodeId| body.contains(node.as_str());
         if self.messages == MAX_MESSAGES || !nodes.iter().any(may_hold) {
@@ -43,7 +43,7 @@ impl Maxima {
         }
     }
 
-    /// The largest numbers, if a counter that reads this total is their sum.
+    /// The maxima, if they add up to `total`.
     pub(super) fn that_make(&self, total: i128) -> Option<&BTreeMap<NodeId, i128>> {
         (self.largest.len() > 1 && self.largest.values().sum::<i128>() == total).then_some(&self.largest)
     }

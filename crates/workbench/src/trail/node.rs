@@ -1,4 +1,4 @@
-//! What one node did wrong, and which message it had got before.
+//! The errors of one node, each with the last message that the node received before it.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::{
     sentences::{VIOLATION_CHARS, name, quote},
 };
 
-/// How many events have a step. The message before each has another.
+/// The maximum number of events that get a step. The message before each event gets a further step.
 const MAX_EVENTS: usize = 3;
 /// How many messages to the node are remembered until they arrive.
 const MAX_IN_FLIGHT: usize = 10_000;
@@ -19,9 +19,9 @@ const MAX_IN_FLIGHT: usize = 10_000;
 /// The violations, crashes and exits of one node.
 pub(super) struct NodeErrors {
     node: NodeId,
-    /// Messages to it: their senders, and the steps in words.
+    /// Messages in flight to the node: the sender and the text of the step.
     in_flight: BTreeMap<u64, (NodeId, Text)>,
-    /// The last message that it got, unless a step shows it.
+    /// The last message that the node received, unless a step already shows it.
     last_message: Option<Step>,
     steps: Vec<Step>,
 }
@@ -74,7 +74,7 @@ impl NodeErrors {
     }
 }
 
-/// Whether two violations are of the same rule: then only what they quote differs.
+/// Whether two violations break the same rule. Their texts then differ only in the quoted part.
 fn begin_alike(one: &str, other: &str) -> bool {
     const RULE_CHARS: usize = 50;
     one.chars().take(RULE_CHARS).eq(other.chars().take(RULE_CHARS))

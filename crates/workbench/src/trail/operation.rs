@@ -1,7 +1,7 @@
 //! An operation: its requests, the replies, and what became of both.
 //!
 //! - `exchange`: what a node sent to others and got from them between a request and its reply.
-//! - `conclusions`: what follows from all that.
+//! - `conclusions`: the conclusions drawn from these messages.
 
 mod conclusions;
 mod exchange;
@@ -22,21 +22,21 @@ use super::{
     spread::Spread,
 };
 
-/// How many requests of one operation have steps.
+/// The maximum number of requests of one operation that get steps.
 const MAX_REQUESTS: usize = 4;
 /// How many messages to a node are remembered until they arrive.
 const MAX_IN_FLIGHT: usize = 10_000;
-/// Functions whose replies return values: a reply of another one need only know them.
+/// Functions whose replies return values. Other functions only need the node to know a value.
 const READS: [&str; 3] = ["read", "poll", "txn"];
 
-/// An operation that is followed.
+/// An operation that the trail follows.
 pub(super) struct FollowedOperation {
     operation: Operation,
-    /// The index by which sentences name it: that of its beginning or that of its end.
+    /// The index by which sentences name it: that of its invocation or of its completion.
     index: u64,
     /// Whether its steps name it, because several operations are followed.
     is_marked: bool,
-    /// The number of the entry with which it began.
+    /// The sequence number of the journal entry of its invocation.
     begun_at: Option<u64>,
     completion: Option<(Time, Operation)>,
     client: Option<NodeId>,
@@ -57,12 +57,12 @@ struct Request {
     delivered: Option<Place>,
     is_lost: bool,
     reply: Option<Reply>,
-    /// Another client that got a reply to it: when, and which.
+    /// When the reply went to another client by mistake, and to which.
     misdirected: Option<(Time, NodeId)>,
     exchange: Exchange,
-    /// The last answer of `seq-kv` to the node that was not up to date.
+    /// The last stale reply of `seq-kv` to the node.
     stale: Option<Text>,
-    /// For each value that is followed, whether the request names its key.
+    /// For each followed value, whether the request names its key.
     names_key: Vec<bool>,
 }
 
@@ -76,11 +76,11 @@ struct Reply {
 struct Gap {
     node: NodeId,
     at: Time,
-    /// The number of the value.
+    /// The index of the value among the followed ones.
     value: usize,
     /// Why the node did not know it, or since when it did.
     knowledge: Text,
-    /// Whether a message had taken it there.
+    /// Whether a message had brought the value to the node.
     was_known: bool,
     is_own_answer: bool,
 }
@@ -93,17 +93,17 @@ pub(super) struct Sent<'a> {
     pub(super) dest: &'a NodeId,
     pub(super) text: &'a str,
     pub(super) body: Option<&'a Map<String, Value>>,
-    /// For each value that is followed, how often the message carries it.
+    /// For each followed value, how often the message carries it.
     pub(super) copies: &'a [usize],
-    /// Whether the values matter now. Otherwise nothing is counted.
+    /// Whether values are being followed at this point. If not, no copies are counted.
     pub(super) is_within: bool,
     /// Whether it answers an open request.
     pub(super) is_answer: bool,
-    /// What it shows of the past, if it is an old answer of `seq-kv`.
+    /// An explanation, if it is a stale reply of `seq-kv`.
     pub(super) stale: Option<&'a Text>,
 }
 
-/// A message as a step quotes it. Of a long one about many keys, the part about the key of a value that is followed.
+/// The text of a message for a step. A long message about many keys is cut to the part about a followed value's key.
 fn focused<'a>(text: &'a str, spreads: &[Spread]) -> Cow<'a, str> {
     const HEAD_CHARS: usize = 30;
     const PART_CHARS: usize = QUOTE_CHARS - HEAD_CHARS - 4;
@@ -153,7 +153,8 @@ impl FollowedOperation {
         self.requests.iter().map(|request| request.message).chain(replies.map(|reply| reply.message))
     }
 
-    /// Whether an entry is the loss of its request or its reply, or, `with_exchange`, of what the node sent to others before it replied.
+    /// Whether an entry records the loss of the operation's request or reply. With `with_exchange`, also of a message
+    /// that the node sent to others before it replied.
     pub(super) fn is_lost_by(&self, record: &Record, with_exchange: bool) -> bool {
         let Entry::Dropped { message, .. } = &record.entry else { return false };
         let is_exchanged = |request: &Request| request.reply.is_none() && request.exchange.has_sent(*message);
@@ -171,7 +172,7 @@ impl FollowedOperation {
         self.steps.push(place.step(hosts, messages, text));
     }
 
-    /// Takes in an entry other than a message that is sent.
+    /// Processes any entry other than a sent message.
     pub(super) fn observe(&mut self, place: Place, record: &Record) {
         match &record.entry {
             Entry::Delivered { message } => self.delivered(place, *message),
@@ -187,7 +188,7 @@ impl FollowedOperation {
         }
     }
 
-    /// Adds what happens to the node that has the open request.
+    /// Adds a step for an event at the node that has the open request.
     fn happens(&mut self, place: Place, host: &NodeId, text: Text) {
         let is_asked = self.requests.last().is_some_and(|request| request.node == *host);
         if is_asked && self.completion.is_none() {
@@ -195,7 +196,7 @@ impl FollowedOperation {
         }
     }
 
-    /// Takes in a message.
+    /// Processes a sent message.
     pub(super) fn observe_message(&mut self, sent: &Sent<'_>, spreads: &[Spread]) {
         let Sent { place, message, src, dest, text, .. } = *sent;
         if self.is_request(place.sequence, src) {
@@ -241,8 +242,8 @@ impl FollowedOperation {
         }
     }
 
-    /// Whether a message of a client belongs to the operation: the very next entry after its beginning does, and later ones of the same client
-    /// until it completes.
+    /// Whether a client's message belongs to the operation. The entry right after the invocation does, and so do later
+    /// messages of the same client until the operation completes.
     fn is_request(&self, sequence: u64, src: &NodeId) -> bool {
         src.is_client()
             && self.completion.is_none()
@@ -252,7 +253,7 @@ impl FollowedOperation {
             }
     }
 
-    /// Takes in an operation, before the entry that holds it.
+    /// Processes an operation. Called before `observe` sees the entry that holds it.
     pub(super) fn observe_operation(&mut self, place: Place, operation: &Operation) {
         if operation.process != self.operation.process {
             return;
@@ -383,7 +384,7 @@ impl FollowedOperation {
         let open = self.requests.iter_mut().filter(|request| request.reply.is_none());
         open.for_each(|request| request.exchange.lost(message, reason));
         let mut replies = self.requests.iter_mut().filter_map(|request| request.reply.as_mut());
-        // Copies that come when the client has its reply, and is gone, are no loss.
+        // Dropped copies of a reply that the departed client already had do not count as a loss.
         if let Some(reply) = replies.find(|reply| reply.message == message) {
             reply.is_lost = true;
             let reason = excerpt(reason.as_bytes(), 80);
@@ -391,7 +392,7 @@ impl FollowedOperation {
         }
     }
 
-    /// The steps. `with_exchange`: with what the nodes sent to others between request and reply.
+    /// The steps. `with_exchange` includes the messages that nodes sent to others between request and reply.
     pub(super) fn steps(&self, with_exchange: bool) -> Vec<Step> {
         let mut steps: Vec<Step> =
             self.steps.iter().filter(|step| with_exchange || !step.is_minor).cloned().collect();
@@ -414,7 +415,8 @@ impl FollowedOperation {
         self.left_out
     }
 
-    /// The gaps that explain something: the trail of a value says more about a node that never got it, unless it ends with the reply.
+    /// The gaps worth reporting. A node that never got a value is better explained by the value's own trail, unless
+    /// that trail ends with the reply.
     fn gaps<'a>(&'a self, spreads: &'a [Spread]) -> impl Iterator<Item = &'a Gap> {
         self.gaps.iter().filter(|gap| {
             let spread = &spreads[gap.value];
@@ -427,22 +429,22 @@ impl FollowedOperation {
         self.gaps(spreads).any(|gap| gap.node == *node)
     }
 
-    /// Whether a fact says that a reply lacked the value with this number.
+    /// Whether a conclusion says that a reply lacked the value with this index.
     pub(super) fn explains(&self, spreads: &[Spread], value: usize) -> bool {
         self.gaps(spreads).any(|gap| gap.value == value)
     }
 
-    /// Whether a reply lacked the value with this number, though its node had got that.
+    /// Whether a reply lacked the value with this index, although its node had received it.
     pub(super) fn shows_drop_of(&self, spreads: &[Spread], value: usize) -> bool {
         self.gaps(spreads).any(|gap| gap.value == value && gap.was_known)
     }
 
-    /// Whether it is the one that begins with this index.
+    /// Whether the operation's invocation has this index.
     pub(super) fn begins_at(&self, index: u64) -> bool {
         self.operation.index == index
     }
 
-    /// The node that answered it, when that got the request, and when it answered.
+    /// The node that answered, when the request was sent, and when the node answered.
     pub(super) fn answered(&self) -> Option<(&NodeId, Time, Time)> {
         let mut requests = self.requests.iter().rev();
         requests.find_map(|request| Some((&request.node, request.sent, request.reply.as_ref()?.time)))

@@ -1,4 +1,4 @@
-//! Messages that a node got more than once. A counter that adds what each of them says counts twice.
+//! Messages that a node got more than once. A counter that adds every copy counts twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,23 +14,23 @@ use crate::text::count;
 /// How many messages are remembered.
 const MAX_MESSAGES: usize = 100_000;
 
-/// What nodes tell each other, and when it arrived.
+/// The messages between nodes, and when they arrived.
 #[derive(Default)]
 pub(super) struct Repeats {
-    /// By the number of the message. A fault may deliver one several times.
+    /// Contents by message number. A fault may deliver a message several times.
     sent: BTreeMap<u64, Content>,
     arrivals: BTreeMap<Content, Vec<Time>>,
-    /// The same by the number of the message.
+    /// Arrival times by message number.
     deliveries: BTreeMap<u64, Vec<Time>>,
     /// Requests by sender, receiver and `msg_id`.
     requests: BTreeMap<(NodeId, NodeId, String), u64>,
-    /// The requests without a reply that arrived. Their senders may send them again.
+    /// The requests for which no reply has arrived. Their senders may resend them.
     unconfirmed: BTreeSet<u64>,
-    /// Replies under way, with the number of the request.
+    /// Replies in flight, with the number of their request.
     replies: BTreeMap<u64, u64>,
 }
 
-/// What a message says, apart from the ids of the protocol. A resent request differs from the first one only in these.
+/// A message without `msg_id`, the only field in which a resent request differs from the original.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Content {
     src: NodeId,
@@ -39,7 +39,7 @@ struct Content {
 }
 
 impl Repeats {
-    /// Takes in an entry about a message from one of these nodes to another.
+    /// Processes an entry about a message between two of `nodes`.
     pub(super) fn observe(&mut self, record: &Record, time: Time, nodes: &[NodeId]) {
         match &record.entry {
             Entry::Sent { message, src, dest, body, .. }
@@ -70,7 +70,7 @@ impl Repeats {
         }
     }
 
-    /// What a node got more than once, if the numbers in the further copies add up to this.
+    /// Reports the messages that `node` got more than once, if the numbers in the extra copies add up to `amount`.
     pub(super) fn that_make(&self, amount: i128, node: &NodeId) -> Option<Text> {
         let is_repeated =
             |(content, times): &(&Content, &Vec<Time>)| content.dest == *node && times.len() > 1;
@@ -101,8 +101,8 @@ impl Repeats {
         ))
     }
 
-    /// The same where different additions have equal messages, so that only replies show what was sent again: a request whose reply was lost
-    /// arrives once more.
+    /// Like `that_make`, for the case that different additions have identical messages. Then only the replies reveal a
+    /// resend: a request whose reply was lost arrives again.
     pub(super) fn without_ids_that_make(&self, amount: i128, node: &NodeId) -> Option<Text> {
         let copies = self.deliveries.iter().filter_map(|(message, times)| {
             let content = self.sent.get(message).filter(|content| content.dest == *node)?;
@@ -159,7 +159,7 @@ fn numbers(body: &str) -> Vec<(String, i128)> {
 mod tests {
     use super::*;
 
-    /// Messages from n1 to n2 and n3, each delivered as often as this says, one a second.
+    /// Messages from n1 to n2 and n3, each delivered the given number of times, one a second.
     fn repeats(messages: &[(&str, &str, u64)]) -> Repeats {
         let mut repeats = Repeats::default();
         let nodes = ["n1", "n2", "n3"].map(NodeId::from);

@@ -10,18 +10,18 @@ use super::stored::is_store;
 /// How many are remembered.
 const MAX_REQUESTS: usize = 100_000;
 
-/// The open requests, by who asks and their ids.
+/// The open requests, by sender and `msg_id`.
 #[derive(Default)]
 pub(super) struct OpenRequests(BTreeMap<(NodeId, String), Request>);
 
-/// A request, and who was asked.
+/// A request and its receiver.
 pub(super) struct Request {
     node: NodeId,
     pub(super) body: Map<String, Value>,
 }
 
 impl OpenRequests {
-    /// Takes in a message. Returns the request that it answers.
+    /// Processes a message. Returns the request that it answers, if any.
     pub(super) fn observe(
         &mut self,
         src: &NodeId,

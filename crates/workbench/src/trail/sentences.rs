@@ -1,4 +1,4 @@
-//! What the sentences of a trail are made of.
+//! Shared helpers for the wording of trails.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(crate) fn name(host: &NodeId) -> Piece {
     Piece::Node { node: host.to_string(), text: escape(host.as_str()).into_owned() }
 }
 
-/// `n1`, `n1 and n2`, `n1, n2 and n3`; of more than eight the rest is counted.
+/// `n1`, `n1 and n2`, `n1, n2 and n3`; a list of more than eight ends in a count.
 pub(super) fn names<'a>(hosts: impl IntoIterator<Item = &'a NodeId>) -> Text {
     let mut names: Vec<Text> = hosts.into_iter().map(|host| name(host).into()).collect();
     if names.len() > MAX_LISTED {

@@ -1,4 +1,4 @@
-//! Answers of `seq-kv` from the past: the service may show an old state, and the total of a counter is then too small.
+//! Stale replies of `seq-kv`. The service may return an old state, which makes a counter's total too small.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,18 +20,18 @@ pub(super) struct SeqKv(BTreeMap<String, Register>);
 
 #[derive(Default)]
 struct Register {
-    /// The newest value, and since when it is. None where that can't be told.
+    /// The newest value, and when it was written. `None` if unknown.
     newest: Option<(Value, Time)>,
     former: VecDeque<Value>,
 }
 
-/// Whether a message is a request to the service or an answer of it.
+/// Whether a message is a request to the service or a reply from it.
 pub(super) fn concerns(src: &NodeId, dest: &NodeId) -> bool {
     src.as_str() == NAME || dest.as_str() == NAME
 }
 
 impl SeqKv {
-    /// Takes in the answer to a request. Returns what it shows of the past, if it does.
+    /// Processes the reply to a request. Returns an explanation if the reply is stale.
     pub(super) fn observe(
         &mut self,
         time: Time,
@@ -44,7 +44,7 @@ impl SeqKv {
         let field = |name: &str| request.get(name).cloned().unwrap_or_default();
         let shown = match body.get("type")?.as_str()? {
             "read_ok" => Some(body.get("value").cloned().unwrap_or_default()),
-            // An operation that changes nothing may act on the past, too.
+            // An operation that changes nothing may also act on a stale state.
             "cas_ok" if field("from") == field("to") => Some(field("from")),
             "cas_ok" => {
                 register.set(time, field("to"));
@@ -84,7 +84,8 @@ impl Register {
         }
     }
 
-    /// A write of a value that was there before may have met a state of the past, in which it changed nothing.
+    /// Records a write. Writing a former value may have been a no-op on a stale state, so the newest value becomes
+    /// unknown.
     fn write(&mut self, time: Time, value: Value) {
         let is_newest = self.newest.as_ref().is_some_and(|(newest, _)| *newest == value);
         if self.former.contains(&value) {
@@ -101,7 +102,7 @@ mod tests {
 
     use super::*;
 
-    /// What the answers to these requests show of the past: each request with its answer, one a second.
+    /// The stale replies among these pairs of request and reply, which come one a second.
     fn stale(exchanges: &[(Value, Value)]) -> Vec<String> {
         let mut service = SeqKv::default();
         let (node, name) = (NodeId::from("n1"), NodeId::from(NAME));
@@ -131,7 +132,7 @@ mod tests {
             ]
         );
         assert_eq!(stale(&[missing, read(1)]), [""; 0]);
-        // The advice of many blogs, "to get the newest": it changes nothing, so it may act on the past.
+        // Many blogs advise this to get the newest value. But it changes nothing, so it may act on a stale state.
         let found = stale(&[cas(0, 3), cas(3, 5), cas(3, 3)]);
         assert_eq!(found, [r#" it showed 3 under key "x" and the newest value was 5"#]);
     }

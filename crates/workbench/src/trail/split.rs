@@ -1,4 +1,4 @@
-//! A compare-and-set that a node makes of a read and a write in a service: another write can come in between, and is lost.
+//! A compare-and-set that a node implements as a read and a write in a service. Another write in between is lost.
 
 use glomers_check::{Text, text};
 use serde_json::Value;
@@ -9,7 +9,8 @@ use super::{
     stored::Overwrite,
 };
 
-/// That a node carried out a compare-and-set by a write over another value than the expected one, if no other open request can be the reason.
+/// Reports that a node implemented a compare-and-set as a write, which overwrote a value other than the expected one.
+/// `None` if another open request could have caused the write.
 pub(super) fn split_cas(requests: &OpenRequests, overwrite: &Overwrite) -> Option<Text> {
     let Overwrite { at, service, key, node, written, lost, .. } = overwrite;
     let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);

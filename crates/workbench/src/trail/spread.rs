@@ -1,7 +1,7 @@
 //! How a value spread through a run: which messages carried it, what became of them, which nodes had it, and which lost it in a crash.
 //!
 //! - `steps`: its messages in order.
-//! - `conclusions`: what follows from that.
+//! - `conclusions`: the conclusions drawn from them.
 
 mod conclusions;
 mod steps;
@@ -19,20 +19,20 @@ use serde_json::{Map, Value};
 
 use super::{Place, Step, sentences::name, stored::Overwrite, value::CarriedValue};
 
-/// How many transfers are kept apart; further ones are counted.
+/// The maximum number of transfers that are recorded. Further ones are only counted.
 const MAX_TRANSFERS: usize = 2_000;
 /// How many messages a transfer names.
 const MAX_MESSAGES: usize = 16;
 /// How many messages with the value are followed at a time.
 const MAX_IN_FLIGHT: usize = 10_000;
-/// Of how many messages without the value the type is read.
+/// The maximum number of messages without the value whose type is parsed.
 const MAX_OTHERS: usize = 100_000;
 
-/// From where to where messages carry the value. All replies of a node to clients have one route.
+/// The sender and receiver of messages that carry the value. All replies of a node to clients share one route.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Route {
     src: NodeId,
-    /// None for clients.
+    /// `None` for clients.
     dest: Option<NodeId>,
     /// The type of the messages.
     kind: String,
@@ -84,7 +84,7 @@ struct Crash {
     is_restarted: bool,
 }
 
-/// The first request that took the value to a node.
+/// The first request that brought the value to a node.
 struct Handling {
     from: NodeId,
     id: String,
@@ -107,7 +107,7 @@ type RequestId = (NodeId, NodeId, String);
 #[derive(Default)]
 pub(super) struct Spread {
     value: CarriedValue,
-    /// How sentences call it: `7`, or `value 7` where there are several or it has a key.
+    /// Its name in sentences: `7`, or `value 7` if there are several values or it has a key.
     name: String,
     /// Whether it is followed only up to a reply that lacks it, so that nothing is known of the time after that.
     pub(super) ends_with_reply: bool,
@@ -152,7 +152,8 @@ impl Spread {
         self.value.key_text()
     }
 
-    /// Takes in an entry. `body`: of a message that is sent, its body. Returns how often the message carries the value.
+    /// Processes an entry. `body` is the parsed body if the entry is a sent message. Returns how often the message
+    /// carries the value.
     pub(super) fn observe(
         &mut self,
         place: Place,
@@ -207,12 +208,12 @@ impl Spread {
         !self.transfers.is_empty()
     }
 
-    /// Whether a write to a service took it out of a list or an object.
+    /// Whether a write to a service removed the value from a list or an object.
     pub(super) fn is_removed_by(&self, overwrite: &Overwrite) -> bool {
         (overwrite.lost.is_array() || overwrite.lost.is_object()) && self.is_replaced_by(overwrite)
     }
 
-    /// Whether a write to a service replaced it, or what held it.
+    /// Whether a write to a service replaced the value, or a collection that held it.
     pub(super) fn is_replaced_by(&self, Overwrite { key, written, lost, .. }: &Overwrite) -> bool {
         let has_it = |value: &Value| {
             let entry = [("key", key), ("value", value)].map(|(name, part)| (name.to_owned(), part.clone()));
@@ -261,7 +262,8 @@ impl Spread {
             || (self.value.has_key() && self.value.key_may_be_in(body))
     }
 
-    /// Remembers that a node sends another one messages of a type. Values with a key are read and written at one node, and need not spread.
+    /// Records the type of a message between nodes that lacks the value. Skips values with a key: they are read and
+    /// written at one node, and need not spread.
     fn observe_other(&mut self, (src, dest): (&NodeId, &NodeId), body: &str) {
         let is_between_nodes = self.nodes.contains(src) && self.nodes.contains(dest);
         let matters = !self.value.has_key() && !self.ends_with_reply;
@@ -328,7 +330,7 @@ impl Spread {
         }
     }
 
-    /// Remembers how long each node was busy with the first request that took the value to it.
+    /// Remembers how long each node was busy with the first request that brought it the value.
     fn observe_handling(
         &mut self,
         time: Time,
@@ -398,7 +400,7 @@ impl Spread {
         }
     }
 
-    /// Notes that a node has it, from now on if it did not have it before.
+    /// Records that a node has the value. `since` applies only if the node did not have it already.
     fn hold(&mut self, node: &NodeId, since: Time) -> &mut Holder {
         self.ever.insert(node.clone());
         self.crashes.remove(node);
@@ -430,7 +432,7 @@ impl Spread {
                 }
             }
         }
-        // The node had not read a message that is dropped after its delivery.
+        // A message that is dropped after its delivery was never read by the node.
         if let (Some(time), Some(dest)) = (delivered, &route.dest)
             && self.holders.get(dest).is_some_and(|holder| holder.since == time)
         {

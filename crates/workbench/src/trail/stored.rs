@@ -1,4 +1,4 @@
-//! What nodes keep in the keys of a service, and writes over what another node had put there.
+//! The data that nodes keep in a service, and writes that overwrite another node's value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::sentences::{name, seconds, short};
 
-/// The services whose keys have one order of changes.
+/// The services in which the changes to a key are totally ordered.
 const SERVICES: [&str; 2] = ["lin-kv", "seq-kv"];
 
 /// The keys of the services, as their answers show them.
@@ -17,8 +17,8 @@ const SERVICES: [&str; 2] = ["lin-kv", "seq-kv"];
 pub(super) struct Stored {
     /// By service and key.
     keys: BTreeMap<(NodeId, String), Key>,
-    /// The keys that a node has read, or compared and set. A write to any other key makes no total wrong: nodes write such a key so that `seq-kv`
-    /// shows them its newest state.
+    /// The keys that a node has read or used in a compare-and-set. Writes to other keys can't make a total wrong: nodes
+    /// write them only to make `seq-kv` return its newest state.
     read: BTreeSet<(NodeId, String)>,
 }
 
@@ -34,7 +34,7 @@ struct Key {
     changes: BTreeMap<NodeId, i128>,
 }
 
-/// A node wrote over what was there.
+/// A write that replaced an existing value.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Overwrite {
     pub(super) at: Time,
@@ -44,17 +44,17 @@ pub(super) struct Overwrite {
     pub(super) written: Value,
     pub(super) other: NodeId,
     pub(super) lost: Value,
-    /// Whether another node had put that there, and this one had not read it.
+    /// Whether another node had written the old value, and this node had not read it.
     pub(super) is_unread: bool,
 }
 
-/// Whether a host is such a service.
+/// Whether a host is one of `SERVICES`.
 pub(super) fn is_store(host: &NodeId) -> bool {
     SERVICES.contains(&host.as_str())
 }
 
 impl Overwrite {
-    /// That it removed a value.
+    /// Reports that this write removed `value`.
     pub(super) fn removal_of(&self, value: &str) -> Text {
         let Self { at, service, key, node, other, is_unread, .. } = self;
         let unread = if *is_unread { ", without having read it" } else { "" };
@@ -68,7 +68,7 @@ impl Overwrite {
         )
     }
 
-    /// That it wrote over what the node had not read, as the first of this many.
+    /// Reports that this write replaced a value that its node had not read, as the first of `times` such writes.
     pub(super) fn unread(&self, times: u64) -> Text {
         let Self { at, service, key, node, written, other, lost, .. } = self;
         let value = |value: &Value| Piece::Value { value: short(value) };
@@ -87,7 +87,7 @@ impl Overwrite {
 }
 
 impl Stored {
-    /// Takes in a request of a node to a service.
+    /// Processes a node's request to a service.
     pub(super) fn observe_request(&mut self, service: &NodeId, request: &Map<String, Value>) {
         if let Some(key) = request.get("key")
             && request.get("type").is_some_and(|kind| kind != "write")
@@ -96,7 +96,7 @@ impl Stored {
         }
     }
 
-    /// Takes in the answer to a request. Returns the write over another value that it confirms, if it does.
+    /// Processes the reply to a request. Returns the overwrite that it confirms, if any.
     pub(super) fn observe(
         &mut self,
         time: Time,
@@ -172,7 +172,7 @@ impl Stored {
         numbers.map(i128::from).reduce(|sum, number| sum + number)
     }
 
-    /// The keys with a number, where there are several: the service, the key and the number.
+    /// The service, key and value of each key that holds a number. Empty unless there are several.
     pub(super) fn numbers(&self) -> Vec<(&NodeId, &str, &Value)> {
         let all = self.keys.iter().map(|((service, name), key)| (service, name.as_str(), &key.value));
         let numbers: Vec<_> = all.filter(|(_, _, value)| value.is_i64()).collect();

@@ -15,9 +15,9 @@ const MAX_OPERATIONS: usize = 6;
 
 /// An operation that is followed, and the index by which sentences name it.
 pub(super) struct NamedOperation {
-    /// Its beginning.
+    /// Its invocation.
     pub(super) begin: Operation,
-    /// That of its beginning or that of its end.
+    /// The index of its invocation or of its completion.
     pub(super) index: u64,
 }
 
@@ -29,7 +29,7 @@ pub(super) struct Subjects {
     pub(super) node: Option<String>,
     /// Index of a counter read; the additions before it are collected.
     pub(super) counter_read: Option<u64>,
-    /// Where values can repeat: the indices of the operations between which messages with the values matter.
+    /// If values can repeat: the range of history indices in which messages with the values matter.
     pub(super) window: Option<(u64, u64)>,
     /// The index of a write that failed, and that of the read which returned what it wrote.
     pub(super) denied: Option<(u64, u64)>,
@@ -48,7 +48,8 @@ impl Subjects {
         Self { operations: operations.collect(), ..Self::default() }
     }
 
-    /// What a finding names. For a read that fits in no order, also the write that it should have seen and the value that it returned.
+    /// The subjects that a finding names. For a nonlinearizable read, also the write that it should have seen and the
+    /// value that it returned.
     pub(super) fn finding(records: impl IntoIterator<Item = Record>, finding: &Finding) -> Self {
         let mut subjects = finding.subjects.clone();
         // No message carries the absence of a value.
@@ -132,13 +133,14 @@ impl NamedOperation {
 /// Operations of a journal.
 #[derive(Default)]
 struct Found {
-    /// The beginnings and ends, by the index of the beginning.
+    /// Invocations and completions, by the index of the invocation.
     operations: BTreeMap<u64, (Operation, Option<Operation>)>,
-    /// Before the last of them began, the latest acknowledged write of its key, where there are keys and writes.
+    /// The latest write of the last operation's key that was acknowledged before that operation began, if any.
     latest_write: Option<(Operation, Option<Operation>)>,
-    /// When each value of each key was written, by the indices of the beginnings.
+    /// For each key and value, the invocation indices of its writes.
     writes: BTreeMap<(Value, Value), Vec<u64>>,
-    /// The last write of each value of each key that failed, though not for what it met, up to the last wanted operation.
+    /// For each key and value, the last write that failed other than by an ordinary refusal, up to the last wanted
+    /// operation.
     denied: BTreeMap<(Value, Value), (Operation, Operation)>,
     /// Whether something is added to a counter.
     has_additions: bool,
@@ -155,7 +157,8 @@ impl Found {
         is_late.then(|| (begin.clone(), end.clone()))
     }
 
-    /// Whether an open operation writes what the last of the operations read. How it ends may explain that.
+    /// Whether an open operation writes the value that the last of the operations read. Its outcome may explain the
+    /// read.
     fn awaits(&self, open: &BTreeMap<Process, Operation>) -> bool {
         let Some((read, end)) = self.operations.values().next_back() else { return false };
         let Some(shown) = shown(read, end.as_ref()) else { return false };
@@ -208,7 +211,8 @@ impl Found {
         found
     }
 
-    /// Whether the rest of a long journal need not be read. A read that returns a number may be one of a counter; a later addition shows it.
+    /// Whether the rest of the journal can be skipped. A read that returns a number may be a counter read, which only a
+    /// later addition would reveal.
     fn is_complete(&self) -> bool {
         self.operations.values().all(|(begin, end)| {
             end.as_ref()

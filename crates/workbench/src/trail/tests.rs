@@ -42,9 +42,9 @@ messages! {
 /// What a node does with a message that it was given.
 #[derive(Clone, Copy, PartialEq)]
 enum Habit {
-    /// Tells nobody.
+    /// Does not forward it.
     Keeps,
-    /// Tells each peer once.
+    /// Sends it to each peer once.
     TellsOnce,
 }
 

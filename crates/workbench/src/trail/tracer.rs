@@ -1,4 +1,4 @@
-//! Reads the journal once, and puts all steps in the order of time.
+//! Reads the journal once, and sorts all steps by time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,7 @@ use crate::run::operation_record;
 
 /// How many entries may come before the first operation.
 const MAX_EARLY: usize = 100_000;
-/// How many conclusions there are at most.
+/// The maximum number of conclusions.
 const MAX_CONCLUSIONS: usize = 10;
 /// How many messages without a value have steps.
 const MAX_REMARKS: usize = 4;
@@ -42,7 +42,7 @@ const MAX_FAULTS: usize = 4;
 pub(super) fn trace(records: impl IntoIterator<Item = Record>, subjects: Subjects) -> Trail {
     let subject = name_of(&subjects);
     let mut tracer = Tracer::new(subjects);
-    // The first operation shows how the history counts time. Entries before it wait until then.
+    // The first operation gives the origin of the history's clock. Buffer earlier entries until then.
     let mut records = records.into_iter();
     let mut early = Vec::new();
     while !tracer.origin.is_known()
@@ -90,14 +90,15 @@ struct Tracer {
     requests: OpenRequests,
     seq_kv: SeqKv,
     stored: Stored,
-    /// The first write to a service that removed a value, by the number of the value.
+    /// The first write to a service that removed a value, by the index of the value.
     removals: BTreeMap<usize, Overwrite>,
-    /// That a compare-and-set removed one of the values though it expected another.
+    /// The report of a compare-and-set that overwrote one of the values although it expected another.
     split: Option<Text>,
     /// See [`Subjects::denied`].
     denied: Option<(u64, u64)>,
     nodes: BTreeSet<NodeId>,
-    /// Messages between nodes that hold the key of a value and nothing else, such as `forget`: the last of each type and sender to each node.
+    /// Messages between nodes that hold the key of a value and nothing else, such as `forget`. Keeps the last for each
+    /// receiver, sender and type.
     remarks: BTreeMap<(NodeId, NodeId, String), Step>,
     faults: BTreeMap<u64, Fault>,
     /// See [`Subjects::window`].
@@ -161,7 +162,7 @@ impl Tracer {
         }
     }
 
-    /// Whether the rest of a long journal need not be read.
+    /// Whether the rest of the journal can be skipped.
     fn is_over(&self) -> bool {
         self.is_past && self.node.is_none() && !self.operations.iter().any(FollowedOperation::is_open)
     }
@@ -183,7 +184,7 @@ impl Tracer {
         }
         if let Entry::Sent { message, src, dest, body: text, .. } = &record.entry {
             let (body, copies) = (body.as_ref(), &copies[..]);
-            // The requests of the read itself count, too: they show what a total is made of.
+            // Include the requests of the read itself: they show which keys make up the total.
             if let Some(body) = body.filter(|_| self.additions.is_some() && is_store(dest)) {
                 self.stored.observe_request(dest, body);
             }
@@ -219,7 +220,7 @@ impl Tracer {
         }
     }
 
-    /// Whether a message says what nodes keep in a service, while that matters.
+    /// Whether a message goes to or comes from a store, at a time when the stored data matters.
     fn keeps_stored(&self, src: &NodeId, dest: &NodeId) -> bool {
         let matters = match &self.additions {
             Some(additions) => !additions.is_over(),
@@ -248,7 +249,7 @@ impl Tracer {
         }
     }
 
-    /// Takes in a message that carries none of the values.
+    /// Processes a message that carries none of the values.
     fn observe_remark(
         &mut self,
         place: Place,
@@ -267,7 +268,7 @@ impl Tracer {
         }
     }
 
-    /// What nodes had been told about a key before they replied without its value.
+    /// The messages about a key that nodes received before they replied without its value.
     fn remarks(&self) -> impl Iterator<Item = Step> {
         let is_gap =
             |node: &NodeId| self.operations.iter().any(|operation| operation.has_gap_at(&self.spreads, node));
@@ -275,7 +276,7 @@ impl Tracer {
         remarks.map(|(_, step)| step.clone()).take(MAX_REMARKS)
     }
 
-    /// The body of a message that is sent, if it can matter to the trail.
+    /// The parsed body of a sent message, if it can matter to the trail.
     fn body_of(&self, record: &Record) -> Option<Map<String, Value>> {
         let Entry::Sent { body, src, dest, .. } = &record.entry else { return None };
         let is_of_client = src.is_client() || dest.is_client() || seq_kv::concerns(src, dest);
@@ -320,7 +321,8 @@ impl Tracer {
     fn finish(self, subject: String) -> Trail {
         let conclusions = self.conclusions();
         let shown: BTreeSet<u64> = self.operations.iter().flat_map(FollowedOperation::messages).collect();
-        // The nodes' internal messages matter if no value is followed, or if they are what a node made the value of, such as a number in a service.
+        // Show the nodes' internal messages if no value is followed, or if a node derived the value from them, such as
+        // from a number in a service.
         let with_exchange = self.spreads.iter().all(Spread::is_made);
         let mut steps: Vec<Step> =
             self.operations.iter().flat_map(|operation| operation.steps(with_exchange)).collect();
@@ -335,9 +337,9 @@ impl Tracer {
         Trail::new(subject, steps, left_out, conclusions)
     }
 
-    /// What follows from the steps.
+    /// The conclusions drawn from the steps.
     fn conclusions(&self) -> Vec<Text> {
-        // Which node knew the value says nothing where a service holds it.
+        // If a service holds the value, it is irrelevant which node knew it.
         if let Some(split) = &self.split {
             return vec![split.clone()];
         }
@@ -355,7 +357,7 @@ impl Tracer {
         let removals = self.removals.iter();
         let mut conclusions: Vec<Text> =
             removals.map(|(number, overwrite)| overwrite.removal_of(self.spreads[*number].name())).collect();
-        // What happens to a register says more of an overlap by its requests.
+        // For a register, the requests explain an overlap better.
         conclusions.extend(self.pairs().find_map(|(one, other)| one.overlap(other)));
         conclusions.extend(self.pairs().find_map(|(one, other)| one.overtaking(other)));
         conclusions.extend(self.operations.iter().flat_map(|operation| operation.conclusions(&self.spreads)));
@@ -369,7 +371,8 @@ impl Tracer {
         conclusions
     }
 
-    /// A write that failed, though its node had sent the value on to where the read found it. Otherwise the read may be an old one.
+    /// Reports a failed write whose node had forwarded the value to where the read found it. Without that evidence, the
+    /// read may just be stale.
     fn denial(&self) -> Option<Text> {
         let (write, read) = self.denied?;
         let answered =
@@ -388,19 +391,19 @@ impl Tracer {
         })
     }
 
-    /// A transaction that read what a failed one had written.
+    /// Reports a transaction that read a failed transaction's write.
     fn read_of_failed(&self) -> Option<Text> {
         let ([value], [one, other]) = (&self.spreads[..], &self.operations[..]) else { return None };
         one.read_of_failed(other, value.name()).or_else(|| other.read_of_failed(one, value.name()))
     }
 
-    /// Each value with each of those after it.
+    /// All unordered pairs of values.
     fn pairs(&self) -> impl Iterator<Item = (&Spread, &Spread)> {
         let values = self.spreads.iter().enumerate();
         values.flat_map(move |(place, one)| self.spreads[place + 1..].iter().map(move |other| (one, other)))
     }
 
-    /// When the last of the faults that lost a message had ended; none if one lasted.
+    /// When the last fault that lost a message ended. `None` if one of them never ended.
     fn healed(&self) -> Option<Time> {
         let faults = self.faults.values().filter(|fault| fault.matters);
         let ends: Option<Vec<Time>> = faults.map(|fault| Some(fault.ended?.time)).collect();

@@ -8,13 +8,13 @@ use serde_json::{Map, Value};
 
 /// How much of a value its name shows, in characters.
 const NAME_CHARS: usize = 60;
-/// Keys of bodies under which a number is a value, whatever stands beside it.
+/// Fields in which a number is always a value, whatever else the body holds.
 const VALUES: [&str; 5] = ["data", "element", "message", "msg", "value"];
-/// Of how many names of fields it is remembered what stands under them.
+/// The maximum number of field names whose meaning is remembered.
 const MAX_FIELDS: usize = 1_000;
-/// Keys of bodies under which there are offsets of a log, or what a compare-and-set expects to find: no values that are replicated.
+/// Fields that hold log offsets or the expected value of a compare-and-set, and so no replicated values.
 const NO_VALUES: [&str; 3] = ["offset", "offsets", "from"];
-/// Keys of bodies under which a number counts something: 11 under `size` is not the element 11.
+/// Fields in which a number is a count: 11 under `size` is not the element 11.
 const COUNTS: [&str; 16] = [
     "clock",
     "count",
@@ -40,20 +40,20 @@ pub struct CarriedValue {
     key: Option<Value>,
     key_text: String,
     value: Value,
-    /// The value as a text, which a key of an object may be.
+    /// The value as text, the form that it has as the key of an object.
     text: String,
-    /// For the names of fields that held a number, whether it counts something; see [`CarriedValue::learn`].
+    /// For each field that held a number, whether the number is a count; see [`CarriedValue::learn`].
     counts: BTreeMap<String, bool>,
 }
 
 impl CarriedValue {
-    /// A value, or what has it as its text.
+    /// A value without a key. It also matches its own text.
     pub fn new(value: &glomers_check::Value) -> Self {
         Self::of(&Subject { key: None, value: value.clone() })
     }
 
-    /// Whether a body, apart from the protocol's own keys, holds an equal JSON value or a key of its text. False for what is no object.
-    /// Parses only bodies in whose text it may be.
+    /// Whether a body, apart from the protocol's own keys, holds an equal JSON value or a key with the value's text.
+    /// `false` if the body is not an object. Parses the body only if its text may contain the value.
     pub fn is_in(&self, body: &str) -> bool {
         self.may_be_in(body) && serde_json::from_str(body).is_ok_and(|body| self.count_in(&body, false) > 0)
     }
@@ -71,8 +71,8 @@ impl CarriedValue {
         Self { key_text, text: text(&value), key, value, counts: BTreeMap::new() }
     }
 
-    /// Learns from a message which fields hold no values: in `{"batch":1,"messages":[5,6]}` the values are in the list, and the number beside it counts
-    /// something. Fields that clients use hold values.
+    /// Learns from a message which fields hold no values. In `{"batch":1,"messages":[5,6]}` the values are in the list,
+    /// so the number beside it is a count. Fields that clients use always hold values.
     pub(super) fn learn(&mut self, body: &Map<String, Value>, is_of_client: bool) {
         let is_list =
             |value: &Value| value.as_array().and_then(|items| items.first()).is_some_and(Value::is_number);
@@ -93,7 +93,7 @@ impl CarriedValue {
         excerpt(self.text.as_bytes(), NAME_CHARS)
     }
 
-    /// Whether it is an integer of 2^53 or more: of these a floating-point number holds only some, and rounds the others to them.
+    /// Whether it is an integer of magnitude 2^53 or more, which a floating-point number may round.
     pub(super) fn is_inexact(&self) -> bool {
         const FIRST: u64 = 1 << 53;
         self.value.as_i64().map(i64::unsigned_abs).or(self.value.as_u64()).is_some_and(|value| value >= FIRST)
@@ -110,7 +110,7 @@ impl CarriedValue {
         }
     }
 
-    /// Whether a body may carry it, by its text: rules most messages out, unless they have escapes.
+    /// A cheap test on the text of a body that rules out most messages. A body with escapes always passes.
     pub(super) fn may_be_in(&self, body: &str) -> bool {
         // A list or an object may be written with spaces.
         body.contains('\\') || self.value.is_array() || self.value.is_object() || body.contains(&self.text)
@@ -188,7 +188,7 @@ impl CarriedValue {
         key: &Value,
     ) -> usize {
         let values = entries.filter(|(name, _)| !NO_VALUES.contains(&name.as_str()));
-        // A number under a number, as in `{"3": 10}`, is the value of another key.
+        // A number under a numeric key, as in `{"3": 10}`, is the value of another key.
         let may_name_key = |name: &str| !COUNTS.contains(&name) && name.parse::<i64>().is_err();
         let is_key_field =
             |(name, value): &(&String, &Value)| may_name_key(name) && is_equal(value, key, &self.key_text);
@@ -211,7 +211,7 @@ impl CarriedValue {
         match whole {
             Value::Array(items) => {
                 match &items[..] {
-                    // A step of a transaction.
+                    // A micro-operation of a transaction.
                     [Value::String(_), at, value] if is_equal(at, key, &self.key_text) => self.count(value),
                     _ => items.iter().map(|item| self.count_below(item, key)).sum(),
                 }
@@ -221,7 +221,7 @@ impl CarriedValue {
         }
     }
 
-    /// What stands under a key is a value, a list of values, or a log: pairs of a place and a value.
+    /// Counts the value in the contents of a key: a value, a list of values, or a log of offset-value pairs.
     fn count_in_log(&self, whole: &Value) -> usize {
         let pair = |item: &Value| match item.as_array().map(Vec::as_slice) {
             Some([place, value]) if place.is_u64() => Some(self.count(value)),
@@ -246,7 +246,7 @@ impl CarriedValue {
     }
 }
 
-/// Whether a JSON value is another, the same number, or its text.
+/// Whether `one` equals `other` as JSON, as a number, or as its text.
 fn is_equal(one: &Value, other: &Value, text_of_other: &str) -> bool {
     one == other
         || match one {

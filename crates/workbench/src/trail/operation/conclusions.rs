@@ -1,4 +1,4 @@
-//! What follows from an operation's requests and replies.
+//! The conclusions drawn from an operation's requests and replies.
 
 use glomers_check::{OperationKind, Piece, Text, text};
 
@@ -23,7 +23,7 @@ impl FollowedOperation {
         conclusions
     }
 
-    /// That this transaction read a value that another one had written, which failed.
+    /// Reports that this transaction read a value written by a failed transaction.
     pub(in super::super) fn read_of_failed(&self, write: &Self, value: &str) -> Option<Text> {
         let ended = |operation: &Self, kind| {
             let end = operation.completion.as_ref().map(|(_, end)| end.kind);
@@ -49,7 +49,7 @@ impl FollowedOperation {
         if self.is_marked { Piece::operation(self.index).into() } else { "it".into() }
     }
 
-    /// That a reply lacked a value, and why.
+    /// Reports that a reply lacked a value, and why.
     fn lacked(&self, gap: &Gap, value: &str) -> Text {
         let knowing = if READS.contains(&self.operation.f.as_str()) { "" } else { "knowing " };
         let alone = if gap.is_own_answer { ", and it asked no other node" } else { "" };
@@ -62,7 +62,7 @@ impl FollowedOperation {
         )
     }
 
-    /// Why a request got no reply that counted; none if it got one.
+    /// Why a request got no usable reply. `None` if it got one.
     fn unanswered(&self, request: &Request) -> Option<Text> {
         let Request { node, reply, misdirected, .. } = request;
         let (node, ended) = (name(node), self.completion.as_ref().map(|(time, _)| *time));

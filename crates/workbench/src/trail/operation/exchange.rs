@@ -26,7 +26,7 @@ pub(super) struct Exchange {
     received: Counts,
     /// Of those sent, how many were lost, and why the first was.
     lost: BTreeMap<(String, NodeId), (u64, String)>,
-    /// What was sent and may yet be lost.
+    /// Sent messages that may yet be lost.
     in_flight: BTreeMap<u64, (String, NodeId)>,
     messages: Vec<u64>,
     first: Option<Place>,
@@ -76,7 +76,7 @@ impl Exchange {
         Some(self.first?.step([node], self.messages.iter().copied(), text).minor())
     }
 
-    /// `gossip to n1 [lost: partition], ack to n2 (3 times)`. What was lost is listed first.
+    /// `gossip to n1 [lost: partition], ack to n2 (3 times)`. Lost messages are listed first.
     fn kinds(&self, messages: &Counts, with: &str) -> Text {
         let lost_of = |route: &(String, NodeId)| self.lost.get(route).filter(|_| with == "to");
         let mut ordered: Vec<_> = messages.iter().collect();

@@ -1,4 +1,4 @@
-//! What follows from how a value spread: which nodes missed or lost it, and why.
+//! Conclusions about a value's spread: which nodes missed or lost it, and why.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,7 +31,7 @@ struct Losses {
     lost: BTreeMap<String, u64>,
 }
 
-/// Since when no message took a value to a node.
+/// Since when no message with the value was sent to a node.
 #[derive(PartialEq)]
 enum Silence {
     /// Since before the faults ended, at this time.
@@ -41,8 +41,9 @@ enum Silence {
 }
 
 impl Spread {
-    /// What follows. `is_explained`: whether another sentence says which reply lacked the value, and why. `is_dropped`: whether a node got the
-    /// value and replied without it. `healed`: when the faults that lost messages had ended.
+    /// The conclusions. `is_explained` is set if another sentence says which reply lacked the value, and why.
+    /// `is_dropped` is set if a node got the value and replied without it. `healed` is when the faults that lost
+    /// messages ended.
     pub(in super::super) fn conclusions(
         &self,
         is_explained: bool,
@@ -57,7 +58,7 @@ impl Spread {
             return vec![made];
         }
         let mut conclusions: Vec<Text> = self.acknowledged().into_iter().collect();
-        // The nodes that did not reply explain nothing about a reply.
+        // To explain a reply, the other nodes are irrelevant.
         if !(self.ends_with_reply && is_explained) {
             conclusions.extend(self.missed(healed));
         }
@@ -74,7 +75,7 @@ impl Spread {
         conclusions
     }
 
-    /// That a node got another value of the same key before it had answered for this one, or the other way round.
+    /// Reports a node that got one of two values of the same key before it had answered the request for the other.
     pub(in super::super) fn overlap(&self, other: &Self) -> Option<Text> {
         if self.ends_with_reply || !self.value.has_key() || !self.value.has_key_of(&other.value) {
             return None;
@@ -96,7 +97,7 @@ impl Spread {
         })
     }
 
-    /// That a node sent another one two values of the same key, and the second arrived first.
+    /// Reports that a node sent another node two values of the same key, and the second arrived first.
     pub(in super::super) fn overtaking(&self, other: &Self) -> Option<Text> {
         if !self.value.has_key() || !self.value.has_key_of(&other.value) {
             return None;
@@ -104,7 +105,7 @@ impl Spread {
         self.transfers.iter().find_map(|(route, one)| {
             let dest = route.dest.as_ref().filter(|dest| self.nodes.contains(*dest))?;
             let another = other.transfers.get(route)?;
-            // Of several messages it is not known which one arrived.
+            // With several messages, it is unknown which one arrived.
             if !self.nodes.contains(&route.src) || one.sent > 1 || another.sent > 1 {
                 return None;
             }
@@ -125,14 +126,14 @@ impl Spread {
         })
     }
 
-    /// Whether nodes made the value for themselves: no client gave it, and no node sent it to another.
+    /// Whether nodes generated the value themselves: no client supplied it, and no node sent it to another.
     pub(in super::super) fn is_made(&self) -> bool {
         !self.transfers.is_empty()
             && self.written.is_none()
             && !self.transfers.keys().any(|route| route.dest.is_some())
     }
 
-    /// Who made a value that no client gave. Nodes that make it for themselves need not send it to others.
+    /// Reports which nodes generated a value that no client supplied. Such a value need not be sent to other nodes.
     fn made(&self) -> Option<Text> {
         if !self.is_made() {
             return None;
@@ -170,7 +171,8 @@ impl Spread {
         })
     }
 
-    /// Matters where the value was lost, and where a key has one newest value.
+    /// Reports who had the value when it was acknowledged. Relevant if it was lost in a crash, or if it is a key's
+    /// value that some node never had.
     fn acknowledged(&self) -> Option<Text> {
         let is_everywhere = self.nodes.iter().all(|node| self.ever.contains(node));
         let matters = !self.crashes.is_empty() || (self.value.has_key() && !is_everywhere);
@@ -218,7 +220,8 @@ impl Spread {
         conclusions
     }
 
-    /// The first node that had the value and never sent it to some of these, though it sent them other messages of a type by which the value spread.
+    /// Reports the first node that had the value but never sent it to some nodes in `without`, although it sent them
+    /// messages of a type by which the value spread.
     fn withheld(&self, without: &[&NodeId]) -> Option<Text> {
         let took_it_there = |(route, transfer): &(&Route, &Transfer)| {
             let receiver = route.dest.as_ref().and_then(|dest| self.holders.get(dest));
@@ -250,7 +253,7 @@ impl Spread {
         })
     }
 
-    /// That messages took the value to these nodes, and all were lost.
+    /// Reports that messages with the value were sent to these nodes, but none arrived.
     fn not_received(&self, losses: &Losses, silence: &Silence, by: &[&NodeId]) -> Text {
         let (each, them): (Text, Text) = match by {
             [node] => (name(node).into(), name(node).into()),
@@ -265,7 +268,7 @@ impl Spread {
                 lost
             ),
             Silence::SinceFault(healed) => {
-                // Of several attempts, the last one shows when the sender gave up.
+                // With several attempts, the last one shows when the sender gave up.
                 let last = by.iter().map(|node| self.last_to(node)).max().filter(|_| losses.sent > 1);
                 let last = last.map_or_else(Text::default, |last| text!(", the last at {}", seconds(last)));
                 text!(
@@ -334,7 +337,8 @@ impl Spread {
         conclusions
     }
 
-    /// Whether a node keeps anything over a restart: how much of its last reply before it the first reply after it still returned.
+    /// Describes what a node kept across a restart, by comparing its last reply before the restart with its first reply
+    /// after it.
     fn kept_by(&self, node: &NodeId) -> String {
         let value = &self.name;
         let compared = self.replies.get(node).and_then(|replies| {
@@ -356,7 +360,8 @@ impl Spread {
         }
     }
 
-    /// That a node had the value several times in one reply to a client, or in a log that it sent to another node.
+    /// Reports a node that had the value several times in one reply to a client, or in a log that it sent to another
+    /// node.
     fn repeated(&self) -> Option<Text> {
         let is_log = |dest: &NodeId| self.value.has_key() && self.nodes.contains(dest);
         let shows = |route: &Route| self.nodes.contains(&route.src) && route.dest.as_ref().is_none_or(is_log);
@@ -389,8 +394,8 @@ impl Spread {
         ))
     }
 
-    /// That all nodes had it in the end, which took long; and which of them kept it longest before it sent it on. A value with a key need not be
-    /// everywhere.
+    /// Reports that the value reached all nodes but slowly, and which node held it longest before forwarding it. Skips
+    /// values with a key, which need not reach all nodes.
     fn everywhere(&self) -> Option<Text> {
         let (written, first) = self.written.as_ref().filter(|_| !self.value.has_key())?;
         let at = self.holders.values().map(|holder| holder.since).max()?;

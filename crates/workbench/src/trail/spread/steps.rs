@@ -22,7 +22,7 @@ impl Spread {
         let mut steps = self.steps.clone();
         let mut rest = &transfers[..];
         while let Some(((route, transfer), _)) = rest.split_first() {
-            // What one node sends to several others at the same time is one step.
+            // Messages that one node sends to several others at the same time form one step.
             let is_same = |(other, another): &&(&Route, &Transfer)| {
                 (&other.src, &other.kind, other.copies) == (&route.src, &route.kind, route.copies)
                     && another.first.time == transfer.first.time
@@ -61,7 +61,7 @@ impl Spread {
     }
 }
 
-/// What became of messages: nothing to say of one that arrived at once.
+/// What became of a transfer's messages. Empty for a single message that arrived promptly.
 fn fate(transfer: &Transfer) -> Text {
     let Transfer { sent, last, lost, first, first_delivered, .. } = transfer;
     let mut notes: Vec<Text> = Vec::new();
