@@ -1,7 +1,7 @@
 //! From operations to results: the checkers of a run, which see every operation as it happens, and the results map.
 //!
-//! The map has Maelstrom's keys in Maelstrom's order. `:nodes` is ours: which nodes died or broke the protocol. So are `:assertions`: what the
-//! nodes say of themselves, and `:warnings`: what a reader should know although it does not decide the verdict.
+//! The map has Maelstrom's keys in Maelstrom's order. We add `:nodes` (nodes that died or broke the protocol),
+//! `:assertions` (the nodes' own assertions) and `:warnings` (notes that do not affect the verdict).
 
 mod beside;
 mod checkers;
@@ -32,7 +32,7 @@ use crate::{
     text,
 };
 
-/// How much text the errors of a checker's results take at most, in bytes.
+/// The maximum size of the errors in a checker's results, in bytes.
 const MAX_ERROR_BYTES: usize = 1 << 20;
 
 /// The checkers of one run.
@@ -50,7 +50,7 @@ pub struct Analysis {
     mode: Mode,
 }
 
-/// Where the checkers work.
+/// The thread on which the checkers run.
 enum Place {
     /// On the thread of the run: they have seen each operation before the next one begins.
     Here(Box<Checkers>),
@@ -68,9 +68,9 @@ pub struct Results {
     pub findings: Vec<Finding>,
     /// Why a part of it is unknown.
     pub doubts: Vec<Finding>,
-    /// What kinds of findings there are; empty unless it is invalid.
+    /// The kinds of the findings; empty unless the run is invalid.
     pub(crate) failure: Failure,
-    /// What a reader should know although it does not decide the verdict.
+    /// Warnings, which do not affect the verdict.
     pub warnings: Vec<Warning>,
     /// With [`Mode::Compat`]: whether Maelstrom would have ended with status 255 and without results, because a node died or did not
     /// answer init.
@@ -85,7 +85,7 @@ impl Analysis {
     /// The checkers for a plan that was not checked before.
     ///
     /// # Panics
-    /// If it can't be carried out.
+    /// If the plan is invalid.
     #[doc(hidden)]
     pub fn new(plan: &Plan, mode: Mode) -> Self {
         Self::of(&CheckedPlan::or_panic(plan), mode)
@@ -96,8 +96,8 @@ impl Analysis {
         Self::at(Place::Here(Box::new(Checkers::of(plan, mode))), plan, mode)
     }
 
-    /// The checkers for a run in real time: on a thread of their own, where there are threads. For a run that ends at its first violation they
-    /// stay on the calling one, since they must have judged an operation before the next one begins.
+    /// The checkers for a run in real time, on their own thread if the platform has threads. With `fail_fast` they stay
+    /// on the calling thread, since they must judge each operation before the next one begins.
     pub fn beside(plan: &CheckedPlan, mode: Mode) -> Self {
         let beside = if plan.fail_fast { None } else { Beside::start(plan, mode).ok() };
         beside.map_or_else(|| Self::of(plan, mode), |beside| Self::at(Place::Beside(beside), plan, mode))
@@ -117,7 +117,7 @@ impl Analysis {
         }
     }
 
-    /// Is called for the next operation of the history.
+    /// Processes the next operation of the history.
     pub fn observe(&mut self, operation: &Operation) {
         match &mut self.place {
             Place::Here(checkers) => {
@@ -128,7 +128,7 @@ impl Analysis {
         }
     }
 
-    /// The same for a caller that does not need the operation any more.
+    /// Like `observe`, but takes the operation by value.
     pub fn take(&mut self, operation: Operation) {
         self.counts.observe(&operation);
         self.see(Seen::Operation(operation));
@@ -141,7 +141,7 @@ impl Analysis {
         }
     }
 
-    /// How the run has ended. Without this, it is taken for complete.
+    /// Records how the run ended. Without this call, the run counts as complete.
     pub(crate) fn end_with(&mut self, ending: &Ending, last_errors: Vec<LastError>) {
         self.ending = ending.clone();
         self.last_errors = last_errors;
@@ -150,7 +150,7 @@ impl Analysis {
         }
     }
 
-    /// Is called for every other event.
+    /// Processes an event other than an operation.
     pub fn observe_event(&mut self, event: &Event<'_>) {
         match event {
             Event::Fault { at, has_begun, .. } => self.see(Seen::Fault { at: *at, has_begun: *has_begun }),
@@ -161,13 +161,14 @@ impl Analysis {
         }
     }
 
-    /// Whether the run is certain to be invalid. What checkers [beside](Self::beside) the run have found is known only at its end.
+    /// Whether the run is certain to be invalid. The findings of checkers on [their own thread](Self::beside) are known
+    /// only at the end.
     pub fn has_failed(&self) -> bool {
         let by_nodes = self.has_death || (self.has_violation && self.mode == Mode::Strict);
         by_nodes || matches!(&self.place, Place::Here(checkers) if checkers.has_violation())
     }
 
-    /// A time of the world as the run's operations, faults and trails have it.
+    /// Converts a time on the world's clock to the clock of the run's operations, faults and trails.
     pub(super) fn in_run(&self, time: Time) -> Time {
         Time::ZERO + time.since(self.ready_at)
     }
@@ -181,7 +182,7 @@ impl Analysis {
     pub fn finish(mut self, facts: &RunFacts<'_>) -> Results {
         let is_early = self.ending.is_early();
         if is_early {
-            // Operations under way at such an end were never given the time to complete.
+            // Operations in progress at an early end had no chance to complete.
             self.counts.invoked = self.counts.ok + self.counts.failed + self.counts.unknown;
         }
         let Judged {
@@ -252,18 +253,19 @@ impl Analysis {
             map.insert("recovery", recovery.results.clone());
         }
         if facts.not_started.is_some() {
-            // That no operation was invoked is already the reason; what a checker says about an empty history is no help.
+            // The failure to start already explains the verdict; findings about an empty history would not help.
             workload.findings.clear();
         }
         if self.counts.ok == 0
             && stats.validity == Validity::Invalid
             && workload.validity == Validity::Unknown
         {
-            // That nothing succeeded is the reason why nothing was judged.
+            // The checker had nothing to judge because nothing succeeded, which `stats` already reports.
             workload.findings.clear();
         }
         let mut sorted = Sorted::default();
-        // Violations of the protocol come first, then the nodes' own assertions, which are nearest to the cause, then the workload's checker.
+        // Protocol violations come first, then the nodes' own assertions, which are nearest to the cause, then the
+        // workload's checker.
         let parts = [
             ("nodes", Some(nodes)),
             ("assertions", properties),
@@ -281,12 +283,12 @@ impl Analysis {
             sorted.without_agreement();
         last_errors::tell(&self.last_errors, validity, &mut findings, &mut warnings);
         if matches!(self.ending, Ending::Interrupted { .. }) {
-            // Nobody knows how it would have ended, also where something is certain already.
+            // An interrupted run is always unknown, even if a violation was already found.
             validity = Validity::Unknown;
             doubts.clear();
         }
         if validity == Validity::Invalid {
-            // What could not be judged decides nothing beside a violation.
+            // Once there is a violation, undecided parts are only warnings.
             let undecided = std::mem::take(&mut doubts).into_iter();
             warnings.extend(undecided.map(|doubt| Warning::new(WarningKind::Checker, 1, doubt.sentence)));
         }
@@ -303,7 +305,7 @@ impl Analysis {
                     facts.network.servers.send_count,
                 ));
             }
-            // The clients of a dead node invoke less on any machine.
+            // With a dead node, clients invoke fewer operations however fast the machine is.
             if !self.has_death {
                 warnings.extend(warnings::of_lateness(facts.lateness, &self.plan, invoked));
             }
@@ -332,7 +334,7 @@ impl Analysis {
     }
 }
 
-/// Cuts a checker's `:errors`, which quote what nodes sent, and counts the rest under `:errors-left-out`.
+/// Truncates a checker's `:errors`, which quote what nodes sent, and counts the rest under `:errors-left-out`.
 fn bound_errors(results: &mut Value) {
     let Some(errors) = results.get("errors").and_then(Value::as_sequence) else { return };
     let mut left_bytes = MAX_ERROR_BYTES;
@@ -353,7 +355,7 @@ fn bound_errors(results: &mut Value) {
     }
 }
 
-/// `:net`: the messages, counted, and how many an operation took.
+/// `:net`: the message counts, and the messages per operation.
 fn network(statistics: &NetworkStatistics, invoked: u64) -> Value {
     let counts = |counts: &MessageCounts| {
         [
@@ -386,7 +388,7 @@ mod tests {
         run::Lateness,
     };
 
-    /// What a run with these reads of one register comes to, in a batch and a half of events with a fault in between.
+    /// The results of a run with these reads of one register: a batch and a half of events, with a fault in between.
     fn results(mut analysis: Analysis, read: impl Fn(u64) -> u64) -> (String, u64) {
         let write = Operation::invoke(0, "write", edn::read("[0 1]").expect("EDN"));
         let reads = (0..800).map(|number| {
