@@ -1,4 +1,4 @@
-//! From a run that has ended to its verdict.
+//! Computes the verdict on a finished run.
 //!
 //! [`Analysis`] holds the checkers and sees every operation as it happens. [`Conclusion`] ends the run, collects the reports of the
 //! network and the nodes, and compares the figures with the plan's limits.

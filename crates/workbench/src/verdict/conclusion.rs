@@ -1,4 +1,4 @@
-//! From a run that has ended to its verdict.
+//! Computes the verdict on a finished run.
 
 use glomers_check::{Finding, Mode, Validity, Value};
 use glomers_node::Time;
@@ -30,15 +30,15 @@ pub struct Conclusion {
     pub validity: Validity,
     /// The verdict in one sentence.
     pub sentence: String,
-    /// What is wrong, apart from the values that it happened to; none unless the run is invalid.
+    /// The kind of failure, without the specific values. `None` unless the run is invalid.
     pub failure: Option<Failure>,
     /// The finding that the sentence quotes.
     pub headline: Option<Finding>,
-    /// What else decides the verdict, the most important first.
+    /// The other findings behind the verdict, the most important first.
     pub findings: Vec<Finding>,
-    /// What happened to what the first finding speaks of; see [`Conclusion::explain`].
+    /// The trail of the first finding's subject; see [`Conclusion::explain`].
     pub trail: Option<Trail>,
-    /// What a reader should know although it does not decide the verdict.
+    /// Warnings, which do not affect the verdict.
     pub warnings: Vec<Warning>,
     /// See [`Results::is_aborted`](super::Results::is_aborted).
     pub is_aborted: bool,
@@ -54,18 +54,18 @@ pub struct Conclusion {
     pub statistics: NetworkStatistics,
     /// What the nodes' assertions have shown.
     pub properties: Properties,
-    /// How long each message between servers took; none in real time, and if there were more than 20,000.
+    /// How long each message between servers took. `None` in real time, or if there were more than 20,000.
     pub delays: Option<Vec<LinkDelay>>,
     /// The faults that were injected, as a script that repeats them. Empty if there were none.
     pub faults: FaultScript,
     /// The hash over every event.
     pub trace_hash: u64,
-    /// The journal, where it was kept in memory.
+    /// The journal, if it was kept in memory.
     pub journal: Option<Vec<u8>>,
 }
 
 impl Conclusion {
-    /// Ends the world, with every process in it, and asks the checkers.
+    /// Shuts down the world and all its processes, and collects the checkers' results.
     ///
     /// # Errors
     /// When the journal could not be completed.
@@ -97,7 +97,7 @@ impl Conclusion {
                 Ending::Complete | Ending::Interrupted { .. } | Ending::FailedFast => None,
             },
         });
-        // The figures of a part of a run say nothing about the limits for all of it.
+        // The limits apply to whole runs, so an interrupted run is not held to them.
         let limits = if matches!(ending, Ending::Interrupted { .. }) { &[] } else { &plan.expectations[..] };
         let expectations = expectations::judge_all(limits, &mut results);
         let mut findings = std::mem::take(&mut results.findings);
@@ -129,18 +129,19 @@ impl Conclusion {
         })
     }
 
-    /// Adds what may explain a run that is not valid to its findings, next to the headline.
+    /// Adds a possible explanation of a run that is not valid, right after the headline.
     pub fn add_explanation(&mut self, sentence: impl Into<String>) {
         self.findings.insert(0, Finding::remark(sentence.into(), []));
     }
 
-    /// All that decides the verdict, the most important first.
+    /// The headline and the other findings, the most important first.
     pub fn all_findings(&self) -> impl Iterator<Item = &Finding> {
         self.headline.iter().chain(&self.findings)
     }
 
-    /// Tells from the journal what happened to what the first finding of an invalid run speaks of, and adds it to the results as `:trail`,
-    /// unless they are to be Maelstrom's. Reads the journal twice, or more often if it tells nothing of the first findings.
+    /// For an invalid run, reconstructs the trail of the first finding that has one. Adds it to the results as
+    /// `:trail`, except in Maelstrom's mode. Reads the journal twice, or more often if the first findings yield no
+    /// trail.
     pub fn explain<R: IntoIterator<Item = Record>>(&mut self, mut journal: impl FnMut() -> R, mode: Mode) {
         /// How many findings are tried.
         const MAX_TRIED: usize = 4;

@@ -1,11 +1,12 @@
-//! Verdicts on a run that ended before its time: by Ctrl-C, or at the first violation.
+//! Verdicts on a run that ended early: by Ctrl-C, or at the first violation.
 //!
-//! What is missing at such an end may have come later, so it counts for nothing: elements that no read has shown yet, messages that no poll
-//! has returned, functions of which no operation has succeeded.
+//! Anything that is missing at an early end might have come later, so it does not count: elements that no read has
+//! returned yet, messages that no poll has returned, functions without a successful operation.
 
 use glomers_check::{Validity, Value, Verdict};
 
-/// A verdict as far as the rest of the run could not have changed it. `is_certain` says whether a violation is one already.
+/// Keeps only what the rest of the run could not have changed. `is_certain` says whether a violation is already
+/// definite.
 pub(super) fn until_then(verdict: Verdict, is_certain: bool) -> Verdict {
     match verdict.validity {
         Validity::Invalid if is_certain => verdict,
@@ -14,14 +15,14 @@ pub(super) fn until_then(verdict: Verdict, is_certain: bool) -> Verdict {
     }
 }
 
-/// The same for a part whose results are figures, which stay.
+/// Like `until_then`, for a part whose results are figures. The figures are kept.
 pub(super) fn figures_until_then(verdict: Verdict) -> Verdict {
     let Verdict { validity, results, .. } = verdict;
     let validity = if validity == Validity::Invalid { Validity::Unknown } else { validity };
     Verdict { validity, results: undecided(results), findings: Vec::new() }
 }
 
-/// Results in which each part that was invalid is unknown.
+/// Changes every invalid part of the results to unknown.
 pub(super) fn undecided(results: Value) -> Value {
     let Value::Map(entries) = results else { return results };
     let entry = |(key, value): (Value, Value)| {

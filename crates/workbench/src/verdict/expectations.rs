@@ -18,7 +18,7 @@ pub struct Judgement {
     pub margin: Option<f64>,
 }
 
-/// What the kind of a finding about a missed limit begins with. The expectation follows.
+/// The prefix of the kind of a finding about a missed limit. The expectation follows it.
 const KIND: &str = "limit: ";
 
 /// The limit that a finding is about.
@@ -42,7 +42,7 @@ pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> 
     if !findings.is_empty() {
         results.validity = Validity::Invalid;
         results.failure.add("expectations", &findings);
-        // They come after any violation of what the workload promises.
+        // Missed limits come after violations of the workload's guarantees.
         results.findings.extend(findings);
     }
     let entries = judgements.iter().map(|judgement| {
@@ -94,7 +94,7 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
         ),
     };
     let finding = Finding::of(format!("{KIND}{}", judgement.expectation), sentence, []);
-    // Of elements that took long to become visible, the results name the worst.
+    // The results list the elements that took longest to become visible. Name the worst.
     let is_of_elements = expectation.figure().path().iter().any(|part| part == "stable-latencies");
     let worst = results
         .get("workload")
@@ -105,7 +105,7 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
     })
 }
 
-/// A figure that missed its limit, with two decimals unless it would then seem to keep it.
+/// Rounds a figure that missed its limit to two decimals, unless it would then appear to meet the limit.
 fn rounded(figure: f64, expectation: &Expectation) -> f64 {
     let rounded = (figure * 100.0).round() / 100.0;
     if expectation.is_met_by(rounded) { figure } else { rounded }
@@ -123,7 +123,7 @@ fn step<'a>(value: &'a Value, part: &str) -> Option<&'a Value> {
     value.as_map()?.iter().find_map(|(key, value)| is_named(key).then_some(value))
 }
 
-/// The names at the point where a path ends without a figure.
+/// The keys of the deepest map that a path reaches.
 fn deepest(results: &Value, path: &[String]) -> Vec<String> {
     let mut here = results;
     for part in path {

@@ -1,24 +1,24 @@
-//! What a failure is apart from the values that it happened to: by this, failures are grouped, and a smaller run is recognised as the same
-//! failure.
+//! The kind of a failure, without its specific values. Used to group failures, and to recognise the same failure in a
+//! smaller run.
 
 use std::fmt;
 
 use glomers_check::Finding;
 use serde::{Deserialize, Serialize};
 
-/// What is wrong with an invalid run: the kinds of its findings, the most important first. Two runs with equal signs need not have the same
-/// cause, but two runs with different ones fail differently.
+/// What is wrong with an invalid run: the kinds of its findings ("signs"), the most important first. Equal signs need
+/// not mean the same cause, but different signs mean different failures.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Failure {
     signs: Vec<String>,
 }
 
-/// The part of a verdict that the workload's checker gives. Its findings have names that each checker chooses for itself.
+/// The name of the workload checker's part of a verdict. Each checker chooses its own kinds of findings.
 const WORKLOAD: &str = "workload";
 
 impl Failure {
-    /// Adds the kinds of findings of an invalid part of the verdict; the name of the part if no finding has a kind.
+    /// Adds the kinds of the findings of an invalid part of the verdict, or the part's name if no finding has a kind.
     pub(crate) fn add(&mut self, part: &str, findings: &[Finding]) {
         let kinds = findings.iter().filter_map(|finding| finding.kind.as_deref());
         let mut signs: Vec<String> = kinds
@@ -45,13 +45,13 @@ impl Failure {
         &self.signs
     }
 
-    /// Whether all that is wrong is that too few operations succeeded.
+    /// Whether the only problem is that too few operations succeeded.
     pub fn is_about_success(&self) -> bool {
         self.signs.iter().all(|sign| sign == "stats" || sign == "availability")
     }
 
-    /// Whether another run fails for the same reason: with this failure's most important sign, and with none before it that this one lacks.
-    /// Where a node has crashed, for instance, lost values are no longer a failure of their own.
+    /// Whether another run fails for the same reason: it has this failure's first sign, and its own first sign is among
+    /// this failure's. For instance, lost values are no longer a failure of their own once a node has crashed.
     pub fn is_shown_by(&self, other: &Self) -> bool {
         let (Some(sign), Some(first)) = (self.signs.first(), other.signs.first()) else { return false };
         other.signs.contains(sign) && self.signs.contains(first)

@@ -10,12 +10,12 @@ use super::{
 };
 use crate::text;
 
-/// How many findings a verdict has at most.
+/// The maximum number of findings in a verdict.
 const MAX_FINDINGS: usize = 50;
-/// How long a sentence of a verdict is at most, in bytes. The last words of a node that died are the longest.
+/// The maximum length of a sentence in a verdict, in bytes. The longest ones quote a dead node's last output.
 pub(super) const MAX_SENTENCE_BYTES: usize = 16 << 10;
 
-/// What each part of a verdict adds to the whole.
+/// The overall verdict, accumulated from its parts.
 #[derive(Default)]
 pub(super) struct Sorted {
     pub(super) validity: Validity,
@@ -26,7 +26,7 @@ pub(super) struct Sorted {
 }
 
 impl Sorted {
-    /// Takes in the part of that name.
+    /// Adds the part with this name.
     pub(super) fn add(&mut self, name: &str, part: Verdict) {
         self.validity = self.validity.max(part.validity);
         match part.validity {
@@ -43,7 +43,7 @@ impl Sorted {
         }
     }
 
-    /// The same without the remark that upstream would say what this verdict says anyway.
+    /// Removes the remark about upstream's verdict if it agrees with this verdict.
     pub(super) fn without_agreement(mut self) -> Self {
         let agreement = upstream_sentence(self.validity);
         self.findings.retain(|finding| finding.sentence != agreement);
@@ -53,7 +53,7 @@ impl Sorted {
     }
 }
 
-/// Each sentence once, no more of them than a person reads, and none longer than that.
+/// Removes duplicate findings, and limits their number and length.
 pub(super) fn bounded(findings: Vec<Finding>) -> Vec<Finding> {
     let mut seen = BTreeSet::new();
     let mut kept: Vec<Finding> = Vec::new();

@@ -1,4 +1,4 @@
-//! Errors that nodes wrote to stderr and survived: a thread died of one, and the process lives on without an answer.
+//! Errors that nodes wrote to stderr without exiting, as when a thread dies and the process lives on without replying.
 
 use glomers_check::{Finding, Validity};
 use glomers_protocol::NodeId;
@@ -43,7 +43,8 @@ fn closed(violations: &ProtocolViolations) -> impl Iterator<Item = &NodeId> {
         .map(|violation| &violation.node)
 }
 
-/// Adds the first error to what explains the verdict, with the names of all nodes that have one.
+/// Reports the first error, as a finding if the run is invalid and otherwise as a warning. Names all nodes that have
+/// one.
 pub(super) fn tell(
     errors: &[LastError],
     validity: Validity,

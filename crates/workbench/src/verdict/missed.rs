@@ -1,6 +1,6 @@
-//! Why a run missed a limit for its messages or for how long values took, read from its journal.
+//! Explains from the journal why a run missed a limit on messages or latency.
 //!
-//! - `traffic`: reads the journal once, and shows each message to the modules below.
+//! - `traffic`: reads the journal once, and passes each message to the modules below.
 //! - `values`: the values that clients gave to the nodes, and the fields of messages that hold them.
 //! - `spread`: which message brought which value to which node; `slow`: the path of a value that took long.
 //! - `requests`: what nodes asked of services and of each other.
@@ -22,8 +22,8 @@ use self::traffic::Traffic;
 use super::expectations;
 use crate::{plan::expectation::quantile, trail::Trail};
 
-/// What happened to what a finding names. For a missed limit: what the messages were for, or where a slow value was. `None` if the journal has
-/// nothing of it. Reads the journal several times.
+/// The trail of a finding's subjects. For a missed limit, it shows what the messages were for, or the path of a slow
+/// value. `None` if the journal has nothing about it. Reads the journal several times.
 pub fn trail_of_finding<R: IntoIterator<Item = Record>>(
     mut journal: impl FnMut() -> R,
     finding: &Finding,
@@ -32,12 +32,12 @@ pub fn trail_of_finding<R: IntoIterator<Item = Record>>(
     of_limit.or_else(|| Trail::of_finding(journal, finding))
 }
 
-/// Whether [`trail_of_finding`] can have something of a finding.
+/// Whether [`trail_of_finding`] can return a trail for this finding.
 pub fn has_trail(finding: &Finding) -> bool {
     finding.names_something() || missed(finding).is_some()
 }
 
-/// Whether two findings have the same trail, as the later lines of a finding have that of the first.
+/// Whether two findings have the same trail, as a finding and its follow-up lines do.
 pub fn have_one_trail(one: &Finding, other: &Finding) -> bool {
     let is_limit = |finding: &Finding| missed(finding).is_some();
     if is_limit(one) || is_limit(other) {
@@ -46,7 +46,7 @@ pub fn have_one_trail(one: &Finding, other: &Finding) -> bool {
     (&one.operations, &one.subjects, &one.node) == (&other.operations, &other.subjects, &other.node)
 }
 
-/// What a limit is for, where the journal says why it was missed.
+/// The kinds of limit whose miss the journal can explain.
 enum Subject {
     /// The messages between servers.
     Messages,
@@ -56,7 +56,7 @@ enum Subject {
     Operations(f64),
 }
 
-/// What was too much in a missed limit, and the limit.
+/// The subject and the upper bound of a missed limit.
 fn missed(finding: &Finding) -> Option<(Subject, f64)> {
     let limit = expectations::missed_limit(finding)?;
     let figure = limit.figure();

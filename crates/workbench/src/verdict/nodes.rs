@@ -1,4 +1,4 @@
-//! What no correct node does: it died, did not answer init, or broke the protocol.
+//! Errors of the nodes themselves: dying, not answering init, or breaking the protocol.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -37,7 +37,8 @@ pub(super) fn judge(facts: &RunFacts<'_>) -> Verdict {
     verdict(findings)
 }
 
-/// Maelstrom's verdict on the same: a run in which a node died or did not answer init has no results, and everything else passes.
+/// Like `judge`, by Maelstrom's rules: a run in which a node died or did not answer init has no results, and everything
+/// else passes.
 pub(super) fn judge_as_maelstrom(facts: &RunFacts<'_>) -> Verdict {
     let mut findings = ends(facts);
     if !findings.is_empty() {
@@ -46,7 +47,8 @@ pub(super) fn judge_as_maelstrom(facts: &RunFacts<'_>) -> Verdict {
     verdict(findings)
 }
 
-/// Why the run never began, or which nodes died. Of several that died in the same way, the first is quoted with its last words.
+/// Why the run never began, or which nodes died. If several died in the same way, only the first has its last output
+/// quoted.
 fn ends(facts: &RunFacts<'_>) -> Vec<Finding> {
     if let Some(reason) = facts.not_started {
         return vec![Finding::of("not-started", reason, [])];
@@ -69,8 +71,8 @@ fn verdict(findings: Vec<Finding>) -> Verdict {
     verdict
 }
 
-/// One finding for each rule that was broken, with the first line that broke it and the other nodes that did the same; then how often any was
-/// broken. In a flood of messages, nothing is said of the single nodes that drown in it.
+/// One finding for each broken rule, with the first offending line and the other nodes that broke the rule; then the
+/// total count. In a flood of messages, the overflows of individual nodes are omitted.
 fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
     let mut rules: Vec<(&ProtocolViolation, BTreeSet<&NodeId>)> = Vec::new();
     for violation in violations.kept() {
@@ -106,7 +108,7 @@ fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
     findings
 }
 
-/// The text that this writes, which then knows where it names the node.
+/// Captures the output of `write` as structured text in which the node's name is marked.
 fn naming(node: &NodeId, write: impl Fn(&mut fmt::Formatter<'_>, &dyn fmt::Display) -> fmt::Result) -> Text {
     let name = Piece::Node { node: node.to_string(), text: escape(node.as_str()).into_owned() };
     let pen = Pen::default();
@@ -114,7 +116,7 @@ fn naming(node: &NodeId, write: impl Fn(&mut fmt::Formatter<'_>, &dyn fmt::Displ
     pen.write(format_args!("{}", Written(|formatter: &mut fmt::Formatter<'_>| write(formatter, &name))))
 }
 
-/// What this function writes.
+/// Implements `Display` by calling a function.
 struct Written<F>(F);
 
 impl<F: Fn(&mut fmt::Formatter<'_>) -> fmt::Result> fmt::Display for Written<F> {

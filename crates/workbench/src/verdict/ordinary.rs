@@ -3,7 +3,7 @@
 use glomers_check::Operation;
 use glomers_protocol::{ErrorCode, ErrorCodeInfo};
 
-/// Requests of our workloads that ask for nothing to be there, so that no state of a node is a reason to refuse them.
+/// Requests of our workloads that have no precondition, so that no state of a node justifies refusing them.
 pub(super) const UNCONDITIONAL: [&str; 5] = ["add", "broadcast", "echo", "generate", "send"];
 
 /// Whether an error is an ordinary result of such a request.

@@ -1,5 +1,5 @@
-//! Whether the faults of a run did anything: whether they touched a node or a link, and whether an operation was under way during them.
-//! If not, a valid run proves nothing about faults.
+//! Whether the faults of a run had any effect: whether they touched a node or a link, and whether any operation
+//! overlapped them. If not, a valid run proves nothing about faults.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ pub(crate) struct Overlap {
 }
 
 impl Overlap {
-    /// Takes in the next entry of the history.
+    /// Processes the next entry of the history.
     pub(crate) fn observe(&mut self, operation: &Operation) {
         if !operation.is_client() {
             self.observe_fault(operation);
@@ -48,7 +48,7 @@ impl Overlap {
         }
     }
 
-    /// Of an action's two entries the first says what was asked for, the second what was done.
+    /// An action has two entries: first the request, then the result.
     fn observe_fault(&mut self, operation: &Operation) {
         let f = operation.f.as_str();
         if self.asked.take().is_none_or(|asked| asked != f) {
@@ -66,7 +66,7 @@ impl Overlap {
         self.is_faulty = after > 0;
     }
 
-    /// What a reader should know about the faults.
+    /// Warnings about faults without effect.
     pub(crate) fn warnings(&self) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for (f, &idle) in &self.idle {
@@ -94,7 +94,8 @@ impl Overlap {
     }
 }
 
-/// Whether an action did nothing, as its second entry shows it: a map from each node to what was done, or a word with such a map.
+/// Whether an action did nothing, judging by its second entry: a map from each node to its result, or a keyword with
+/// the affected links or nodes.
 fn touches_nothing(done: &Value) -> bool {
     match done {
         Value::Map(nodes) => {

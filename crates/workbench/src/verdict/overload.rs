@@ -1,4 +1,4 @@
-//! Nodes that drown in their own messages.
+//! Detects nodes that flood each other with messages.
 
 use glomers_check::Finding;
 use glomers_world::ViolationKind;
@@ -6,10 +6,10 @@ use glomers_world::ViolationKind;
 use super::run_facts::RunFacts;
 use crate::text::{excerpt, grouped};
 
-/// Nodes that send each other more messages than this for each message of a client answer each other without end.
+/// At this many messages between nodes per client message, the nodes are taken to be answering each other endlessly.
 const FLOOD_PER_CLIENT_MESSAGE: u64 = 100;
 
-/// One sentence for all nodes, where so many messages waited that some were dropped.
+/// One finding for all nodes, if a flood made queues overflow.
 pub(super) fn flood(facts: &RunFacts<'_>) -> Option<Finding> {
     let receiver = facts.violations.kept().iter().find_map(|violation| match &violation.kind {
         ViolationKind::InputOverflow { .. } => Some(violation.node.as_str()),

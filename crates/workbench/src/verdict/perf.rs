@@ -1,8 +1,8 @@
 //! Latencies, rates and faults of a run, collected as operations happen.
 //!
-//! However long the run, the memory is bounded: time is cut into at most [`MAX_WINDOWS`] windows, which double or
-//! quintuple in width when they no longer reach; a window keeps counts, not operations. What is kept is as fine as
-//! a plot can show, so the plots of a million operations are those of the operations themselves.
+//! Memory is bounded however long the run is. Time is divided into at most [`MAX_WINDOWS`] windows, which become two or
+//! five times as wide when the run outgrows them. A window keeps counts, not operations. The resolution is as fine as a
+//! plot can show, so even with a million operations the plots look as if drawn from the raw data.
 
 mod faults;
 mod grid;
@@ -14,10 +14,10 @@ pub use grid::{Cell, LatencyGrid, quantiles_ms};
 use rustc_hash::FxHashMap;
 pub use summary::{FunctionSummary, Latencies, Summary};
 
-/// How many windows a run is cut into at most.
+/// The maximum number of time windows.
 pub const MAX_WINDOWS: usize = 1000;
 
-/// How many functions are counted separately; operations of any further function are counted as `other`.
+/// The maximum number of functions in the statistics. The last one, `other`, collects all functions beyond the rest.
 pub const MAX_FUNCTIONS: usize = 8;
 
 /// The width of a window when a run begins: one millisecond.
@@ -46,7 +46,7 @@ pub struct Perf {
     faults: Faults,
 }
 
-/// What is known of one function, such as `read`.
+/// The statistics of one function, such as `read`.
 #[derive(Debug)]
 pub struct Function {
     /// Its name.
@@ -55,7 +55,7 @@ pub struct Function {
     pub outcomes: ByOutcome<Outcome>,
 }
 
-/// What is known of the operations of one function that ended in one way.
+/// The statistics of one function's operations with one outcome.
 #[derive(Debug, Default)]
 pub struct Outcome {
     /// How many completed in each window of time.
@@ -176,7 +176,7 @@ impl Perf {
         }
     }
 
-    /// The index of a function, made on its first appearance; the last place is for all that come too late.
+    /// The index of a function, which is added on its first appearance. The last slot, `other`, collects the overflow.
     fn function(&mut self, name: &Name) -> usize {
         if let Some(index) = self.functions.iter().position(|function| function.name == *name) {
             return index;
@@ -190,7 +190,7 @@ impl Perf {
         self.functions.len() - 1
     }
 
-    /// Makes windows wider, so that round widths follow each other: 1, 2, 10, 20, 100 milliseconds.
+    /// Widens the windows to the next round width: 1, 2, 10, 20, 100 milliseconds, and so on.
     fn widen(&mut self) {
         let factor = if self.window_ns.to_string().starts_with('1') { 2 } else { 5 };
         self.window_ns *= factor as u64;

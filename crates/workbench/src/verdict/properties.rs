@@ -1,9 +1,9 @@
-//! What the nodes' own assertions say.
+//! The verdict of the nodes' own assertions.
 
 use glomers_check::{Finding, Validity, Value, Verdict};
 use glomers_world::{Properties, Property, PropertyViolation};
 
-/// `:assertions` of the results; none where the nodes have no assertions.
+/// `:assertions` of the results. `None` if the nodes have no assertions.
 pub(super) fn judge(properties: &Properties) -> Option<Verdict> {
     if properties.by_message().is_empty() {
         return None;
@@ -15,7 +15,7 @@ pub(super) fn judge(properties: &Properties) -> Option<Verdict> {
     };
     let mut entries = vec![
         ("violated", messages(&|property| property.is_violated)),
-        // What need not be seen in each run, but in one of many.
+        // Assertions that must hold in at least one of many runs, not in each.
         ("seen", messages(&|property| property.must_be_seen && property.is_seen)),
         ("not-seen", messages(&|property| property.must_be_seen && !property.is_seen)),
     ];

@@ -16,9 +16,9 @@ const UNAVAILABLE: &str = "temporarily-unavailable";
 #[derive(Debug, Default)]
 pub(super) struct Recovery {
     active_faults: usize,
-    /// When the last fault began or ended; none before the first.
+    /// When the last fault began or ended; `None` before the first.
     changed_at: Option<Time>,
-    /// Those under way that count.
+    /// The processes whose open operation is being counted.
     open: BTreeSet<Process>,
     answered: u64,
     unanswered: u64,

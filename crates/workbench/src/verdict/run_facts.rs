@@ -27,13 +27,13 @@ pub struct RunFacts<'a> {
     pub lateness: &'a Lateness,
     /// Unusual things that nodes did, though they are allowed, in sentences.
     pub notes: &'a [String],
-    /// What nodes failed to do after the first operation, apart from answering clients.
+    /// Nodes that failed at something other than answering clients after the first operation, each with the reason.
     pub failures: &'a [(NodeId, String)],
     /// Why the run never got to its first operation.
     pub not_started: Option<&'a str>,
 }
 
-/// Whether an operation never asks a node anything: kafka's clients crash on purpose, so that others take their place.
+/// Whether an operation sends no request: kafka's clients crash on purpose, so that others take their place.
 pub(super) fn asks_nothing(operation: &Operation) -> bool {
     operation.f == "crash"
 }

@@ -21,7 +21,8 @@ pub(super) fn quotes_finding(results: &Results) -> bool {
     }
 }
 
-/// Takes the finding that the verdict's sentence quotes. What the sentence leaves out of it stays among the others, as a remark.
+/// Removes and returns the finding that the verdict's sentence quotes. Text that the sentence omits stays in `findings`
+/// as a remark.
 pub(super) fn take_headline(findings: &mut Vec<Finding>) -> Option<Finding> {
     if findings.is_empty() {
         return None;

@@ -1,7 +1,7 @@
-//! Whether enough worked for a verdict to say something.
+//! Whether enough operations succeeded for a verdict to be meaningful.
 //!
-//! A log that refuses nine messages of ten keeps the tenth in perfect order, and a store that answers null to each read never contradicts itself.
-//! Nothing is wrong with such a history, and little is right with the node.
+//! A log that refuses nine messages out of ten keeps the tenth in perfect order, and a store that answers every read
+//! with null never contradicts itself. Such histories pass the checker although the node is broken.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,20 +18,20 @@ use crate::{
 
 /// Fewer operations of a function may all have failed by bad luck.
 const MIN_ENDED: u64 = 20;
-/// If a smaller share of a function's operations succeeds, the run proves nothing about it. Where only the leader of five nodes answers, a fifth
-/// succeeds.
+/// If a smaller share of a function's operations succeeds, the run proves nothing about it. For comparison, a fifth
+/// succeeds if only the leader of five nodes answers.
 const MIN_SHARE: f64 = 0.15;
 
-/// Fewer operations of a function may all have met a fault.
+/// Fewer operations of a function than this may all have hit a fault.
 const FEW: u64 = 5;
-/// More of them may have, too, unless that is as unlikely as this, by what happened to the other functions.
+/// More may all have hit a fault too, unless the other functions' failure rate puts the probability of that below this.
 const UNLIKELY: f64 = 0.001;
 /// If a greater share of the replies has the wrong shape, the other operations prove little.
 const MAX_MALFORMED: f64 = 0.1;
-/// Fewer reads of keys that have been written may come too early.
+/// With fewer empty reads of written keys than this, the reads may just have come too early.
 const MIN_READS: u64 = 10;
 
-/// What worked.
+/// Counts of successful and failed operations.
 #[derive(Debug, Default)]
 pub(super) struct Successes {
     /// The operations by function.
@@ -50,10 +50,10 @@ pub(super) struct Successes {
 struct Ends {
     ok: u64,
     refused: u64,
-    /// Those among them that the node could not carry out at that moment.
+    /// The refused operations whose error was `temporarily-unavailable`.
     unavailable: u64,
     other: u64,
-    /// The first that was refused, by the index of its end.
+    /// The completion index of the first refused operation.
     first_refused: Option<u64>,
 }
 
@@ -99,8 +99,8 @@ impl Successes {
         }
     }
 
-    /// Turns `invalid` into `unknown` if the functions without a success may just have met the faults of the run: a correct node that is cut off can't
-    /// answer, or says that it can't at the moment.
+    /// Turns `invalid` into `unknown` if faults may explain the functions without a success. A correct node that is cut
+    /// off can't answer, or answers that it is temporarily unavailable.
     pub(super) fn excuse(&self, stats: &mut Verdict) {
         let works = |f: &Name| {
             let of_f = stats.results.get("by-f").and_then(|by_f| by_f.get(f));
@@ -113,7 +113,7 @@ impl Successes {
             failed += ends.unavailable + ends.other;
             ended += ends.ok + ends.refused + ends.other;
         }
-        // By the rule of succession: that none of three failed does not mean that none ever will.
+        // Laplace's rule of succession: no failure in three tries does not mean a probability of zero.
         let chance = (failed + 1) as f64 / (ended + 2) as f64;
         let is_bad_luck = !working.is_empty()
             && silent.iter().all(|(_, ends)| {
@@ -127,8 +127,9 @@ impl Successes {
         }
     }
 
-    /// Turns `valid` into `unknown` if no operation succeeded, no read returned anything, or many replies had the wrong shape. Without faults and without a goal for the availability,
-    /// also if nearly all operations of a function were refused.
+    /// Turns `valid` into `unknown` if no operation succeeded, no read returned anything, or many replies had the wrong
+    /// shape. Without faults and without an availability goal, also if nearly all operations of a function were
+    /// refused.
     pub(super) fn doubt(&self, stats: &mut Verdict, goal: AvailabilityGoal, has_faults: bool) {
         if stats.validity != Validity::Valid {
             return;
@@ -166,7 +167,7 @@ impl Successes {
         for (f, Ends { ok, refused, other, first_refused, .. }) in &self.by_f {
             let ended = ok + refused + other;
             let is_refused = *refused as f64 >= (1.0 - MIN_SHARE) * ended as f64;
-            // Others may be refused because of what a node has.
+            // Conditional requests may rightly be refused because of a node's state.
             if ended < MIN_ENDED || !is_refused || !UNCONDITIONAL.contains(&f.as_str()) {
                 continue;
             }
@@ -224,7 +225,7 @@ mod tests {
         assert_eq!(judge(4, Value::keyword(TIMED_OUT)), Validity::Unknown);
         assert_eq!(judge(5, Value::keyword(TIMED_OUT)), Validity::Invalid);
         assert_eq!(judge(1, refusal("temporarily-unavailable")), Validity::Unknown);
-        // Where as many reads fail, five writes may.
+        // If half of the reads fail, five failed writes may be bad luck.
         let mut successes = Successes::default();
         for (f, kind) in
             [("read", OperationKind::Ok), ("read", OperationKind::Info), ("write", OperationKind::Info)]

@@ -1,5 +1,5 @@
-//! What a reader of a verdict should know although it does not decide it: replies that could not be used, panics, a run in which little
-//! worked, faults without effect, a machine that was too slow.
+//! Warnings, which do not affect the verdict: unusable replies, panics, a run in which little worked, faults without
+//! effect, an overloaded machine.
 
 use glomers_check::Value;
 use glomers_protocol::ErrorCode;
@@ -17,12 +17,12 @@ use crate::{
 const FEW_SUCCEEDED: f64 = 0.8;
 /// If faults are injected, time-outs are expected up to this share of the requests.
 const EXPECTED_TIME_OUTS: f64 = 0.2;
-/// If the workbench wakes later than this in one case of a hundred, it measures its machine and not the nodes.
+/// If the 99th percentile of the workbench's lateness reaches this, it measures its machine and not the nodes.
 const SLOW_P99_MS: f64 = 10.0;
 /// If fewer operations than this share of what the rate asks for were invoked, the rate was not kept.
 const KEPT_RATE: f64 = 0.8;
 
-/// Something that a reader of the verdict should know although it does not decide it.
+/// Something worth knowing about a run that does not affect the verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Warning {
     /// What it is about.
@@ -33,7 +33,7 @@ pub struct Warning {
     pub sentence: String,
 }
 
-/// What a [`Warning`] is about, in the order in which warnings are shown: what most often explains a failed run comes first.
+/// What a [`Warning`] is about, in display order. The kinds that most often explain a failed run come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WarningKind {
@@ -55,7 +55,7 @@ pub enum WarningKind {
     FewSucceeded,
     /// Faults that affected no node and no link.
     IdleFault,
-    /// Faults during which no operation was under way.
+    /// Faults that no operation overlapped.
     FaultWithoutOperations,
     /// The machine was too busy for the latencies to mean much.
     SlowMachine,
@@ -84,12 +84,12 @@ impl WarningKind {
 }
 
 impl Warning {
-    /// A warning about something that happened that often.
+    /// A warning about something that happened `count` times.
     pub fn new(kind: WarningKind, count: u64, sentence: impl Into<String>) -> Self {
         Self { kind, count, sentence: sentence.into() }
     }
 
-    /// As results show it.
+    /// The warning as an entry of the results.
     pub(crate) fn to_value(&self) -> Value {
         Value::record([
             ("kind", Value::keyword(self.kind.name())),
@@ -99,7 +99,8 @@ impl Warning {
     }
 }
 
-/// The warnings about the clients' requests. `has_broken_node`: a node has died or broken the protocol, which may explain time-outs as faults do.
+/// The warnings about the clients' requests. `has_broken_node` says that a node died or broke the protocol, which, like
+/// a fault, may explain time-outs.
 pub(crate) fn of_replies(replies: &ReplyLog, has_faults: bool, has_broken_node: bool) -> Vec<Warning> {
     let unusable = replies.unusable().map(|unusable| {
         let kind = match unusable.fault {
@@ -157,7 +158,7 @@ fn of_request(request: &RequestTally, has_faults: bool, has_broken_node: bool) -
     warnings
 }
 
-/// What to look at: a sentence that begins with a space, or nothing.
+/// The usual cause of an error, as a sentence with a leading space. Empty if there is none.
 fn advice(code: ErrorCode, node: &str) -> String {
     match code {
         ErrorCode::CRASH => {
@@ -193,8 +194,8 @@ pub(crate) fn of_counts(counts: &OperationCounts) -> Option<Warning> {
     Some(Warning::new(WarningKind::FewSucceeded, counts.invoked - with_result, sentence))
 }
 
-/// A warning if the nodes of `txn-rw-register` sent nothing: what one of them has written is lost to the others, and no consistency model below
-/// strict serializability forbids that. `sent`: how many messages there were between nodes, and to services.
+/// A warning if the nodes of `txn-rw-register` sent nothing. They then never see each other's writes, which no
+/// consistency model below strict serializability forbids. `sent` counts the messages between nodes and to services.
 pub(crate) fn of_silence(plan: &Plan, counts: &OperationCounts, sent: u64) -> Option<Warning> {
     if plan.workload != "txn-rw-register" || plan.nodes.len() < 2 || counts.ok == 0 || sent > 0 {
         return None;
@@ -203,8 +204,8 @@ pub(crate) fn of_silence(plan: &Plan, counts: &OperationCounts, sent: u64) -> Op
     Some(Warning::new(WarningKind::Checker, 1, sentence))
 }
 
-/// A warning if the machine was too slow for what the run was to show: a latency, a number of operations, or a node's first answer. `invoked`: how
-/// many operations there were; none in a run that did not get as far as its time limit.
+/// A warning if the machine was so slow that it may have affected a latency limit, the number of operations, or a
+/// node's first answer. `invoked` is the number of operations, or `None` if the run did not reach its time limit.
 pub(crate) fn of_lateness(lateness: &Lateness, plan: &Plan, invoked: Option<u64>) -> Option<Warning> {
     if lateness.p99_ms() < SLOW_P99_MS {
         return None;

@@ -1,4 +1,4 @@
-//! What nodes asked of services and of each other, and what came of it.
+//! The nodes' requests to services and to each other, and their outcomes.
 
 use std::{
     collections::BTreeMap,
@@ -16,36 +16,36 @@ const PRECONDITION_FAILED: u64 = 22;
 /// Messages with the same purpose: requests of one type with their answers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Purpose {
-    /// The service that is asked; none among nodes.
+    /// The service that is asked; `None` for requests between nodes.
     pub(super) service: Option<NodeId>,
     /// The type of the request.
     pub(super) kind: String,
 }
 
-/// How many messages had a purpose, and what came of the requests.
+/// The number of messages with one purpose, and the outcomes of the requests.
 #[derive(Default)]
 pub(super) struct Tally {
     pub(super) messages: u64,
     pub(super) requests: u64,
     pub(super) answers: u64,
-    /// Reads that showed a node what it had read or written under that key before.
+    /// Reads that returned a value that the node had already read or written under that key.
     pub(super) repeated: u64,
     /// Reads of a key that did not exist.
     pub(super) missing: u64,
     /// Compare-and-sets that found another value.
     pub(super) refused: u64,
-    /// Those that the same node tried again.
+    /// Refused compare-and-sets that the same node retried.
     pub(super) retried: u64,
 }
 
-/// A key of a service, as one node sees it: a hash of all three.
+/// A hash of a node, a service and a key.
 type KeyOfNode = u64;
 
 /// A request without an answer.
 struct Open {
     purpose: Purpose,
     key: KeyOfNode,
-    /// What it writes.
+    /// The hash of the value that it writes.
     written: Option<u64>,
 }
 
@@ -60,7 +60,7 @@ pub(super) struct Requests {
 }
 
 impl Requests {
-    /// Takes in a message between servers. `service`: the one among sender and receiver, if any.
+    /// Processes a message between servers. `service` is the sender or receiver, if either is a service.
     pub(super) fn observe(
         &mut self,
         (src, dest): (&NodeId, &NodeId),

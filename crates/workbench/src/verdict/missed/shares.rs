@@ -21,7 +21,7 @@ const MIN_PERCENT: f64 = 3.0;
 /// Messages with something in common.
 struct Share {
     messages: u64,
-    /// What they have in common, after `40 % `.
+    /// Their description, which follows a prefix such as `40 % `.
     text: Text,
 }
 
@@ -77,7 +77,7 @@ impl Traffic {
         shares
     }
 
-    /// The value that came to one node most often.
+    /// Describes the value that one node received most often.
     fn example(&self) -> Text {
         let most = self.spread.most_repeated().filter(|(_, _, arrival)| arrival.times > 2);
         let Some((value, node, Arrival { times, senders, delivered, .. })) = most else {

@@ -15,12 +15,12 @@ use crate::{
 /// A value on its way from a client to the last node that got it.
 struct Path<'a> {
     value: u32,
-    /// Each node with the first arrival of the value there, in the order of time.
+    /// Each node on the path with the value's first arrival there, in time order.
     hops: Vec<(&'a NodeId, &'a Arrival)>,
 }
 
 impl<'a> Path<'a> {
-    /// None for a value that did not reach all nodes.
+    /// `None` for a value that did not reach all nodes.
     fn of(traffic: &'a Traffic, value: u32) -> Option<Self> {
         let arrivals = traffic.spread.arrivals().get(&value)?;
         if !traffic.spread.nodes().all(|node| arrivals.contains_key(node)) {
@@ -28,7 +28,7 @@ impl<'a> Path<'a> {
         }
         let mut hop = arrivals.iter().max_by_key(|(_, arrival)| arrival.delivered)?;
         let mut hops = vec![hop];
-        // A node gets a value before it sends it on, so this ends.
+        // A node gets a value before it forwards it, so this loop ends.
         while let Some(before) = arrivals.get_key_value(&hop.1.from).filter(|_| hops.len() <= arrivals.len())
         {
             hop = before;
@@ -57,7 +57,8 @@ impl<'a> Path<'a> {
     }
 }
 
-/// The trail of the value at a quantile of all, if it took longer than a limit in milliseconds. `None` if something else is the reason.
+/// The trail of the value whose spreading time is at `quantile`. `None` if that time is below `limit_ms`: then the
+/// limit was missed for another reason.
 pub(super) fn trail(traffic: &Traffic, quantile: f64, limit_ms: f64) -> Option<Trail> {
     if !traffic.knows_values() {
         return None;
@@ -84,7 +85,7 @@ pub(super) fn trail(traffic: &Traffic, quantile: f64, limit_ms: f64) -> Option<T
     Some(Trail::new(subject, steps, 0, sentences.into_iter().flatten().collect()))
 }
 
-/// How one value came to the last node.
+/// Describes how one value reached the last node.
 fn of_path(traffic: &Traffic, path: &Path<'_>) -> Text {
     let [(first, _), .., (last, _)] = &path.hops[..] else { return Text::default() };
     let (took, waited, hops) = (path.took(), path.waited(), path.hops.len() as u32 - 1);
@@ -116,7 +117,7 @@ fn of_path(traffic: &Traffic, path: &Path<'_>) -> Text {
     )
 }
 
-/// Where all values were on the way to their last nodes. None if there is one value.
+/// Summarises the paths of all values. `None` if there is only one value.
 fn of_all(paths: &[Path<'_>], quantile: f64) -> Option<Text> {
     let number = u32::try_from(paths.len()).ok().filter(|number| *number > 1)?;
     let hops = paths.iter().map(|path| path.hops.len() - 1).sum::<usize>() as f64 / f64::from(number);

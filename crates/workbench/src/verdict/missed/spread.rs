@@ -28,11 +28,11 @@ pub(super) struct Spread {
 /// Messages between nodes that carried values.
 #[derive(Default)]
 pub(super) struct Counts {
-    /// Those that brought their receiver something new.
+    /// Messages that brought their receiver a new value.
     pub(super) useful: u64,
-    /// How many values they brought.
+    /// How many new values they brought.
     pub(super) new_values: u64,
-    /// Those whose receiver had all of it.
+    /// Messages whose receiver already had all their values.
     pub(super) useless: u64,
     pub(super) lost: u64,
 }
@@ -40,19 +40,19 @@ pub(super) struct Counts {
 /// How a value came to a node for the first time.
 pub(super) struct Arrival {
     pub(super) message: u64,
-    /// The sender, which is a client where the value entered.
+    /// The sender: a client, for the node at which the value entered.
     pub(super) from: NodeId,
     pub(super) kind: String,
     pub(super) sent: Place,
     pub(super) delivered: Time,
-    /// How often it came since the node started.
+    /// How often the value arrived since the node last started.
     pub(super) times: u64,
-    /// Who sent it since, the first of them.
+    /// The first few senders since the node last started.
     pub(super) senders: Vec<NodeId>,
     start: u32,
 }
 
-/// A message with values, under way.
+/// A message in flight that carries values.
 pub(super) struct Carrier {
     pub(super) from: NodeId,
     pub(super) to: NodeId,
@@ -62,7 +62,7 @@ pub(super) struct Carrier {
 }
 
 impl Spread {
-    /// How much memory it takes: the number of pairs of a value and a node.
+    /// The number of value-node pairs, as a measure of memory use.
     pub(super) fn len(&self) -> usize {
         self.arrival_count
     }
@@ -133,7 +133,7 @@ impl Spread {
         self.counts.lost += u64::from(!from.is_client());
     }
 
-    /// The value that came to one node most often in vain.
+    /// The value that one node received most often.
     pub(super) fn most_repeated(&self) -> Option<(u32, &NodeId, &Arrival)> {
         let all = self.arrivals.iter();
         let all = all.flat_map(|(value, nodes)| nodes.iter().map(|(node, arrival)| (*value, node, arrival)));

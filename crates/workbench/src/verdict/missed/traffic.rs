@@ -1,4 +1,4 @@
-//! Reads a journal once, and shows each message between servers to those who count it.
+//! Reads a journal, and passes each message between servers to the modules that count it.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +19,9 @@ use crate::{
     trail::{Origin, Place},
 };
 
-/// How often the journal is read to find out which fields hold values.
+/// The maximum number of passes over the journal, to learn which fields hold values.
 const MAX_PASSES: usize = 4;
-/// How much text of messages is read, in bytes: about half a million short messages.
+/// The maximum number of message bytes to read: about half a million short messages.
 const MAX_BYTES: usize = 32 << 20;
 /// How many arrivals of values at nodes are kept.
 const MAX_ARRIVALS: usize = 500_000;
@@ -34,11 +34,11 @@ pub(super) struct Traffic {
     pub(super) requests: Requests,
     /// Messages between nodes that carry no value, by type.
     pub(super) without_value: BTreeMap<String, u64>,
-    /// Answers between nodes that hold nothing, by type.
+    /// Replies between nodes without a payload, by type.
     pub(super) acknowledgements: BTreeMap<String, u64>,
     pub(super) messages: u64,
-    /// Whether a node returned a value to a client that no message had brought it, as far as can be seen: then values travel in a form that is not
-    /// understood here.
+    /// Whether a node returned a value to a client although no message was seen to bring it there. Values then travel
+    /// in an encoding that this module does not recognise.
     has_unexplained: bool,
     origin: Origin,
     hosts: BTreeMap<NodeId, HostRole>,
@@ -63,7 +63,7 @@ impl Traffic {
         traffic
     }
 
-    /// Whether there was more than is read.
+    /// Whether reading stopped at a limit.
     pub(super) fn is_cut(&self) -> bool {
         self.read_bytes >= MAX_BYTES || self.spread.len() >= MAX_ARRIVALS
     }

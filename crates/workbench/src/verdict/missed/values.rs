@@ -9,8 +9,8 @@ use serde_json::{Map, Value as Json};
 
 /// The values of a run's operations.
 ///
-/// A message may hold the number 7 as a value or as a count. A node can only send a value that it has, so a field in which a node sends any
-/// number or text that it can't have is not one for values.
+/// A message may hold the number 7 as a value or as a count. A node can only send a value that it has. So a field does
+/// not hold values if a node ever puts a number or text there that it can't have.
 #[derive(Default)]
 pub(super) struct Values {
     /// The number of each value, by its text.
@@ -28,7 +28,7 @@ pub(super) struct Values {
 }
 
 impl Values {
-    /// The same with what was learnt about fields, for another pass through the journal.
+    /// Resets for another pass over the journal, keeping the fields known to hold no values.
     pub(super) fn again(self) -> Self {
         Self { other_fields: self.other_fields, ..Self::default() }
     }
@@ -37,7 +37,7 @@ impl Values {
         self.is_misled
     }
 
-    /// Whether there are values that messages can be followed by.
+    /// Whether values can be traced through the messages.
     pub(super) fn are_usable(&self) -> bool {
         !self.is_misled && !self.has_repetition && !self.fields.is_empty()
     }
@@ -108,7 +108,7 @@ fn walk_value(value: &Json, field: u64, found: &mut impl FnMut(u64, &str)) {
         Json::Array(items) => items.iter().for_each(|item| walk_value(item, field, found)),
         Json::Object(entries) => {
             for (key, value) in entries {
-                // A key may be a value itself: then the fields below it have one name for all of them.
+                // A key may itself be a value, so all numeric keys share one field name.
                 found(inner(field, "key"), key);
                 let is_number = key.starts_with(|first: char| first.is_ascii_digit());
                 walk_value(value, inner(field, if is_number { "0" } else { key }), found);
@@ -118,7 +118,7 @@ fn walk_value(value: &Json, field: u64, found: &mut impl FnMut(u64, &str)) {
     }
 }
 
-/// A field of that name inside another.
+/// The hash of the field `name` inside `field`.
 fn inner(field: u64, name: &str) -> u64 {
     let mut hasher = FxHasher::default();
     (field, name).hash(&mut hasher);

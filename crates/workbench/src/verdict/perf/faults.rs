@@ -1,6 +1,6 @@
-//! When faults were active, by the nemesis' operations.
+//! When faults were active, derived from the nemesis' operations.
 
-/// How many spans are kept; a fault that comes and goes more often shows its first ones.
+/// The maximum number of spans. Later ones are dropped.
 const MAX_SPANS: usize = 4096;
 
 /// The faults of a run.
@@ -25,7 +25,7 @@ pub struct FaultSpan {
 }
 
 impl Faults {
-    /// Is called with the function and the time of each of the nemesis' entries. Those that neither begin nor end a fault are ignored.
+    /// Processes the function and time of a nemesis entry. Ignores entries that neither begin nor end a fault.
     pub fn observe(&mut self, f: &str, time_ns: u64) {
         match edge(f) {
             Some(Edge::Start(name)) => self.begin(name, time_ns),
@@ -39,7 +39,7 @@ impl Faults {
         matches!(edge(f), Some(Edge::Start(_)))
     }
 
-    /// A fault becomes active, unless it already is.
+    /// Marks a fault as active, unless it already is.
     pub fn begin(&mut self, name: &str, time_ns: u64) {
         if !self.is_open(name) && self.spans.len() < MAX_SPANS {
             self.spans.push(FaultSpan { name: name.to_owned(), start_ns: time_ns, end_ns: None });

@@ -1,9 +1,9 @@
 //! Latencies over time, thinned to a grid as fine as a plot can show.
 
-/// Rows of the grid to a factor of ten in latency: neighbours differ by less than two percent.
+/// Rows of the grid per factor of ten in latency. Neighbouring rows differ by less than two percent.
 const ROWS_PER_DECADE: f64 = 128.0;
 
-/// The latency of the lowest row. Whatever is faster, down to nothing, falls there.
+/// The latency of the lowest row, which also holds everything faster.
 const LOWEST_NS: f64 = 1_000.0;
 
 /// How many operations began in each window of time with each latency, by bands two percent wide.
@@ -30,14 +30,14 @@ impl Cell {
         LOWEST_NS * 10f64.powf(f64::from(self.row) / ROWS_PER_DECADE) / 1e6
     }
 
-    /// When the first of them began, from 0 at the begin of the window to 1 at its end.
+    /// When the first of them began, from 0 at the start of the window to 1 at its end.
     pub fn offset(&self) -> f64 {
         f64::from(self.offset) / 256.0
     }
 }
 
 impl LatencyGrid {
-    /// Counts one operation. The windows' width must not have changed but by [`widen`](Self::widen).
+    /// Counts one operation. The window width may only have changed through [`widen`](Self::widen).
     pub fn add(&mut self, window_ns: u64, invoked_ns: u64, latency_ns: u64) {
         let column = (invoked_ns / window_ns) as usize;
         if self.columns.len() <= column {
@@ -52,7 +52,7 @@ impl LatencyGrid {
         self.columns = self.columns.chunks(factor).map(|columns| merge(columns, factor)).collect();
     }
 
-    /// The cells of each window, from the begin of the run, fastest first.
+    /// The cells of each window, from the start of the run, fastest first.
     pub fn columns(&self) -> impl ExactSizeIterator<Item = &[Cell]> {
         self.columns.iter().map(Vec::as_slice)
     }
@@ -63,7 +63,7 @@ impl LatencyGrid {
     }
 }
 
-/// The quantiles of some cells of any windows, in milliseconds, for ascending `quantiles`; `None` without cells.
+/// The latency quantiles of cells from any windows, in milliseconds. `quantiles` must ascend. `None` without cells.
 pub fn quantiles_ms<const N: usize>(mut cells: Vec<Cell>, quantiles: [f64; N]) -> Option<[f64; N]> {
     cells.sort_unstable_by_key(|cell| cell.row);
     let total: u64 = cells.iter().map(|cell| u64::from(cell.count)).sum();
@@ -93,7 +93,7 @@ fn insert(column: &mut Vec<Cell>, cell: Cell) {
     }
 }
 
-/// The column that several neighbours make together.
+/// Merges neighbouring columns into one.
 fn merge(columns: &[Vec<Cell>], factor: usize) -> Vec<Cell> {
     let mut merged = Vec::new();
     for (index, column) in columns.iter().enumerate() {

@@ -12,7 +12,7 @@ pub struct Summary {
     pub completed: u64,
     /// The successful operations of all functions together.
     pub ok: Latencies,
-    /// The same for each function, in the order of their first appearance.
+    /// The figures of each function, in order of first appearance.
     pub functions: Vec<FunctionSummary>,
 }
 
@@ -103,7 +103,7 @@ fn latencies(totals: &[&LatencyTotals]) -> Latencies {
         together.add(histogram).expect("a histogram that grows takes in any other");
     }
     let quantile_ms = |quantile| {
-        // Of a bucket the histogram names the upper end, which may lie beyond the longest latency.
+        // The histogram returns a bucket's upper bound, which may exceed the longest latency.
         let max_ns = totals.iter().map(|total| total.max_ns).max().unwrap_or(0);
         together.value_at_quantile(quantile).min(max_ns) as f64 / 1e6
     };
