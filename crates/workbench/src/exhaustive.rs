@@ -1,9 +1,9 @@
 //! Every order in which the messages of a small run can arrive.
 //!
-//! All operations begin at once, each client's one after the other, and every message is on its way until it is its turn, those of clients too.
-//! Timers fire when no message is under way. The run is repeated for one order after the other; two orders count as one if they differ only by
-//! deliveries to different hosts, which cannot know of each other. That is done by sleep sets: Godefroid, "Partial-Order Methods for the
-//! Verification of Concurrent Systems" (1996).
+//! All clients start at once, and each invokes its operations in sequence. Every message, including those of clients,
+//! stays in flight until the search picks it. Timers fire when no message is in flight. The run is repeated once for
+//! each order. Two orders are equivalent if they only swap deliveries to different hosts, which are independent. The
+//! reduction uses sleep sets: Godefroid, "Partial-Order Methods for the Verification of Concurrent Systems" (1996).
 
 use std::{
     cell::RefCell,
@@ -27,9 +27,9 @@ use crate::{
 /// How far the search goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// How many deliveries are put into every order; what arrives after them comes in the order in which it was sent.
+    /// How many deliveries are permuted. Later messages arrive in the order in which they were sent.
     pub deliveries: usize,
-    /// How many runs there are at most.
+    /// The maximum number of runs.
     pub runs: u64,
 }
 
@@ -39,29 +39,29 @@ impl Default for Bounds {
     }
 }
 
-/// What came of it.
+/// The outcome of a search.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Orders {
     /// How many operations there are, without the final ones.
     pub operations: usize,
     /// How many different orders were tried to their end.
     pub tried: u64,
-    /// How many runs that took, with those that were left when they turned out to be like an earlier one.
+    /// How many runs that took, including those abandoned as equivalent to an earlier one.
     pub runs: u64,
-    /// Whether there are no others, up to the bound for deliveries.
+    /// Whether all orders were tried, up to the bound on deliveries.
     pub are_all: bool,
     /// After how many deliveries the order was no longer varied. `None` if no run had more.
     pub cut_after: Option<usize>,
-    /// The orders that are invalid: how they failed, how many, the verdict on the first, and what repeats it.
+    /// The invalid orders by failure: the failure, the number of orders, and the verdict and replay of the first.
     pub failures: Vec<(Failure, u64, String, Replay)>,
-    /// How many orders proved nothing, and the verdict on the last of them.
+    /// The number of orders with an unknown verdict, and the verdict on the last of them.
     pub unknown: Option<(u64, String)>,
 }
 
-/// Runs a plan in every order. `run` carries out a plan with the delivery order that it is given, and ends it when the number is no longer zero.
-/// `go_on` is asked before each run.
+/// Runs a plan in every order. `run` executes a plan with the given delivery order, and must stop when the atomic
+/// becomes non-zero. `go_on` is called before each run; `false` ends the search.
 ///
-/// The plan's operations must be given one by one, as a replay has them; their times do not matter.
+/// The plan must list its operations, as a replay does. Their times are ignored.
 ///
 /// # Panics
 /// If the plan can't be carried out.
@@ -133,13 +133,13 @@ struct Search<P> {
 #[derive(Debug, Clone)]
 struct Choice<P> {
     chosen: Delivery<P>,
-    /// What is still to be tried in its place.
+    /// The alternatives that are still to be tried.
     untried: Vec<Delivery<P>>,
-    /// What need not be delivered next: every order that continues with it has been tried.
+    /// The sleep set: deliveries that need not come next, because every order that continues with them has been tried.
     asleep: Vec<Delivery<P>>,
 }
 
-/// A message and where it goes. Deliveries to different places can change their order without a difference.
+/// A message and its destination. Deliveries to different places commute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Delivery<P> {
     message: u64,
@@ -151,11 +151,12 @@ impl<P: Copy + PartialEq> Search<P> {
         Self { choices: Vec::new(), made: 0, depth, is_cut: false }
     }
 
-    /// Picks the next delivery. `None` if every continuation is equivalent to one already explored. `deliveries` begin with the oldest.
+    /// Picks the next delivery. `None` if every continuation is equivalent to one already explored. `deliveries` is
+    /// sorted oldest first.
     fn choose(&mut self, deliveries: &[Delivery<P>]) -> Option<usize> {
         if self.made == self.choices.len() {
             let asleep: Vec<Delivery<P>> = match self.choices.last() {
-                // A delivery to another host changes nothing for what is asleep.
+                // Deliveries to other hosts stay in the sleep set.
                 Some(last) => {
                     last.asleep.iter().filter(|other| other.place != last.chosen.place).copied().collect()
                 }
@@ -173,7 +174,7 @@ impl<P: Copy + PartialEq> Search<P> {
         deliveries.iter().position(|delivery| *delivery == chosen)
     }
 
-    /// Begins the next run, with another choice at the last place that has one. False if no place has one.
+    /// Backtracks to the last choice with an untried alternative, for the next run. Returns `false` if there is none.
     fn go_back(&mut self) -> bool {
         self.made = 0;
         while let Some(mut choice) = self.choices.pop() {
@@ -191,7 +192,7 @@ impl<P: Copy + PartialEq> Search<P> {
 /// Makes the choices of one run.
 #[derive(Debug)]
 struct Explorer {
-    /// All clients are one place: which of their operations ended first is part of the history.
+    /// All clients count as one place, because the history records the order in which their operations complete.
     search: Rc<RefCell<Search<Option<HostIndex>>>>,
     stop: Rc<AtomicUsize>,
 }
@@ -209,7 +210,7 @@ impl Scheduler for Explorer {
         });
         let next = search.choose(&deliveries.collect::<Vec<_>>());
         if next.is_none() {
-            // The rest of this run is of no interest.
+            // The rest of this run is redundant.
             self.stop.store(1, Ordering::Relaxed);
         }
         next

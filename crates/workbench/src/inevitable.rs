@@ -1,8 +1,8 @@
-//! From which moment on a failed run could not be saved.
+//! Finds the moment at which a run's failure became inevitable.
 //!
-//! A run is repeated up to a moment, and from there on it gets another chance: no fault begins any more, and the network draws new delays and
-//! losses. The operations stay, since without them the failure would not show. The share of runs that still fail is 0 before whatever went
-//! wrong and 1 after it; where it rises most, the failure became inevitable.
+//! The run is replayed up to a moment. After that moment no new fault begins, and the network draws fresh delays and
+//! losses. The operations are kept, since the failure would not show without them. The share of runs that still fail is
+//! 0 before the cause and 1 after it. The failure became inevitable where that share rises most.
 
 use std::{fmt, num::NonZero, time::Duration};
 
@@ -28,7 +28,7 @@ pub const TRIES: u64 = 10;
 /// How many moments are tried at most.
 const MAX_POINTS: usize = 24;
 
-/// How likely a run was to fail after each of some moments.
+/// The probability of the failure after each of several moments.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inevitability {
     /// How many runs tried each moment.
@@ -48,12 +48,12 @@ pub struct FaultOfRun {
     pub statement: String,
 }
 
-/// How many runs still failed that were like the failed one until a moment.
+/// How many runs still failed after following the failed run up to a moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Point {
     /// The moment, in nanoseconds after the first operation could start.
     pub time_ns: u64,
-    /// What happened at it; none for the first point, before everything.
+    /// The event at that moment; `None` for the first point, which precedes all events.
     pub event: Option<String>,
     /// How many runs failed in the same way.
     pub failed: u64,
@@ -67,8 +67,9 @@ struct Moment {
 }
 
 impl Inevitability {
-    /// Tries the moments of a run, given its journal: first the beginning and the end, then always the middle of the two neighbours between which
-    /// the share rises most, until nothing lies between them. `run` carries out a plan and returns how it failed.
+    /// Bisects the moments of a run's journal. Tries the beginning and the end, then repeatedly the middle of the
+    /// interval in which the share of failures rises most, until that interval has no moment inside. `run` executes a
+    /// plan and returns its failure, if any.
     ///
     /// Takes up to 240 runs.
     pub fn of(
@@ -80,7 +81,7 @@ impl Inevitability {
         Self::within(u64::MAX, replay, failure, journal, run).expect("so many runs are enough")
     }
 
-    /// The same within a number of runs; `None` if they are not enough.
+    /// Like `of`, but with at most `max_runs` runs. Returns `None` if they are not enough.
     pub fn within(
         max_runs: u64,
         replay: &Replay,
@@ -92,7 +93,7 @@ impl Inevitability {
         Self::search(max_runs, replay, failure, journal, &mut run_all)
     }
 
-    /// The same on several threads.
+    /// Like `within`, but on several threads.
     pub fn within_side_by_side(
         thread_count: NonZero<usize>,
         max_runs: u64,
@@ -113,7 +114,7 @@ impl Inevitability {
         Self::search(max_runs, replay, failure, journal, &mut run_all)
     }
 
-    /// `run_all` carries out the runs that try one moment, and returns how they failed, in any order.
+    /// `run_all` executes the runs for one moment and returns their failures, in any order.
     fn search(
         max_runs: u64,
         replay: &Replay,
@@ -136,14 +137,14 @@ impl Inevitability {
                 failed: failed.count() as u64,
             })
         };
-        // Each with its place among the moments, counted from 1; 0 is the beginning.
+        // Each point has its index among the moments, counted from 1; 0 is the beginning.
         let mut points = vec![(0, measure(None)?)];
         if let Some(last) = moments.len().checked_sub(1) {
             points.push((last + 1, measure(Some(last))?));
         }
         while points.len() < MAX_POINTS {
             let rises = points.windows(2).enumerate().filter(|(_, pair)| pair[1].0 - pair[0].0 > 1);
-            // Of equal rises the first counts.
+            // Ties go to the earliest rise.
             let steepest =
                 rises.max_by_key(|(place, pair)| (rise(&pair[0].1, &pair[1].1), usize::MAX - place));
             let Some((place, pair)) = steepest else { break };
@@ -180,8 +181,8 @@ impl Inevitability {
         &self.points
     }
 
-    /// The moment at which the share of failures rose most, with the one before it. `None` if it did not rise: then the operations alone are enough,
-    /// whatever the network does.
+    /// The two consecutive points between which the share of failures rose most. `None` if it never rose: then the
+    /// operations alone cause the failure, whatever the network does.
     pub fn turning_point(&self) -> Option<(&Point, &Point)> {
         let pairs = self.points.windows(2).map(|pair| (&pair[0], &pair[1]));
         let steepest = pairs.rev().max_by_key(|(before, after)| rise(before, after))?;
@@ -212,7 +213,7 @@ fn rise(before: &Point, after: &Point) -> u64 {
     after.failed.saturating_sub(before.failed)
 }
 
-/// The run as it was until a moment, without later faults, and with new chance for the network.
+/// A plan that repeats the run up to `after`, then drops later faults and reseeds the network.
 fn another_chance(plan: &CheckedPlan, after: Option<Duration>, seed: u64) -> Plan {
     let mut faults = plan.faults().to_vec();
     script::remove(&mut faults, |statement| match statement.start {
@@ -223,7 +224,7 @@ fn another_chance(plan: &CheckedPlan, after: Option<Duration>, seed: u64) -> Pla
     Plan { fresh_chance, ..plan.clone().with_faults(faults).into_plan() }
 }
 
-/// What happened in a run after the first operation could start, a moment for each time at which something did. Faults are named before messages.
+/// The events of a run after the first operation could start, grouped by time. Faults are listed before messages.
 fn moments(journal: impl IntoIterator<Item = Record>) -> Vec<Moment> {
     let mut moments: Vec<Moment> = Vec::new();
     let mut messages: FxHashMap<u64, (NodeId, NodeId, String)> = FxHashMap::default();

@@ -1,4 +1,4 @@
-//! Failed runs that are kept as tests: a folder of replays, which pass once the bug is mended.
+//! Failed runs that are kept as tests: a folder of replays, which pass once the bug is fixed.
 
 use std::{
     fs, io,
@@ -13,7 +13,7 @@ use crate::{
 
 /// The folder's name in a project.
 pub const FOLDER: &str = "regressions";
-/// The end of a replay's name. Other files of the folder are no tests.
+/// The file extension of replays. Other files in the folder are ignored.
 const EXTENSION: &str = "txt";
 
 /// A failed run that was kept.
@@ -21,32 +21,32 @@ const EXTENSION: &str = "txt";
 pub struct Regression {
     /// Its file.
     pub path: PathBuf,
-    /// What repeats it.
+    /// Its replay.
     pub replay: Replay,
 }
 
-/// Why a folder's runs can't be repeated.
+/// Why the regressions in a folder can't be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum RegressionError {
     /// The folder or a file can't be read.
     #[error("{} can't be read: {source}", path.display())]
     Unreadable {
-        /// Which.
+        /// The folder or file.
         path: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         source: io::Error,
     },
-    /// A file is no replay.
+    /// A file is not a valid replay.
     #[error("{} is not a run that `glomers keep` has written: {source}", path.display())]
     NoReplay {
-        /// Which.
+        /// The file.
         path: PathBuf,
         /// What is wrong with it.
         source: ReplayError,
     },
 }
 
-/// The runs in a folder, by the names of their files.
+/// Reads the runs in a folder, sorted by file name.
 ///
 /// # Errors
 /// If the folder or one of the files can't be read.
@@ -70,7 +70,8 @@ pub fn read(folder: &Path) -> Result<Vec<Regression>, RegressionError> {
     paths.into_iter().map(read).collect()
 }
 
-/// Whether a repeated run shows that its bug is still there. A run that tested too little does not: correct nodes may fail in it, too.
+/// Whether a replayed run shows that its bug is still there. A run that tested too little does not count, because
+/// correct nodes may fail it too.
 pub fn fails(conclusion: &Conclusion) -> bool {
     conclusion.is_aborted || (conclusion.failure.is_some() && tested_too_little(conclusion).is_none())
 }

@@ -8,11 +8,13 @@
 //! at 1s client 1 read nil
 //! ```
 //!
-//! A line is a comment, the plan (once, as JSON, without its operations and faults), an operation as [`PlannedOperation`] has it, a delay as
-//! [`PlannedDelay`] has it, or a statement about a fault in the language of [`crate::nemeses::script`]. Under virtual time the same file gives the
-//! same run. What it leaves to the seed is what nodes draw at random and, unless the plan says that they are given, the delays of messages.
+//! Each line is a comment, the plan (once, as JSON, without its operations and faults), a [`PlannedOperation`], a
+//! [`PlannedDelay`], or a fault statement in the language of [`crate::nemeses::script`]. Under virtual time the same
+//! file gives the same run. The seed still determines the nodes' random numbers and, unless the plan has explicit
+//! delays, the delays of messages.
 //!
-//! This is format 1. A file of a later format begins with its number, as in `format 2`, so that this version can say why it does not read it.
+//! This is format 1. A file in a later format begins with a line such as `format 2`, so that this version can say why
+//! it can't read the file.
 
 mod story;
 
@@ -31,16 +33,16 @@ pub use story::story;
 /// The format that is read and written. The line `format 1` may be left out.
 const FORMAT: &str = "1";
 
-/// A plan whose operations and faults are given one by one.
+/// A plan that lists all its operations and faults explicitly.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Replay {
     plan: CheckedPlan,
 }
 
-/// Why a text is no replay.
+/// Why a text is not a valid replay.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
-    /// A line can't be understood.
+    /// A line can't be parsed.
     #[error("line {line}: {problem}")]
     Line {
         /// The line, from 1.
@@ -48,7 +50,7 @@ pub enum ReplayError {
         /// What was expected.
         problem: String,
     },
-    /// A later version has written it.
+    /// The file was written by a later version.
     #[error(
         "the replay has format {found}, and this program reads format {FORMAT}: use a newer version of Glomers"
     )]
@@ -59,13 +61,13 @@ pub enum ReplayError {
     /// There is no plan.
     #[error("there is no line `plan {{…}}`, which says what workload and which nodes the file is for")]
     NoPlan,
-    /// The plan can't be carried out.
+    /// The plan is invalid.
     #[error(transparent)]
     Plan(#[from] PlanError),
 }
 
 impl Replay {
-    /// A plan that leaves neither operations nor faults to be drawn.
+    /// Makes a replay of a plan, switching off random operations and random faults.
     pub(crate) fn new(plan: Plan) -> Result<Self, PlanError> {
         let plan = CheckedPlan::new(Plan {
             operations: Some(plan.operations.unwrap_or_default()),
@@ -78,7 +80,7 @@ impl Replay {
         Ok(Self { plan: plan.with_faults(faults) })
     }
 
-    /// What repeats a run: its plan, the operations of its history and its faults.
+    /// The replay of a run, from its plan, the operations of its history and its faults.
     ///
     /// # Errors
     /// If an operation or a fault does not fit the plan: both may come from files that were edited.
@@ -90,13 +92,13 @@ impl Replay {
         let is_final =
             |operation: &PlannedOperation| operation.extra.iter().any(|(name, _)| name == "final?");
         let mut operations = PlannedOperation::of_history(history, plan.concurrency);
-        // Final operations come by themselves. They are all that is invoked after the time limit.
+        // Drop the final operations, which the workload adds itself. Only they are invoked after the time limit.
         operations.retain(|operation| operation.at < plan.time_limit && !is_final(operation));
         let nemesis_script = Some(faults.clone());
         Self::new(Plan { operations: Some(operations), nemesis_script, ..plan.clone().into_plan() })
     }
 
-    /// The same for a run of this process.
+    /// Like `of_recorded_run`, for a run of this process, whose inputs can be trusted.
     ///
     /// # Panics
     /// Where [`Replay::of_recorded_run`] returns an error.
@@ -111,7 +113,7 @@ impl Replay {
         &self.plan
     }
 
-    /// The plan, ready to be carried out.
+    /// The validated plan, ready to run.
     pub fn checked(&self) -> &CheckedPlan {
         &self.plan
     }
@@ -127,7 +129,7 @@ impl Replay {
         Self { plan: self.plan.clone().with_seed(seed) }
     }
 
-    /// The same with a comment above it.
+    /// The text of the replay, with `comment` above it.
     pub fn to_text(&self, comment: &str) -> String {
         let comment: String = comment.lines().map(|line| format!("# {line}\n")).collect();
         format!("{comment}{self}")
@@ -136,7 +138,7 @@ impl Replay {
 
 impl fmt::Display for Replay {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // An empty list says that delays are given.
+        // An empty list marks the delays as explicit.
         let delays = self.plan.delays.as_ref().map(|_| Vec::new());
         let bare = Plan { operations: None, nemesis_script: None, delays, ..self.plan().clone() };
         let json = serde_json::to_string(&bare).map_err(|_| fmt::Error)?;
@@ -145,7 +147,7 @@ impl fmt::Display for Replay {
         let mut lines: Vec<(Duration, String)> = script::timed_lines(self.plan.faults()).collect();
         lines.extend(operations.map(|operation| (operation.at, operation.to_string())));
         lines.extend(self.plan.delays.iter().flatten().map(|delay| (delay.0.at, delay.to_string())));
-        // Stable, so that lines of one time keep their order.
+        // The sort is stable, so lines with the same time keep their order.
         lines.sort_by_key(|(time, _)| *time);
         lines.iter().try_for_each(|(_, line)| writeln!(formatter, "{line}"))
     }
@@ -179,7 +181,7 @@ impl FromStr for Replay {
             } else {
                 faults.push_str(line);
             }
-            // Every line of the file is one of the script's, so that its errors name the right line.
+            // The script gets one line for each line of the file, so that its errors have the right line numbers.
             faults.push('\n');
         }
         let mut plan = plan.ok_or(ReplayError::NoPlan)?;

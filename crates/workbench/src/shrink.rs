@@ -1,15 +1,15 @@
 //! Makes a failed run smaller, as long as it fails in the same way.
 //!
-//! A run is the list of its choices: operations, faults, nodes, clients, latencies, times. [`shrink`] removes and simplifies choices, runs
-//! what is left, and keeps every change after which the run still fails with the same [`Failure`]. It does so in passes, one for each kind of
-//! choice, again and again until none of them finds anything more. No pass adds a choice, and no run is tried twice, so it ends.
-//! `docs/src/shrinking.md` lists the passes.
+//! A run is the list of its choices: operations, faults, nodes, clients, latencies, times. [`shrink`] removes and
+//! simplifies choices, runs the result, and keeps every change that still fails with the same [`Failure`]. There is one
+//! pass for each kind of choice, and the passes repeat until none makes progress. Shrinking terminates because no pass
+//! adds a choice and no run is tried twice. `docs/src/shrinking.md` lists the passes.
 //!
 //! - `scenario`: the run as its choices, and the edits;
-//! - `passes`: what is tried, in which order;
-//! - `trials`: the runs that this takes, as far ahead as they are wanted;
-//! - `tried`: what came of a run, and which operations its failure is about;
-//! - `runner`: carries them out, one after the other or side by side.
+//! - `passes`: the changes to try, and their order;
+//! - `trials`: a lazy iterator over the runs that a pass needs;
+//! - `tried`: the outcome of a run, and the operations involved in its failure;
+//! - `runner`: executes runs, sequentially or in parallel.
 
 mod passes;
 mod runner;
@@ -50,7 +50,7 @@ pub struct Size {
 }
 
 impl Size {
-    /// That of a run.
+    /// The size of a replay.
     pub fn of(replay: &Replay) -> Self {
         Scenario::of(replay.checked()).size()
     }
@@ -70,7 +70,7 @@ impl fmt::Display for Size {
     }
 }
 
-/// What came of one run.
+/// The outcome of one run.
 #[derive(Debug, Clone, Default)]
 pub struct Attempt {
     /// How it failed, if it did.
@@ -85,7 +85,7 @@ impl From<Conclusion> for Attempt {
     }
 }
 
-/// What one pass did, over all its turns.
+/// The statistics of one pass, over all rounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PassCounts {
     /// What it makes smaller.
@@ -96,7 +96,7 @@ pub struct PassCounts {
     pub kept: u64,
 }
 
-/// How far a shrink is.
+/// The progress of a shrink.
 #[derive(Debug, Clone, Copy)]
 pub struct Progress {
     /// How large the smallest failing run is.
@@ -105,24 +105,24 @@ pub struct Progress {
     pub runs: u64,
 }
 
-/// What a shrink came to.
+/// The outcome of a shrink.
 #[derive(Debug, Clone)]
 pub struct Shrunk {
     /// The smallest run that fails in the same way.
     pub replay: Replay,
-    /// How large the run was.
+    /// The size of the original run.
     pub before: Size,
-    /// How large it is.
+    /// The size of the shrunk run.
     pub after: Size,
     /// How many runs it took.
     pub runs: u64,
     /// What each pass did.
     pub passes: Vec<PassCounts>,
-    /// Whether it ended because nothing could be taken away any more, and not because of a limit.
+    /// Whether shrinking ended because nothing more could be removed, and not because of a limit.
     pub is_minimal: bool,
 }
 
-/// The run that was to be shrunk did not fail in the same way when it was repeated.
+/// The run to be shrunk did not fail in the same way when it was repeated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the run does not repeat its failure ({expected}): {}. It has choices that virtual time does not decide.",
@@ -136,8 +136,8 @@ pub struct NotRepeated {
     found: Option<Failure>,
 }
 
-/// Makes a run smaller. `run` carries out a plan and returns what came of it, and must give the same for the same plan. `go_on` is asked before
-/// each run.
+/// Makes a run smaller. `run` executes a plan and must be deterministic. `go_on` is called before each run; `false`
+/// ends the shrink.
 ///
 /// # Errors
 /// If the run, repeated, does not fail as expected.
@@ -151,7 +151,7 @@ pub fn shrink(
     shrink_tried(replay, failure, max_runs, &mut |plan| run(plan).into(), go_on)
 }
 
-/// [`shrink`], where a run also says which operations its failure is about.
+/// Like [`shrink`], but `run` also reports which operations its failure involves.
 pub(crate) fn shrink_tried(
     replay: &Replay,
     failure: &Failure,
@@ -163,9 +163,9 @@ pub(crate) fn shrink_tried(
     shrink_from(first, replay, failure, max_runs, &mut OneByOne(run), go_on)
 }
 
-/// The same on several threads: the changes ahead are tried while it is not known whether the current one is kept. The result does not depend on
-/// the number of threads. `first` is what came of the run that is to be made smaller. `go_on` is asked several times a second; with a single thread,
-/// which is the calling one, before each run.
+/// Like `shrink`, but on several threads: later changes are tried speculatively while the current one runs. The result
+/// does not depend on the number of threads. `first` is the outcome of the run to be shrunk. `go_on` is called several
+/// times a second. With one thread, runs execute on the calling thread and `go_on` is called before each.
 ///
 /// # Errors
 /// If that run did not fail as expected.
@@ -179,7 +179,7 @@ pub fn shrink_side_by_side(
     go_on: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Shrunk, NotRepeated> {
     if thread_count.get() == 1 {
-        // A web page has no other thread than this one.
+        // Spawn no thread: a web page has only this one.
         let worker = Worker::default();
         let mut run = |plan: &Plan| run(plan, &worker);
         return shrink_from(first, replay, failure, max_runs, &mut OneByOne(&mut run), go_on);
@@ -246,10 +246,10 @@ struct Smallest {
     suspects: Suspects,
 }
 
-/// The smallest run so far, and the means to try smaller ones.
+/// The state of a shrink.
 struct Shrinker<'a> {
     smallest: Smallest,
-    /// What repeats it.
+    /// The replay of `smallest`.
     replay: Replay,
     /// How the first run failed.
     expected: TriedRun,

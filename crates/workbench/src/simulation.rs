@@ -1,5 +1,5 @@
-//! A test of a node under virtual time: the nodes run inside this process, nothing waits, and the same seed gives the same run to the
-//! byte.
+//! A test of a node under virtual time: the nodes run inside this process, nothing waits, and the same seed gives a
+//! byte-identical run.
 //!
 //! ```
 //! use glomers_workbench::{Simulation, seeds};
@@ -59,11 +59,11 @@ pub struct Simulation {
     mode: Mode,
 }
 
-/// The seeds of a test with many runs: from the environment variable `GLOMERS_FIRST_SEED`, or else 0, as many as `GLOMERS_SEEDS` says, or
-/// else `default_count`.
+/// The seeds for a test with many runs. The environment variable `GLOMERS_FIRST_SEED` sets the first (default 0), and
+/// `GLOMERS_SEEDS` sets how many (default `default_count`).
 ///
 /// # Panics
-/// When one of them is not a number.
+/// If either variable is not a number.
 #[track_caller]
 pub fn seeds(default_count: u64) -> Range<u64> {
     let number = |name, default| {
@@ -79,8 +79,8 @@ impl Simulation {
     /// Runs the test on nodes made by `start`, which takes the place of the node's program.
     ///
     /// # Panics
-    /// When the test can't be carried out: an unknown workload, fault or setting, or a number out of its range. The message is that of the
-    /// command line.
+    /// If the test is misconfigured: an unknown workload, fault or setting, or a number out of range. The message is
+    /// the same as on the command line.
     #[track_caller]
     pub fn run<S: 'static>(&self, start: impl Fn(Node) -> Router<S> + 'static) -> Outcome {
         self.run_into(Journal::in_memory(), start)
@@ -120,8 +120,8 @@ impl Simulation {
     /// Takes up to [`shrink::DEFAULT_MAX_RUNS`] runs, most of them much shorter than the first.
     ///
     /// # Panics
-    /// When the test can't be carried out, as with [`Simulation::run`], and when the nodes are not deterministic: then a run does not repeat
-    /// its failure.
+    /// If the test is misconfigured, as with [`Simulation::run`], or if nondeterministic nodes keep the run from
+    /// repeating its failure.
     #[track_caller]
     pub fn shrink<S: 'static>(&self, start: impl Fn(Node) -> Router<S> + Clone + 'static) -> Option<Shrunk> {
         let outcome = self.run(start.clone());
@@ -154,7 +154,8 @@ impl Simulation {
         Some(Inevitability::of(&outcome.replay, &failure, records(&outcome.journal), &mut run))
     }
 
-    /// Runs the test once for each seed, as the iterator is advanced. Only a run that is not valid keeps its journal: it is run twice.
+    /// Runs the test once for each seed, as the iterator is advanced. Valid runs keep no journal; the others are run a
+    /// second time to record one.
     pub fn sweep<S: 'static>(
         &self,
         seeds: Range<u64>,
@@ -168,11 +169,11 @@ impl Simulation {
         })
     }
 
-    /// Runs the test once for each seed, on all CPUs, each time with other nodes, clients, faults, latencies and rates, drawn within the bounds
-    /// that this simulation sets; see [`sweep::vary`]. The report groups the failures.
+    /// Runs the test once for each seed, on all CPUs. Each seed draws its own nodes, clients, faults, latencies and
+    /// rates, within the bounds that this simulation sets; see [`sweep::vary`]. The report groups the failures.
     ///
     /// # Panics
-    /// When the test can't be carried out, as with [`Simulation::run`].
+    /// If the test is misconfigured, as with [`Simulation::run`].
     #[track_caller]
     pub fn swarm<S: 'static>(
         &self,
@@ -217,7 +218,8 @@ impl Simulation {
         one
     }
 
-    /// Repeats the failed runs that `glomers keep` has written into a folder, on nodes made by `start`. Without the folder there are none.
+    /// Repeats the failed runs that `glomers keep` has written into a folder, on nodes made by `start`. A missing
+    /// folder counts as empty.
     ///
     /// # Panics
     /// If one of them still fails, or a file can't be read.
@@ -243,7 +245,7 @@ impl Simulation {
 
     fn plan(&self) -> Result<CheckedPlan, PlanError> {
         let mut plan = self.plan.clone();
-        // An option of an unknown workload is not to blame.
+        // Report an unknown workload first, so that its options are not blamed.
         workloads::of(&plan)?;
         for (name, value) in &self.settings {
             plan.settings.set(registry::find_setting(name, &plan)?, value)?;

@@ -1,11 +1,12 @@
-//! Many runs of one test, each with a seed of its own: what failed, how often and where first, and how much new the last seeds still showed.
+//! Runs one test under many seeds. Reports which failures occurred, how often, with which seed first, and how much new
+//! behaviour the last seeds still showed.
 //!
-//! - `swarm`: a plan's variations. A seed draws the size of the cluster, the faults and their strength, latencies and rates, within the
-//!   bounds of the plan. Groce, Zhang, Eide, Chen and Regehr, "Swarm Testing" (2012): a test that leaves features out finds what a test with
-//!   all of them hides.
+//! - `swarm`: a plan's variations. A seed draws the size of the cluster, the faults and their strength, latencies and
+//!   rates, within the bounds of the plan. Groce, Zhang, Eide, Chen and Regehr, "Swarm Testing" (2012): a test that
+//!   leaves features out finds what a test with all of them hides.
 //! - `effort`: whether a run tested enough to count;
-//! - `behaviour`: what a run did, as a set of features, and the estimate of how much has not been seen.
-//! - `goals`: what the nodes' assertions want to be seen in at least one run.
+//! - `behaviour`: what a run did, as a set of features, and an estimate of how much has not been seen;
+//! - `goals`: the nodes' assertions that must hold in at least one run.
 
 mod behaviour;
 mod effort;
@@ -35,12 +36,12 @@ use crate::{
     verdict::{Conclusion, Failure},
 };
 
-/// What one run of a sweep came to.
+/// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SeedResult {
     /// The seed.
     pub seed: u64,
-    /// What the seed drew beside the run's own chance; empty where nothing is varied.
+    /// The variation of the plan that the seed drew; empty if nothing is varied.
     pub variation: String,
     /// Whether the run is valid.
     pub validity: Verdict,
@@ -53,14 +54,14 @@ pub struct SeedResult {
     pub sentence: String,
     /// How many operations were invoked.
     pub operations: u64,
-    /// How long the run took in its own time, in milliseconds.
+    /// How long the run took on its own clock, in milliseconds.
     pub virtual_ms: u64,
     /// The hash over every event.
     #[serde(with = "hex")]
     pub trace_hash: u64,
     /// The features of what the run did.
     pub behaviour: Behaviour,
-    /// What the nodes' assertions want to be seen in at least one run.
+    /// The nodes' assertions that must hold in at least one run.
     #[serde(default, skip_serializing_if = "Goals::is_empty")]
     pub goals: Goals,
 }
@@ -78,9 +79,9 @@ pub enum Verdict {
 }
 
 impl SeedResult {
-    /// What a run with this seed came to.
+    /// The result of a run with this seed.
     pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behaviour: Behaviour) -> Self {
-        // Where nothing was drawn, the user has chosen the length of the run.
+        // Without a variation, the user chose the length of the run.
         let is_as_asked = variation.is_empty() && conclusion.validity == Validity::Valid;
         let too_little = tested_too_little(conclusion).filter(|_| !is_as_asked);
         Self {
@@ -104,8 +105,9 @@ impl SeedResult {
     }
 }
 
-/// Runs every seed, on `thread_count` threads, or on the calling one if that is enough. `run` carries out one of them. `see` gets each
-/// result as soon as it is there, in any order, and returns whether to continue. The sweep ends when `run` returns `None`.
+/// Calls `run` for every seed, on `thread_count` threads, or on the calling thread if that is at most one. `see` gets
+/// each result as it arrives, in any order, and returns whether to continue. The sweep also ends when `run` returns
+/// `None`.
 pub fn sweep<T: Send>(
     seeds: impl Iterator<Item = u64> + Send,
     thread_count: usize,
@@ -117,11 +119,11 @@ pub fn sweep<T: Send>(
         let _ = results.all(see);
         return;
     }
-    // None once no new seed is to be begun.
+    // Set to `None` to stop handing out seeds.
     let seeds = Mutex::new(Some(seeds));
     let seeds = || seeds.lock().unwrap_or_else(PoisonError::into_inner);
     thread::scope(|scope| {
-        // Bounded, so that few runs are under way when the sweep is to end.
+        // Bounded, so that few runs are in progress when the sweep is stopped.
         let (sender, receiver) = mpsc::sync_channel(1);
         for _ in 0..thread_count {
             let (sender, seeds) = (sender.clone(), &seeds);
@@ -141,7 +143,7 @@ pub fn sweep<T: Send>(
         drop(sender);
         for result in receiver {
             if !see(result) {
-                // Seeds under way still come in.
+                // Runs in progress still deliver their results.
                 *seeds() = None;
             }
         }
@@ -158,10 +160,11 @@ pub struct Results {
 }
 
 impl Results {
-    /// Adds a result. Of a seed that comes twice the first result counts.
+    /// Adds a result. If a seed is added twice, the first result counts.
     ///
-    /// Takes the features out of it that the report does not need: it counts in how many runs a feature was only up to two, and asks which
-    /// seed was the first. So what is left of the result is small, and gives the same report when it is added to other results.
+    /// Strips from `result` the features that the report does not need. The report only needs each feature's first
+    /// seed, and whether more than one run had it. The stripped result is small, and gives the same report when merged
+    /// with other results.
     pub fn add(&mut self, result: &mut SeedResult) {
         self.features.keep_news(result.seed, &mut result.behaviour);
         self.goals.keep_news(&mut result.goals);
@@ -187,18 +190,18 @@ impl Results {
         missing
     }
 
-    /// The seeds with two results that differ: these runs have choices that virtual time does not decide.
+    /// The seeds with two different results. These runs are nondeterministic despite virtual time.
     pub fn differing(&self) -> &BTreeSet<u64> {
         &self.differing
     }
 
-    /// What they come to.
+    /// The report on these results.
     pub fn report(self) -> Report {
         Report::of(self.by_seed.into_values().collect(), &self.features, self.goals)
     }
 }
 
-/// What a sweep came to.
+/// The outcome of a sweep.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Report {
     results: Vec<SeedResult>,
@@ -207,7 +210,7 @@ pub struct Report {
     goals: Goals,
 }
 
-/// Runs that failed in the same way, the quickest to repeat first: the one with the fewest operations.
+/// Runs that failed in the same way, sorted by number of operations, so that the first is the quickest to repeat.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Group {
     /// How they failed.
@@ -216,9 +219,9 @@ pub struct Group {
     pub seeds: Vec<u64>,
     /// The verdict on the first of them, in one sentence.
     pub sentence: String,
-    /// What the first of them had drawn.
+    /// The variation that the first of them drew.
     pub variation: String,
-    /// The operations of the first of them.
+    /// The number of operations in the first of them.
     pub operations: u64,
 }
 
@@ -233,7 +236,7 @@ impl Report {
         }
         let mut groups: Vec<Group> =
             by_failure.into_iter().map(|(failure, runs)| Group::of(failure, runs)).collect();
-        // A run in which too little succeeded says less than one in which a promise was broken.
+        // Too few successes are weaker evidence than a safety violation, so such groups come last.
         groups.sort_by_key(|group| (group.failure.is_about_success(), group.operations, group.seeds[0]));
         let last_tenth = results.len() - results.len().div_ceil(10);
         let coverage = features.coverage(results.len(), results.get(last_tenth).map_or(0, |run| run.seed));
@@ -250,12 +253,12 @@ impl Report {
         &self.groups
     }
 
-    /// How much of what the nodes can do was seen.
+    /// How much of the nodes' behaviour was seen.
     pub fn coverage(&self) -> &Coverage {
         &self.coverage
     }
 
-    /// What the nodes' assertions want to be seen in at least one run, and whether it was.
+    /// The nodes' assertions that must hold in at least one run, and whether they did.
     pub fn goals(&self) -> &Goals {
         &self.goals
     }
@@ -353,7 +356,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// A hash as 16 hexadecimal digits, which every reader of JSON keeps.
+/// A hash as 16 hexadecimal digits, because some JSON parsers round large numbers.
 mod hex {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 

@@ -1,9 +1,10 @@
 use super::*;
 
-/// Where answers go.
+/// The place to which answers are delivered.
 const CLIENTS: u32 = 8;
 
-/// Explores messages that are all under way from the beginning, each to one of these places, and returns every order that was tried to its end.
+/// Explores messages that are all in flight from the start, one to each of these places. Returns every order that was
+/// tried to its end.
 fn orders_of(places: &[u32], answers: bool) -> (Vec<Vec<u64>>, u64) {
     let mut search = Search::new(100);
     let (mut orders, mut runs) = (Vec::new(), 0);
@@ -39,7 +40,8 @@ fn deliveries_to_one_host_have_an_order_and_others_have_none() {
     }
 }
 
-/// The orders of each host's own deliveries tell two orders apart. Counted without any reduction, there are as many as with it.
+/// Two orders differ if some host sees its deliveries in another order. Brute force must find as many distinct orders
+/// as the reduced search.
 #[test]
 fn no_order_is_left_out_and_none_comes_twice() {
     fn all(

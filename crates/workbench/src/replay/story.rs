@@ -11,8 +11,8 @@ use crate::{
     text::{self, QUOTE_CHARS},
 };
 
-/// The operations and faults of a run as numbered steps, in the order in which they began, each operation with its outcome. For runs of up to
-/// some dozen steps; of a longer one the steps in the middle are left out, and counted.
+/// The operations and faults of a run as numbered steps, in the order in which they began. Each operation comes with
+/// its outcome. Beyond 60 steps, those in the middle are replaced by their count.
 pub fn story(plan: &Plan, history: &[Operation]) -> String {
     const MAX_STEPS: usize = 60;
     let steps = steps(plan, history);
@@ -67,7 +67,7 @@ fn steps(plan: &Plan, history: &[Operation]) -> Vec<String> {
     steps
 }
 
-/// To the microsecond: the rest is how long messages take to be noticed.
+/// Truncates to microseconds: smaller differences only reflect how long messages take to be noticed.
 fn milliseconds(ns: u64) -> Duration {
     Duration::from_micros(ns / 1_000)
 }

@@ -1,7 +1,7 @@
-//! What is tried, in the order in which it is tried: what removes most comes first.
+//! The passes, in the order in which they run. Those that remove most come first.
 //!
-//! Which change comes next follows from the smallest run so far and a [`Position`] alone. So while one change is tried, the next ones are known in
-//! case it fails, and other CPUs can try them.
+//! The next change depends only on the smallest run so far and a [`Position`]. So while one change is tried, other CPUs
+//! can try the changes that follow if it is rejected.
 
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
@@ -19,15 +19,16 @@ use crate::{
 pub(super) struct Pass {
     /// What it makes smaller.
     pub(super) name: &'static str,
-    /// With how many seeds it tries each change.
+    /// How many seeds each change is tried with.
     pub(super) seeds: u64,
     /// The next change to the smallest run, or `None` at the end of the pass. A run that is returned unchanged is not tried.
     pub(super) next: fn(&Smallest, &mut Position) -> Option<Scenario>,
 }
 
-/// Without an operation or a fault, all messages after it have other delays, and with other delays the failure may come back.
+/// The number of seeds for changes that alter delays. Removing an operation or a fault changes the delays of all later
+/// messages, and another seed may bring the failure back.
 const OTHER_DELAYS: u64 = 3;
-/// What only moves events leaves each message its delay.
+/// The number of seeds for changes that only move events, so that each message keeps its delay.
 const SAME_DELAYS: u64 = 1;
 
 pub(super) const PASSES: &[Pass] = &[
@@ -48,21 +49,21 @@ pub(super) const PASSES: &[Pass] = &[
     Pass { name: "delays", seeds: SAME_DELAYS, next: delays },
 ];
 
-/// How far a pass is.
+/// The progress of a pass.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Position {
     /// Whether the last change was kept.
     pub(super) was_kept: bool,
-    /// How many changes were counted up.
+    /// The counter of `next_step`.
     step: usize,
-    /// The place up to which all are still to be tried. `None` at the beginning.
+    /// The indices below this are still to be tried. `None` at the beginning.
     end: Option<usize>,
     /// How many parts are removed at once. `None` at the beginning.
     chunk: Option<usize>,
 }
 
 impl Position {
-    /// The same after the change was kept.
+    /// This position, marked to say that the change was kept.
     pub(super) fn after_success(self) -> Self {
         Self { was_kept: true, ..self }
     }
@@ -73,15 +74,16 @@ impl Position {
         self.step - 1
     }
 
-    /// Counts down from the last of `count` places: what is removed there leaves the places ahead as they were.
+    /// Counts down from the last of `count` indices, so that a removal does not shift the indices still to be tried.
     fn previous_place(&mut self, count: usize) -> Option<usize> {
         let place = self.end.unwrap_or(count).min(count).checked_sub(1);
         self.end = Some(place.unwrap_or_default());
         place
     }
 
-    /// Halves, then quarters, down to single ones, from the last to the first. Zeller and Hildebrandt, "Simplifying and Isolating
-    /// Failure-Inducing Input" (2002), without its complements: they are tried when what is left is halved again.
+    /// The next range to remove: halves, then quarters, down to single items, from last to first. Zeller and
+    /// Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (2002), without complements: those are tried
+    /// when the remainder is halved again.
     fn next_part(&mut self, count: usize) -> Option<Range<usize>> {
         let mut chunk = self.chunk.unwrap_or(count);
         let mut end = self.end.unwrap_or(count).min(count);
@@ -101,12 +103,12 @@ fn finding(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let suspects = [named, related, of_keys];
     let suspects = suspects.get(position.next_step()).filter(|_| !position.was_kept)?;
     let smaller = run.with_only(suspects);
-    // Final reads come by themselves, so there may be none of it in the plan.
+    // The workload adds the final reads itself, so the plan may contain none of the suspects.
     Some(if smaller.operations.is_empty() { run.clone() } else { smaller })
 }
 
-/// Writes down how long each message took where that is drawn for each. Else the one message that was late enough gets another delay as soon as an
-/// operation before it is taken away.
+/// Makes random delays explicit. Otherwise the one message that was late enough would get another delay as soon as an
+/// earlier operation is removed.
 fn random_delays(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     /// Messages may be sent a little earlier or later when less happens.
     const MARGIN: Duration = Duration::from_millis(1);
@@ -134,10 +136,10 @@ fn operations(smallest: &Smallest, position: &mut Position) -> Option<Scenario> 
     position.next_part(run.operations.len()).map(|part| run.without_operations(part))
 }
 
-/// Ends the run as early as it can be: at half of a long one, as often as that is kept, then after the last event. The recovery after it stays as
-/// long as it was: with less time to resend, correct nodes lack values, too.
+/// Ends the run as early as possible: halves a long run while that succeeds, then ends it after the last event. The
+/// recovery time is unchanged, because with less time to resend, correct nodes would lack values too.
 fn end(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
-    /// Of fewer operations, the next passes try each.
+    /// With at most this many operations, halving is skipped: the next passes try each one.
     const MANY: usize = 10;
     const EIGHTHS: [u32; 2] = [4, 6];
     const MARGINS: [Duration; 3] = [Duration::from_millis(1), Duration::from_secs(1), Duration::from_secs(5)];
@@ -155,7 +157,7 @@ fn end(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     Some(run)
 }
 
-/// Leaves out nodes, the last first; if need be, another node gets its operations.
+/// Removes nodes, last first. If that fails, tries again with the node's operations moved to another node.
 fn nodes(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
     let count = run.plan.nodes.len();
@@ -186,7 +188,7 @@ fn clients(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 
 fn latency(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let mut run = smallest.scenario.clone();
-    // Where delays are given, it decides nothing any more.
+    // With explicit delays, the latency has no effect.
     if run.plan.delays.is_some() || position.was_kept {
         return None;
     }
@@ -205,14 +207,14 @@ fn latency(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     Some(run)
 }
 
-/// Gives each message its own way.
+/// Makes the links unordered.
 fn links(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let mut run = smallest.scenario.clone();
     run.plan.links = LinkOrder::Unordered;
     (position.next_step() == 0).then_some(run)
 }
 
-/// Leaves single nodes out of faults.
+/// Removes single nodes from the targets of faults.
 fn targets(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
     let nodes = &run.plan.nodes;
@@ -222,7 +224,7 @@ fn targets(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     Some(if is_possible { fewer } else { run.clone() })
 }
 
-/// Gives settings their defaults.
+/// Resets settings to their defaults.
 fn settings(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let mut run = smallest.scenario.clone();
     let names: Vec<String> = run.plan.settings.names().map(str::to_owned).collect();
@@ -231,7 +233,7 @@ fn settings(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     Some(run)
 }
 
-/// Leaves out parts of values that are lists of lists, as the micro-operations of a transaction.
+/// Removes elements of values that are lists of lists, such as the micro-operations of a transaction.
 fn values(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let mut run = smallest.scenario.clone();
     let of_operation = |(place, value): (usize, &Value)| (0..parts(value)).map(move |part| (place, part));
@@ -244,7 +246,7 @@ fn values(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     Some(run)
 }
 
-/// How many parts a value has that can be left out one by one. The last stays.
+/// How many parts of a value can be removed one by one. A sole remaining part stays.
 fn parts(value: &Value) -> usize {
     match value {
         Value::Vector(list) if list.len() > 1 && list.iter().all(|part| matches!(part, Value::Vector(_))) => {
@@ -254,7 +256,7 @@ fn parts(value: &Value) -> usize {
     }
 }
 
-/// Takes out time in which nothing begins: all of a gap, or else a half or a quarter of it, as often as that is kept.
+/// Removes idle time between events: a whole gap, or else a half or a quarter of it, repeatedly while that succeeds.
 fn gaps(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     const SHARES: [u32; 3] = [1, 2, 4];
     let run = &smallest.scenario;
@@ -284,14 +286,14 @@ fn gaps(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     Some(if is_long { run.without_time(from, gap / share) } else { run.clone() })
 }
 
-/// Gives events times that are easy to read.
+/// Rounds the times of events, to make them easy to read.
 fn times(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     const STEPS_MS: [u64; 4] = [1000, 100, 10, 1];
     let step_ms = STEPS_MS.get(position.next_step()).filter(|_| !position.was_kept)?;
     Some(smallest.scenario.on_grid(Duration::from_millis(*step_ms)))
 }
 
-/// Writes down how long each message took, instead of leaving it to the seed, and then takes away what does not matter.
+/// Makes the delays of messages explicit, and then removes those that do not matter.
 fn delays(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
     if let (0, Some(delays)) = (position.next_step(), &smallest.delays) {

@@ -1,4 +1,4 @@
-//! Carries out runs until one of them fails as expected: one after the other, or several side by side.
+//! Executes runs, sequentially or in parallel, until one fails as expected.
 
 use std::{
     num::NonZero,
@@ -14,23 +14,23 @@ use std::{
 use super::TriedRun;
 use crate::plan::Plan;
 
-/// How often a search is asked whether it is to go on while no run ends.
+/// How often `go_on` is polled while no run ends.
 const PATIENCE: Duration = Duration::from_millis(50);
 
-/// The first run of a series that came out as expected.
+/// The outcome of a search for the first run in a series that fails as expected.
 #[derive(Default)]
 pub(super) struct Search {
-    /// What came of it, if there was one.
+    /// The outcome of that run, if there was one.
     pub(super) found: Option<TriedRun>,
-    /// How many runs there were up to it, in the order of the series.
+    /// The number of runs up to and including it, in the order of the series.
     pub(super) runs: u64,
     /// Whether the search was ended from outside.
     pub(super) is_stopped: bool,
 }
 
-/// Carries out runs.
+/// Executes runs.
 pub(super) trait Runner {
-    /// Looks for the first run that comes out as expected. `go_on` gets the number of runs that have ended.
+    /// Looks for the first run that fails as expected. `go_on` gets the number of runs that have ended.
     fn first(
         &mut self,
         plans: &mut (dyn Iterator<Item = Plan> + Send),
@@ -65,7 +65,7 @@ impl Runner for OneByOne<'_> {
     }
 }
 
-/// A thread that carries out runs.
+/// A thread that executes runs.
 #[derive(Debug, Default)]
 pub struct Worker {
     number: usize,
@@ -78,7 +78,7 @@ impl Worker {
         self.number
     }
 
-    /// Is no longer 0 when nobody needs the current run any more.
+    /// Becomes non-zero when the current run is no longer needed.
     pub fn stop(&self) -> &AtomicUsize {
         &self.stop
     }
@@ -97,13 +97,13 @@ struct Shared<'a> {
     begun: u64,
     /// The number of each worker's run.
     under_way: Vec<Option<u64>>,
-    /// The first run that came out as expected, with its number.
+    /// The first run that failed as expected, with its number.
     found: Option<(u64, TriedRun)>,
     is_stopped: bool,
 }
 
 impl Shared<'_> {
-    /// The next run, unless one before it was found.
+    /// Starts the next run, unless the search is over.
     fn begin(&mut self, worker: &Worker) -> Option<(u64, Plan)> {
         let is_over = self.is_stopped || self.found.is_some();
         let plan = if is_over { None } else { self.plans.next() }?;
@@ -114,7 +114,7 @@ impl Shared<'_> {
         Some((number, plan))
     }
 
-    /// Takes in the end of a run. The runs behind one that was found are of no use.
+    /// Records the end of a run. If it failed as expected, cancels all later runs.
     fn end(&mut self, worker: &Worker, number: u64, found: Option<TriedRun>, workers: &[Worker]) {
         self.under_way[worker.number] = None;
         if let Some(attempt) = found
@@ -160,7 +160,7 @@ impl Runner for SideBySide<'_> {
                         let Some((number, plan)) = lock().begin(worker) else { return };
                         let found = Some(run(&plan, worker)).filter(is_expected);
                         lock().end(worker, number, found, workers);
-                        // It is still there: it waits for the last of the threads.
+                        // The receiver is still alive: it waits for the last thread.
                         let _ = sender.send(());
                     }
                 });
@@ -182,7 +182,7 @@ impl Runner for SideBySide<'_> {
         let Shared { begun, found, is_stopped, .. } =
             shared.into_inner().unwrap_or_else(PoisonError::into_inner);
         match found {
-            // Runs before it may have been ended as well, so it need not be the first.
+            // Earlier runs may have been cancelled too, so a run that was found need not be the first.
             _ if is_stopped => Search { found: None, runs: begun, is_stopped },
             Some((number, attempt)) => Search { found: Some(attempt), runs: number + 1, is_stopped },
             None => Search { found: None, runs: begun, is_stopped },

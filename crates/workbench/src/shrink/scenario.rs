@@ -57,7 +57,7 @@ impl Scenario {
         smaller
     }
 
-    /// Leaves out whatever begins at a time or later.
+    /// Removes everything that begins at or after `end`.
     pub(super) fn until(&self, end: Duration) -> Self {
         let mut shorter = self.clone();
         shorter.operations.retain(|operation| operation.at < end);
@@ -69,16 +69,18 @@ impl Scenario {
         shorter
     }
 
-    /// Ends as long after the last event as another run does. What a run no longer waits for makes all runs after it cheaper.
+    /// Shortens the time limit to leave as much time after the last event as `other` does. That makes all later runs
+    /// cheaper.
     pub(super) fn ending_like(mut self, other: &Self) -> Self {
-        /// What begins at the time limit is not carried out. A fault may last beyond it, and then nothing is left after the last event.
+        /// The minimum margin. An event at the time limit is not executed, and the margin of `other` is zero if a fault
+        /// lasts beyond its limit.
         const LEAST: Duration = Duration::from_millis(1);
         let rest = other.plan.time_limit.saturating_sub(other.last_event()).max(LEAST);
         self.plan.time_limit = self.plan.time_limit.min(self.last_event() + rest);
         self
     }
 
-    /// What happens, without when.
+    /// The scenario with all times, delays and the seed cleared.
     pub(super) fn without_times(&self) -> Self {
         let mut timeless = self.clone();
         (timeless.plan.time_limit, timeless.plan.delays, timeless.plan.seed) = (Duration::ZERO, None, 0);
@@ -111,7 +113,8 @@ impl Scenario {
         smaller
     }
 
-    /// Leaves out a node, with the operations of its clients and its part in faults. The others keep their names and their clients.
+    /// Removes a node, with the operations of its clients and its part in faults. The others keep their names and their
+    /// clients.
     pub(super) fn without_node(&self, place: usize) -> Self {
         let count = self.plan.nodes.len();
         let mut smaller = self.clone();
@@ -124,7 +127,7 @@ impl Scenario {
         for operation in &mut smaller.operations {
             operation.thread = renumber(operation.thread);
         }
-        // A client more than before could see what the failure is about.
+        // Add no client: an extra one could observe what the failure depends on.
         smaller.plan.concurrency =
             (0..self.plan.concurrency).filter(|thread| thread % count != place).count().max(1);
         smaller.faults.retain_mut(|statement| statement.leave_out(&node));
@@ -146,7 +149,7 @@ impl Scenario {
         moved
     }
 
-    /// Gives each node one client, which does what all its clients did.
+    /// Merges the clients of each node into one.
     pub(super) fn with_one_client_per_node(&self) -> Self {
         let count = self.plan.nodes.len();
         let mut merged = self.clone();
@@ -166,7 +169,7 @@ impl Scenario {
         self.operations.iter().map(|operation| operation.at).chain(faults).max().unwrap_or_default()
     }
 
-    /// Moves every operation and fault to a multiple of a step, the nearest below.
+    /// Rounds the time of every operation and fault down to a multiple of `step`.
     pub(super) fn on_grid(&self, step: Duration) -> Self {
         let floor = |time: Duration| {
             let step_ns = step.as_nanos();
@@ -180,13 +183,13 @@ impl Scenario {
             if let Start::At(time) = &mut statement.start {
                 *time = floor(*time);
             }
-            // A fault that is shorter than a step stays as long as it is.
+            // A fault that is shorter than a step keeps its length.
             statement.lasts = statement.lasts.map(|lasts| if lasts < step { lasts } else { floor(lasts) });
         }
         rounded
     }
 
-    /// Takes a span of time out of the run: what comes after it comes earlier by its length.
+    /// Cuts a span of time out of the run. Later events move earlier by its length.
     pub(super) fn without_time(&self, from: Duration, length: Duration) -> Self {
         let earlier = |time: Duration| if time >= from + length { time - length } else { time.min(from) };
         let mut shorter = self.clone();

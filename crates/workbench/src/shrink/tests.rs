@@ -24,12 +24,12 @@ fn failed(has_failed: bool) -> Attempt {
     Attempt { failure: has_failed.then(failure), ..Attempt::default() }
 }
 
-/// What repeats a run with this plan.
+/// The text of the replay of this plan.
 fn text_of(plan: &Plan) -> String {
     Replay::new(plan.clone()).expect("a shrink tries what can be carried out").to_string()
 }
 
-/// Shrinks a run that fails whenever this says so of its text.
+/// Shrinks a run that fails whenever `fails` returns true for its plan and text.
 #[track_caller]
 fn shrunk(lines: &str, fails: impl Fn(&Plan, &str) -> bool) -> (Shrunk, Vec<String>) {
     let mut run = |plan: &Plan| {
@@ -196,7 +196,7 @@ fn the_same_run_is_shrunk_to_the_same() {
 fn the_number_of_threads_changes_nothing() {
     let fails = |plan: &Plan| {
         let text = text_of(plan);
-        // Here a seed decides, too.
+        // The failure also depends on the seed.
         failed(text.contains("add 3") && text.contains("cut ") && plan.seed % 3 != 2)
     };
     let replay = replay(LONG);
@@ -218,7 +218,7 @@ fn the_number_of_threads_changes_nothing() {
 
 #[test]
 fn a_search_on_several_threads_can_be_ended() {
-    // Each run lasts until it is ended.
+    // Each run lasts until it is cancelled.
     let run = |_: &Plan, worker: &Worker| {
         while worker.stop().load(std::sync::atomic::Ordering::Relaxed) == 0 {
             std::thread::yield_now();
@@ -242,7 +242,7 @@ fn a_search_on_several_threads_can_be_ended() {
 
 #[test]
 fn nodes_keep_the_time_to_recover() {
-    // As gossip on a timer: with less time the final reads lack a value whether or not the bug is there.
+    // Like gossip on a timer: with less time the final reads lack a value whether or not the bug is there.
     let (shrunk, _) =
         shrunk(LONG, |plan, text| text.contains("pause") || plan.recovery < Duration::from_secs(10));
     assert_eq!((shrunk.after.operations, shrunk.after.faults), (0, 1));
@@ -352,7 +352,7 @@ fn a_shrunk_run_fails_with_the_bug_and_passes_without_it() {
     };
     assert_eq!(replay(true).validity, Validity::Invalid);
     assert_eq!(replay(false).validity, Validity::Valid, "{}", shrunk.replay);
-    // The same as a test of a project.
+    // Use the shrunk run as a project's regression test.
     let folder = tempfile::tempdir().expect("a scratch directory");
     let assert_no_regression =
         |has_bug| Simulation::assert_no_regression(folder.path(), move |node| Gossip::router(&node, has_bug));
@@ -363,6 +363,6 @@ fn a_shrunk_run_fails_with_the_bug_and_passes_without_it() {
     let panic = std::panic::catch_unwind(|| assert_no_regression(true)).expect_err("the bug is there");
     let said = panic.downcast_ref::<String>().expect("it says why");
     assert!(said.contains("lost.txt still fails") && said.contains(" is lost"), "{said}");
-    // One addition is lost for another one that came while it was under way, and a fault keeps that from being confirmed.
+    // One addition is lost because another arrives while it is in flight, and a fault prevents its confirmation.
     assert_eq!((shrunk.after.operations, shrunk.after.faults), (2, 1), "{}", shrunk.replay);
 }

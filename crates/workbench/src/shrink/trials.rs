@@ -1,4 +1,4 @@
-//! The runs of a pass, one after the other, as if none of them failed like the first.
+//! The sequence of runs that a pass tries, assuming that none of them reproduces the failure.
 
 use std::hash::{Hash, Hasher};
 
@@ -11,12 +11,12 @@ use super::{
 };
 use crate::{plan::Plan, replay::Replay};
 
-/// What was tried before, as hashes.
+/// Hashes of the changes that were already tried.
 #[derive(Default)]
 pub(super) struct Tried {
-    /// The texts that repeat the runs. Other passes arrive at the same.
+    /// Hashes of the replay texts. Different passes may produce the same replay.
     runs: FxHashSet<u64>,
-    /// The same without times. Such a change gets a single seed when other events have moved since.
+    /// Hashes of the plans without times. A change that was tried before with other times gets only one seed.
     timeless: FxHashSet<u64>,
 }
 
@@ -29,18 +29,18 @@ impl Tried {
 
 /// A change that a pass tries.
 pub(super) struct Change {
-    /// Of the text that repeats the changed run.
+    /// The hash of the changed run's replay text.
     hash: u64,
     timeless_hash: u64,
     /// The number of the first run that tries it.
     first_run: u64,
     before: Position,
-    /// How far the pass is with it.
+    /// The position of the pass after this change.
     pub(super) after: Position,
 }
 
 impl Change {
-    /// The changed run, with the seed that the pass gave it in the run of this number.
+    /// The changed scenario, with the seed that it had in run number `run`.
     pub(super) fn apply(&self, pass: &Pass, smallest: &Smallest, run: u64) -> Scenario {
         let changed = (pass.next)(smallest, &mut self.before.clone()).expect("the pass had this change");
         let mut changed = changed.ending_like(&smallest.scenario);
@@ -53,7 +53,7 @@ impl Change {
     }
 }
 
-/// The runs of a pass from a position on.
+/// The runs of a pass, starting at a position.
 pub(super) struct Trials<'a> {
     pass: &'a Pass,
     smallest: &'a Smallest,
@@ -87,13 +87,13 @@ impl<'a> Trials<'a> {
         }
     }
 
-    /// The changes that the first runs tried.
+    /// The changes that were tried in the first `runs` runs.
     pub(super) fn into_tried(mut self, runs: u64) -> Vec<Change> {
         self.changes.retain(|change| change.first_run < runs);
         self.changes
     }
 
-    /// Goes on to the next change that is one, can be carried out and was not tried before.
+    /// Advances to the next change that has an effect, gives a valid plan, and was not tried before.
     fn next_change(&mut self) -> Option<Replay> {
         loop {
             let before = self.position;
@@ -103,7 +103,7 @@ impl<'a> Trials<'a> {
             if changed == self.smallest.scenario {
                 continue;
             }
-            // What was taken away may leave a plan that can't be carried out.
+            // A removal may leave an invalid plan.
             let Ok(replay) = Replay::new(changed.to_plan()) else { continue };
             let hash = hash(&replay.to_string());
             if self.tried.runs.contains(&hash) || !self.hashes.insert(hash) {

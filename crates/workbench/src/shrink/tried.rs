@@ -1,4 +1,4 @@
-//! What came of a run that a shrink tried, and which of its operations the failure is about.
+//! The outcome of a run that a shrink tried, and the operations involved in its failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,19 +7,19 @@ use glomers_check::{Finding, Operation, OperationKind, Process, Subject, Value};
 use super::Attempt;
 use crate::{plan::Plan, sweep::tested_too_little, verdict::Conclusion};
 
-/// What came of one run, with what helps to find a smaller one.
+/// The outcome of one run, with hints for finding a smaller one.
 #[derive(Debug, Clone, Default)]
 pub struct TriedRun {
     pub(super) attempt: Attempt,
     /// Whether it tested so little that correct nodes may fail as well.
     pub(super) tested_too_little: bool,
-    /// The isolation levels that the transactions break, the weakest of them. One bug shows as many kinds of anomalies.
+    /// The weakest isolation levels that the transactions violate. One bug can show as many kinds of anomaly.
     pub(super) broken_levels: Option<Value>,
     pub(super) suspects: Suspects,
 }
 
 impl TriedRun {
-    /// What came of a run of this plan.
+    /// The outcome of a run of this plan.
     pub fn new(plan: &Plan, conclusion: Conclusion, history: &[Operation]) -> Self {
         let finding = conclusion.all_findings().find(|finding| finding.kind.is_some());
         let suspects = finding.filter(|_| conclusion.failure.is_some());
@@ -52,17 +52,18 @@ impl From<Attempt> for TriedRun {
     }
 }
 
-/// An operation by its client's thread and its place among the operations of that thread.
+/// An operation by its client's thread and its index among the operations of that thread.
 pub(super) type Place = (usize, usize);
 
-/// The operations that a finding is about. Often they are enough for the failure, and thousands of others need not be taken away one by one.
+/// The operations involved in a finding. They often suffice for the failure, which saves removing thousands of others
+/// one by one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Suspects {
-    /// Those that it names, and those that wrote the values that it names.
+    /// The operations that the finding names, and those that wrote the values that it names.
     pub(super) named: BTreeSet<Place>,
-    /// All on the same keys, up to the last of them.
+    /// All operations on the same keys, up to the last named one.
     pub(super) related: BTreeSet<Place>,
-    /// All on the same keys: what transactions did may show only later.
+    /// All operations on the same keys: the effects of transactions may show only later.
     pub(super) of_keys: BTreeSet<Place>,
 }
 
@@ -70,7 +71,7 @@ impl Suspects {
     fn of(finding: &Finding, history: &[Operation], concurrency: usize) -> Self {
         let mut places: Vec<(Place, &Operation)> = Vec::new();
         let mut named = BTreeSet::new();
-        // How many operations each thread has begun; the last of them may be under way.
+        // How many operations each thread has begun; the last of them may be in progress.
         let mut begun: BTreeMap<usize, usize> = BTreeMap::new();
         for operation in history {
             let Process::Client(process) = operation.process else { continue };
@@ -107,7 +108,7 @@ impl Suspects {
     }
 }
 
-/// Whether an argument has a value to be written, under its key if it has one.
+/// Whether an argument writes the subject's value, under the subject's key if it has one.
 fn writes(argument: &Value, subject: &Subject) -> bool {
     let Subject { key, value } = subject;
     let Some(key) = key else { return argument == value };
@@ -158,12 +159,12 @@ mod tests {
         let operations = [
             (0, "write", "[1 5]"),
             (1, "write", "[2 5]"),
-            // Its first process has crashed: the same thread goes on with another.
+            // The thread's first process has crashed, and it continues with a new one.
             (3, "cas", "[1 [5 6]]"),
             (0, "read", "[1 nil]"),
             (0, "read", "[1 nil]"),
         ];
-        // By the end of one operation and the beginning of the other.
+        // The finding names one operation by its completion and the other by its invocation.
         let finding = Finding::of("nonlinearizable", "It fits in no order.", [5, 6]);
         check(&operations, &finding, &[(0, 1), (1, 1)], &[(0, 0), (0, 1), (1, 1)]);
     }

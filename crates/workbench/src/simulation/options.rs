@@ -13,7 +13,7 @@ use crate::{
 };
 
 impl Simulation {
-    /// A test with this workload. Its schedule is that which `GLOMERS_SCHEDULE` names, or else random.
+    /// A test with this workload. The schedule comes from `GLOMERS_SCHEDULE`, and is random by default.
     pub fn new(workload: &str) -> Self {
         let plan = Plan { schedule: Schedule::from_environment(), ..Plan::new(workload, 0) };
         Self { plan, settings: Vec::new(), mode: Mode::Strict }
@@ -28,17 +28,18 @@ impl Simulation {
     /// A test with the workload that a file describes; see [`workloads::file`].
     ///
     /// # Panics
-    /// When the text describes none, with all that is wrong with it.
+    /// If the text is not a valid workload. The message lists all errors.
     #[track_caller]
     pub fn of_file(text: &str) -> Self {
         let plan = workloads::file::plan(text, 0).unwrap_or_else(|error| panic!("{error}"));
         Self { plan, settings: Vec::new(), mode: Mode::Strict }
     }
 
-    /// The test that a replay describes, as [`Outcome::replay`](crate::Outcome::replay) or a shrunk run has it.
+    /// The test that a replay describes, such as [`Outcome::replay`](crate::Outcome::replay) or the replay of a shrunk
+    /// run.
     ///
     /// # Panics
-    /// When the text is no replay, with the line and the reason.
+    /// If the text is not a valid replay, with the line and the reason.
     #[track_caller]
     pub fn replay(text: &str) -> Self {
         match text.parse::<Replay>() {
@@ -97,7 +98,7 @@ impl Simulation {
         self
     }
 
-    /// How the order is chosen in which messages between servers arrive.
+    /// How the delivery order of messages between servers is chosen.
     pub fn schedule(mut self, schedule: Schedule) -> Self {
         self.plan.schedule = schedule;
         self
@@ -110,13 +111,14 @@ impl Simulation {
         self
     }
 
-    /// Faults at given times, in the language that [`crate::nemeses::script`] describes. They come beside the random ones.
+    /// Faults at given times, in the language that [`crate::nemeses::script`] describes. They are injected in addition
+    /// to the random ones.
     pub fn nemesis_script(mut self, script: &str) -> Self {
         self.plan.nemesis_script = Some(FaultScript::new(script));
         self
     }
 
-    /// What a kill takes from the nodes' [`Storage`](glomers_node::Storage).
+    /// Which data in the nodes' [`Storage`](glomers_node::Storage) survives a kill.
     pub fn kill_storage(mut self, left: KillStorage) -> Self {
         self.plan.nemesis_kill_storage = left;
         self
@@ -167,8 +169,9 @@ impl Simulation {
 
     /// The random seed.
     ///
-    /// Where it is a multiple of eight, nodes read each other's messages from their JSON, as they do as programs. With all others they are given
-    /// the payloads themselves, which is faster. So a payload that its JSON does not hold is found by one seed in eight.
+    /// If it is a multiple of eight, nodes parse each other's messages from JSON, as they do when run as programs. With
+    /// other seeds they receive the payloads directly, which is faster. So one seed in eight finds a payload that does
+    /// not survive serialisation.
     pub fn seed(mut self, seed: u64) -> Self {
         self.plan.seed = seed;
         self

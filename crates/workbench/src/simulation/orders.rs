@@ -10,8 +10,9 @@ use crate::{
 };
 
 impl Simulation {
-    /// Runs the test in every order in which its messages can arrive; see [`exhaustive`]. The operations are those that the seed draws, but they
-    /// all begin at once. Good for a few operations on a few nodes: the number of orders grows faster than exponentially with both.
+    /// Runs the test in every order in which its messages can arrive; see [`exhaustive`]. The seed draws the
+    /// operations, but they all begin at once. Use a few operations on a few nodes: the number of orders grows faster
+    /// than exponentially with both.
     ///
     /// ```
     /// use std::time::Duration;
@@ -30,7 +31,7 @@ impl Simulation {
     /// ```
     ///
     /// # Panics
-    /// When the test can't be carried out, as with [`Simulation::run`].
+    /// If the test is misconfigured, as with [`Simulation::run`].
     #[track_caller]
     pub fn all_orders<S: 'static>(
         &self,

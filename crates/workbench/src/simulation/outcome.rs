@@ -1,4 +1,4 @@
-//! What a simulated test came to.
+//! The outcome of a simulated test.
 
 use std::time::Duration;
 
@@ -18,15 +18,15 @@ use super::Simulation;
 pub struct Outcome {
     /// The verdict over all checkers.
     pub validity: Validity,
-    /// What is wrong, apart from the values that it happened to; none unless the run is invalid.
+    /// The kind of failure, without the specific values. `None` unless the run is invalid.
     pub failure: Option<Failure>,
     /// The verdict in one sentence.
     pub sentence: String,
     /// The finding that the sentence quotes.
     pub headline: Option<Finding>,
-    /// What else decides the verdict, the most important first.
+    /// The other findings behind the verdict, the most important first.
     pub findings: Vec<String>,
-    /// What a person should know although it decides nothing.
+    /// Warnings, which do not affect the verdict.
     pub warnings: Vec<Warning>,
     /// The results map, as `results.edn` holds it.
     pub results: Value,
@@ -34,7 +34,7 @@ pub struct Outcome {
     pub history: Vec<Operation>,
     /// The faults that were injected, as a script for [`Simulation::nemesis_script`] that repeats them.
     pub faults: String,
-    /// What repeats the run operation by operation; see [`Simulation::replay`].
+    /// The replay, which repeats the run operation by operation; see [`Simulation::replay`].
     pub replay: Replay,
     /// The journal, as `run.journal` holds it. Empty for the valid runs of a [`Simulation::sweep`].
     pub journal: Vec<u8>,

@@ -66,7 +66,7 @@ messages! {
 struct Copier {
     node: Node,
     messages: Rc<RefCell<Vec<u64>>>,
-    /// Tells the others by a field that its JSON leaves out which values they are to keep.
+    /// Whether it uses a field that is not serialised to tell the others which values to keep.
     relies_on_forgotten: Rc<Cell<bool>>,
 }
 

@@ -1,4 +1,4 @@
-//! What a run did, as a set of features, and how much more there may be.
+//! The behaviour of a run as a set of features, and an estimate of how many features are still unseen.
 
 use std::{
     cell::RefCell,
@@ -15,15 +15,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::text::{count, grouped};
 
-/// The features of a run, each as a hash: three kinds of messages that one node sent or received in direct succession. It does not matter
-/// which node it was, nor when. A restart shows as the `init` between them.
+/// The features of a run, as hashes. A feature is the types of three consecutive messages that one node sent or
+/// received, regardless of node and time. A restart shows as the `init` between them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Behaviour {
     features: BTreeSet<u64>,
 }
 
-/// What a watched world has shown so far.
+/// A handle on the features seen so far in a watched world.
 #[derive(Debug, Clone, Default)]
 pub struct BehaviourHandle(Rc<RefCell<Observer>>);
 
@@ -55,7 +55,7 @@ impl Behaviour {
 }
 
 impl BehaviourHandle {
-    /// The features so far; they start anew.
+    /// Returns the features so far, and clears them.
     pub fn take(&self) -> Behaviour {
         Behaviour { features: std::mem::take(&mut self.0.borrow_mut().features) }
     }
@@ -75,7 +75,7 @@ impl Observer {
         let Ok(body) = serde_json::from_str::<&RawValue>(event.body) else { return };
         let Ok(header) = Header::parse(body) else { return };
         let kind = hash(&(event.end == MessageEnd::Sent, header.kind.as_bytes()));
-        // Looked up first: a node's name is copied once.
+        // Look up first, so that a node's name is cloned only once.
         let recent = match self.recent.get_mut(node) {
             Some(recent) => recent,
             None => self.recent.entry(node.clone()).or_default(),
@@ -88,11 +88,11 @@ impl Observer {
 fn hash(value: &impl Hash) -> u64 {
     let mut hasher = FxHasher::default();
     value.hash(&mut hasher);
-    // 53 bits, which every reader of JSON keeps.
+    // 53 bits, which every JSON parser reads exactly.
     hasher.finish() >> 11
 }
 
-/// How much of what nodes can do a sweep has seen.
+/// How much of the nodes' behaviour a sweep has seen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
     /// How many runs there were.
@@ -105,7 +105,7 @@ pub struct Coverage {
     pub new_in_last_tenth: u64,
 }
 
-/// In how many runs each feature was, as far as [`Coverage`] asks.
+/// For each feature, the data that [`Coverage`] needs: its first seed, and whether only one run had it.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Features(FxHashMap<u64, Runs>);
 
@@ -116,7 +116,7 @@ struct Runs {
 }
 
 impl Features {
-    /// Adds a run, and removes the features from it that say nothing new: those of two earlier runs, one of them with a lower seed.
+    /// Adds a run, and strips its redundant features: those that two earlier runs had, one of them with a lower seed.
     pub(super) fn keep_news(&mut self, seed: u64, run: &mut Behaviour) {
         run.features.retain(|feature| match self.0.entry(*feature) {
             Entry::Vacant(entry) => {
@@ -149,9 +149,9 @@ impl Features {
 }
 
 impl Coverage {
-    /// How many more runs the next new feature takes, as Good and Turing estimate it ("The Population Frequencies of Species and the Estimation
-    /// of Population Parameters", 1953): the share of features that a run shows for the first time is that of those seen once. None where
-    /// nothing was seen only once, so that the estimate says no more than "more than there were".
+    /// The expected number of runs until the next new feature, by the Good-Turing estimate ("The Population Frequencies
+    /// of Species and the Estimation of Population Parameters", 1953): new features appear at the rate of those seen
+    /// only once. `None` if no feature was seen only once; then the estimate is just "more runs than so far".
     pub fn runs_to_next_new(&self) -> Option<u64> {
         self.runs.checked_div(self.seen_once).map(|runs| runs.max(1))
     }

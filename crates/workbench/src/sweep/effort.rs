@@ -6,7 +6,7 @@ use glomers_check::{Validity, Value, is_meant_to_succeed};
 
 use crate::{text::count, verdict::Conclusion};
 
-/// Fewer operations say nothing about a function, or about the nodes if there were no others.
+/// The minimum number of operations for judging a function, or a whole run.
 const ENOUGH: u64 = 10;
 
 /// Why a run tested too little for a verdict, in a sentence; `None` if it tested enough.
@@ -29,8 +29,8 @@ pub(crate) fn tested_too_little(conclusion: &Conclusion) -> Option<String> {
     is_too_little.then_some(sentence)
 }
 
-/// Whether a run with this many successes of so many operations proves too little to be called valid. Where all of them succeeded, the run was
-/// as short as the user's options make it: a seed draws more operations than that.
+/// Whether `ok` successes out of `invoked` operations are too few to call a run valid. If all succeeded, the user's
+/// options made the run that short: a seed draws more operations than that.
 fn is_scarce(ok: u64, invoked: u64) -> bool {
     ok < ENOUGH && ok < invoked
 }

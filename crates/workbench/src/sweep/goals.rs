@@ -1,11 +1,11 @@
-//! What at least one run of a sweep must show, as the nodes' assertions say.
+//! Goals: the nodes' assertions that must hold in at least one run of a sweep.
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
 use glomers_world::Properties;
 use serde::{Deserialize, Serialize};
 
-/// What must be seen in at least one run, in words, and whether it was.
+/// The description of each goal, and whether a run has reached it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Goals {
@@ -13,7 +13,7 @@ pub struct Goals {
 }
 
 impl Goals {
-    /// Those of one run.
+    /// The goals of one run.
     pub fn of(properties: &Properties) -> Self {
         let goals = properties.by_message().iter().filter(|(_, property)| property.must_be_seen);
         let is_seen = goals.map(|(message, property)| {
@@ -32,12 +32,12 @@ impl Goals {
         self.is_seen.len()
     }
 
-    /// Those that no run has shown.
+    /// The goals that no run has reached.
     pub fn not_seen(&self) -> impl Iterator<Item = &str> {
         self.is_seen.iter().filter(|(_, is_seen)| !**is_seen).map(|(goal, _)| goal.as_str())
     }
 
-    /// Adds those of a run, and removes from it what says nothing new.
+    /// Merges in the goals of a run, and strips the redundant ones from `run`.
     pub(super) fn keep_news(&mut self, run: &mut Self) {
         run.is_seen.retain(|goal, is_seen| match self.is_seen.entry(goal.clone()) {
             Entry::Vacant(entry) => {

@@ -29,7 +29,7 @@ fn report(seeds: Range<u64>, thread_count: usize) -> Report {
     collect(seeds.filter_map(run), thread_count)
 }
 
-/// The report on results that come from so many threads.
+/// The report on results that arrive from `thread_count` threads.
 fn collect(results: impl Iterator<Item = SeedResult>, thread_count: usize) -> Report {
     let by_seed: BTreeMap<u64, SeedResult> = results.map(|result| (result.seed, result)).collect();
     let mut results = Results::default();
