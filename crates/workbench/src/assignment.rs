@@ -5,9 +5,9 @@ use glomers_protocol::NodeId;
 
 use crate::plan::Plan;
 
-/// What the history says of a node that has become a member: it gets clients.
+/// The history's keyword for a node that has become a member. The node gets clients.
 pub(crate) const JOINED: &str = "joined";
-/// What the history says of a node that was asked to leave: its clients go elsewhere.
+/// The history's keyword for a node that was asked to leave. Its clients move to other nodes.
 pub(crate) const LEAVING: &str = "leaving";
 
 /// The node of each thread's client.
@@ -18,7 +18,7 @@ pub struct Assignment {
 }
 
 impl Assignment {
-    /// At the beginning the threads are dealt out to the nodes in turn.
+    /// The initial assignment: threads go to the nodes round-robin.
     pub fn new(plan: &Plan) -> Self {
         let by_thread = plan.nodes.iter().cycle().take(plan.concurrency).cloned().collect();
         Self { members: plan.nodes.clone(), by_thread }
@@ -34,7 +34,7 @@ impl Assignment {
         &self.by_thread[thread]
     }
 
-    /// Takes in the next entry of the history. Returns whether clients have to move.
+    /// Processes the next entry of the history. Returns whether clients have to move.
     pub fn observe(&mut self, operation: &Operation) -> bool {
         let (Process::Nemesis, Value::Map(nodes)) = (operation.process, &operation.value) else {
             return false;
@@ -55,7 +55,7 @@ impl Assignment {
         has_changed
     }
 
-    /// A new member takes its share of the clients from those that have most, and at least one.
+    /// Moves a fair share of the clients, at least one, from the busiest members to a new member.
     fn add(&mut self, node: NodeId) {
         if self.members.contains(&node) {
             return;
@@ -72,7 +72,7 @@ impl Assignment {
         self.members.push(node);
     }
 
-    /// The clients of a node that leaves go to those that have fewest. Those of the last member stay where they are.
+    /// Moves the clients of a leaving node to the least busy members. The last member keeps its clients.
     fn remove(&mut self, node: &NodeId) {
         if self.members.iter().all(|member| member == node) {
             return;

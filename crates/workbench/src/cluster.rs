@@ -1,4 +1,4 @@
-//! The hosts of a run: its nodes, as they start, die and pause, and their clients. `membership`: nodes that join and leave.
+//! The hosts of a run: starts, kills and pauses nodes, and opens clients. `membership` handles joins and leaves.
 
 mod membership;
 
@@ -22,11 +22,12 @@ use crate::{
 /// How long a node may take to answer init.
 pub const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How a node is started, from its name and the number of its disk. That grows when a kill takes all that the node has stored: with another
-/// number belongs another, empty directory.
+/// Builds a node's process specification from its name and its disk number. The number grows when a kill wipes the
+/// node's storage; each number must map to its own, initially empty directory.
 pub type Specification = Box<dyn Fn(&NodeId, u64) -> ProcessSpec>;
 
-/// What starts a node as a program inside this process: it is given the node's name, what its core needs, and the `msg_id` of its first request.
+/// Starts a node as a program inside this process, from the node's name, the options of its core, and the `msg_id` of
+/// its first request.
 pub type StartStepped = Box<dyn Fn(&NodeId, CoreOptions, u64) -> Result<Box<dyn SteppedProgram>, SpawnError>>;
 
 /// How nodes are run.
@@ -42,7 +43,7 @@ pub enum Hosting {
 }
 
 impl Hosting {
-    /// Every node inside this process, from a constructor in place of the node's program.
+    /// Runs every node inside this process, using a constructor instead of the node's program.
     pub fn in_process<S: 'static>(start: impl Fn(Node) -> Router<S> + 'static) -> Self {
         let start = Rc::new(start);
         Self::InProcess(Box::new(move |options| {
@@ -68,11 +69,11 @@ pub(crate) enum Preparation {
 /// The hosts of a run.
 pub(crate) struct Cluster {
     seed: u64,
-    /// What a kill takes from a node's storage.
+    /// The data that a node's storage loses in a kill.
     kill_loss: CrashLoss,
     hosting: Hosting,
     set_up: Option<SetUp>,
-    /// Every node that there has been.
+    /// Every node so far, including those that have left.
     ids: Vec<NodeId>,
     servers: Vec<Server>,
     changes: Changes,
@@ -85,7 +86,7 @@ pub(crate) struct Cluster {
 /// A node, dead or alive.
 struct Server {
     standing: Standing,
-    /// Its newest host; none before its first start.
+    /// Its newest host; `None` before its first start.
     host: Option<HostIndex>,
     is_paused: bool,
     /// Whether the newest host has answered init and the set-up.
@@ -94,11 +95,11 @@ struct Server {
     starts: u64,
     /// The client that sent init to the newest host. It is kept so that a second answer is noticed.
     initiator: Option<HostIndex>,
-    /// How often a kill has taken the whole storage of the node.
+    /// How often a kill has wiped the node's storage.
     disk: u64,
     /// The files of a node inside this process. They outlive its hosts.
     storage: Storage,
-    /// What a crash leaves of them is drawn from this stream.
+    /// The random stream that decides which data survives a crash.
     storage_random: Random,
 }
 
@@ -138,19 +139,19 @@ impl Cluster {
         }
     }
 
-    /// The nodes that are there, dead or alive, in the order in which they came: without those that have left.
+    /// The nodes that have not left, dead or alive, in the order in which they joined.
     pub(crate) fn present(&self) -> Vec<NodeId> {
         let is_present = |server: &Server| !matches!(server.standing, Standing::Stopped | Standing::Gone);
         let present = self.ids.iter().zip(&self.servers).filter(|(_, server)| is_present(server));
         present.map(|(id, _)| id.clone()).collect()
     }
 
-    /// Where a node stands among all that there have been.
+    /// The index of a node in `ids`.
     pub(crate) fn place(&self, id: &NodeId) -> Option<usize> {
         self.ids.iter().position(|known| known == id)
     }
 
-    /// Starts a node that does not run. It has no state until it is sent init.
+    /// Starts a node that is not running. It has no state until it is sent init.
     pub(crate) fn launch(&mut self, world: &mut World, node: usize) -> Result<(), SpawnError> {
         let id = self.ids[node].clone();
         let Server { starts, disk, .. } = self.servers[node];
@@ -165,7 +166,7 @@ impl Cluster {
                 world.add_stepped(id.clone(), start(&id, options, first_msg_id(starts))?)?
             }
             Hosting::InProcess(start) => {
-                // A node that is started again must not draw what it drew before: real ones don't either.
+                // Like a real process, a restarted node must not repeat its earlier random numbers.
                 let stream =
                     if starts == 0 { format!("node {id}") } else { format!("node {id}, start {starts}") };
                 let storage = self.servers[node].storage.clone();
@@ -190,7 +191,7 @@ impl Cluster {
         server.initiator = Some(host);
         let (start, answers) = (server.starts, Rc::clone(&self.answers));
         let joining = Some(self.changes.clone()).filter(|_| server.standing == Standing::Joining);
-        // At the beginning every node has answered init before the first is set up.
+        // At the start of a run, the set-up is sent only after all nodes have answered init.
         let set_up = if start == 1 && joining.is_none() { None } else { self.set_up.clone() };
         world.spawn(host, async move {
             let preparation = match (send_init(&client, &id, &init).await, set_up) {
@@ -220,7 +221,7 @@ impl Cluster {
         true
     }
 
-    /// The next answer to init or to a set-up, if one has come. Answers to requests from before a node was killed do not count.
+    /// The next answer to init or to a set-up, if one has arrived. Ignores answers from before the node was killed.
     pub(crate) fn preparation(&mut self) -> Option<(NodeId, Preparation)> {
         loop {
             let (id, start, preparation) = self.answers.borrow_mut().pop_front()?;
@@ -233,12 +234,12 @@ impl Cluster {
         }
     }
 
-    /// Whether the node has been started, and has neither been killed nor ended by itself since. The world alone knows.
+    /// Whether the node was started and has neither been killed nor exited since. Only the world knows about exits.
     pub(crate) fn is_running(&self, world: &World, node: usize) -> bool {
         self.running_host(world, node).is_some()
     }
 
-    /// Whether the node runs and has answered init, and what the workload sets it up with.
+    /// Whether the node is running and has answered init and the workload's set-up.
     pub(crate) fn is_ready(&self, world: &World, node: usize) -> bool {
         self.is_running(world, node) && self.servers[node].is_ready
     }
@@ -248,7 +249,7 @@ impl Cluster {
         self.is_running(world, node) && self.servers[node].is_paused
     }
 
-    /// Kills a node; its state is lost, and of its storage what the plan says. Does nothing if it does not run.
+    /// Kills a node. It loses its memory, and as much storage as the plan says. Does nothing if it is not running.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) {
         if let Some(host) = self.running_host(world, node) {
             world.kill(host);
@@ -259,7 +260,7 @@ impl Cluster {
         self.forget(world, node);
     }
 
-    /// Starts a node again that was killed or has ended by itself, with no state, and sends it init. Does nothing where it runs.
+    /// Restarts a node that was killed or has exited, with no state, and sends it init. Does nothing if it is running.
     pub(crate) fn restart(&mut self, world: &mut World, node: usize) {
         if self.is_running(world, node) {
             return;
@@ -271,7 +272,7 @@ impl Cluster {
         }
     }
 
-    /// Pauses a node: it keeps its state and its messages wait. Does nothing where it does not run.
+    /// Pauses a node: it keeps its state and its messages wait. Does nothing if it is not running.
     pub(crate) fn pause(&mut self, world: &mut World, node: usize) {
         if let Some(host) = self.running_host(world, node) {
             self.servers[node].is_paused = true;
@@ -300,7 +301,7 @@ impl Cluster {
         }
     }
 
-    /// Why a node could not be started again, if that happened.
+    /// The error of a failed restart, if any.
     pub(crate) fn take_spawn_failure(&mut self) -> Option<SpawnError> {
         self.spawn_failure.take()
     }
@@ -320,7 +321,7 @@ impl Cluster {
     }
 }
 
-/// The number of a node's first request. One that is started again has others than before.
+/// The `msg_id` of a node's first request. Each restart uses a new range of ids.
 fn first_msg_id(starts: u64) -> u64 {
     (starts << 32) + 1
 }

@@ -1,4 +1,4 @@
-//! Files in TOML that people write: their entries in order, and mistakes with their place.
+//! TOML input files: their entries in file order, and errors with line and column.
 
 use std::ops::Range;
 
@@ -7,15 +7,15 @@ use toml::{
     de::{DeString, DeTable, DeValue},
 };
 
-/// A key, and where it stands.
+/// A key with its position.
 pub type Key<'a> = Spanned<DeString<'a>>;
-/// A value, and where it stands.
+/// A value with its position.
 pub type Item<'a> = Spanned<DeValue<'a>>;
 
-/// How alike two names must be for one to be meant by the other, from 0 to 1.
+/// The similarity, from 0 to 1, above which a name is suggested for a misspelt one.
 const ALIKE: f64 = 0.7;
 
-/// What is wrong with a text, and where.
+/// An error in a text, with its position.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {problem}")]
 pub struct Mistake {
@@ -54,7 +54,7 @@ pub fn entries<'a>(table: &'a DeTable<'a>) -> Vec<(&'a Key<'a>, &'a Item<'a>)> {
     entries
 }
 
-/// The name that was probably meant.
+/// The known name that is most similar to `name`, if any is similar enough.
 pub fn most_alike<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let alike = known.into_iter().map(|known| (strsim::jaro(name, known), known));
     alike
@@ -63,7 +63,7 @@ pub fn most_alike<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> O
         .map(|(_, name)| name)
 }
 
-/// The name that was probably meant, or else all that there are, as a sentence.
+/// A sentence that suggests the most similar name, or else lists all known names.
 pub fn advice(name: &str, known: &[&str]) -> String {
     match most_alike(name, known.iter().copied()) {
         Some(meant) => format!("Did you mean `{meant}`?"),

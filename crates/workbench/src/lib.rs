@@ -1,23 +1,24 @@
-//! Workloads, faults, clients and checkers for the nodes of a distributed system: what a node's tests need, and what the `glomers`
-//! program is built on.
+//! Workloads, faults, clients and checkers for the nodes of a distributed system. A node's own tests use this crate,
+//! and the `glomers` program is built on it.
 //!
 //! In reading order:
 //!
-//! - [`plan`]: what a run is to do, with every option checked;
-//! - [`workloads`], which declare their messages with [`schema`], pick operations with a [`generator`], and carry them out through
-//!   [`clients`]; [`assignment`] says which node each client talks to;
-//! - [`cluster`] and [`nemeses`]: the nodes as they come and go, and the faults that act on them;
-//! - [`registry`]: what the workloads and faults offer as options;
-//! - [`document`]: files that people write, and mistakes in them; [`span`]: durations in such files and on command lines;
+//! - [`plan`]: the options of a run;
+//! - [`workloads`], which declare their messages with [`schema`], pick operations with a [`generator`], and execute
+//!   them through [`clients`]; [`assignment`] says which node each client talks to;
+//! - [`cluster`] and [`nemeses`]: the lifecycle of the nodes, and the faults that act on them;
+//! - [`registry`]: the options of the workloads and faults;
+//! - [`document`]: TOML input files and their errors; [`span`]: durations in such files and on command lines;
 //! - [`run`]: one run, from the first node's start to the last operation, under real or virtual time;
 //! - [`trail`]: what happened to a value or an operation, read from the journal;
-//! - [`verdict`]: from the operations and messages of a run to its results;
-//! - [`replay`]: a run as the list of its choices; [`shrink`] makes a failed one smaller, and [`regressions`] are tests of them;
-//! - [`inevitable`]: from which moment on a failed run could not be saved;
-//! - [`sweep`]: many runs of one test, each with a seed of its own; [`exhaustive`]: one run in every order in which its messages can arrive;
-//! - [`simulation`]: all of it under virtual time, for a node's own tests.
+//! - [`verdict`]: computes the results of a run from its operations and messages;
+//! - [`replay`]: a run as the list of its choices; [`shrink`] minimises a failed one, and [`regressions`] keeps such
+//!   replays as tests;
+//! - [`inevitable`]: the moment at which a run's failure became inevitable;
+//! - [`sweep`]: one test under many seeds; [`exhaustive`]: one run in every possible delivery order;
+//! - [`simulation`]: runs under virtual time, for a node's own tests.
 //!
-//! It knows no terminal, no page and no run directory.
+//! This crate knows nothing about terminals, web pages or run directories.
 
 pub mod assignment;
 pub mod clients;

@@ -1,8 +1,9 @@
 //! The nemesis: the faults that a run injects.
 //!
-//! Random faults, one file for each, begin and end in turn, with random pauses around `--nemesis-interval`. Each has its own schedule and
-//! random stream, so switching one off leaves the others as they were. A [`script`] states faults with their times. Either way a fault is a
-//! value, which `fault` injects and heals, and the faults of every run can be written down as a script that repeats them.
+//! Random faults, one per file, begin and end in turn, with random pauses around `--nemesis-interval`. Each has its own
+//! schedule and random stream, so switching one off does not affect the others. A [`script`] lists faults with their
+//! times. In both cases a fault is a value, which `fault` injects and heals. The faults of any run can be written as a
+//! script that repeats them.
 
 mod asymmetric;
 mod duplication;
@@ -38,7 +39,7 @@ use crate::{
     },
 };
 
-/// What a fault is, before it is built.
+/// The definition of a random fault.
 pub struct Definition {
     /// Its name on the command line.
     pub name: &'static str,
@@ -71,12 +72,12 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.iter().map(|definition| definition.name)
 }
 
-/// The names of all faults that any node can be tested with: of all but `membership`, which nodes have to support.
+/// The names of the faults that work with any node: all except `membership`, which needs the node's support.
 pub fn all() -> Vec<&'static str> {
     all_but(&[])
 }
 
-/// The same without these.
+/// Like `all`, but without `excluded`.
 pub fn all_but(excluded: &[&str]) -> Vec<&'static str> {
     names().filter(|name| *name != membership::DEFINITION.name && !excluded.contains(name)).collect()
 }
@@ -86,7 +87,8 @@ pub fn find(name: &str) -> Option<&'static Definition> {
     ALL.iter().find(|definition| definition.name == name)
 }
 
-/// Draws what goes wrong each time a fault begins. It draws from the given stream only, and as much whatever the nodes do.
+/// Draws the fault each time it begins. Uses only the given stream, and makes the same number of draws whatever the
+/// nodes do.
 type Draw = Box<dyn FnMut(&[NodeId], &mut Random) -> Drawn>;
 
 /// A fault as it was drawn.
@@ -103,15 +105,15 @@ pub(crate) struct FaultContext<'a> {
 }
 
 impl FaultContext<'_> {
-    /// The nodes that are there, dead or alive: first those of the plan, then those that have joined.
+    /// The nodes that have not left, dead or alive: first those of the plan, then those that have joined.
     pub(crate) fn nodes(&self) -> Vec<NodeId> {
         self.cluster.present()
     }
 }
 
-/// An action of the nemesis, as the history shows it: once with what was asked for, once with what was done.
+/// An action of the nemesis. The history has two entries for it: the request and the result.
 pub(crate) struct Step {
-    /// The fault that began or ended, as a script states it.
+    /// The fault that began or ended, in script syntax.
     pub(crate) fault: String,
     pub(crate) has_begun: bool,
     pub(crate) f: Name,
@@ -119,7 +121,7 @@ pub(crate) struct Step {
     pub(crate) done: Value,
 }
 
-/// Names a fault that has begun.
+/// Identifies a fault that has begun.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct InjectionId(usize);
 
@@ -133,7 +135,7 @@ pub(crate) struct Nemesis {
     active: Vec<(InjectionId, Injection)>,
     /// Every fault so far, with its beginning and its end.
     record: Vec<Recorded>,
-    /// Whether every fault is being ended.
+    /// Whether all active faults are being healed.
     is_healing: bool,
 }
 
@@ -226,7 +228,7 @@ impl Nemesis {
                 }
                 Request::End(id) => match self.end(id, now, &mut context) {
                     Some(step) => return Some(step),
-                    // It was healed before its time.
+                    // The fault was already healed.
                     None => continue,
                 },
                 Request::Heal => self.is_healing = true,
@@ -255,7 +257,7 @@ impl Nemesis {
         script::write(&self.record.iter().map(statement).collect::<Vec<_>>())
     }
 
-    /// A change of members that is over.
+    /// An active membership change that has finished, if any.
     fn settled_change(&self, context: &FaultContext<'_>) -> Option<InjectionId> {
         let is_over = |injection: &Injection| {
             injection.fault.changing_node().is_some_and(|node| !context.cluster.is_changing(node))
@@ -263,7 +265,7 @@ impl Nemesis {
         self.active.iter().find(|(_, injection)| is_over(injection)).map(|(id, _)| *id)
     }
 
-    /// Begins or ends a random fault. Nothing happens while nodes join or leave: that takes its time.
+    /// Begins or ends a random fault. Leaves a membership change in progress alone: it ends by itself.
     fn act_at_random(&mut self, place: usize, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
         let schedule = &mut self.schedules[place];
         let active = schedule.active.and_then(|id| self.active.iter().find(|(other, _)| *other == id));

@@ -1,4 +1,4 @@
-//! What a run is to do: the options of the command line, with defaults filled in.
+//! The plan of a run: the command-line options, with defaults filled in.
 
 pub mod expectation;
 mod fault_script;
@@ -23,16 +23,16 @@ pub use self::{
     workload_file::WorkloadFile,
 };
 
-/// One seed in this many has nodes inside this process read each other's messages from their JSON, as programs do. In the others they are
-/// given the payloads themselves, which is faster.
+/// For one seed in this many, in-process nodes parse each other's messages from JSON, as programs do. For the other
+/// seeds they receive the payloads directly, which is faster.
 const JSON_INTERVAL: u64 = 8;
 
-/// Everything that determines a simulation: equal plans, seed included, give runs that are equal to the byte.
+/// Everything that determines a simulation: equal plans, seed included, give byte-identical runs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// The workload's name, one of [`crate::workloads::names`] or that of the file.
     pub workload: String,
-    /// The file that describes the workload, unless this program knows it by its name.
+    /// The file that describes the workload, unless the workload is built in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload_file: Option<WorkloadFile>,
     /// The nodes, in the order of their ids.
@@ -41,18 +41,18 @@ pub struct Plan {
     pub concurrency: usize,
     /// The mean rate of operations over all clients, in operations a second. At zero there are none.
     pub rate_hz: f64,
-    /// How long operations are invoked. Those under way at the end may still complete.
+    /// How long operations are invoked. Those in progress at the end may still complete.
     pub time_limit: Duration,
     /// The delay between servers.
     pub latency: Latency,
     /// Whether messages between two nodes keep their order.
     #[serde(default, skip_serializing_if = "is_default")]
     pub links: LinkOrder,
-    /// How the order is chosen in which messages between servers arrive, under virtual time.
+    /// How the delivery order of messages between servers is chosen, under virtual time.
     #[serde(default, skip_serializing_if = "Schedule::is_random")]
     pub schedule: Schedule,
-    /// How long each of them takes, instead of what the latency and the schedule would choose. Without an entry for its link, a message takes next to
-    /// nothing.
+    /// Explicit delays of messages between servers, which override the latency and the schedule. A message on a link
+    /// without an entry arrives almost at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delays: Option<Vec<PlannedDelay>>,
     /// The faults to inject, by name, one of [`crate::nemeses::names`].
@@ -62,21 +62,21 @@ pub struct Plan {
     /// How long after the first operation the first random fault may begin.
     #[serde(default)]
     pub nemesis_delay: Duration,
-    /// The faults to inject at given times, beside the random ones.
+    /// The faults to inject at given times, in addition to the random ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemesis_script: Option<FaultScript>,
-    /// What a kill takes from a node's storage.
+    /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
-    /// The operations to invoke, instead of those that the workload would draw. Its final operations come in any case.
+    /// The operations to invoke, instead of those that the workload would draw. Its final operations run in any case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<Vec<PlannedOperation>>,
     /// The share of operations that must succeed.
     pub availability: AvailabilityGoal,
     /// How long the nodes may recover after the faults, before a workload's final operations.
     pub recovery: Duration,
-    /// So long before the time limit the random faults end. The run is invalid if nothing is answered after that: the nodes did not recover. At
-    /// zero the faults last to the end.
+    /// How long before the time limit the random faults end. If no operation is answered after that, the nodes did not
+    /// recover and the run is invalid. At zero the faults last to the end.
     #[serde(default, skip_serializing_if = "is_default")]
     pub liveness: Duration,
     /// Whether the run ends at the first violation that its checkers see during the run.
@@ -89,15 +89,15 @@ pub struct Plan {
     /// In simulation it determines the whole run. With real processes, the operating system's scheduling decides which client is free, and
     /// so which client gets an operation, and how many operations there are.
     pub seed: u64,
-    /// When the network begins to draw from another seed; see [`crate::inevitable`].
+    /// When the network switches to another seed; see [`crate::inevitable`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fresh_chance: Option<FreshChance>,
 }
 
-/// Another seed for the network from a moment on.
+/// A new seed for the network, used after a given moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FreshChance {
-    /// So long after the first operation could start; what happens at that moment still has the old seed.
+    /// The moment, counted from when the first operation could start. Events at that moment still use the old seed.
     pub after: Duration,
     /// The seed.
     pub seed: u64,
@@ -135,7 +135,7 @@ impl Plan {
         }
     }
 
-    /// The world in which it is carried out.
+    /// The options of the world that runs this plan.
     pub fn world_options(&self, clock: ClockKind) -> WorldOptions {
         WorldOptions {
             latency: self.latency,
@@ -145,7 +145,7 @@ impl Plan {
         }
     }
 
-    /// Who decides how long messages between servers are under way, from the first operation on.
+    /// How the delays of messages between servers are chosen, from the first operation on.
     pub(crate) fn delivery_order(&self) -> DeliveryOrder {
         match &self.delays {
             Some(delays) => DeliveryOrder::Given(delays.iter().map(|delay| delay.0.clone()).collect()),
@@ -159,28 +159,28 @@ impl Plan {
     }
 }
 
-/// Whether there is nothing to write down.
+/// Default values are not serialised.
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// What a kill leaves of the files that a node keeps.
+/// Which of a node's stored data survives a kill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum KillStorage {
-    /// All of them, as when a process is killed on a machine that keeps running.
+    /// Everything, as when a process is killed on a machine that keeps running.
     #[default]
     Kept,
-    /// What was synced, as when the machine loses power.
+    /// Synced data, as when the machine loses power.
     UnsyncedLost,
-    /// What was synced, and of the rest a part: an append may be half there.
+    /// Synced data and part of the rest: an append may be half written.
     Torn,
     /// Nothing, as when the disk is replaced.
     Lost,
 }
 
 impl KillStorage {
-    /// What it takes from a storage in memory.
+    /// The corresponding loss for an in-memory storage.
     pub(crate) fn loss(self) -> CrashLoss {
         match self {
             Self::Kept => CrashLoss::Nothing,
@@ -196,7 +196,7 @@ pub fn numbered_nodes(count: usize) -> Vec<NodeId> {
     (0..count).map(|number| NodeId::from(format!("n{number}"))).collect()
 }
 
-/// Why a node can't have this name, if it can't.
+/// Why a node name is invalid, or `None` if it is valid.
 pub(crate) fn problem_of_name(node: &NodeId) -> Option<&'static str> {
     let name = node.as_str();
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);

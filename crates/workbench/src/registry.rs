@@ -1,4 +1,4 @@
-//! The options of workloads and faults, and [`CheckedPlan`]: a plan that can be carried out.
+//! The options of workloads and faults, and [`CheckedPlan`], a validated plan.
 //!
 //! The command line and [`crate::Simulation`] share these checks, so both accept and refuse the same plans.
 
@@ -35,7 +35,7 @@ enum OwnerKind {
     Fault,
 }
 
-/// Why a plan can't be carried out.
+/// Why a plan is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
     /// There is no such workload.
@@ -49,22 +49,22 @@ pub enum PlanError {
         /// The known names.
         known: String,
     },
-    /// A setting has no meaning here, or a wrong value.
+    /// A setting does not apply to this plan, or has an invalid value.
     #[error(transparent)]
     Setting(#[from] SettingError),
-    /// The script of faults is wrong.
+    /// The fault script is invalid.
     #[error("the script of faults, {0}")]
     Script(#[from] ScriptError),
     /// The workload has no such operation.
     #[error("{workload} has no operation `{operation}`. Write {expected}.")]
     Operation {
-        /// Its place among the plan's operations, from 0.
+        /// Its index among the plan's operations, from 0.
         place: usize,
         /// The function and its argument.
         operation: String,
         /// The workload.
         workload: String,
-        /// The operations that there are.
+        /// The operations that the workload supports.
         expected: String,
     },
     /// A node can't have this name.
@@ -92,9 +92,9 @@ pub const MAX_NODES: usize = 1000;
 /// The most clients that a run may have.
 pub const MAX_CLIENTS: usize = 100_000;
 
-/// A plan that can be carried out, with what the check found out: its workload, and its script of faults as statements.
+/// A validated plan, with its workload definition and its parsed fault script.
 ///
-/// Whatever runs a plan takes this type, so an unchecked plan is a compile error. It reads like the [`Plan`] that it holds.
+/// Functions that run a plan take this type, so an unchecked plan is a compile error. It dereferences to [`Plan`].
 #[derive(Clone)]
 pub struct CheckedPlan {
     plan: Plan,
@@ -121,16 +121,16 @@ impl CheckedPlan {
         Ok(Self { definition, faults: faults.unwrap_or_default(), plan })
     }
 
-    /// Checks a plan for a function that takes any.
+    /// Checks a plan on behalf of a function that accepts an unchecked one.
     ///
     /// # Panics
-    /// With the problem, if there is one.
+    /// If the plan is invalid.
     #[track_caller]
     pub(crate) fn or_panic(plan: &Plan) -> Self {
         Self::new(plan.clone()).unwrap_or_else(|error| panic!("this plan can't be carried out: {error}"))
     }
 
-    /// What its workload is.
+    /// The definition of its workload.
     pub fn definition(&self) -> &'static Definition {
         self.definition
     }
@@ -145,14 +145,14 @@ impl CheckedPlan {
         &self.faults
     }
 
-    /// The same run with some of its faults.
+    /// Replaces the fault script by these statements.
     pub(crate) fn with_faults(mut self, faults: Vec<Statement>) -> Self {
         self.plan.nemesis_script = (!faults.is_empty()).then(|| script::write(&faults));
         self.faults = faults;
         self
     }
 
-    /// The same test, in which messages between servers take these times.
+    /// Replaces the delays of messages between servers.
     pub(crate) fn with_delays(mut self, delays: Option<Vec<PlannedDelay>>) -> Self {
         self.plan.delays = delays;
         self
@@ -165,7 +165,7 @@ impl CheckedPlan {
         self
     }
 
-    /// The plan alone, to be changed.
+    /// Unwraps the plan, so that it can be changed.
     pub fn into_plan(self) -> Plan {
         self.plan
     }
@@ -179,7 +179,7 @@ impl Deref for CheckedPlan {
     }
 }
 
-/// All else follows from the plan.
+/// Compares only the plans: the other fields are derived from them.
 impl PartialEq for CheckedPlan {
     fn eq(&self, other: &Self) -> bool {
         self.plan == other.plan
@@ -192,7 +192,7 @@ impl fmt::Debug for CheckedPlan {
     }
 }
 
-/// Whether a plan can be carried out. [`CheckedPlan::new`] keeps what it finds out.
+/// Validates a plan. Use [`CheckedPlan::new`] to keep the result.
 ///
 /// # Errors
 /// The first problem found.
@@ -201,7 +201,7 @@ pub fn check_plan(plan: &Plan) -> Result<(), PlanError> {
     CheckedPlan::new(plan.clone()).map(drop)
 }
 
-/// The names and numbers of a plan.
+/// Checks the names and numbers in a plan.
 fn check_figures(plan: &Plan) -> Result<(), PlanError> {
     for name in &plan.nemesis {
         if nemeses::find(name).is_none() {
@@ -238,7 +238,7 @@ fn check_figures(plan: &Plan) -> Result<(), PlanError> {
     )
 }
 
-/// Whether the clients of a workload can invoke these operations, which may come from a text.
+/// Checks that the workload's clients can invoke these operations, which may come from an edited file.
 fn check_operations(
     operations: &[PlannedOperation],
     definition: &Definition,
@@ -256,10 +256,10 @@ fn check_operations(
     Ok(())
 }
 
-/// The setting of that name that has a meaning in a plan.
+/// Finds a setting by name among those of the plan's workload and faults.
 ///
 /// # Errors
-/// If it has none in this plan. The error says which workloads or faults it belongs to.
+/// If the setting does not apply to this plan. The error says which workloads or faults it belongs to.
 pub fn find_setting(name: &str, plan: &Plan) -> Result<&'static Setting, SettingError> {
     let of_workload = workloads::of(plan).into_iter().flat_map(|workload| workload.settings);
     let of_faults =

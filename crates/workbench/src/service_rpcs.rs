@@ -2,12 +2,12 @@
 
 use crate::schema::{Field, Rpc, Shape};
 
-/// Requests that some services answer alike.
+/// Requests that several services share.
 #[derive(Debug)]
 pub struct ServiceRpcs {
     /// The names of the services.
     pub services: &'static [&'static str],
-    /// What each of them answers.
+    /// The requests that each of them supports.
     pub rpcs: &'static [Rpc],
 }
 

@@ -1,4 +1,5 @@
-//! Durations as text: `2s`, `500 ms`, `1.5min`, `1m30s`. Options, fault scripts, replays and workload files have this one grammar.
+//! Durations as text: `2s`, `500 ms`, `1.5min`, `1m30s`. Options, fault scripts, replays and workload files share this
+//! grammar.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -23,7 +24,8 @@ const UNITS: [(&str, f64); 12] = [
 ];
 
 impl Span {
-    /// Reads a number and its unit, to the nanosecond. A number without a unit has the default one. `None` if the text is something else.
+    /// Parses a number and its unit, to the nanosecond. A bare number has the unit `default`. `None` if the text is not
+    /// a duration.
     pub fn with_default_unit(text: &str, default: &str) -> Option<Self> {
         Duration::try_from_secs_f64(seconds(text, default)?).ok().map(Self)
     }
@@ -51,14 +53,14 @@ pub fn number(text: &str) -> Option<f64> {
     Some(above.trim().parse::<f64>().ok()? / below)
 }
 
-/// The sum of the numbers of a text, each times its unit. It may be negative, or too large for a duration.
+/// Parses a text into seconds, adding up its parts. The sum may be negative, or too large for a `Duration`.
 fn seconds(text: &str, default: &str) -> Option<f64> {
     let text = text.trim();
     let (first, rest) = text.split_at(end_of_part(text));
     let first = first.trim_end();
     let amount = first.trim_end_matches(char::is_alphabetic);
     let unit = &first[amount.len()..];
-    // Only a number that stands alone may lack its unit.
+    // The unit may be omitted only if there is a single number.
     let unit = if unit.is_empty() && rest.is_empty() { default } else { unit };
     let (_, unit_s) = UNITS.iter().find(|(name, _)| *name == unit)?;
     let amount_s = number(amount)? * unit_s;

@@ -1,16 +1,17 @@
-//! Text that nodes sent, and numbers, as a person reads them. Every sentence of this crate takes them from here.
+//! Formats numbers and untrusted text from nodes. All messages of this crate use these functions.
 
 pub(crate) use glomers_protocol::text::{count, grouped};
 
 /// How much of a message a sentence quotes, in characters.
 pub(crate) const QUOTE_CHARS: usize = 400;
 
-/// Text from outside, escaped and cut.
+/// Untrusted text, escaped and truncated.
 pub(crate) fn excerpt(text: &str, limit_chars: usize) -> String {
     glomers_protocol::text::excerpt(text.as_bytes(), limit_chars)
 }
 
-/// A text of at most about `limit_bytes`: of a longer one the beginning and the end, with what was left out between them.
+/// Limits a text to about `limit_bytes`. A longer text keeps its beginning and end, with a count of the omitted bytes
+/// between them.
 pub(crate) fn bounded(text: String, limit_bytes: usize) -> String {
     if text.len() <= limit_bytes {
         return text;

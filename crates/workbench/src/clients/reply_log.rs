@@ -1,4 +1,4 @@
-//! The outcomes of the clients' requests: errors, time-outs, and replies that answered none of them.
+//! The outcomes of the clients' requests: errors, time-outs, and replies that match no request.
 //!
 //! A history shows how an operation ended, but not why a node's reply could not be used. The reasons are counted here, with the first
 //! example of each kind.
@@ -38,7 +38,7 @@ pub struct RequestTally {
     pub sent: u64,
     /// How many got no usable reply in time.
     pub timed_out: u64,
-    /// The longest that a client waited for one of these.
+    /// The longest timeout among those that timed out.
     pub timeout: Duration,
     /// How many of them timed out at each node.
     pub timed_out_by_node: BTreeMap<NodeId, u64>,
@@ -74,7 +74,7 @@ pub struct UnusableReplies {
     pub detail: String,
 }
 
-/// Why a message to a client can't be used as a reply. The first of these most often explain a failed run.
+/// Why a message to a client can't be used as a reply. Earlier variants more often explain a failed run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ReplyFault {
     /// It has no `in_reply_to`.
@@ -85,16 +85,16 @@ pub enum ReplyFault {
     UnknownRequest,
     /// It has no `type`, or one that is not a string.
     NoType,
-    /// It names a reserved key twice.
+    /// It has a reserved key twice.
     RepeatedKey,
-    /// The request was answered before.
+    /// The request was already answered.
     SecondReply,
-    /// The client had given the request up.
+    /// The request had already timed out.
     Late,
 }
 
 impl ReplyFault {
-    /// What is wrong, with what was expected, as the end of a sentence about several replies.
+    /// The problem and the expected behaviour, worded to end a sentence about several replies.
     pub fn description(self) -> &'static str {
         match self {
             Self::NoInReplyTo => "had no `in_reply_to`; it must be the `msg_id` of the request",
@@ -246,7 +246,7 @@ struct ClientState {
     last_msg_id: u64,
     /// The last requests that timed out, by number, with their type.
     timed_out: BTreeMap<u64, &'static str>,
-    /// Whether the first request is init, which has its own rule.
+    /// Whether the first request is init. Second replies to init are counted separately.
     sends_init: bool,
 }
 
@@ -256,7 +256,7 @@ impl ClientLog {
         Self { shared: Rc::clone(shared), state: Rc::default() }
     }
 
-    /// A request is sent now. Returns its number.
+    /// Records a request that is being sent. Returns its `msg_id`.
     pub(crate) fn sent(&self, kind: &'static str) -> u64 {
         self.shared.borrow_mut().tally(kind).sent += 1;
         let mut state = self.state.borrow_mut();
@@ -291,7 +291,7 @@ impl ClientLog {
         }
     }
 
-    /// A message came that is not the reply to an open request.
+    /// Records a message that is not the reply to an open request.
     pub(crate) fn unexpected(&self, src: &str, body: &RawValue) {
         let (fault, detail) = self.state.borrow().classify(body);
         let mut shared = self.shared.borrow_mut();
@@ -359,7 +359,7 @@ pub(crate) fn reply_log_of(use_client: impl FnOnce(&ClientLog)) -> ReplyLog {
 mod tests {
     use super::*;
 
-    /// The log after a client sent two requests, of which the second timed out, and these bodies came.
+    /// The log after a client sent two requests, the second timed out, and these bodies arrived.
     fn log(bodies: &[&str]) -> ReplyLog {
         let shared = Rc::default();
         let client = ClientLog::new(&shared);

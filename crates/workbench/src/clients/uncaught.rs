@@ -1,4 +1,4 @@
-//! Clients that do not catch errors, as Maelstrom's for g-set, g-counter and pn-counter.
+//! Clients that do not catch errors, like Maelstrom's for g-set, g-counter and pn-counter.
 
 use std::rc::Rc;
 
@@ -6,8 +6,8 @@ use glomers_check::{Operation, OperationKind, Value};
 
 use super::{Client, Completion, Connection, TIMED_OUT};
 
-/// Lets errors and time-outs through as exceptions. The operation's outcome is unknown then, even where the error is definite: that is
-/// what Jepsen makes of an exception that its client lets through, and so the verdict can be another.
+/// Reports errors and time-outs as exceptions. As with an uncaught exception in Jepsen, the operation's outcome is then
+/// unknown even if the error is definite, which can change the verdict.
 pub(crate) struct UncaughtErrors(pub(crate) Rc<dyn Client>);
 
 impl Client for UncaughtErrors {

@@ -1,8 +1,8 @@
 //! Nodes that join and leave during a run.
 //!
-//! A node that is to join is started, and when it has answered init, one member after the other is asked to add it. A node that is to leave is
-//! asked for that itself. Once it has agreed, it is stopped for good. If it does not agree in time, it is stopped all the same, and the others
-//! are asked to take it out.
+//! A joining node is started. Once it has answered init, the members are asked in turn to add it. A leaving node is
+//! asked to remove itself, and is stopped for good once it agrees. If it does not agree in time, it is stopped anyway,
+//! and the others are asked to remove it.
 
 use std::{cell::RefCell, collections::VecDeque, rc::Rc, time::Duration};
 
@@ -18,14 +18,14 @@ use crate::{
     clients::{ClientHandle, RequestError},
 };
 
-/// A node that has not agreed to leave after this is stopped.
+/// How long a node has to agree to leave before it is stopped.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// How long a node may take to answer a request for a change.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long after a refusal the next node is asked.
+/// The pause after a refusal, before the next request.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// What a node is to the cluster.
+/// A node's membership status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Standing {
     Member,
@@ -33,16 +33,16 @@ pub(crate) enum Standing {
     Joining,
     /// It runs, and was asked to leave.
     Leaving,
-    /// It did not agree in time and was stopped; the others are being asked to take it out.
+    /// It did not agree in time and was stopped; the others are being asked to remove it.
     Stopped,
-    /// It has left, or never came in.
+    /// It has left, or failed to join.
     Gone,
 }
 
-/// Changes of members under way, shared by the clients that carry them out.
+/// The membership changes in progress, shared by the clients that execute them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Changes {
-    /// All that count as members.
+    /// The current members.
     members: Rc<RefCell<Vec<NodeId>>>,
     news: Rc<RefCell<VecDeque<News>>>,
 }
@@ -51,7 +51,7 @@ pub(super) struct Changes {
 enum News {
     /// The node now has this standing.
     Settled(NodeId, Standing),
-    /// This node does not know the request of this type.
+    /// This node does not support requests of this type.
     NotSupported(NodeId, &'static str),
 }
 
@@ -60,18 +60,18 @@ impl Changes {
         Self { members: Rc::new(RefCell::new(members.to_vec())), news: Rc::default() }
     }
 
-    /// What a node's init message names.
+    /// The members to list in a node's init message.
     pub(super) fn members(&self) -> Vec<NodeId> {
         self.members.borrow().clone()
     }
 
-    /// Has the members add a node that is ready.
+    /// Asks the members to add a node that is ready.
     pub(super) async fn add(self, client: ClientHandle, node: NodeId) {
         let has_joined = self.ask_members(&client, &AddMember { node_id: node.clone() }).await;
         self.settle(&node, if has_joined { Standing::Member } else { Standing::Gone });
     }
 
-    /// Has a node leave.
+    /// Asks a node to leave.
     async fn remove(self, client: ClientHandle, node: NodeId) {
         let deadline = client.now() + PATIENCE;
         let request = RemoveMember { node_id: node.clone() };
@@ -88,7 +88,7 @@ impl Changes {
         self.settle(&node, Standing::Gone);
     }
 
-    /// Asks one member after the other until one has carried the change out. False where one does not know the request.
+    /// Asks the members in turn until one has made the change. Returns `false` if one does not support the request.
     async fn ask_members<R: Request>(&self, client: &ClientHandle, request: &R) -> bool {
         for turn in 0.. {
             let members = self.members();
@@ -142,7 +142,7 @@ enum Answer {
 }
 
 impl Cluster {
-    /// Starts a node that is to join. Returns what became of it, as the history shows it.
+    /// Starts a joining node. Returns the outcome as a keyword for the history.
     pub(crate) fn join(&mut self, world: &mut World, id: &NodeId) -> &'static str {
         if self.place(id).is_some() {
             return "name-used-before";
@@ -154,7 +154,7 @@ impl Cluster {
         self.describe_standing(id)
     }
 
-    /// Asks a node to leave. Returns what became of it, as the history shows it.
+    /// Asks a node to leave. Returns the outcome as a keyword for the history.
     pub(crate) fn leave(&mut self, world: &mut World, id: &NodeId) -> &'static str {
         match self.place(id).map(|node| &mut self.servers[node]) {
             Some(server) if server.standing == Standing::Member => server.standing = Standing::Leaving,
@@ -171,7 +171,7 @@ impl Cluster {
         matches!(standing, Some(Standing::Joining | Standing::Leaving | Standing::Stopped))
     }
 
-    /// What a node is to the cluster, as the history shows it.
+    /// A node's membership status as a keyword for the history.
     pub(crate) fn describe_standing(&self, id: &NodeId) -> &'static str {
         match self.place(id).map(|node| self.servers[node].standing) {
             Some(Standing::Member) => JOINED,
@@ -183,8 +183,8 @@ impl Cluster {
         }
     }
 
-    /// Takes in what has come of the changes: stops the nodes that are to be stopped. Returns a sentence for each node that can't take part in a
-    /// change.
+    /// Applies the outcomes of membership changes, and kills the nodes that must stop. Returns an error message for
+    /// each node that does not support a change.
     pub(crate) fn settle_changes(&mut self, world: &mut World) -> Vec<(NodeId, String)> {
         let mut complaints = Vec::new();
         loop {

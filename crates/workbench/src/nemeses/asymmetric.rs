@@ -37,12 +37,13 @@ const LINKS: Setting = Setting {
     kind: SettingKind::Fraction,
 };
 
-/// At least one link, where there are any and a share of them is to be cut.
+/// Draws the links to cut: at least one, if there are links and `share` is above zero.
 fn draw(share: f64, nodes: &[NodeId], random: &mut Random) -> BadLinks {
     let mut cut = BadLinks::default();
     for (place, first) in nodes.iter().enumerate() {
         for second in &nodes[place + 1..] {
-            // Both are drawn for every pair, so that another share cuts the same links the same way, and more or fewer.
+            // Draw both for every pair, so that changing the share only adds or removes links and keeps their
+            // directions.
             let (is_cut, is_forwards) = (random.chance(share), random.chance(0.5));
             if is_cut {
                 let (src, dest) = if is_forwards { (first, second) } else { (second, first) };

@@ -1,4 +1,4 @@
-//! A fault in full: what goes wrong, and for whom. A random fault draws one, a script states one, and both are injected here.
+//! Concrete faults and their injection. A random fault draws a concrete fault, and a script lists them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,7 +13,7 @@ use glomers_world::{
 
 use super::{FaultContext, Step};
 
-/// What goes wrong, and for whom. Equal faults act alike.
+/// A fault with its targets and parameters. Equal faults have the same effect.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Fault {
     /// Messages on these links are lost.
@@ -32,9 +32,9 @@ pub(crate) enum Fault {
     Reorder { probability: f64, delay: Duration },
     /// These nodes are dead.
     Kill(Vec<NodeId>),
-    /// These nodes stand still.
+    /// These nodes are paused.
     Pause(Vec<NodeId>),
-    /// A new node joins. That is over when it is a member.
+    /// A new node joins. The fault ends when the node is a member.
     Join(NodeId),
     /// A node leaves for good.
     Leave(NodeId),
@@ -64,7 +64,7 @@ impl Fault {
         }
     }
 
-    /// Leaves a node out. False if no node is left to strike.
+    /// Removes a node from the fault's targets. Returns `false` if no target is left.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
         match self {
             Self::Cut(links) | Self::Flaky { links, .. } | Self::Delay { links, .. } => {
@@ -80,7 +80,7 @@ impl Fault {
         }
     }
 
-    /// Injects it. `name` is the random fault that drew it, as the history shows it.
+    /// Injects the fault. `name` is the history's name for the random fault that drew it.
     pub(super) fn begin(
         self,
         name: &'static str,
@@ -127,7 +127,7 @@ impl Fault {
     }
 }
 
-/// A fault while it lasts.
+/// An active fault.
 #[derive(Debug)]
 pub(super) struct Injection {
     name: &'static str,
@@ -136,7 +136,7 @@ pub(super) struct Injection {
 }
 
 impl Injection {
-    /// Heals it. Nodes that one of `others` strikes in the same way stay as they are.
+    /// Heals the fault. Nodes stay dead or paused if one of `others` also kills or pauses them.
     pub(super) fn end(self, others: &[&Self], context: &mut FaultContext<'_>) -> Step {
         let all = context.nodes();
         let (f, asked, done) = match &self.fault {
@@ -189,7 +189,7 @@ fn links_of(nodes: &[NodeId], all: &[NodeId]) -> Links {
     Links::directed(nodes.iter().flat_map(of))
 }
 
-/// Does something to each of these nodes, and returns the result for each, as the history shows it.
+/// Applies `act` to each node. Returns the results by node, for the history.
 fn each_node(
     context: &mut FaultContext<'_>,
     nodes: &[NodeId],
@@ -202,7 +202,7 @@ fn each_node(
     Value::Map(nodes.iter().filter_map(entry).collect())
 }
 
-/// What a node is to the cluster, as the history shows it.
+/// A node's membership status as a value for the history.
 fn standing(node: &NodeId, word: &'static str) -> Value {
     Value::Map([(Value::from(node.as_str()), Value::keyword(word))].into_iter().collect())
 }
@@ -227,7 +227,7 @@ fn pause(context: &mut FaultContext<'_>, place: usize) -> &'static str {
     if !context.cluster.is_running(context.world, place) {
         "not-running"
     } else if !context.cluster.is_ready(context.world, place) {
-        // A node that cannot answer init in time would be blamed for it.
+        // A node paused now could not answer init in time, and would be blamed for that.
         "starting"
     } else {
         context.cluster.pause(context.world, place);
@@ -243,7 +243,7 @@ fn resume(context: &mut FaultContext<'_>, place: usize) -> &'static str {
     "resumed"
 }
 
-/// For each node that something is wrong with, the nodes that it does not hear well.
+/// Faulty directed links, as the set of senders for each receiver.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct BadLinks {
     sources: BTreeMap<NodeId, BTreeSet<NodeId>>,
@@ -254,7 +254,7 @@ impl BadLinks {
         self.sources.entry(dest.clone()).or_default().insert(src.clone());
     }
 
-    /// Every link from a node of the first group to one of the second.
+    /// Adds every link from a node in `sources` to one in `dests`.
     pub(super) fn add_all(&mut self, sources: &[NodeId], dests: &[NodeId]) {
         for dest in dests {
             sources.iter().filter(|src| *src != dest).for_each(|src| self.add(src, dest));
@@ -269,7 +269,7 @@ impl BadLinks {
         links
     }
 
-    /// Leaves out every link of a node.
+    /// Removes all links of a node.
     fn leave_out(&mut self, node: &NodeId) {
         self.sources.remove(node);
         for sources in self.sources.values_mut() {
@@ -291,7 +291,7 @@ impl BadLinks {
         Links::directed(self.pairs())
     }
 
-    /// As the history shows them: a vector of the word and a map from each receiver to the set of its senders.
+    /// The links as a value for the history: a vector of `word` and a map from each receiver to the set of its senders.
     pub(super) fn to_value(&self, word: &'static str) -> Value {
         let entry = |(dest, sources): (&NodeId, &BTreeSet<NodeId>)| {
             let sources = sources.iter().map(|src| Value::from(src.as_str())).collect();
@@ -313,7 +313,7 @@ pub(super) fn all_links(nodes: &[NodeId]) -> Vec<(NodeId, NodeId)> {
     nodes.iter().flat_map(from).collect()
 }
 
-/// The nodes at these places, and the others.
+/// Splits `nodes` into those at these indices and the rest.
 pub(super) fn sides(nodes: &[NodeId], places: &[usize]) -> (Vec<NodeId>, Vec<NodeId>) {
     let (struck, rest): (Vec<usize>, Vec<usize>) =
         (0..nodes.len()).partition(|place: &usize| places.contains(place));
@@ -322,7 +322,7 @@ pub(super) fn sides(nodes: &[NodeId], places: &[usize]) -> (Vec<NodeId>, Vec<Nod
 }
 
 impl BadLinks {
-    /// The senders that share the same receivers, each group with these.
+    /// Groups the senders that have the same receivers. Returns each group with its receivers.
     pub(super) fn by_sender(&self) -> Vec<(Vec<NodeId>, Vec<NodeId>)> {
         let mut dests_by_src: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
         for (src, dest) in self.pairs() {

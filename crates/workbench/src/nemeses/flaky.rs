@@ -44,7 +44,7 @@ const PROBABILITY: Setting = Setting {
     kind: SettingKind::Fraction,
 };
 
-/// At least one link, where there are any and a share of them is to be flaky.
+/// Draws the flaky links: at least one, if there are links and `share` is above zero.
 fn draw(share: f64, nodes: &[NodeId], random: &mut Random) -> BadLinks {
     let all = all_links(nodes);
     let mut links = BadLinks::default();

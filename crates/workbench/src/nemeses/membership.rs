@@ -33,7 +33,7 @@ and data that leaves with its only holder.",
         Box::new(move |nodes, random| {
             let first_count = *first_count.get_or_insert(nodes.len());
             newest = nodes.iter().filter_map(number).chain([newest]).max().unwrap_or_default();
-            // Both are drawn each time, so that as much is drawn whatever happens.
+            // Always draw both, so that the number of draws does not depend on the outcome.
             let (is_even, leaving) = (random.chance(0.5), random.choose(nodes).cloned());
             let joins = match nodes.len() {
                 0 | 1 => true,

@@ -1,4 +1,4 @@
-//! One-way: some nodes hear nobody else, or are heard by nobody else, while the other direction works.
+//! One-way: some nodes can't hear the others, or can't be heard by them, while the other direction works.
 
 use glomers_check::Value;
 use glomers_node::Random;

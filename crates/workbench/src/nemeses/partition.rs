@@ -40,7 +40,7 @@ const KINDS: Setting = Setting {
     kind: SettingKind::Words(&["one", "minority-third", "majority", "majorities-ring"]),
 };
 
-/// Who is cut off from whom.
+/// The shape of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// One node from all others.
@@ -93,7 +93,7 @@ fn split(nodes: &[NodeId], size: usize) -> BadLinks {
     BadLinks::between(few, rest)
 }
 
-/// The nodes stand in a ring, and each hears only those so near that they make a majority with it.
+/// Arranges the nodes in a ring. Each hears only its nearest neighbours, enough to form a majority with them.
 fn ring(nodes: &[NodeId]) -> BadLinks {
     let count = nodes.len();
     let reach = (count / 2).div_ceil(2);

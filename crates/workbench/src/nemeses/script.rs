@@ -1,4 +1,4 @@
-//! Faults that a person writes down: what happens, when, and for how long.
+//! Fault scripts: which fault happens, when, and for how long.
 //!
 //! ```text
 //! # A leader that is cut off, and a follower that dies meanwhile.
@@ -8,7 +8,7 @@
 //! at 8s             heal
 //! ```
 //!
-//! The same text is what a run with random faults writes down, so that its faults can be repeated, edited and made fewer.
+//! A run with random faults records them in this format, so that they can be repeated, edited and shrunk.
 
 mod parse;
 mod run;
@@ -79,10 +79,10 @@ pub struct ScriptError {
     pub problem: String,
 }
 
-/// Whether a script can be carried out in a cluster of these nodes.
+/// Checks that a script can run in a cluster of these nodes.
 ///
 /// # Errors
-/// The first thing that is wrong with it.
+/// The first error in the script.
 pub fn check(script: &FaultScript, nodes: &[NodeId]) -> Result<(), ScriptError> {
     statements(script, nodes).map(drop)
 }
@@ -105,7 +105,7 @@ pub(crate) fn write(statements: &[Statement]) -> FaultScript {
     FaultScript::new(statements.iter().map(|statement| format!("{statement}\n")).collect::<String>())
 }
 
-/// Takes statements out. The others no longer name a node that would have joined by one of them.
+/// Removes statements. If a removed statement made a node join, that node is also removed from the other statements.
 pub(crate) fn remove(statements: &mut Vec<Statement>, is_removed: impl FnMut(&mut Statement) -> bool) {
     let removed: Vec<Statement> = statements.extract_if(.., is_removed).collect();
     for fault in removed.into_iter().filter_map(|statement| statement.fault) {
@@ -121,14 +121,14 @@ pub(crate) struct Statement {
     pub(crate) start: Start,
     /// How long the fault lasts; otherwise until `heal`, or the end of the operations.
     pub(crate) lasts: Option<Duration>,
-    /// The fault; none for `heal`.
+    /// The fault; `None` for `heal`.
     pub(crate) fault: Option<Fault>,
 }
 
 /// When a statement is carried out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Start {
-    /// So long after the first operation could start.
+    /// This long after the first operation could start.
     At(Duration),
     /// Some time after a node sent or received a message.
     When { occasion: Occasion, after: Duration },
@@ -141,7 +141,7 @@ pub(crate) struct Occasion {
     pub(crate) direction: Direction,
     /// The type of the message.
     pub(crate) message_type: String,
-    /// The how many-th of them, from 1.
+    /// Which matching message triggers the statement, counted from 1.
     pub(crate) count: u64,
 }
 
@@ -153,7 +153,7 @@ pub(crate) enum Direction {
 }
 
 impl Statement {
-    /// Leaves a node out. False if nothing is left of the statement then.
+    /// Removes a node from the statement. Returns `false` if nothing is left of the statement.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
         if let Start::When { occasion, .. } = &self.start
             && occasion.node == *node
@@ -232,7 +232,7 @@ impl fmt::Display for BadLinks {
     }
 }
 
-/// Links name their nodes in any order.
+/// Sorts nodes for display, since links keep them in no useful order.
 fn in_order(mut nodes: Vec<NodeId>) -> Vec<NodeId> {
     nodes.sort_by(|one, other| one.counted().cmp(&other.counted()));
     nodes
@@ -245,7 +245,7 @@ fn list(nodes: &[NodeId]) -> String {
     nodes.iter().map(NodeId::as_str).collect::<Vec<_>>().join(", ")
 }
 
-/// A probability as scripts write it. The shortest text that is read as the same number.
+/// A probability in script syntax: the shortest text that parses to the same number.
 struct Percent(f64);
 
 impl fmt::Display for Percent {

@@ -14,7 +14,8 @@ pub(super) enum Target {
     Some,
     /// One.
     One,
-    /// As many as are less than a third of all. With three nodes or fewer that is none, and another kind is drawn, if the option has one.
+    /// The most nodes that are fewer than a third. That is zero with up to three nodes; then another kind is drawn, if
+    /// the option allows one.
     MinorityThird,
     /// All but the smallest majority.
     Minority,
@@ -37,7 +38,8 @@ impl Target {
         kinds.filter(|(word, _)| allowed.contains(word)).map(|(_, kind)| kind).collect()
     }
 
-    /// Draws a kind, and then the nodes, as places in ascending order. The draws depend on nothing but the number of nodes.
+    /// Draws a kind, and then the nodes, as indices in ascending order. The draws depend on nothing but the number of
+    /// nodes.
     pub(super) fn draw(kinds: &[Self], node_count: usize, random: &mut Random) -> (Self, Vec<usize>) {
         let kind = choose_striking(kinds, |kind| kind.strikes(node_count), random);
         let mut places: Vec<usize> = (0..node_count).collect();
@@ -47,7 +49,7 @@ impl Target {
         (kind, places)
     }
 
-    /// Draws what happens to some nodes.
+    /// A `Draw` that picks target nodes as `setting` allows, and applies `fault` to them.
     pub(super) fn draw_struck(
         settings: &Settings,
         setting: &Setting,
@@ -61,7 +63,7 @@ impl Target {
         })
     }
 
-    /// Whether it is any of that many nodes.
+    /// Whether it selects at least one of `node_count` nodes.
     fn strikes(self, node_count: usize) -> bool {
         match self {
             Self::MinorityThird => node_count > 3,
@@ -92,7 +94,7 @@ impl Target {
     }
 }
 
-/// Draws one of the kinds that an option allows: one that strikes somebody in a cluster of this size, if there is any.
+/// Draws one of `kinds`, preferring those that affect at least one node in a cluster of this size.
 pub(super) fn choose_striking<K: Copy>(kinds: &[K], strikes: impl Fn(&K) -> bool, random: &mut Random) -> K {
     let striking: Vec<K> = kinds.iter().copied().filter(strikes).collect();
     let drawn = random.choose(if striking.is_empty() { kinds } else { &striking });

@@ -1,4 +1,4 @@
-//! Faults that act on the same nodes: none acts on a node in a state that it can't be struck in.
+//! Overlapping faults on the same nodes: no fault acts on a node that is in the wrong state for it.
 
 use glomers_node::Router;
 use glomers_world::{ClockKind, Journal, TurnOutcome, WorldOptions};
@@ -59,7 +59,7 @@ impl Striking {
         self.begin(numbered_nodes(3), context)
     }
 
-    /// Ends the fault. One that has not begun struck no node.
+    /// Ends the fault. If it has not begun, it is treated as a fault with no targets.
     fn stop(&mut self, context: &mut FaultContext<'_>) -> Step {
         if self.active.is_empty() {
             self.begin(Vec::new(), context);
@@ -121,7 +121,7 @@ fn what_is_stopped_twice_is_stopped_once() {
 fn a_node_that_ended_by_itself_is_dead_and_is_started_again() {
     let mut bench = Bench::new();
     bench.settle();
-    // A host that ends without the cluster's doing, as a process that crashes does.
+    // The hosts exit behind the cluster's back, like crashing processes.
     for id in numbered_nodes(3) {
         let host = bench.world.find(&id).expect("the node was started");
         bench.world.kill(host);

@@ -69,7 +69,7 @@ pub enum ExpectationError {
         text: String,
         /// The part after the comparison sign.
         bound: String,
-        /// What it may be.
+        /// The accepted values.
         expected: &'static str,
     },
 }
@@ -98,25 +98,25 @@ impl Expectation {
         }
     }
 
-    /// The share of the limit that a figure leaves: 0.25 for 15 where 20 is the most. Negative where the limit is exceeded. `None`
-    /// unless the limit is an upper one above zero.
+    /// The margin as a share of the limit: 0.25 for a figure of 15 and a limit of 20. Negative if the limit is
+    /// exceeded. `None` unless the limit is an upper bound above zero.
     pub fn margin(&self, figure: f64) -> Option<f64> {
         self.upper_bound().filter(|bound| *bound > 0.0).map(|bound| 1.0 - figure / bound)
     }
 
-    /// The limit, where the figure must not be greater.
+    /// The limit, if it is an upper bound.
     pub(crate) fn upper_bound(&self) -> Option<f64> {
         matches!(self.comparison, Comparison::Less | Comparison::AtMost).then_some(self.bound)
     }
 }
 
 impl Figure {
-    /// The parts of its name, with the short names replaced.
+    /// The parts of its name, with the short names expanded.
     pub(crate) fn path(&self) -> &[String] {
         &self.path
     }
 
-    /// The quantile of the successful operations' latency that this is, one of [`LATENCY_QUANTILES`].
+    /// The quantile, if this figure is a latency of successful operations. One of [`LATENCY_QUANTILES`].
     pub(crate) fn latency_quantile(&self) -> Option<&str> {
         match self.path.as_slice() {
             [latency, quantile] if latency == "latency" => Some(quantile),
@@ -124,7 +124,7 @@ impl Figure {
         }
     }
 
-    /// The quantile of the time until a value is on all nodes that this is.
+    /// The quantile, if this figure is a stable latency: the time until a value is on all nodes.
     pub(crate) fn stable_latency_quantile(&self) -> Option<f64> {
         match self.path.as_slice() {
             [workload, latencies, part] if workload == "workload" && latencies == "stable-latencies" => {
@@ -134,7 +134,7 @@ impl Figure {
         }
     }
 
-    /// Whether it counts messages between servers, alone or among all.
+    /// Whether the figure includes messages between servers.
     pub(crate) fn is_of_servers(&self) -> bool {
         matches!(self.path.as_slice(), [net, links, _] if net == "net" && links != "clients")
     }
@@ -144,7 +144,7 @@ impl Figure {
         self.path.iter().any(|part| part.contains("latenc"))
     }
 
-    /// Names that no run has are refused at once. The names in a workload's own results are known only at the end.
+    /// Rejects names that no run has. Names within a workload's own results can be checked only after the run.
     fn check(path: &[&str]) -> Result<(), String> {
         let one_of = |part: &str, known: &[&str]| {
             if known.contains(&part) {

@@ -1,9 +1,9 @@
-//! Faults that a person wrote down.
+//! The text of a fault script.
 
 use serde::{Deserialize, Serialize};
 
-/// Faults as text, in the language that [`crate::nemeses::script`] describes. Whether they make sense in a plan is for
-/// [`crate::registry::check_plan`] to say.
+/// Faults as text, in the language that [`crate::nemeses::script`] describes. [`crate::registry::check_plan`] validates
+/// them against a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct FaultScript(String);

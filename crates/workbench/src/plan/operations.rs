@@ -1,4 +1,4 @@
-//! Operations that are given instead of drawn.
+//! Explicit operations, which replace randomly drawn ones.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::span::Span;
 
-/// An operation with its time and its client. Its text, by which it is also serialised, is `at 1.2s client 3 add 7`: the function, the
-/// value as EDN and, if there are any, further entries as an EDN map.
+/// An operation with its time and its client. It is displayed and serialised as `at 1.2s client 3 add 7`: the function,
+/// the value as EDN, and any extra entries as an EDN map.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct PlannedOperation {
@@ -20,7 +20,7 @@ pub struct PlannedOperation {
     pub f: Name,
     /// The argument.
     pub value: Value,
-    /// Further entries, which its completion has too.
+    /// Extra entries, which the completion also carries.
     pub extra: Vec<(Name, Value)>,
 }
 

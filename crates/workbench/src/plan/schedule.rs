@@ -1,4 +1,4 @@
-//! In which order messages between servers arrive, under virtual time.
+//! The delivery order of messages between servers, under virtual time.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::span::Span;
 
-/// How the order is chosen in which messages between servers arrive.
+/// How the delivery order of messages between servers is chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Schedule {
-    /// By a delay that is drawn for each message by itself.
+    /// By an independent random delay for each message.
     #[default]
     Random,
-    /// By priorities of links, which change at a few points: few messages are late, but by much. See [`DeliveryOrder::pct`].
+    /// By priorities of links, which change at a few points: a few messages are very late. See [`DeliveryOrder::pct`].
     Pct,
     /// By a priority for each message, drawn anew when another one overtakes it. See [`DeliveryOrder::pos`].
     Pos,
@@ -26,10 +26,10 @@ impl Schedule {
     pub const ALL: [(&'static str, Self); 3] =
         [("random", Self::Random), ("pct", Self::Pct), ("pos", Self::Pos)];
 
-    /// The one that the environment variable `GLOMERS_SCHEDULE` names, for tests; random without it.
+    /// The schedule that the environment variable `GLOMERS_SCHEDULE` names, for tests. Random if it is not set.
     ///
     /// # Panics
-    /// When it names none.
+    /// If the variable names an unknown schedule.
     #[track_caller]
     pub fn from_environment() -> Self {
         std::env::var("GLOMERS_SCHEDULE").map_or(Self::Random, |name| {
@@ -67,20 +67,20 @@ impl FromStr for Schedule {
     }
 }
 
-/// How long the messages of a link take from a moment on. Its text is `at 1.2s n1 to n2 takes 48ms`; the moment is counted from when the first
-/// operation could start.
+/// The delay of a link's messages from a given moment on, written as `at 1.2s n1 to n2 takes 48ms`. The moment is
+/// counted from when the first operation could start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct PlannedDelay(pub LinkDelay);
 
 impl PlannedDelay {
-    /// Whether a line of a replay is meant to be one.
+    /// Whether a line of a replay looks like a delay.
     pub(crate) fn is_meant(line: &str) -> bool {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         words.first() == Some(&"at") && words.get(3) == Some(&"to") && words.get(5) == Some(&"takes")
     }
 
-    /// Those of a run, without what repeats the entry before.
+    /// The delays of a run, without entries that repeat their link's previous delay.
     pub(crate) fn of_run(delays: Vec<LinkDelay>) -> Vec<Self> {
         let mut last = std::collections::BTreeMap::<(NodeId, NodeId), Duration>::new();
         let is_news = |entry: &LinkDelay| {

@@ -1,4 +1,4 @@
-//! Options of one workload or one fault: declared there, and refused everywhere else.
+//! Options that belong to one workload or fault. They are declared there, and rejected in plans that do not use it.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -16,11 +16,11 @@ pub struct Setting {
     pub doc: &'static str,
     /// The default, as typed.
     pub default: &'static str,
-    /// What it may be.
+    /// The accepted values.
     pub kind: SettingKind,
 }
 
-/// What a setting may be.
+/// The values that a setting accepts.
 #[derive(Debug, Clone, Copy)]
 pub enum SettingKind {
     /// A whole number above zero.
@@ -47,7 +47,7 @@ pub enum SettingError {
         name: &'static str,
         /// The value.
         value: String,
-        /// What it may be.
+        /// The accepted values.
         expected: String,
     },
     /// No workload and no fault has it.
@@ -91,7 +91,7 @@ impl Setting {
         }
     }
 
-    /// Whether this may be its value.
+    /// Checks that the setting accepts `value`.
     ///
     /// # Errors
     /// [`SettingError::Value`], with what was expected instead.
@@ -142,18 +142,18 @@ impl Settings {
         Ok(())
     }
 
-    /// The names of those that were set.
+    /// The names of the settings that were set.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }
 
-    /// The same without those whose name is to be left out.
+    /// Removes the settings whose name matches `is_left_out`.
     pub(crate) fn without(mut self, is_left_out: impl Fn(&str) -> bool) -> Self {
         self.0.retain(|name, _| !is_left_out(name));
         self
     }
 
-    /// Those that were set, by name, as they were typed.
+    /// The name and raw value of each setting that was set.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }

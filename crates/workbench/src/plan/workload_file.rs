@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A workload as text, in the form that [`crate::workloads::file`] describes. Whether it makes sense is for [`crate::registry::check_plan`] to say.
+/// A workload as text, in the form that [`crate::workloads::file`] describes. [`crate::registry::check_plan`] validates
+/// it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct WorkloadFile(String);

@@ -11,11 +11,11 @@ use crate::text::{count, excerpt};
 
 /// Observes a run: the only interface between running and reporting.
 pub trait Observer {
-    /// Is called for every event.
+    /// Called for every event.
     fn event(&mut self, event: &Event<'_>);
-    /// An operation was invoked or completed; the run's own checkers listen here. Returns its whole record.
+    /// Receives the whole record of each invocation and completion. The run's own checkers are fed from here.
     fn operation(&mut self, operation: Operation);
-    /// A chance to show how far the run is; called after every turn of the event loop.
+    /// Called after every turn of the event loop, for showing progress.
     fn turn(&mut self, world: &World, elapsed: Time);
     /// Whether the run has failed already, so that it may end early. Called once a turn if the plan has `fail_fast`.
     fn has_failed(&self) -> bool {
@@ -41,14 +41,14 @@ pub enum Event<'a> {
     Fault {
         /// When, counted from when the first operation could start.
         at: Time,
-        /// What it is, as a script of faults states it: `cut n1 from n2, n3`.
+        /// The fault in script syntax: `cut n1 from n2, n3`.
         fault: &'a str,
         /// Whether it begins; otherwise it ends.
         has_begun: bool,
     },
-    /// A node ended by itself.
+    /// A node exited unexpectedly.
     NodeExited {
-        /// Which, how, and what it said last.
+        /// The node, its exit status and its last output.
         exit: &'a ExitReport,
     },
     /// A node broke the protocol.
@@ -58,14 +58,14 @@ pub enum Event<'a> {
     },
     /// An assertion of a node does not hold.
     AssertionViolated {
-        /// Which, on which node, in one sentence, escaped and shortened.
+        /// The assertion and its node, in one sentence, escaped and shortened.
         text: &'a str,
     },
-    /// No more operations are invoked; those under way may still complete.
+    /// No more operations are invoked; those in progress may still complete.
     Draining {
         /// Whether these are the final operations; otherwise the time limit has come.
         is_final: bool,
-        /// How many there are.
+        /// How many operations are still in progress.
         operations: usize,
     },
     /// Every fault is healed; the nodes may recover for this long before the final operations.

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
-/// What is later than this, in microseconds, counts as that late.
+/// Lateness is capped at this many microseconds.
 const LONGEST_US: u64 = 3_600_000_000;
 
-/// How long after the moment that it had asked for the event loop was woken, each time, or came to ask for it. Under virtual time that is always
-/// zero.
+/// How late the event loop was for each of its deadlines, whether it woke up late or began to wait too late. Always
+/// zero under virtual time.
 #[derive(Debug, Clone)]
 pub struct Lateness {
     histogram: Histogram<u64>,
@@ -27,17 +27,17 @@ impl Lateness {
         self.histogram.saturating_record(lateness_us);
     }
 
-    /// How often it was woken for a moment that it had asked for.
+    /// The number of recorded wake-ups.
     pub fn count(&self) -> u64 {
         self.histogram.len()
     }
 
-    /// The lateness that 99 of 100 times kept below, in milliseconds.
+    /// The 99th percentile, in milliseconds.
     pub fn p99_ms(&self) -> f64 {
         self.histogram.value_at_quantile(0.99) as f64 / 1e3
     }
 
-    /// The greatest, in milliseconds.
+    /// The maximum, in milliseconds.
     pub fn max_ms(&self) -> f64 {
         self.histogram.max() as f64 / 1e3
     }

@@ -5,7 +5,7 @@ use glomers_world::World;
 
 use crate::cluster::{Cluster, INIT_TIMEOUT, Preparation};
 
-/// With so many processes for each CPU, a node may take seconds to start.
+/// The load, in processes per CPU, at which a node may take seconds to start.
 const BUSY: f64 = 3.0;
 
 /// What a node did instead of answering init or the workload's set-up. `None` if it did answer.
@@ -48,7 +48,7 @@ fn why_no_init(node: &NodeId, cluster: &Cluster, world: &mut World) -> String {
     format!("Node {node} did not answer its init message within {} s.{reason}", INIT_TIMEOUT.as_secs())
 }
 
-/// That a silent node may have had no time to start, if the machine is so busy.
+/// If the machine is overloaded, a hint that a silent node may have had no time to start. Otherwise empty.
 fn busy(world: &World) -> String {
     match world.load_per_cpu() {
         Some(load) if load >= BUSY => format!(
@@ -59,7 +59,7 @@ fn busy(world: &World) -> String {
     }
 }
 
-/// What a node did instead of answering, as sentences with a blank before each.
+/// What a node did instead of answering, as sentences with a space before each.
 fn instead(node: &NodeId, cluster: &Cluster, world: &World) -> String {
     let replies = cluster.replies().borrow();
     let unusable = replies.unusable_of(node).map(|unusable| format!(" {unusable}"));

@@ -1,4 +1,4 @@
-//! From text to statements.
+//! The parser for fault scripts.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ fn joining(sentences: &[(usize, Vec<Word<'_>>)]) -> Vec<NodeId> {
     pairs.filter(|pair| pair[1].text == "joins").map(|pair| NodeId::from(pair[0].text)).collect()
 }
 
-/// A word, a comma, or the end of a statement, with its place.
+/// A word, a comma, or the end of a statement, with its position.
 #[derive(Debug, Clone, Copy)]
 struct Word<'a> {
     text: &'a str,
@@ -70,7 +70,7 @@ impl Word<'_> {
     }
 }
 
-/// The words of each statement, with an empty one behind the last. Statements end at a semicolon or the end of the line.
+/// The words of each statement, followed by an empty word. Statements end at a semicolon or the end of the line.
 fn sentences(text: &str) -> Vec<(usize, Vec<Word<'_>>)> {
     let mut sentences = Vec::new();
     for (number, line) in text.lines().enumerate() {
@@ -107,9 +107,9 @@ fn sentences(text: &str) -> Vec<(usize, Vec<Word<'_>>)> {
 struct Reader<'a> {
     words: &'a [Word<'a>],
     next: usize,
-    /// The nodes that there are so far.
+    /// The nodes that exist at this point of the script.
     nodes: &'a [NodeId],
-    /// Those that may be named although they may join later.
+    /// Nodes that the statement may name although they join later in the script.
     joining: &'a [NodeId],
 }
 
@@ -121,7 +121,7 @@ impl<'a> Reader<'a> {
                 self.joining = &[];
                 Start::At(self.duration()?)
             }
-            // It may stand before a statement that is carried out before it.
+            // A `when` statement may fire after statements that follow it in the text.
             "when" => {
                 let occasion = self.occasion()?;
                 let after = if self.accept("after") { self.duration()? } else { Duration::ZERO };
@@ -276,7 +276,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// A node that is not there yet.
+    /// The name of a joining node, which must be new.
     fn new_node(&self, word: Word<'a>) -> Result<NodeId, ScriptError> {
         let node = NodeId::from(word.text);
         if self.nodes.contains(&node) {

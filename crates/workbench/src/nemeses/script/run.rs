@@ -1,4 +1,4 @@
-//! A script as it is carried out.
+//! The execution of a fault script.
 
 use std::{cell::RefCell, collections::VecDeque, rc::Rc, time::Duration};
 
@@ -19,16 +19,16 @@ pub(in crate::nemeses) enum Request {
         /// The statement, as the history shows it.
         text: String,
     },
-    /// End it.
+    /// End this fault.
     End(InjectionId),
     /// End all faults.
     Heal,
 }
 
-/// A script under way.
+/// A running script.
 #[derive(Default)]
 pub(in crate::nemeses) struct ScriptRun {
-    /// What is still to come, in the order of its times; of equal times, what was planned first.
+    /// Pending requests, sorted by time. Ties keep the order in which they were planned.
     planned: Vec<(Time, Request)>,
     waiting: Rc<RefCell<Waiting>>,
 }
@@ -37,12 +37,12 @@ pub(in crate::nemeses) struct ScriptRun {
 #[derive(Default)]
 struct Waiting {
     statements: Vec<(Occasion, Statement)>,
-    /// Those whose message has passed.
+    /// The statements whose message has been seen.
     fired: VecDeque<Statement>,
 }
 
 impl ScriptRun {
-    /// The script's statements. Those that wait for a message see the messages of this world from now on.
+    /// Starts a script. Statements that wait for a message watch the messages of `world` from now on.
     pub(in crate::nemeses) fn start(statements: Vec<Statement>, world: &mut World) -> Self {
         let mut run = Self { planned: Vec::new(), waiting: Rc::default() };
         for statement in statements {
@@ -60,7 +60,7 @@ impl ScriptRun {
         run
     }
 
-    /// When the next request is due. A statement whose message has passed is due at once, to find its time.
+    /// When the next request is due. A statement whose message has been seen is due at once, so that it gets scheduled.
     pub(in crate::nemeses) fn due(&self) -> Option<Time> {
         if !self.waiting.borrow().fired.is_empty() {
             return Some(Time::ZERO);

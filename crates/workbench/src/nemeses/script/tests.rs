@@ -5,7 +5,7 @@ fn read(text: &str) -> Result<Vec<Statement>, ScriptError> {
     statements(&FaultScript::new(text), &numbered_nodes(4))
 }
 
-/// What a script is written down as after it has been read.
+/// Parses a script and writes it back in normal form.
 #[track_caller]
 fn normal(text: &str) -> String {
     let statements = read(text).unwrap_or_else(|error| panic!("{text:?}: {error}"));
