@@ -123,7 +123,7 @@ enum Command {
 }
 
 impl Command {
-    /// Whether it waits for its user or another program, and not the other way round.
+    /// Whether the command waits for its user or for another program.
     fn is_interactive(&self) -> bool {
         match self {
             #[cfg(feature = "nodes")]
@@ -178,7 +178,7 @@ pub fn main() -> ExitStatus {
         command_line.command,
         Command::Test(_) | Command::Sweep(_) | Command::Challenge(_) | Command::Demo(_)
     );
-    // The names of runs have milliseconds.
+    // Run names have a resolution of one millisecond.
     let began = clock::time_of_day() - jiff::SignedDuration::from_millis(1);
     let sign_of_life = (!is_quiet && !command_line.command.is_interactive()).then(|| SignOfLife::of(&name));
     let result = match command_line.command {
@@ -215,7 +215,7 @@ pub fn main() -> ExitStatus {
     status
 }
 
-/// Where an option of `glomers test` belongs that `glomers challenge` refuses.
+/// Advice for the user who gave `glomers challenge` an option that only `glomers test` takes.
 fn advice_on_challenge(command: &clap::Command, arguments: &[String], error: &clap::Error) -> Option<String> {
     let ContextValue::String(refused) = error.get(ContextKind::InvalidArg)? else { return None };
     let name = refused.strip_prefix("--")?;
@@ -228,7 +228,8 @@ fn advice_on_challenge(command: &clap::Command, arguments: &[String], error: &cl
     })
 }
 
-/// A command line as its parser takes it: bare words have become options, and `glomers.toml` has added its own. With what a person should know of it.
+/// Prepares a command line for the parser: turns bare words into options and adds the options from `glomers.toml`. Also
+/// returns a note for the user, if there is one.
 fn understand(
     command: &clap::Command,
     arguments: Vec<String>,
@@ -246,12 +247,12 @@ fn value_of<T: Clone + Send + Sync + 'static>(matches: &ArgMatches, id: &str) ->
     matches.try_get_one::<T>(id).ok()?.cloned()
 }
 
-/// Deletes the runs that the configuration gives up, but none that began since `began`.
+/// Deletes the runs that have expired under `retention`, except those that started since `began`.
 fn delete_expired(store: &Path, retention: &retention::Retention, began: Timestamp, is_quiet: bool) {
     if retention.is_empty() {
         return;
     }
-    // Without a store there was no run, which has been said.
+    // Without a store there was no run, and that error has already been reported.
     let Ok(store) = Store::open(store) else { return };
     let expired = retention.expired(&store, clock::time_of_day(), Some(began));
     let pruned = retention::prune(&store, expired);
@@ -264,9 +265,9 @@ fn delete_expired(store: &Path, retention: &retention::Retention, began: Timesta
     }
 }
 
-/// The command line as clap is to read it.
+/// The definition of the command line for clap.
 fn command() -> clap::Command {
-    // Its programs are arguments of its own.
+    // `diff` takes its programs as positional arguments, so it needs no `--bin`.
     CommandLine::command().mut_subcommand("diff", |diff| {
         diff.mut_arg("bin", |bin| bin.required(false).hide(true).default_value(".")).mut_arg(
             "arguments",
@@ -279,8 +280,8 @@ fn command() -> clap::Command {
     })
 }
 
-/// Shows the workbench's own warnings on stderr, such as a guard process that is gone. `GLOMERS_LOG` is for the nodes and has no effect here.
-/// Commands with thousands of runs show none: what matters of them is in the verdicts.
+/// Shows the workbench's own warnings on stderr, such as a guard process that is gone. `GLOMERS_LOG` is for the nodes
+/// and has no effect here. Commands with thousands of runs show no warnings: the verdicts have all that matters.
 fn show_warnings(command: &Command) {
     let has_many_runs = matches!(command, Command::Sweep(_) | Command::Shrink(_) | Command::Diff(_));
     let subscriber = tracing_subscriber::fmt()
@@ -294,7 +295,7 @@ fn show_warnings(command: &Command) {
     let _ = tracing::subscriber::set_global_default(subscriber);
 }
 
-/// The arguments as text, unless a dash that a web page or a word processor has replaced is among them.
+/// The arguments as strings. Fails on a typographic dash, as inserted by a web page or a word processor.
 fn collect_arguments() -> Result<Vec<String>, CliError> {
     let mut arguments = Vec::new();
     for argument in std::env::args_os() {

@@ -1,5 +1,5 @@
-//! The line at the bottom of a terminal that says what is under way. Every command has it: a bar where the end is known, words where it is not,
-//! and its own name once it has been silent for [`PATIENCE`]. Without a terminal there is no such line.
+//! The status line at the bottom of a terminal. Every command has one: a bar if the total is known, text if it is not,
+//! and the command's name once it has been silent for [`PATIENCE`]. Without a terminal there is no status line.
 
 use std::{
     fmt,
@@ -17,16 +17,16 @@ use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, P
 
 use crate::clock::Stopwatch;
 
-/// How long a command may work without a line that says so.
+/// How long a command may work without showing a status line.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// How often the line moves while nothing is reported.
+/// How often the line is animated while nothing is reported.
 const TICK: Duration = Duration::from_millis(250);
 
 /// The line that is on the screen.
 static SHOWN: Mutex<Option<ProgressBar>> = Mutex::new(None);
 
-/// Prints above the line. Whatever writes to the terminal does it here: otherwise a copy of the line would stay behind.
+/// Prints above the status line. All terminal output must go through this, or a copy of the line stays behind.
 pub(super) fn above<R>(print: impl FnOnce() -> R) -> R {
     let shown = SHOWN.lock().unwrap_or_else(PoisonError::into_inner).clone();
     match shown {
@@ -44,14 +44,14 @@ fn line(name: String, length: Option<u64>, figures: &str) -> ProgressBar {
     bar.with_style(style.progress_chars("━╸─").with_key("pace", pace)).with_prefix(name)
 }
 
-/// How fast it goes and how long it will take, once that is known.
+/// Writes the rate and the remaining time, once they are known.
 fn pace(state: &ProgressState, text: &mut dyn fmt::Write) {
     if state.pos() > 0 {
         let _ = write!(text, ", {:.1}/s, {:#} left", state.per_sec(), HumanDuration(state.eta()));
     }
 }
 
-/// Puts a line in the place of the one that is on the screen.
+/// Replaces the line that is on the screen.
 fn replace_shown(bar: Option<ProgressBar>) {
     let former = std::mem::replace(&mut *SHOWN.lock().unwrap_or_else(PoisonError::into_inner), bar);
     if let Some(former) = former {
@@ -59,7 +59,7 @@ fn replace_shown(bar: Option<ProgressBar>) {
     }
 }
 
-/// Stderr, above the line.
+/// A writer for stderr that prints above the status line.
 pub(super) struct Above;
 
 impl Write for Above {
@@ -72,12 +72,12 @@ impl Write for Above {
     }
 }
 
-/// What is under way, removed from the screen when it is dropped. There is one at a time.
+/// A status line, removed from the screen when it is dropped. Only one is shown at a time.
 pub(super) struct Bar(Option<ProgressBar>);
 
 impl Bar {
-    /// A bar of this length, or the time and words where the end is not known. `figures` stand before the message, in the template language
-    /// of indicatif, which here has `{pace}` too.
+    /// A bar of this length, or the elapsed time if `length` is `None`. `figures` is shown before the message. It is an
+    /// indicatif template, with the extra key `{pace}`.
     pub(super) fn new(name: impl Into<String>, length: Option<u64>, figures: &str) -> Self {
         if !io::stderr().is_terminal() {
             return Self::hidden();
@@ -88,7 +88,7 @@ impl Bar {
         Self(Some(bar))
     }
 
-    /// One that shows nothing.
+    /// A bar that shows nothing.
     pub(super) fn hidden() -> Self {
         Self(None)
     }
@@ -110,7 +110,7 @@ impl Bar {
         }
     }
 
-    /// Whether another one has taken its place.
+    /// Whether another bar has replaced this one.
     fn is_replaced(&self) -> bool {
         self.0.as_ref().is_some_and(ProgressBar::is_finished)
     }
@@ -124,7 +124,8 @@ impl Drop for Bar {
     }
 }
 
-/// Shows a command's name and how long it has been at work, whenever it has shown nothing else for [`PATIENCE`]. Ends when it is dropped.
+/// Shows a command's name and elapsed time whenever the command has shown nothing else for [`PATIENCE`]. Stops when it
+/// is dropped.
 pub(super) struct SignOfLife {
     /// Dropped to end the thread.
     stop: Option<Sender<()>>,
@@ -132,14 +133,15 @@ pub(super) struct SignOfLife {
 }
 
 impl SignOfLife {
-    /// For a command that does not talk with its user. If its output goes to another program, that may have the terminal, so nothing is shown.
+    /// For a non-interactive command. Shows nothing if stdout is piped, since the other program may be using the
+    /// terminal.
     pub(super) fn of(command: &str) -> Self {
         if !io::stderr().is_terminal() || is_piped(&io::stdout()) {
             return Self { stop: None, thread: None };
         }
         let (stop, is_over) = mpsc::channel();
         let (name, stopwatch) = (format!("{command}: at work for"), Stopwatch::start());
-        // Without a thread there is only no sign of life.
+        // If the thread can't be started, only the sign of life is lost.
         let thread = thread::Builder::new().name("sign of life".to_owned()).spawn(move || {
             let mut own: Option<Bar> = None;
             while is_over.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {

@@ -1,5 +1,5 @@
-//! The bundled nodes. An installed program has them in itself, so that they are there wherever it is: `glomers node echo` is the echo node. A
-//! program built without the feature `nodes` looks for their programs beside its own, where cargo leaves them.
+//! The bundled nodes. An installed program has them built in, so they are always available: `glomers node echo` is the
+//! echo node. A build without the feature `nodes` looks for their executables next to its own, where cargo puts them.
 
 #[cfg(feature = "nodes")]
 pub(crate) mod built_in;
@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use super::exit::CliError;
 use crate::{challenges, run_directory::manifest::NodeProgram, system};
 
-/// Where the programs of the bundled nodes are if they are not part of this one: `nodes` beside it, or its own directory.
+/// The directory of the bundled nodes if they are not built in: `nodes` next to this program, or else the program's own
+/// directory.
 pub(crate) fn directory() -> Option<PathBuf> {
     let program = system::this_program().ok()?;
     let beside = program.parent()?;
@@ -23,7 +24,8 @@ pub(crate) fn is_one(program: &Path, directory: &Path) -> bool {
     challenges::ALL.iter().any(|challenge| program == directory.join(challenge.node))
 }
 
-/// What runs a bundled node: the program of that name in `directory`, or without one this program itself.
+/// The program for a bundled node: the executable `name` in `directory`, or this program itself if `directory` is
+/// `None`.
 ///
 /// # Errors
 /// If there is no such program; the error says how to build it.

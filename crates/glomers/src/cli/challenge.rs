@@ -116,7 +116,7 @@ enum TableFormat {
 }
 
 impl TableFormat {
-    /// The same for one test.
+    /// The corresponding format for a single test.
     fn of_test(self) -> Format {
         match self {
             Self::Human => Format::Human,
@@ -137,7 +137,7 @@ struct TestLine {
 struct Task<'a> {
     title: String,
     options: &'a str,
-    /// In place of the one among the options.
+    /// Overrides the time limit in `options`.
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
     figures: &'a [&'a str],
@@ -193,7 +193,7 @@ impl ChallengeArguments {
         Ok(status)
     }
 
-    /// Prints what is known of challenges: all in a table, or the texts of some.
+    /// Prints the table of all challenges, or the texts of the chosen ones.
     fn describe(&self, chosen: &[&Challenge]) -> Result<(), CliError> {
         let standings = self.common.standings();
         let is_chosen =
@@ -218,7 +218,7 @@ impl ChallengeArguments {
         Ok(output::print(&format!("{text}\n"))?)
     }
 
-    /// The program that solves a challenge, or is to: with the arguments of the command line, if there are any.
+    /// The program to run on a challenge. Node arguments on the command line replace the challenge's own.
     fn program(&self, challenge: &Challenge) -> Result<NodeProgram, CliError> {
         if let Some(program) = &self.bin {
             let arguments = self.arguments.clone();
@@ -264,7 +264,7 @@ impl DemoArguments {
 }
 
 impl CommonArguments {
-    /// How far each challenge is, by the runs in the store and in those of other projects.
+    /// The standing of each challenge, from the runs in this store and in the stores of other projects.
     fn standings(&self) -> Vec<score::Standing> {
         let bundled = self.nodes.clone().or_else(bundled::directory).unwrap_or_default();
         // A store of another name was chosen on purpose.
@@ -274,7 +274,7 @@ impl CommonArguments {
         score::standings(&stores, &bundled)
     }
 
-    /// Prints text for people: on stderr where stdout has a document.
+    /// Prints human-readable text. It goes to stderr if stdout carries JUnit or JSON.
     fn print(&self, text: &str) -> Result<(), CliError> {
         match self.format {
             TableFormat::Human => output::print(text)?,

@@ -113,7 +113,7 @@ struct Models(Vec<Model>);
 impl CheckArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
         let question = self.question()?;
-        // A wrong name is reported before the other histories are checked, which may take long.
+        // Report a wrong path first, since checking the other histories may take long.
         let trace = self.trace.mapping(&self.functions);
         for path in &self.files {
             if trace.is_some() { Source::find_trace(path)? } else { Source::find(path)? }
@@ -141,7 +141,8 @@ impl CheckArguments {
         Ok(status)
     }
 
-    /// Refuses options that the chosen checker would ignore. `--initial` was always taken, and is mentioned in the report.
+    /// Refuses options that the chosen checker would ignore. `--initial` was always accepted, so it only gets a note in
+    /// the report.
     fn require_use_of_options(&self) -> Result<(), CliError> {
         type Takes = fn(&Entry) -> bool;
         let Some(checker) = self.checker.as_deref().and_then(registry::find) else { return Ok(()) };

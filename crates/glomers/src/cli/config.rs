@@ -12,8 +12,8 @@
 //! max-age = "30d"
 //! ```
 //!
-//! What it says becomes words of the command line, in front of those that were typed. So the same parser reads both: the file has every option
-//! that the command has, by the same name, and refuses what the command refuses.
+//! The file's options are inserted into the command line, before the user's own. One parser therefore reads both: the
+//! file accepts every option of the command, under the same name, and refuses what the command refuses.
 
 mod file;
 
@@ -29,7 +29,7 @@ use self::file::{File, FileError, Setting};
 use super::limits::LimitArguments;
 use crate::shell;
 
-/// The file's name. It is looked for in the working directory and then in each above it.
+/// The file's name. It is looked for in the working directory and then in each ancestor.
 const NAME: &str = "glomers.toml";
 /// The commands that take options from profiles.
 const COMMANDS: [&str; 3] = ["test", "sweep", "challenge"];
@@ -37,7 +37,7 @@ const COMMANDS: [&str; 3] = ["test", "sweep", "challenge"];
 const DEFAULT: &str = "default";
 /// The key with the arguments for the node's program, which on the command line follow `--`.
 const NODE_ARGUMENTS: &str = "arguments";
-/// Options of which any takes the place of the others.
+/// Groups of options that replace each other.
 const ALTERNATIVES: [&[&str]; 2] =
     [&["node-count", "node", "nodes", "nodes-file"], &["workload", "workload-file"]];
 
@@ -64,10 +64,10 @@ pub enum ConfigError {
     Profile(String),
 }
 
-/// A command line together with what a configuration adds to it.
+/// A command line with the options from the configuration added.
 #[derive(Debug, Default)]
 pub(super) struct Prepared {
-    /// The words, complete: they mean the same without the file.
+    /// The complete arguments, which mean the same without the file.
     pub(super) arguments: Vec<String>,
     /// The file that options were taken from, and the profile.
     pub(super) source: Option<String>,
@@ -75,7 +75,8 @@ pub(super) struct Prepared {
     pub(super) limits: LimitArguments,
 }
 
-/// Adds to each flag of the commands with profiles its opposite, such as `--no-fail-fast`, so that what is typed can undo what a file says.
+/// Adds an opposite, such as `--no-fail-fast`, for each flag of the commands that have profiles, so that the command
+/// line can override the file.
 pub(super) fn with_opposites(mut command: Command) -> Command {
     for name in COMMANDS {
         command = command.mut_subcommand(name, |command| {
@@ -98,7 +99,7 @@ fn is_flag(argument: &Arg) -> bool {
     matches!(argument.get_action(), ArgAction::SetTrue)
 }
 
-/// Adds what the file says to a command line as it was typed.
+/// Adds the file's options to the user's command line.
 ///
 /// # Errors
 /// If the file is wrong, or has no such profile. A wrong command line is left to its own parser.
@@ -129,13 +130,13 @@ pub(super) fn prepare(root: &Command, words: Vec<String>, directory: &Path) -> R
         .into_iter()
         .partition(|setting| setting.name == NODE_ARGUMENTS);
     options.retain(|option| !typed.decides(&option.name));
-    // The options of a workload or a fault wait in the file until there is a run with it.
+    // Options of a workload or a fault apply only to runs that use it.
     if let Some(plan) = Typed::read(root, &typed.with(&words_of(&options))).and_then(|both| both.sketch()) {
         let has_owner = |name: &str| !registry::owners(name).is_empty();
         options
             .retain(|option| !has_owner(&option.name) || registry::find_setting(&option.name, &plan).is_ok());
     }
-    // With these words the command that repeats a run does not depend on the file.
+    // With these arguments, the command that repeats a run does not depend on the file.
     let added = [vec!["--no-config".to_owned()], store, words_of(&options)].concat();
     let mut arguments = shell::without(&typed.with(&added), &["--profile"]);
     if !node_arguments.is_empty() && !typed.has(NODE_ARGUMENTS) && !words.iter().any(|word| word == "--") {
@@ -150,7 +151,7 @@ fn words_of(settings: &[Setting]) -> Vec<String> {
     settings.iter().flat_map(|setting| &setting.words).cloned().collect()
 }
 
-/// A command line as it was typed. What is required may be missing, since it may stand in the file.
+/// The command line as the user typed it. Required options may be missing, since the file may supply them.
 struct Typed<'a> {
     words: &'a [String],
     /// The subcommand, and how many words name it.
@@ -160,7 +161,7 @@ struct Typed<'a> {
 }
 
 impl<'a> Typed<'a> {
-    /// `None` if the words make no sense.
+    /// Returns `None` if the words can't be parsed.
     fn read(root: &'a Command, words: &'a [String]) -> Option<Self> {
         let mut matches = relaxed(root.clone()).try_get_matches_from(words).ok()?;
         let (mut command, mut depth) = (root, 0);
@@ -195,7 +196,7 @@ impl<'a> Typed<'a> {
         is_typed(&self.matches, id)
     }
 
-    /// Whether what is typed decides an option: itself, its opposite, or one that takes its place.
+    /// Whether the command line overrides an option: with the option itself, its opposite, or an alternative.
     fn decides(&self, name: &str) -> bool {
         let opposite = format!("no-{name}");
         self.command.get_arguments().any(|argument| {
@@ -205,7 +206,7 @@ impl<'a> Typed<'a> {
         })
     }
 
-    /// Where the store is, or the newest run in it, unless that is typed.
+    /// Arguments that name the file's store or its newest run, unless the command line already does.
     fn store_words(&self, file: &File) -> Vec<String> {
         let Some(store) = &file.store else { return Vec::new() };
         // An archive is shown instead of the store.
@@ -215,13 +216,13 @@ impl<'a> Typed<'a> {
         option.into_iter().chain(run).collect()
     }
 
-    /// The workload and the faults: as much as tells which options have a meaning.
+    /// A partial plan with only the workload and the faults, enough to decide which options apply.
     fn sketch(&self) -> Option<Plan> {
         if !self.takes("workload") {
             return None;
         }
         let file = self.matches.get_one::<PathBuf>("workload_file");
-        // What is wrong with the file is reported when the options are read.
+        // Errors in the workload file are reported when the options are read.
         let of_file = file.and_then(|path| workloads::file::plan(&fs::read_to_string(path).ok()?, 0).ok());
         let named = || Some(Plan::new(self.matches.get_one::<String>("workload")?, 0));
         let plan = of_file.or_else(named)?;
@@ -229,21 +230,21 @@ impl<'a> Typed<'a> {
         Some(Plan { nemesis, ..plan })
     }
 
-    /// The command line with these words behind the name of the command.
+    /// The command line with `added` inserted after the name of the command.
     fn with(&self, added: &[String]) -> Vec<String> {
         let (name, rest) = self.words.split_at(self.depth + 1);
         [name, added, rest].concat()
     }
 }
 
-/// A command that misses nothing.
+/// Makes every argument of a command and its subcommands optional.
 fn relaxed(command: Command) -> Command {
     let names: Vec<String> = command.get_subcommands().map(|command| command.get_name().to_owned()).collect();
     let command = command.mut_args(|argument| argument.required(false));
     names.into_iter().fold(command, |command, name| command.mut_subcommand(name, relaxed))
 }
 
-/// Whether an option or argument stands on the command line.
+/// Whether an option or argument was given on the command line.
 pub(super) fn is_typed(matches: &ArgMatches, id: &str) -> bool {
     matches.try_contains_id(id).is_ok() && matches.value_source(id) == Some(ValueSource::CommandLine)
 }

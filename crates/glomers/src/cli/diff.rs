@@ -92,7 +92,8 @@ impl DiffArguments {
     }
 }
 
-/// Runs one seed with both programs. A run of the first one draws the operations and faults, since what is drawn can depend on the answers.
+/// Runs one seed with both programs. An initial run of the first program draws the operations and faults, since the
+/// draws can depend on the replies.
 fn compare(programs: &[VirtualRuns; 2], plan: &CheckedPlan) -> Result<SeedComparison, RunError> {
     let (conclusion, history) = programs[0].run(plan)?;
     let replay = Replay::of_recorded_run(plan, &history, &conclusion.faults)?;

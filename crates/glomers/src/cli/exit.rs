@@ -1,4 +1,4 @@
-//! How the program ends: a status for scripts, a sentence for people.
+//! How the program ends: exit statuses and error messages.
 
 use std::{path::PathBuf, process::ExitCode};
 
@@ -44,7 +44,7 @@ impl ExitStatus {
         }
     }
 
-    /// What each says, for the reference.
+    /// The meaning of each status, for the reference page.
     pub(crate) const MEANINGS: [(Self, &str); 6] = [
         (Self::Valid, "All is valid."),
         (Self::Invalid, "Something is invalid."),
@@ -112,11 +112,11 @@ pub enum CliError {
     /// A program that can't be run.
     #[error("{problem}: {}. {advice}", path.display())]
     Program {
-        /// What is wrong with it.
+        /// The problem with it.
         problem: String,
         /// The path that `--bin` names.
         path: PathBuf,
-        /// What to do.
+        /// How to fix it.
         advice: String,
     },
     /// Options that contradict each other.
@@ -143,9 +143,9 @@ pub enum CliError {
     /// The JUnit report can't be written.
     #[error("can't write the JUnit report to {}: {source}. Is the disk full, or the directory not writable?", path.display())]
     JunitFile {
-        /// Where to.
+        /// The path of the report.
         path: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// A file of a sweep's results can't be read or written.
@@ -154,15 +154,15 @@ pub enum CliError {
     /// The manual pages can't be written.
     #[error("can't write the manual pages to {}: {source}", directory.display())]
     Man {
-        /// Where to.
+        /// The target directory.
         directory: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// Stdout can't be written.
     #[error(transparent)]
     Output(#[from] OutputError),
-    /// A zip file is no archive of runs.
+    /// A zip file is not an archive of runs.
     #[error(transparent)]
     Archive(#[from] ArchiveError),
     /// A run could not be exported.

@@ -17,7 +17,7 @@ pub(crate) struct ExplainArguments {
     topic: Option<String>,
 }
 
-/// The names that have a page. A service and a workload may share one; `glomers doc` has the workload then.
+/// The names that have a page. If a service and a workload share a name, the workload is only in `glomers doc`.
 fn topics() -> Vec<&'static str> {
     let mut names: Vec<&str> = explain::topics().map(|(name, _)| name).collect();
     for workload in workloads::names() {

@@ -50,7 +50,7 @@ impl ExportArguments {
         Ok(ExitStatus::Valid)
     }
 
-    /// The file appears whole or not at all.
+    /// Writes the file atomically.
     fn to_file(&self, path: &Path) -> Result<Exported, CliError> {
         let directory = match path.parent() {
             Some(parent) if parent != Path::new("") => parent,
@@ -59,7 +59,7 @@ impl ExportArguments {
         let unwritable = |error: io::Error| {
             CliError::Arguments(format!("--out {} can't be written: {error}.", path.display()))
         };
-        // Others may read it, as any file that a person makes.
+        // Use the default permissions, so that others may read the file.
         let file =
             tempfile::Builder::new().make_in(directory, |path| File::create_new(path)).map_err(unwritable)?;
         let mut out = BufWriter::with_capacity(1 << 18, file);
@@ -78,9 +78,9 @@ impl ExportArguments {
         }
         let mut out = BufWriter::with_capacity(1 << 18, stdout.lock());
         match export::export(&self.run, self.to, &mut out) {
-            // A reader that has seen enough, such as `head`, is no error.
+            // It is not an error if the reader, such as `head`, closes the pipe.
             Err(ExportError::Write(error)) if error.kind() == io::ErrorKind::BrokenPipe => {
-                // What is left in the buffer has nowhere to go.
+                // Discard the rest of the buffer, which can't be written.
                 let _ = out.into_parts();
                 Ok(Exported::default())
             }
@@ -92,7 +92,7 @@ impl ExportArguments {
         }
     }
 
-    /// What to do with the file.
+    /// Advice on how to use the file.
     fn next_step(&self, path: &Path) -> String {
         match self.to {
             Target::Perfetto => "can be opened at https://ui.perfetto.dev, or by trace_processor.".to_owned(),

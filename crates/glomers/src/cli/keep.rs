@@ -27,7 +27,7 @@ use crate::{
     virtual_run::VirtualRuns,
 };
 
-/// A run with more operations is better shrunk before it is kept.
+/// A run with more operations than this should be shrunk before it is kept.
 const MANY_OPERATIONS: usize = 20;
 
 /// The options of `glomers keep`.
@@ -127,7 +127,7 @@ fn free_path(replay: &Replay, failure: Option<&Failure>) -> PathBuf {
     paths.find(|path| !path.exists()).expect("there are more numbers than files")
 }
 
-/// Words as the name of a file.
+/// Turns words into a file name.
 fn name(words: &str) -> String {
     const MAX_CHARS: usize = 60;
     let is_kept = |next: char| next.is_ascii_alphanumeric();
@@ -139,7 +139,7 @@ fn name(words: &str) -> String {
     words.join("-").chars().take(MAX_CHARS).collect()
 }
 
-/// What runs the tests of a folder: the project's own test, or a line to add to it.
+/// Explains how to run the kept runs in a folder: with the project's own test, or with a line to add to it.
 fn how_to_run(folder: &Path, program: &NodeProgram) -> String {
     let has_folder = |path: &str| fs::read_to_string(path).is_ok_and(|text| text.contains(FOLDER));
     let folder_name = shell::path(folder);

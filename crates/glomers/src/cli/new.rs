@@ -1,4 +1,4 @@
-//! `glomers new`: a project to begin with.
+//! `glomers new`: creates a starter project.
 
 use std::{
     fs, io,
@@ -94,7 +94,7 @@ impl NewArguments {
         Ok(ExitStatus::Valid)
     }
 
-    /// What the project is, and what to type.
+    /// Describes the new project and the commands to type next.
     fn what_next(&self, project: &Project<'_>, name: &str) -> String {
         let Challenge { number, title, .. } = project.challenge;
         let directory = shell::command_line([&self.directory.display().to_string()]);
@@ -112,7 +112,7 @@ impl NewArguments {
         )
     }
 
-    /// Where the project gets Glomers from. Only one in Rust can't do without.
+    /// Where the project gets Glomers from. Only a Rust project requires a source.
     fn source(&self) -> Result<Option<Source>, CliError> {
         let source = match &self.clone {
             Some(text) => Some(Source::named(text).ok_or_else(|| {
@@ -128,7 +128,7 @@ impl NewArguments {
     }
 }
 
-/// Moves a project's CI file to where GitHub reads it, unless there is one.
+/// Moves a project's CI file to where GitHub reads it, unless a file is already there.
 fn move_workflow(project: &Path, wanted: &Path) -> io::Result<()> {
     if wanted.exists() {
         return Err(io::ErrorKind::AlreadyExists.into());
@@ -136,6 +136,6 @@ fn move_workflow(project: &Path, wanted: &Path) -> io::Result<()> {
     let written = project.join(WORKFLOW);
     fs::create_dir_all(wanted.parent().unwrap_or(wanted))?;
     fs::rename(&written, wanted)?;
-    // These two were made for it.
+    // Remove the two directories that were created for it.
     written.ancestors().skip(1).take(2).try_for_each(fs::remove_dir)
 }

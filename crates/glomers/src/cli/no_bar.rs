@@ -1,4 +1,4 @@
-//! What stands in for `bar` on platforms without terminals, such as WebAssembly: there is no such line.
+//! Replaces `bar` on platforms without terminals, such as WebAssembly. There is no status line.
 
 use std::io::{self, Write};
 

@@ -1,4 +1,5 @@
-//! What stands in for `watched` on platforms without threads, such as WebAssembly: the check has no bar, no time limit and no end but its own.
+//! Replaces `watched` on platforms without threads, such as WebAssembly. The check has no bar and no time limit, and
+//! can't be interrupted.
 
 use std::{path::Path, time::Duration};
 

@@ -1,7 +1,7 @@
 //! The one place that writes to stdout and stderr.
 //!
-//! Results go to stdout: where they can't be written, the command fails. Everything else goes to stderr, where a full disk or a closed
-//! terminal must not end a run. Macros that panic in both cases are forbidden by `clippy.toml`.
+//! Results go to stdout, and the command fails if they can't be written. Everything else goes to stderr, where a full
+//! disk or a closed terminal must not end a run. `clippy.toml` forbids the print macros, which panic in both cases.
 
 use std::{
     borrow::Cow,
@@ -19,7 +19,7 @@ use crate::{shell, wrap};
 #[error("can't write to stdout: {0}. The results are in the store.")]
 pub struct OutputError(#[source] io::Error);
 
-/// Prints results on stdout, in colour where that is a terminal. A closed pipe, as in `glomers doc | head`, is not an error.
+/// Prints results on stdout, in colour on a terminal. A closed pipe, as in `glomers doc | head`, is not an error.
 ///
 /// # Errors
 /// When stdout can't be written, such as on a full disk.
@@ -27,7 +27,7 @@ pub(crate) fn print(text: &str) -> Result<(), OutputError> {
     write_out(&for_people(text, columns(&io::stdout())))
 }
 
-/// Prints a page of the book, with its commands as they are.
+/// Prints a page of the book, without rewriting its commands.
 ///
 /// # Errors
 /// As [`print`].
@@ -40,7 +40,7 @@ fn for_people(text: &str, columns: Option<usize>) -> String {
     harmless(&wrap::fit(&shell::with_own_name(text), columns)).into_owned()
 }
 
-/// Text that is for people is no command for the CI server that may read it.
+/// Defuses text so that a CI server does not mistake it for a command.
 fn harmless(text: &str) -> Cow<'_, str> {
     if workflow::is_here() { Cow::Owned(workflow::defuse(text)) } else { Cow::Borrowed(text) }
 }
@@ -56,7 +56,7 @@ fn write_out(text: &str) -> Result<(), OutputError> {
     }
 }
 
-/// Prints a document in JSON or EDN, which stays the same for its reader. It may quote nodes, so what is invisible is escaped.
+/// Prints a JSON or EDN document without changing its meaning. It may quote nodes, so invisible characters are escaped.
 ///
 /// # Errors
 /// As [`print`].

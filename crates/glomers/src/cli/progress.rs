@@ -16,39 +16,39 @@ use crate::{
     tty::{self, Keys},
 };
 
-/// How often a plain line shows how far the test is.
+/// The interval between plain progress lines.
 const PLAIN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How often the bar is redrawn.
 const BAR_INTERVAL: Duration = Duration::from_millis(100);
 
-/// From this many messages on, and this many for each operation, the nodes may be sending them without end.
+/// A run with at least this many messages, in total and per operation, may have nodes that send messages in a loop.
 const FLOOD: u64 = 10_000;
 const FLOOD_PER_OPERATION: u64 = 1000;
 
-/// The terminal, or the file or pipe in its place. Dropped, it is as it was before.
+/// The terminal, or the file or pipe that replaces it. Dropping this restores the terminal.
 pub(crate) struct Terminal {
     bar: Bar,
     keys: Option<Keys>,
-    /// How far the terminal's own indicator is.
+    /// The value last sent to the terminal's own progress indicator.
     percent: Option<u8>,
     time_limit: Duration,
     pace: Pace,
     is_quiet: bool,
-    /// Whether the display has asked about a flood of messages.
+    /// Whether the warning about a flood of messages has been shown.
     has_asked: bool,
 }
 
-/// When the display is updated, and what it says of time.
+/// The clock that schedules updates of the display.
 enum Pace {
-    /// In the time of the run, which is the machine's.
+    /// The run's clock, which is real time.
     Real { next_update: Time },
-    /// In the machine's time, since the run's own is much faster.
+    /// The machine's clock, since virtual time is much faster.
     Virtual { since_start: Stopwatch, next_update: Duration },
 }
 
 impl Pace {
-    /// Puts the next update off.
+    /// Schedules the next update after `interval`.
     fn wait(&mut self, elapsed: Time, interval: Duration) {
         match self {
             Self::Real { next_update } => *next_update = elapsed + interval,
@@ -56,7 +56,7 @@ impl Pace {
         }
     }
 
-    /// How fast virtual time passes; nothing where the run's time is the machine's.
+    /// How fast virtual time passes; `None` in real time.
     fn factor(&self, elapsed: Time) -> Option<String> {
         match self {
             Self::Real { .. } => None,
@@ -90,7 +90,7 @@ impl Terminal {
         }
     }
 
-    /// One that shows nothing while the test runs.
+    /// A display that shows nothing while the test runs.
     pub(crate) fn quiet(plan: &Plan) -> Self {
         let pace = Pace::Real { next_update: Time::MAX };
         Self {
@@ -104,7 +104,7 @@ impl Terminal {
         }
     }
 
-    /// Shows how far the run is beyond the window, such as in its tab.
+    /// Shows the run's progress outside the terminal's window, such as in its tab.
     fn show_percent(&mut self, elapsed: Time) {
         let share = elapsed.since(Time::ZERO).as_secs_f64() / self.time_limit.as_secs_f64().max(1e-9);
         let percent = (share * 100.0).min(100.0) as u8;
@@ -127,7 +127,7 @@ impl Drop for Terminal {
 
 impl Screen for Terminal {
     fn event(&mut self, line: &str) {
-        // One line for each event, however wide the terminal is: the log has it whole.
+        // Cut the event to one line of the terminal. The log has the full text.
         match output::columns(&std::io::stderr()).filter(|_| self.bar.is_shown()) {
             Some(columns) if line.chars().count() > columns => {
                 let kept: String = line.chars().take(columns.saturating_sub(1)).collect();
@@ -148,7 +148,7 @@ impl Screen for Terminal {
     }
 
     fn status(&mut self, status: &Status) {
-        // A quiet run answers too.
+        // A status request is answered even in a quiet run.
         let is_quiet = std::mem::replace(&mut self.is_quiet, false);
         self.line(&status.to_string());
         self.is_quiet = is_quiet;
@@ -185,7 +185,7 @@ impl Screen for Terminal {
     }
 }
 
-/// What to ask where nodes may answer each other without end. Such a run takes very long under virtual time.
+/// A warning if nodes seem to answer each other in a loop. Such a run takes very long under virtual time.
 fn flood(progress: &Progress) -> Option<String> {
     let (messages, operations) = (progress.messages, progress.operations.invoked);
     let is_flood = messages >= FLOOD && messages / operations.max(1) >= FLOOD_PER_OPERATION;
@@ -198,7 +198,7 @@ fn flood(progress: &Progress) -> Option<String> {
     })
 }
 
-/// A line for a file or a pipe, in the order of a sentence.
+/// The progress line for a file or a pipe, ordered like a sentence.
 fn sentence(progress: &Progress, time_limit: Duration) -> String {
     let mut parts = operations(progress, time_limit);
     parts.push(count(progress.messages, "message"));
@@ -216,7 +216,7 @@ fn caption(progress: &Progress, time_limit: Duration) -> String {
     parts.join(", ")
 }
 
-/// How many operations there were, and how many a second, not counting the time after the time limit.
+/// The number of operations and their rate. The time after the time limit does not count.
 fn operations(progress: &Progress, time_limit: Duration) -> Vec<String> {
     let invoked = progress.operations.invoked;
     let seconds = progress.elapsed.since(Time::ZERO).min(time_limit).as_secs_f64();

@@ -1,4 +1,4 @@
-//! Recorded runs that can be repeated, and what repeats them.
+//! Reads recorded runs and repeats them.
 
 use std::{fs, path::Path};
 
@@ -24,7 +24,7 @@ use crate::{
     virtual_run::VirtualRuns,
 };
 
-/// With how many seeds a run is repeated until it fails.
+/// The most seeds that are tried to make a repeated run fail.
 const SEEDS: u64 = 10;
 
 /// A run that can be repeated.
@@ -34,7 +34,7 @@ pub(crate) struct Recorded {
 }
 
 impl Recorded {
-    /// Reads the directory of a run, or a file with a run's choices. A file has no program, unless it lies in the directory of a run.
+    /// Reads a run directory, or a file with a run's choices. A file names no program, unless it is in a run directory.
     pub(crate) fn read(path: &Path, program: Option<&Path>, arguments: &[String]) -> Result<Self, CliError> {
         let is_directory = path.is_dir();
         let directory = if is_directory { Some(path) } else { path.parent() };
@@ -65,17 +65,17 @@ impl Recorded {
     }
 }
 
-/// What became of a run that was repeated under virtual time.
+/// The outcome of repeating a run under virtual time.
 pub(crate) struct Repeated {
-    /// What repeats it, with the seed that it had.
+    /// The replay, with the seed that was used.
     pub(crate) replay: Replay,
     pub(crate) conclusion: Conclusion,
     pub(crate) history: Vec<Operation>,
 }
 
 impl Recorded {
-    /// Repeats the run under virtual time until it fails, or else returns the first try. In real time the order of the messages was left to
-    /// chance, so its own seed need not be enough.
+    /// Repeats the run under virtual time until it fails, or else returns the first attempt. In real time the order of
+    /// messages is not determined by the seed, so the run's own seed may not reproduce the failure.
     pub(crate) fn until_it_fails(&self, command: &str, runs: &VirtualRuns) -> Result<Repeated, CliError> {
         let bar = Bar::new(command, None, "");
         let repeat = |number: u64| -> Result<Repeated, CliError> {
@@ -98,7 +98,7 @@ impl Recorded {
     }
 }
 
-/// Why a run that failed has no use as it is, in a sentence.
+/// A sentence that says that the failure could not be reproduced.
 pub(crate) fn why_valid(first: &Conclusion) -> String {
     format!(
         "repeated under virtual time, the run does not fail, with {SEEDS} different seeds. {}",
@@ -114,11 +114,11 @@ pub(crate) fn named_program(program: &Path, arguments: &[String]) -> Result<Node
 
 /// The choices of a stored run: its plan, the operations of its journal and its faults.
 fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
-    // Another program may have made it, which had a workload of its own.
+    // The run may come from another program with a workload of its own.
     let plan = CheckedPlan::new(run.plan.clone()).map_err(|error| refused(path, &error.to_string()))?;
     let (history, damage) =
         open_journal(path)?.read(|journal| journal.operations().collect::<Vec<Operation>>());
-    // What was cut off by a kill is missing at the end: the operations until then can be repeated.
+    // A kill truncates the journal. The operations before that point can still be repeated.
     if let Some(damage) = damage {
         if history.is_empty() {
             return Err(refused(path, &damage.to_string()));
@@ -134,7 +134,7 @@ fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
         return Err(refused(path, &format!("its faults are not known: it has no {}", files::FAULTS)));
     }
     Replay::of_recorded_run(&plan, &history, &FaultScript::new(faults)).map_err(|error| match error {
-        // The file is there to be edited.
+        // Users are invited to edit this file.
         PlanError::Script(error) => {
             let advice = "`glomers explain nemesis-script` shows the language";
             refused(path, &format!("{}, {error}. {advice}", files::FAULTS))

@@ -22,7 +22,7 @@ pub(crate) struct DocArguments {
     workload_file: Option<PathBuf>,
 }
 
-/// The page that the command line's definition writes.
+/// The page that is generated from the command line's definition.
 const REFERENCE: &str = "reference";
 
 /// The environment variables of the workbench, of nodes, and of tests in Rust.
@@ -82,7 +82,7 @@ fn reference_page(command_line: &Command) -> String {
     page
 }
 
-/// A command with its options and its own commands. Where it has all options of `glomers test`, these are not repeated.
+/// A command with its options and subcommands. If it has all options of `glomers test`, these are not repeated.
 fn section(command: &Command, title: &str, test: &Command) -> String {
     let about = command.get_about().map(ToString::to_string).unwrap_or_default();
     let mut text = format!("\n### `glomers {title}`\n\n{about}.\n");
@@ -121,7 +121,7 @@ fn name(argument: &Arg) -> String {
 
 fn meaning(argument: &Arg) -> String {
     let mut text = argument.get_help().map(ToString::to_string).unwrap_or_default();
-    // Clap takes the last full stop away.
+    // Clap removes the final full stop.
     if !text.ends_with(['.', ']', ')']) {
         text.push('.');
     }

@@ -30,7 +30,7 @@ use crate::{
 /// How many failures are stored and explained.
 const MAX_STORED: usize = 5;
 
-/// What a kept run came to.
+/// The outcome of a kept run.
 struct Ended {
     place: u64,
     fails: bool,
@@ -38,7 +38,7 @@ struct Ended {
     doubt: Option<String>,
 }
 
-/// Whether a path leads to such a folder, and not to the directory of a run.
+/// Whether a path is a folder of kept runs, as opposed to a run directory.
 pub(super) fn is_folder(path: &Path) -> bool {
     let is_run = [files::RUN, files::JOURNAL, files::HISTORY_EDN].iter().any(|file| path.join(file).exists());
     path.is_dir() && !is_run
@@ -100,7 +100,7 @@ pub(super) fn repeat_all(
     for Regression { path, replay } in failing.iter().take(MAX_STORED) {
         output::print(&format!("\n{}\n", shell::path(path)))?;
         let mut report = repeat(replay, &program, store, command_line)?;
-        // It is kept, and most often shrunk: without a failure the report does not propose that again.
+        // The run is already kept, and usually shrunk. Without a failure, the report does not suggest either again.
         report.conclusion.failure = None;
         terminal::print(&report, Format::Human, true)?;
     }

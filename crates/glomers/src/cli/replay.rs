@@ -1,4 +1,4 @@
-//! `glomers replay`: a run again, operation by operation.
+//! `glomers replay`: repeats a run, operation by operation.
 
 use std::{fs, path::PathBuf};
 
@@ -151,7 +151,7 @@ impl ReplayArguments {
         Ok(if status.success() { ExitStatus::Valid } else { ExitStatus::Invalid })
     }
 
-    /// Gives the node its lines, and says where it first differs from the recorded run.
+    /// Feeds the node its recorded input, and reports where its output first differs from the recorded run.
     fn compare_node(
         &self,
         node: &str,
@@ -179,7 +179,7 @@ impl ReplayArguments {
         Ok(if compared.difference.is_some() { ExitStatus::Invalid } else { ExitStatus::Valid })
     }
 
-    /// A file in the directory of the run for what a replay of one of its nodes leaves.
+    /// The path, in the run directory, for a file that a node's replay writes.
     fn file_of_replay(&self, name: &str) -> Result<PathBuf, CliError> {
         let directory = self.run.join(files::REPLAY);
         fs::create_dir_all(&directory)
@@ -188,7 +188,7 @@ impl ReplayArguments {
     }
 }
 
-/// What came of a node's replay, for a terminal.
+/// The outcome of a node's replay, as text for a terminal.
 fn said(node: &str, recording: &Recording, compared: &Comparison<'_>) -> String {
     let recorded = compared.recorded();
     let lines = count(compared.given as u64, "line");

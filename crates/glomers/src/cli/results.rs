@@ -1,4 +1,4 @@
-//! The results of several runs: a summary for people, a JUnit report for CI servers, and what GitHub shows beside a build.
+//! The results of several runs: a human-readable summary, a JUnit report for CI servers, and annotations for GitHub.
 
 mod github;
 
@@ -25,7 +25,7 @@ pub(crate) struct RunResults {
     runs: Vec<RunResult>,
 }
 
-/// What is kept of a run for reports about all of them.
+/// The data of one run that the combined reports need.
 #[derive(Debug)]
 pub(super) struct RunResult {
     pub(super) name: String,
@@ -38,7 +38,7 @@ pub(super) struct RunResult {
     pub(super) findings: Vec<Finding>,
     pub(super) operations: u64,
     pub(super) real_time: Duration,
-    /// The verdict with all that explains it, as on a terminal without colours.
+    /// The verdict with its full explanation, as on a terminal without colours.
     pub(super) explanation: String,
     /// The command that repeats the run.
     pub(super) again: String,
@@ -83,7 +83,8 @@ impl RunResults {
         text
     }
 
-    /// Reports all runs to other programs: JUnit on stdout if that is the format, and annotations where GitHub runs this.
+    /// Publishes all runs to other programs: JUnit on stdout if that is the format, and annotations under GitHub
+    /// Actions.
     pub(crate) fn publish(&self, suite: &str, format: Format) -> Result<(), CliError> {
         github::publish(suite, &self.runs);
         if format != Format::Junit {

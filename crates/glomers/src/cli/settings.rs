@@ -21,17 +21,18 @@ pub(crate) struct SettingArguments {
 const TAKEN_BY_ALL: [&str; 5] =
     ["topology", "consistency-models", "key-count", MAX_TXN_LENGTH, "max-writes-per-key"];
 const MAX_TXN_LENGTH: &str = "max-txn-length";
-/// Its nodes know transactions, which Maelstrom never sends them.
+/// Kafka nodes support transactions, but Maelstrom never sends them any.
 const KAFKA: &str = "kafka";
-/// The option that sends them, and how many operations they have then, as in other workloads.
+/// The option that enables these transactions, and their default length, which is that of other workloads.
 const TXN: &str = "txn";
 const DEFAULT_TXN_LENGTH: &str = "4";
 
 impl SettingArguments {
-    /// Puts them into a plan that has its workload and its faults. Returns those of Maelstrom's that have no effect there.
+    /// Applies the settings to a plan whose workload and faults are set. Returns the Maelstrom options that have no
+    /// effect in it.
     ///
     /// # Errors
-    /// If another has no effect in this plan; the error says which workload or fault it belongs to.
+    /// If any other option has no effect in this plan. The error says which workload or fault it belongs to.
     pub(crate) fn apply(&self, plan: &mut Plan) -> Result<Vec<&'static str>, CliError> {
         let mut unused = Vec::new();
         let has_txn = plan.workload == KAFKA && self.sends_txn;

@@ -1,4 +1,4 @@
-//! `glomers shrink`: a failed run, as small as it can be.
+//! `glomers shrink`: makes a failed run as small as possible.
 
 use std::{
     fs,
@@ -86,7 +86,7 @@ impl ShrinkArguments {
         let problem: Mutex<Option<RunError>> = Mutex::new(None);
         let run = |plan: &Plan, worker: &Worker| {
             bind_once(|| worker.number());
-            // A single worker is asked between two runs whether to go on, and a signal is to end the run.
+            // With a single worker, `go_on` is only called between runs, so a signal must stop the run directly.
             let stop = if thread_count.get() == 1 { signals::watch() } else { worker.stop() };
             match runs.run_until(plan, stop) {
                 Ok((conclusion, history)) => TriedRun::new(plan, conclusion, &history),
@@ -109,7 +109,7 @@ impl ShrinkArguments {
             return Err(CliError::Test(TestError::Run(error)));
         }
         let shrunk = shrunk.map_err(|error| CliError::Arguments(error.to_string()))?;
-        // Its story is told after a signal, too. A second one ends the program.
+        // The smallest run is shown even after a signal. A second signal ends the program.
         let (smallest, history) = runs.run_after_signal(shrunk.replay.plan()).map_err(TestError::Run)?;
         output::print(&summary(&shrunk, stopwatch.elapsed().as_secs_f64()))?;
         let size = format!("{} instead of {}.", shrunk.after, shrunk.before);
@@ -117,7 +117,7 @@ impl ShrinkArguments {
         output::print(&format!("{}\n\n", glomers_protocol::text::escape_lines(&smallest.sentence)))?;
         let choices = shrunk.replay.to_text(&format!("{}\n{size}", smallest.sentence));
         if runs.interrupted().is_some() {
-            // After a signal no run is stored any more, so there is no directory for the smallest one.
+            // No run is stored after a signal, so the smallest one has no directory.
             let run = system::canonical(&self.run).unwrap_or_else(|_| self.run.clone());
             let beside = if run.is_dir() { &*run } else { run.parent().unwrap_or(&run) };
             let out = self.out.clone().unwrap_or_else(|| beside.join(SHRUNK));
@@ -129,17 +129,17 @@ impl ShrinkArguments {
         let out = self.out.clone().unwrap_or_else(|| report.directory.join(SHRUNK));
         write(&out, &choices)?;
         let runs_left = self.max_runs.saturating_sub(shrunk.runs);
-        // Transactions that break the same isolation level may do so by another anomaly now.
+        // The shrunk run may violate the same isolation level through a different anomaly.
         let failure = smallest.failure.unwrap_or(failure);
         let inevitability =
             find_inevitability(&shrunk.replay, &failure, &report.directory, &runs, thread_count, runs_left)?;
-        // A signal ends runs early, and these prove nothing.
+        // A signal ends runs early, and such runs prove nothing.
         if runs.interrupted().is_some() {
             output::note("It is not known when the failure became inevitable: the search was interrupted.");
         } else if let Some(inevitability) = inevitability {
             let json = serde_json::to_string(&inevitability).expect("figures and texts are JSON");
             write(&report.directory.join(files::INEVITABLE), &json)?;
-            // The page was made before this was known.
+            // The report page was written before this was known.
             if let Ok(page) = one_file::page(&report.directory) {
                 write(&report.directory.join(files::REPORT), &page)?;
             }
@@ -155,7 +155,7 @@ impl ShrinkArguments {
     }
 }
 
-/// Finds when the failure of a stored run became inevitable; `None` if the runs are not enough.
+/// Finds when the failure of a stored run became inevitable; `None` if `max_runs` is not enough.
 fn find_inevitability(
     replay: &Replay,
     failure: &Failure,

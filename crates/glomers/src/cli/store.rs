@@ -1,4 +1,4 @@
-//! `glomers store`: the runs that there are, one of them, and which of them to delete.
+//! `glomers store`: lists, shows and deletes runs.
 
 use std::{
     io,
@@ -106,7 +106,7 @@ struct PruneArguments {
 }
 
 impl StoreArguments {
-    /// The limits of `glomers.toml` apply where the command line has none.
+    /// The limits of `glomers.toml` apply if the command line has none.
     pub(super) fn run(self, limits: &LimitArguments) -> Result<ExitStatus, CliError> {
         match self.command {
             StoreCommand::List(list) => list.run(),
@@ -315,7 +315,7 @@ fn pruned_text(gone: &[Expired], is_dry_run: bool) -> String {
     text
 }
 
-/// Bytes for people, with the unit that `--max-size` takes.
+/// A human-readable size, in the units that `--max-size` takes.
 fn size(bytes: u64) -> String {
     match bytes as f64 {
         bytes if bytes < 1e3 => format!("{bytes} B"),

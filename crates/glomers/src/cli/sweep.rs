@@ -83,13 +83,13 @@ pub(crate) struct SweepArguments {
     out: Option<PathBuf>,
 }
 
-/// What a sweep begins with.
+/// The initial state of a sweep.
 struct Beginning {
     /// The seeds to run.
     seeds: Vec<Range<u64>>,
     /// Where their results go, with `--out`.
     file: Option<SweepFile>,
-    /// What is in the file already.
+    /// The results that are already in the file.
     results: Results,
 }
 
@@ -112,7 +112,7 @@ impl SweepArguments {
             );
         }
         let Beginning { seeds, mut file, mut results } = self.begin(&plan, swarm, &program, command_line)?;
-        // Why the sweep could not go on.
+        // The error that stopped the sweep.
         let failure: Mutex<Option<CliError>> = Mutex::new(None);
         let fail = |error: CliError| {
             failure.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
@@ -148,7 +148,7 @@ impl SweepArguments {
         let report = results.report();
         output::print(&format!("{report}"))?;
         let interrupted = u8::try_from(signal.load(Ordering::Relaxed)).ok().filter(|number| *number > 0);
-        // Neither a file of results nor an interrupted sweep has the runs themselves.
+        // A sweep with `--out`, or an interrupted one, stores no runs.
         if file.is_some() || interrupted.is_some() {
             output::print(&how_to_repeat(&report, command_line))?;
         }
@@ -233,7 +233,7 @@ pub(super) fn how_to_repeat(report: &Report, command_line: &[String]) -> String 
     escape_lines(&text)
 }
 
-/// What the options leave open, so that each seed may draw it.
+/// The parameters that the command line does not set, which each seed may draw.
 #[derive(Debug)]
 struct OpenChoices(Swarm);
 

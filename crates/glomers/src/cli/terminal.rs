@@ -56,13 +56,13 @@ pub(crate) fn exit_status(report: &Report) -> ExitStatus {
     }
 }
 
-/// Prints a run's results. A quiet run has no figures.
+/// Prints a run's results. A quiet run omits the figures.
 pub(crate) fn print(report: &Report, format: Format, is_quiet: bool) -> Result<(), OutputError> {
     match format {
         Format::Human => output::print(&human(report, is_quiet, columns(&io::stdout()))),
         Format::Edn => output::print_document(&format!("{}\n", edn::pretty(&report.conclusion.results))),
         Format::Json => output::print_document(&format!("{}\n", report.conclusion.results.to_json_pretty())),
-        // All runs are one document, which is printed at the end.
+        // All runs form one document, which is printed at the end.
         Format::Junit => {
             output::note(human(report, is_quiet, columns(&io::stderr())).trim_end());
             Ok(())
@@ -80,7 +80,7 @@ fn human(report: &Report, is_quiet: bool, columns: Option<usize>) -> String {
     if is_quiet { verdict } else { format!("\n{verdict}\n{}\n", figures(report)) }
 }
 
-/// The verdict in two or three words, in colour, with a blank after them.
+/// The verdict in two or three words, in colour, followed by a space.
 pub(crate) fn head(report: &Report) -> String {
     let (words, colour) = match (&report.conclusion.ending, report.conclusion.validity) {
         (_, Validity::Invalid) => (INVALID, AnsiColor::Red),
@@ -91,7 +91,8 @@ pub(crate) fn head(report: &Report) -> String {
     format!("{style}{words}{style:#} ")
 }
 
-/// The verdict in one sentence after `head`, and why it is so: the findings, the operations that show it, the trail, and what to do next.
+/// The verdict in one sentence after `head`, and its explanation: the findings, the operations that show it, the trail,
+/// and what to do next.
 pub(crate) fn verdict(report: &Report, head: &str, columns: Option<usize>) -> String {
     let conclusion = &report.conclusion;
     let mut text = wrap::hang(&text::escape_lines(&conclusion.sentence), head, "", columns) + "\n";
@@ -131,12 +132,12 @@ pub(crate) fn warnings(warnings: &[Warning], columns: Option<usize>) -> String {
     text
 }
 
-/// Operations, one a line.
+/// Operations, one per line.
 pub(crate) fn calls(calls: &[Call], columns: Option<usize>) -> String {
     calls.iter().map(|call| wrap::hang(&call.to_string(), "", &" ".repeat(28), columns) + "\n").collect()
 }
 
-/// What happened to something, with the times in a column of their own.
+/// A trail as text, with the times in their own column.
 pub(crate) fn trail(trail: &Trail, columns: Option<usize>) -> String {
     let mut text = String::new();
     let subject = text::escape_lines(&format!("What happened to {}:", trail.subject));
@@ -183,7 +184,7 @@ fn advice(report: &Report) -> Vec<(String, String)> {
         let purpose = "Give that node the same input again, alone".to_owned();
         advice.push((purpose, shell::own(&format!("replay {run} --node {node}"))));
     }
-    // Programs run under virtual time on this kind of machine only. Where nothing succeeded, every run fails like this.
+    // Virtual time is only available on these platforms. If no operation succeeded, every run fails the same way.
     let can_shrink = cfg!(any(all(target_os = "linux", target_arch = "x86_64"), target_os = "wasi"));
     if can_shrink && conclusion.failure.is_some() && conclusion.counts.ok > 0 {
         let purpose = "Find the smallest run that fails like this".to_owned();

@@ -1,4 +1,5 @@
-//! `glomers test`: its options. `plan` makes a plan of them, `program` checks the node's program, and `run` carries out the runs.
+//! The options of `glomers test`. `plan` turns them into a plan, `program` checks the node's program, and `run` carries
+//! out the runs.
 
 mod plan;
 mod program;

@@ -1,4 +1,4 @@
-//! The values of options: with a unit, or in the unit of Maelstrom's option.
+//! Parsers for option values. A number without a unit has the unit of Maelstrom's option.
 
 use std::{ffi::OsStr, time::Duration};
 
@@ -49,7 +49,7 @@ pub(crate) fn availability(text: &str) -> Result<AvailabilityGoal, String> {
     }
 }
 
-/// What a kill leaves of a program's files.
+/// Which of a program's files survive a kill.
 pub(crate) fn kill_storage(text: &str) -> Result<KillStorage, String> {
     match text {
         "kept" => Ok(KillStorage::Kept),
@@ -66,7 +66,7 @@ pub(crate) fn edn(text: &str) -> Result<Value, String> {
         .map_err(|error| format!("expected one EDN value, such as 0 or nil: {error}"))
 }
 
-/// How long ago something may be: `30d`, `2w`, `12h`. By `1m` some mean a month, so it is refused where runs would be deleted.
+/// An age: `30d`, `2w`, `12h`. `1m` is refused: some users mean a month by it, and would lose their runs.
 pub(crate) fn age(text: &str) -> Result<Duration, String> {
     let age = Span::with_default_unit(text, "").ok_or("expected a time such as 30d, 2w or 12h")?;
     match text.ends_with('m') {
@@ -75,7 +75,7 @@ pub(crate) fn age(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// One of some names, in any case, with `_` for `-`, and with blanks around it, as in a list.
+/// Parses one of a set of names. Ignores case and surrounding spaces, and accepts `_` for `-`.
 #[derive(Clone)]
 pub(crate) struct Name(PossibleValuesParser);
 
@@ -101,7 +101,7 @@ impl TypedValueParser for Name {
         let typed = value.to_string_lossy();
         let typed = typed.trim();
         let usual = typed.to_lowercase().replace('_', "-");
-        // A workload of the user may have any name.
+        // A user's own workload may have any name.
         let name = if !self.is_known(typed) && self.is_known(&usual) { &usual } else { typed };
         self.0.parse_ref(command, argument, OsStr::new(name))
     }
@@ -111,7 +111,7 @@ impl TypedValueParser for Name {
     }
 }
 
-/// Room on a disk: `2GB`, `500MB`, `1.5GiB`, or bytes.
+/// A size on disk: `2GB`, `500MB`, `1.5GiB`, or bytes.
 pub(crate) fn size_bytes(text: &str) -> Result<u64, String> {
     let units = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)]
         .map(|(unit, power)| (unit, (1_u64 << power) as f64));

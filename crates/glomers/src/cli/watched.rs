@@ -25,7 +25,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// How long an interrupted check may take to give its verdict.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// The stack of the thread that checks, as large as that of a main thread, in bytes.
+/// The stack size of the checking thread in bytes, the same as a main thread's.
 const STACK: usize = 8 << 20;
 
 /// How much of the file's name is shown beside the bar, in characters.
@@ -41,8 +41,8 @@ pub(crate) struct Ended {
     pub(crate) signal: Option<u8>,
 }
 
-/// Checks a history, or the trace that this mapping reads, on a second thread, while this one shows the progress. A signal or the
-/// time limit ends it. The functions of a history get new names first.
+/// Checks a history on a second thread, while this one shows the progress. A signal or the time limit ends the check.
+/// `functions` are renamed first. If `trace` is given, the file is read as a trace with that mapping.
 pub(crate) fn check(
     path: &Path,
     trace: Option<&Mapping>,
@@ -58,12 +58,12 @@ pub(crate) fn check(
         let (trace, functions) = (trace.cloned(), functions.to_vec());
         let work = move || {
             let answer = check::check_at(&path, trace.as_ref(), &functions, &question, &watch);
-            // Sending fails if the caller has stopped waiting; then the answer is of no use.
+            // Sending fails if the caller has stopped waiting, and then the answer is not needed.
             let _ = sender.send(answer);
         };
         thread::Builder::new().stack_size(STACK).spawn(work).map_err(CliError::Thread)?
     };
-    // Made only if the check takes long enough for it to be seen.
+    // Created only if the check takes long enough for the bar to be seen.
     let mut bar: Option<Bar> = None;
     let (mut elapsed, mut asked) = (Duration::ZERO, None);
     loop {
@@ -85,7 +85,7 @@ pub(crate) fn check(
         bar.show((share * BAR_STEPS as f64) as u64, message(share, watch.operations()));
         if number.is_some() || time_limit.is_some_and(|limit| elapsed >= limit) {
             watch.interrupt().raise();
-            // The worker may be busy where it does not look for the interrupt. It is abandoned, and ends with the program.
+            // The worker may be in code that does not poll the interrupt. It is abandoned, and ends with the program.
             if elapsed >= *asked.get_or_insert(elapsed) + PATIENCE {
                 let reason =
                     format!("The check was interrupted after {} entries were read.", watch.operations());

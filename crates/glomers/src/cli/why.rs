@@ -17,7 +17,7 @@ use crate::{
     why, wrap,
 };
 
-/// How many findings are explained.
+/// The most findings that are explained.
 const MAX_FINDINGS: usize = 5;
 
 /// The options of `glomers why`.
@@ -102,7 +102,7 @@ impl WhyArguments {
                 "No finding of this run names an operation or a value. --value and --operation ask about any.\n",
             )?;
         }
-        // A sweep shows none, and they often say why something is missing.
+        // A sweep does not show warnings, and they often explain why something is missing.
         if !run.warnings.is_empty() {
             output::print(&terminal::warnings(&run.warnings, columns()))?;
         }

@@ -1,6 +1,6 @@
-//! Bare words: what a person types without an option, as in `glomers test 3c ./node`.
+//! Bare words: arguments without an option, as in `glomers test 3c ./node`.
 //!
-//! One rule says what a word is, for every command. The first that fits counts:
+//! Every command classifies a word by the same rules. The first match wins:
 //!
 //! 1. with a slash, or `.` or `..`: a path
 //! 2. the number of a challenge: `3c`
@@ -8,8 +8,8 @@
 //! 4. the name of a file or a directory
 //! 5. a whole number, such as a port
 //!
-//! [`expand`] replaces the words by the options that they stand for, before anything else reads the command line. So `glomers.toml`, the parser and
-//! the command that repeats a run know only options.
+//! [`expand`] replaces the words by the equivalent options, before anything else reads the command line. So
+//! `glomers.toml`, the parser and the command that repeats a run only deal with options.
 
 mod line;
 mod names;
@@ -30,7 +30,7 @@ use self::{
 use super::exit::CliError;
 use crate::{challenges::Challenge, explain, new::Language, run_directory::files, shell, system};
 
-/// What a bare word is.
+/// The meaning of a bare word.
 #[derive(Debug, Clone, Copy)]
 enum Word {
     Challenge(&'static Challenge),
@@ -41,7 +41,7 @@ enum Word {
     Unknown,
 }
 
-/// What a path leads to.
+/// What is at a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Place {
     File,
@@ -89,7 +89,7 @@ impl Place {
     }
 }
 
-/// Names that other tools have for a command, and what it is called here.
+/// Command names from other tools, and their equivalents here.
 const HABITS: [(&str, &[&str]); 5] = [
     ("run", &["test"]),
     ("list", &["store", "list"]),
@@ -102,16 +102,16 @@ const HABITS: [(&str, &[&str]); 5] = [
 #[derive(Debug, Default)]
 pub(super) struct Expanded {
     pub(super) words: Vec<String>,
-    /// What a person should know of it.
+    /// A note for the user.
     pub(super) note: Option<String>,
-    /// A program without a word on what to test. `glomers.toml` may say it.
+    /// A program that was named without a workload or challenge. `glomers.toml` may supply the workload.
     program_alone: Option<String>,
 }
 
-/// Replaces the bare words of a command line by the options that they stand for.
+/// Replaces the bare words of a command line by the equivalent options.
 ///
 /// # Errors
-/// If a word is nothing that the command could use. The error names a command that works.
+/// If the command has no use for a word. The error suggests a command that works.
 pub(super) fn expand(root: &Command, mut words: Vec<String>) -> Result<Expanded, CliError> {
     let unchanged = |words| Ok(Expanded { words, ..Expanded::default() });
     let Some(name) = words.get(1).cloned() else { return unchanged(words) };
@@ -143,10 +143,10 @@ pub(super) fn expand(root: &Command, mut words: Vec<String>) -> Result<Expanded,
 }
 
 impl Expanded {
-    /// The last changes, once `glomers.toml` has added its options.
+    /// Makes the final changes, after `glomers.toml` has added its options.
     ///
     /// # Errors
-    /// If nothing says what a program is to be tested with.
+    /// If the program, its workload, or the run that the command needs is missing.
     pub(super) fn complete(&self, root: &Command, words: Vec<String>) -> Result<Vec<String>, CliError> {
         let Some(mut line) = Line::read(root, &words) else { return Ok(words) };
         if matches!(line.command(), "test" | "sweep") && !line.has("bin") {
@@ -159,7 +159,7 @@ impl Expanded {
         }
         let is_open = !line.has("workload") && !line.has("workload-file");
         if let Some(program) = self.program_alone.as_ref().filter(|_| is_open) {
-            // A program is often called after its workload.
+            // A program is often named after its workload.
             let name = Path::new(program).file_stem().unwrap_or_default().to_string_lossy();
             let workload = names::workload(&name).unwrap_or("echo");
             return Err(CliError::Arguments(format!(
@@ -172,7 +172,8 @@ impl Expanded {
     }
 }
 
-/// A command that is none, such as `3c`, where it is clear what it is about. Misspelt commands are left to clap.
+/// The error for a word in place of a command, such as `3c`, if the intent is clear. Misspelt commands are left to
+/// clap.
 fn no_command(root: &Command, name: &str) -> Option<CliError> {
     let commands = root.get_subcommands().map(Command::get_name);
     let names: Vec<&str> = workloads::names().collect();
@@ -210,7 +211,7 @@ fn what_is_served(line: &mut Line<'_>) {
         match Word::of(&text) {
             Word::Number => line.replace(place, &["--port", &text]),
             Word::Path(Place::Store | Place::Directory) => line.replace(place, &["--store", &text]),
-            // A run lies two levels below its store.
+            // A run is two levels below its store.
             Word::Path(Place::Run) => {
                 let run = system::canonical(Path::new(&text)).unwrap_or_default();
                 if let Some(store) = run.ancestors().nth(2) {
@@ -222,7 +223,7 @@ fn what_is_served(line: &mut Line<'_>) {
     }
 }
 
-/// A topic that is a challenge has its page at `challenge`.
+/// The page of a challenge is printed by `challenge --explain`.
 fn topic(line: &mut Line<'_>) -> Result<(), CliError> {
     for (place, text) in line.bare() {
         if explain::page(&text).is_some() {

@@ -1,4 +1,5 @@
-//! The commands of GitHub's runner, which it finds in whatever a build prints: lines such as `::error title=echo::The node died`.
+//! Commands for GitHub's runner, which looks for them in all output of a build: lines such as
+//! `::error title=echo::The node died`.
 
 use std::env;
 
@@ -7,23 +8,23 @@ pub(super) fn is_here() -> bool {
     env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
 }
 
-/// A command with a title and a message of any text.
+/// Formats a command. The title and the message may be any text.
 pub(super) fn command(name: &str, title: &str, message: &str) -> String {
     format!("::{name} title={}::{}", property(title), data(message))
 }
 
-/// The message of a command of the runner: one line.
+/// Escapes the message of a command into one line.
 fn data(text: &str) -> String {
     text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
 }
 
-/// A property of such a command, which also ends at a comma or a colon.
+/// Escapes a property of a command, which a comma or a colon would also end.
 fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
-/// A line that is no command for the runner, whatever a node has printed into it. The runner looks for `::` at the beginning of a line, and for
-/// `##[` anywhere.
+/// Escapes text so that the runner finds no command in it, whatever a node has printed. The runner looks for `::` at
+/// the beginning of a line, and for `##[` anywhere.
 pub(super) fn defuse(text: &str) -> String {
     let line = |line: &str| {
         let (indent, rest) = line.split_at(line.len() - line.trim_start().len());

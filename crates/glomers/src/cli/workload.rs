@@ -1,4 +1,4 @@
-//! `--workload` and `--workload-file`: what a test is of.
+//! `--workload` and `--workload-file`: the choice of a test's workload.
 
 use std::{
     fs,
@@ -26,7 +26,7 @@ pub(super) struct WorkloadArguments {
 }
 
 impl WorkloadArguments {
-    /// A plan of this workload, with all else as it is without options.
+    /// A plan of this workload, with defaults for everything else.
     pub(super) fn plan(&self, seed: u64) -> Result<Plan, CliError> {
         let Some(path) = &self.workload_file else { return Ok(Plan::new(&self.workload, seed)) };
         let (workload, text) = read(path)?;
@@ -37,7 +37,7 @@ impl WorkloadArguments {
 /// Reads the workload that a file describes, and its text.
 ///
 /// # Errors
-/// All that is wrong with it, each with its place.
+/// Lists every mistake in the file, with its location.
 pub(super) fn read(path: &Path) -> Result<(&'static Definition, String), CliError> {
     let shown = path.display();
     let text = fs::read_to_string(path)

@@ -9,7 +9,8 @@ use crate::{
     cli::ExitStatus,
 };
 
-/// Runs a bundled node, if this process was started as one. It is asked before anything else: a node reads no `glomers.toml`, and has a log of its own.
+/// Runs a bundled node, if this process was started as one. Called before anything else, because a node reads no
+/// `glomers.toml` and sets up its own logging.
 pub(crate) fn run() -> Option<ExitCode> {
     let mut arguments = env::args_os().skip(1);
     let (command, name) = (arguments.next()?, arguments.next()?);
@@ -29,9 +30,9 @@ pub(crate) struct NodeArguments {
 }
 
 impl NodeArguments {
-    /// Runs the node where [`run`] was not asked: in a program that calls [`cli::main`](crate::cli::main) itself.
+    /// Runs the node if [`run`] was not called, as in a program that calls [`cli::main`](crate::cli::main) itself.
     pub(crate) fn run(self) -> ExitStatus {
-        // The parser knows the names.
+        // The parser has already checked the name.
         let _ = bundled::run(&self.name, self.arguments);
         ExitStatus::Valid
     }

@@ -1,4 +1,4 @@
-//! The challenges for other programs: `glomers challenge --format json`.
+//! The challenges in machine-readable form: `glomers challenge --format json`.
 
 use clap::ValueEnum;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::{
     new::{Language, node_file},
 };
 
-/// All that is known of a challenge. Texts are Markdown with paragraphs, lists and blocks.
+/// Everything about a challenge. Texts are Markdown with paragraphs, lists and code blocks.
 pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
     let Challenge { number, title, advice, published, .. } = challenge;
     let attempt = standing.attempt();
@@ -46,7 +46,7 @@ fn target(target: &str) -> Value {
     json!({ "expect": target, "figure": figure, "limit": limit, "text": format!("{meaning}: below {limit}") })
 }
 
-/// What makes the project with empty handlers, and the file in it that a person edits.
+/// The command that creates the project with empty handlers, and the file that the user edits.
 fn frame(challenge: &Challenge, language: Language) -> Value {
     let name = language.to_possible_value().expect("no language is hidden").get_name().to_owned();
     json!({ "command": beginning(challenge, &name), "file": node_file(challenge, language), "language": name })

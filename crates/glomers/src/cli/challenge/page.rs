@@ -1,4 +1,4 @@
-//! What `glomers challenge` says of all challenges, and `--explain` and `--hint` of one.
+//! The output of `glomers challenge`: the overview of all challenges, and `--explain` and `--hint` for one.
 
 use comfy_table::{ContentArrangement, Table, presets};
 
@@ -27,7 +27,7 @@ pub(super) fn page(standings: &[Standing]) -> String {
     lines.join("\n")
 }
 
-/// What to try next: the first challenge that is open, or else the best published figures.
+/// What to try next: the first unsolved challenge, or else beating the best published figures.
 fn next(standings: &[Standing]) -> String {
     let is_open = |(_, standing): &(&Challenge, &Standing)| !matches!(standing, Standing::Solved(_));
     let Some((challenge, standing)) = challenges::ALL.iter().zip(standings).find(is_open) else {
@@ -55,7 +55,7 @@ fn next(standings: &[Standing]) -> String {
     )
 }
 
-/// The command that makes a node to begin with.
+/// The command that creates a starter node.
 pub(super) fn beginning(challenge: &Challenge, language: &str) -> String {
     format!("glomers new {} --unsolved --language {language}", challenge.number)
 }
@@ -80,7 +80,7 @@ pub(super) fn hint(challenge: &Challenge, number: usize) -> Result<String, CliEr
     Ok(format!("Hint {number} of {count} for challenge {challenge}:\n\n{hint}\n\n{next}"))
 }
 
-/// A challenge in words, with its official commands, and how far it is.
+/// The description of a challenge, with its official commands and its standing.
 pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String {
     let Challenge { number, title, advice, .. } = challenge;
     let mut parts = vec![format!("{number}: {title}"), wrap::markdown(&advice.task())];

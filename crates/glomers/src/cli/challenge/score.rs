@@ -1,5 +1,5 @@
-//! The score: which challenges are solved, read from the runs of all projects of a course. A run counts if its plan is the official one, whichever
-//! command began it.
+//! The score: which challenges are solved, according to the runs of all projects of a course. A run counts if its plan
+//! is the official one, whichever command started it.
 
 use std::{
     fs,
@@ -24,23 +24,23 @@ use crate::{
     store::Store,
 };
 
-/// How far a challenge is.
+/// The user's progress on a challenge.
 #[derive(Debug)]
 pub(super) enum Standing {
     /// No run of it was found.
     New,
-    /// Only nodes that came with Glomers were run on it.
+    /// Only bundled nodes were run on it.
     Example,
-    /// Some runs, but no program has passed all that it needs. The newest that failed.
+    /// There are runs, but no program has passed all the required ones. Holds the newest failed run.
     Tried(Option<Attempt>),
-    /// A program has passed all runs: the first of them, of the best program.
+    /// A program has passed all runs. Holds the best program's attempt at the challenge's first run.
     Solved(Attempt),
 }
 
 /// A run of a challenge.
 #[derive(Debug, Clone)]
 pub(super) struct Attempt {
-    /// Which of the challenge's runs.
+    /// An index into the challenge's runs.
     part: usize,
     program: NodeProgram,
     pub(super) directory: PathBuf,
@@ -54,14 +54,14 @@ pub(super) struct Attempt {
 
 const FIGURES: [&str; 3] = ["net.servers.msgs-per-op", "stable-latency.p50", "stable-latency.max"];
 
-/// Results larger than this are not read, in bytes: no official run has as many.
+/// Results larger than this many bytes are not read. No official run produces that much.
 const MAX_RESULTS: u64 = 32 << 20;
 
-/// How many directories lie at most between that of a course and those of its projects.
+/// The most directory levels between a course and its projects.
 const MAX_DEPTH: usize = 1;
 
-/// The stores of a course. `glomers new` makes a project for each challenge, with a store of its own: if this directory is one of them, the others
-/// are beside it, and otherwise below it.
+/// The stores of a course. `glomers new` creates one project per challenge, each with its own store. If `directory` is
+/// such a project, the others are its siblings; otherwise they are below it.
 pub(super) fn stores_of_course(directory: &Path) -> Vec<PathBuf> {
     let makefile = fs::read_to_string(directory.join("Makefile")).unwrap_or_default();
     let course =
@@ -91,7 +91,7 @@ pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
         challenges::ALL.iter().map(|challenge| challenge.runs.iter().map(official_plan).collect()).collect();
     for directory in runs_of(stores) {
         let Ok(run) = RunFile::read(&directory) else { continue };
-        // Runs of earlier versions don't say what program they had.
+        // Runs of earlier versions don't record whether their program was bundled.
         let is_bundled = run.program.is_bundled || bundled::is_one(&run.program.program, bundled);
         if !matches!(run.status, RunStatus::Finished | RunStatus::Failed) {
             continue;
@@ -125,7 +125,7 @@ fn runs_of(stores: &[PathBuf]) -> Vec<PathBuf> {
         let found = Store::open(store).map(|store| store.runs()).unwrap_or_default();
         runs.extend(found.iter().map(|run| store.join(&run.relative)));
     }
-    // They are named after the time.
+    // Run directories are named after their time.
     runs.sort_by(|one, other| other.file_name().cmp(&one.file_name()));
     runs
 }
@@ -141,7 +141,8 @@ fn official_plan(run: &Run) -> Plan {
     comparable(line.test.plan(0).expect("the official options make sense").into_plan())
 }
 
-/// A plan without what may differ from run to run. Limits for figures are judged here, since one run can solve several challenges.
+/// Clears the parts of a plan that may differ between runs. Targets are judged here instead, since one run can solve
+/// several challenges.
 fn comparable(mut plan: Plan) -> Plan {
     plan.seed = 0;
     plan.expectations.clear();
@@ -150,7 +151,7 @@ fn comparable(mut plan: Plan) -> Plan {
 
 impl Attempt {
     fn new(challenge: &Challenge, part: usize, run: &RunFile, directory: &Path, results: &Value) -> Self {
-        // None of the targets is about the latency of operations, which results don't have.
+        // Results don't include the latency of operations, but no target needs it.
         let figure = |path: &str| verdict::figure(&path.parse().ok()?, results, &Latencies::default());
         let is_met = |target: &&str| {
             let expectation: Expectation = target.parse().expect("a target is a comparison");
@@ -169,7 +170,7 @@ impl Attempt {
         }
     }
 
-    /// As the best published figures are written.
+    /// The figures in the format of the best published ones.
     fn figures(&self) -> String {
         match self.figures {
             [Some(traffic), Some(median), Some(most)] if traffic > 0.0 => {
@@ -182,7 +183,7 @@ impl Attempt {
 }
 
 impl Standing {
-    /// `attempts` begin with the newest.
+    /// `attempts` must be sorted newest first.
     fn new(challenge: &Challenge, attempts: Vec<Attempt>) -> Self {
         let has_passed_all = |program: &NodeProgram| {
             (0..challenge.runs.len()).all(|part| {
@@ -209,7 +210,7 @@ impl Standing {
         }
     }
 
-    /// A word for other programs.
+    /// The standing as one word, for machine-readable output.
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::New => "new",
@@ -243,7 +244,7 @@ mod tests {
     };
     use crate::wrap;
 
-    /// A store with a run of that challenge's part: a program, the figures and whether it is valid.
+    /// Adds a run of one part of a challenge to a store, with its program, figures and validity.
     fn add_run(
         store: &Path,
         time: u32,

@@ -51,7 +51,8 @@ pub(super) struct TraceArguments {
 }
 
 impl TraceArguments {
-    /// How to read a trace, if the files are traces. Only spans of these functions are operations, if there are any.
+    /// The mapping for traces, or `None` without `--otlp`. If `functions` is not empty, only their spans are
+    /// operations.
     pub(super) fn mapping(&self, functions: &[(String, String)]) -> Option<Mapping> {
         let clock_error = self.clock_error.unwrap_or_default();
         self.otlp.then(|| Mapping {
@@ -68,7 +69,7 @@ impl TraceArguments {
     }
 }
 
-/// A name and what it stands for. The last `=` separates them: what stands in traces may have one itself.
+/// Parses `NAME=MEANING`. Splits at the last `=`, because names in traces may contain one.
 pub(super) fn parse_pair(text: &str) -> Result<(String, String), String> {
     match text.rsplit_once('=') {
         Some((name, meaning)) if !name.trim().is_empty() && !meaning.trim().is_empty() => {

@@ -1,4 +1,4 @@
-//! Reading `glomers.toml`: which options it sets, and where it is wrong.
+//! Reads `glomers.toml`: the options that it sets, and the location of any error.
 
 use std::{
     collections::BTreeMap,
@@ -26,7 +26,7 @@ const DIRECTORY: &str = "directory";
 /// Options that a profile can't hold.
 const NOT_IN_PROFILES: [&str; 3] = ["profile", "no-config", "help"];
 
-/// Where a file is wrong, and what was expected there.
+/// An error in the file: its location, and what was expected there.
 #[derive(Debug, thiserror::Error)]
 #[error("{}, {mistake}", path.display())]
 pub struct FileError {
@@ -34,7 +34,7 @@ pub struct FileError {
     mistake: Mistake,
 }
 
-/// What a file says.
+/// The parsed file.
 pub(super) struct File {
     /// The options by profile and command.
     profiles: BTreeMap<String, BTreeMap<String, Vec<Setting>>>,
@@ -54,7 +54,7 @@ pub(super) struct Setting {
 }
 
 impl File {
-    /// Reads a file; `shown` is its path as errors name it. `root` is the whole command line, which knows the options.
+    /// Reads a file. `shown` is the path to use in errors. `root` is the top-level command, which defines the options.
     pub(super) fn read(path: &Path, shown: &Path, root: &Command) -> Result<Self, FileError> {
         let text = fs::read_to_string(path).map_err(|error| FileError {
             path: shown.to_owned(),
@@ -65,7 +65,8 @@ impl File {
         Reader { text: &text, shown, directory, root }.file()
     }
 
-    /// What the file sets for a command: by the profile `default`, and over it by the chosen one. A sweep has the options of a test too.
+    /// The file's options for a command: those of the profile `default`, overridden by the chosen profile. A sweep also
+    /// gets the options of `test`.
     ///
     /// # Errors
     /// If there is no such profile.
@@ -102,7 +103,7 @@ impl File {
 struct Reader<'a> {
     text: &'a str,
     shown: &'a Path,
-    /// What paths in the file are relative to; empty where that is the working directory.
+    /// The base of relative paths in the file; empty if that is the working directory.
     directory: &'a Path,
     root: &'a Command,
 }
@@ -210,7 +211,7 @@ impl Reader<'_> {
         }
     }
 
-    /// A value, or each of a list, as one types it.
+    /// A value, or each value of a list, in command-line form.
     fn texts(&self, value: &Item<'_>, base: &Path) -> Result<Vec<String>, FileError> {
         let text = |value: &Item<'_>| match value.get_ref() {
             DeValue::String(text) if base == Path::new("") => Ok(text.to_string()),

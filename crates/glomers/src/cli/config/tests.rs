@@ -4,7 +4,7 @@ use clap::CommandFactory;
 
 use super::{super::CommandLine, *};
 
-/// A configuration in a directory above the one where the command is typed.
+/// A project whose configuration is in a directory above the one where the command runs.
 struct Project {
     root: tempfile::TempDir,
 }
@@ -17,7 +17,7 @@ impl Project {
         Self { root }
     }
 
-    /// What becomes of a command line.
+    /// The command line after the configuration is applied.
     fn prepare(&self, line: &str) -> Result<String, String> {
         self.prepare_in("", line)
     }

@@ -1,6 +1,6 @@
 //! GitHub Actions: an annotation for each run that is not valid, and a summary below the build.
 //!
-//! What nodes print may look like a command of the runner or like Markdown. Every text is escaped for the place where it goes.
+//! Node output may look like a runner command or like Markdown, so every text is escaped for its destination.
 
 use std::{
     env,
@@ -21,12 +21,12 @@ use crate::store::summary::State;
 
 /// How much of an explanation the summary quotes, in characters. GitHub refuses summaries above a megabyte.
 const EXPLANATION_CHARS: usize = 20_000;
-/// How many runs are explained in it.
+/// The most runs that the summary explains.
 const MAX_EXPLAINED: usize = 10;
 /// GitHub shows ten annotations of a step.
 const MAX_ANNOTATIONS: usize = 10;
 
-/// Shows the results there, if GitHub Actions runs this program.
+/// Publishes the results if this program runs under GitHub Actions.
 pub(super) fn publish(suite: &str, runs: &[RunResult]) {
     if !workflow::is_here() || runs.is_empty() {
         return;
@@ -76,7 +76,7 @@ fn summary(suite: &str, runs: &[RunResult]) -> String {
     text + "\n"
 }
 
-/// Text as a block of code: the fence is longer than any in the text, so nothing in it is Markdown.
+/// Wraps text in a code block. The fence is longer than any in the text, so nothing inside is read as Markdown.
 fn fenced(text: &str) -> String {
     let mut longest = 0;
     let mut current = 0;
@@ -88,7 +88,7 @@ fn fenced(text: &str) -> String {
     format!("{fence}text\n{}\n{fence}\n", text.trim_end())
 }
 
-/// Text on one line that means nothing to Markdown or HTML.
+/// Escapes text into one line without Markdown or HTML markup.
 fn markdown(text: &str) -> String {
     let mut escaped = String::new();
     for character in text::escape(text).chars() {

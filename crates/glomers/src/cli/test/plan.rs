@@ -1,4 +1,4 @@
-//! From the options of a test to its plan.
+//! Builds a test's plan from its options.
 
 use std::{fs, path::Path};
 
@@ -70,7 +70,7 @@ impl TestArguments {
         let typed = self.nodes.iter().chain(&self.node).map(|name| name.trim());
         // In Maelstrom's order.
         let names: Vec<NodeId> = of_file.chain(typed).map(NodeId::from).collect();
-        // `-n 3` asks for three nodes, not for one called 3.
+        // `-n 3` asks for three nodes, not for one named 3.
         let count = match names.as_slice() {
             [only] if self.nodes_file.is_none() => only.as_str().parse::<u16>().ok(),
             _ => None,

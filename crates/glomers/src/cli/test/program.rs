@@ -19,7 +19,7 @@ impl TestArguments {
         self.program_at(&self.bin, "--bin")
     }
 
-    /// The program that an argument of this name names, which must be an executable file. Its path becomes absolute.
+    /// Checks that `path` is an executable file, and makes it absolute. `argument` names the argument in errors.
     pub(in crate::cli) fn program_at(&self, path: &Path, argument: &str) -> Result<NodeProgram, CliError> {
         let error = |problem, advice: &str| CliError::Program {
             problem: format!("{argument} {problem}"),
@@ -37,7 +37,7 @@ impl TestArguments {
             let advice = "Name the program itself, not its directory.";
             return Err(error("names something that is not a file", advice));
         }
-        // A web page knows by a file's name what runs it.
+        // In a web page, the file's name determines what runs it.
         if system::HAS_PROCESSES
             && let Some(advice) = source::advice(path)
         {

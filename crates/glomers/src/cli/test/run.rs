@@ -84,7 +84,7 @@ impl TestArguments {
         if self.is_virtual || !HAS_PROCESSES { ClockKind::Virtual } else { ClockKind::Real }
     }
 
-    /// Refuses what only virtual time can do.
+    /// Refuses options that need virtual time in a real-time run.
     fn check_clock(&self) -> Result<(), CliError> {
         let needs_syncs = matches!(self.nemesis_kill_storage, KillStorage::UnsyncedLost | KillStorage::Torn);
         let text = match self.clock() {
@@ -101,7 +101,7 @@ impl TestArguments {
     }
 }
 
-/// Runs a test again, and says whether the second run was like the first.
+/// Runs a test again, and reports whether the second run equals the first.
 fn repeat_and_compare(request: &Request<'_>, first: &Report) -> Result<ExitStatus, CliError> {
     let second = execution::run(request, &mut Terminal::quiet(request.plan))?;
     if second.conclusion.trace_hash == first.conclusion.trace_hash {

@@ -1,10 +1,10 @@
-//! A command line as typed, of which the bare words can be told from options and their values.
+//! Separates the bare words of a command line from options and their values.
 
 use std::collections::BTreeMap;
 
 use clap::{Arg, Command};
 
-/// A command line, and what is to stand in the place of some of its words.
+/// A command line, with pending replacements of some of its words.
 pub(super) struct Line<'a> {
     command: &'a Command,
     words: Vec<String>,
@@ -12,13 +12,13 @@ pub(super) struct Line<'a> {
     head: usize,
     bare: Vec<usize>,
     options: Vec<&'a Arg>,
-    /// What is added behind the head, so that what was typed overrides it.
+    /// Words to insert after the head, so that the user's own options override them.
     added: Vec<String>,
     replaced: BTreeMap<usize, Vec<String>>,
 }
 
 impl<'a> Line<'a> {
-    /// `None` for an option that the command does not have: clap says so.
+    /// Returns `None` if the command lacks one of the options; clap reports that.
     pub(super) fn read(root: &'a Command, words: &[String]) -> Option<Self> {
         let (mut command, mut head) = (root, 1);
         while let Some(inner) = words.get(head).and_then(|word| command.find_subcommand(word)) {
@@ -52,7 +52,7 @@ impl<'a> Line<'a> {
                 false
             };
             if takes_next && places.next().is_none() {
-                // The value is missing, if there has to be one.
+                // The option has no value. Give up if it requires one.
                 let option = options.last()?;
                 if option.get_num_args().is_none_or(|values| values.min_values() > 0) {
                     return None;
@@ -62,7 +62,7 @@ impl<'a> Line<'a> {
         Some(Self { command, words, head, bare, options, added: Vec::new(), replaced: BTreeMap::new() })
     }
 
-    /// The name of the command; for a command of `store`, its own.
+    /// The name of the command, or of the subcommand for `store`.
     pub(super) fn command(&self) -> &'a str {
         self.command.get_name()
     }
@@ -97,23 +97,23 @@ impl<'a> Line<'a> {
         self.bare.iter().map(|&place| (place, self.words[place].clone())).collect()
     }
 
-    /// What the command takes for an argument that is not typed.
+    /// The default value of an argument.
     pub(super) fn default_of(&self, id: &str) -> Option<String> {
         let argument = self.command.get_arguments().find(|argument| argument.get_id() == id)?;
         Some(argument.get_default_values().first()?.to_string_lossy().into_owned())
     }
 
-    /// Puts these words in the place of one.
+    /// Replaces the word at `place` by `words`.
     pub(super) fn replace(&mut self, place: usize, words: &[&str]) {
         self.replaced.insert(place, words.iter().map(|&word| word.to_owned()).collect());
     }
 
-    /// Adds words that what was typed overrides.
+    /// Adds words with lower priority than the user's own.
     pub(super) fn add(&mut self, words: impl IntoIterator<Item = impl Into<String>>) {
         self.added.extend(words.into_iter().map(Into::into));
     }
 
-    /// Makes another command of it, without any of its options.
+    /// Replaces the command by another one, and drops all its options.
     pub(super) fn become_command(&mut self, words: &[&str]) {
         self.words.truncate(1);
         self.head = 1;

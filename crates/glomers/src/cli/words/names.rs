@@ -1,4 +1,4 @@
-//! The names of challenges and workloads as people type them.
+//! Looks up challenges and workloads by the names that users type.
 
 use glomers_workbench::{document::most_alike, workloads};
 
@@ -28,10 +28,11 @@ pub(super) fn challenges_of(workload: &str) -> Vec<&'static Challenge> {
     challenges::ALL.iter().filter(|challenge| challenge.runs[0].workload() == workload).collect()
 }
 
-/// The challenge that a word names, by its number or by a workload that has one challenge only.
+/// The challenge that a word names, by its number or by a workload that has only one challenge.
 ///
 /// # Errors
-/// Says which challenges there are; for `3` and `broadcast` those that it could mean.
+/// If the word names no single challenge. The error lists the candidates, as for `3` or `broadcast`, or else all
+/// challenges.
 pub(in crate::cli) fn challenge(text: &str) -> Result<&'static Challenge, CliError> {
     let mut meant = match numbered(text) {
         Some(challenge) => return Ok(challenge),
@@ -76,7 +77,7 @@ pub(in crate::cli) fn challenge_of_folder(name: &str) -> Option<&'static Challen
             is_named.then_some(challenge)
         }),
     };
-    // Without a separator the number ends with its digits, or with one letter more.
+    // Without a separator, the number is the leading digits, and possibly one letter after them.
     let digits = name.chars().take_while(char::is_ascii_digit).count();
     let by_digits = || {
         let beginning = |length: usize| name.get(..length);

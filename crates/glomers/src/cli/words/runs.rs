@@ -1,4 +1,4 @@
-//! Stored runs as commands name them.
+//! Resolves the names of stored runs on the command line.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,8 @@ use crate::{cli::exit::CliError, shell, store::Store, system};
 /// Where runs are stored unless an option says otherwise.
 const STORE: &str = "store";
 
-/// Gives the run that a command is about its own name, since `store/latest` leads elsewhere once the command has made a run itself.
+/// Replaces the command's run by its canonical path, since `store/latest` changes once the command has made a run
+/// itself.
 ///
 /// # Errors
 /// If there is no such run.
@@ -22,7 +23,7 @@ pub(super) fn settle_run(line: &mut Line<'_>) -> Result<(), CliError> {
         Place::Run => Some(path.clone()),
         Place::File | Place::Directory | Place::Nothing => None,
     });
-    // Else it is a file with a run's choices.
+    // Otherwise it is a file with a run's choices.
     let run = run.unwrap_or_else(|| PathBuf::from(text));
     let Ok(run) = system::canonical(&run) else {
         return Err(no_run(line.command(), typed.map(|(_, text)| text).as_deref()));
@@ -48,7 +49,8 @@ fn no_run(command: &str, typed: Option<&str>) -> CliError {
     })
 }
 
-/// Jepsen's `analyze`, which judges a stored run again: `--test` names it by its directory or its place in time, 0 for the first and -1 for the last.
+/// Jepsen's `analyze`, which checks a stored run again. `--test` names the run by its directory or by its chronological
+/// index: 0 for the first, -1 for the last.
 pub(super) fn analyze(words: &[String]) -> Result<Vec<String>, CliError> {
     let mut run = "-1".to_owned();
     let mut others = Vec::new();
@@ -62,7 +64,7 @@ pub(super) fn analyze(words: &[String]) -> Result<Vec<String>, CliError> {
     }
     if let Ok(place) = run.parse::<isize>() {
         let runs = Store::open(Path::new(STORE)).map(|store| store.runs()).unwrap_or_default();
-        // The list begins with the last.
+        // The list is sorted newest first.
         let found = match place {
             ..0 => runs.get(place.unsigned_abs() - 1),
             0.. => runs.iter().rev().nth(place.unsigned_abs()),

@@ -1,4 +1,4 @@
-//! What is tested, and the program of the nodes.
+//! Bare words that name the workload or challenge, and the nodes' program.
 
 use std::path::Path;
 
@@ -13,8 +13,8 @@ use crate::{
     shell,
 };
 
-/// What `test` and `sweep` take: a workload or a challenge, and the program of the nodes. What is left is for the nodes, as with Maelstrom.
-/// This many programs stay as they are: `diff` has two.
+/// Expands the bare words of `test` and `sweep`: a workload or a challenge, and the nodes' program. The remaining words
+/// go to the nodes, as in Maelstrom. The first `programs` programs are left unchanged: `diff` has two.
 pub(super) fn subject_and_program(
     line: &mut Line<'_>,
     mut programs: usize,
@@ -41,7 +41,8 @@ pub(super) fn subject_and_program(
                 has_program = true;
                 expanded.program_alone = Some(text);
             }
-            // An argument for the nodes. What looks like a misspelt workload never starts another.
+            // An argument for the nodes. A word that looks like a misspelt workload must not start a different
+            // workload.
             _ if has_program
                 && (has_subject || (!line.begins_at(place) && names::alike(&text).is_none())) => {}
             _ if has_subject => return Err(no_program(&text, words)),
@@ -52,7 +53,7 @@ pub(super) fn subject_and_program(
     Ok(())
 }
 
-/// Adds the options of a challenge's first run, as far as those that were typed leave them open.
+/// Adds the options of a challenge's first run, except those that the user has set.
 fn add_official_options(line: &mut Line<'_>, challenge: &Challenge) {
     let run = &challenge.runs[0];
     line.add(["--workload", run.workload()]);
@@ -67,7 +68,7 @@ fn add_official_options(line: &mut Line<'_>, challenge: &Challenge) {
     }
 }
 
-/// That a challenge takes more than one run, if it does.
+/// A note if the challenge has more than one run.
 fn one_run_of(challenge: &Challenge) -> Option<String> {
     let Challenge { number, runs, .. } = challenge;
     let all = shell::own(&format!("challenge {number}"));
@@ -86,7 +87,7 @@ fn no_program(text: &str, following: impl Iterator<Item = (usize, String)>) -> C
 }
 
 fn not_a_subject(text: &str) -> CliError {
-    // `3` is no challenge, but there are some with this number.
+    // `3` is not a challenge, but `3a` and others are.
     if let (Word::Number, Err(error)) = (Word::of(text), challenge(text)) {
         return error;
     }
@@ -103,7 +104,7 @@ fn not_a_subject(text: &str) -> CliError {
     })
 }
 
-/// What `challenge` takes: a challenge, and the program of the nodes.
+/// Expands the bare words of `challenge`: a challenge, and the nodes' program.
 pub(super) fn challenge_and_program(line: &mut Line<'_>) -> Result<(), CliError> {
     let mut has_challenge = false;
     let mut program = None;

@@ -22,7 +22,7 @@ impl Scratch {
         Self(scratch)
     }
 
-    /// What a line becomes, or what is said of it. `./` stands for the directory.
+    /// The expanded line, or the error. `./` stands for the directory.
     fn read(&self, line: &str) -> String {
         let directory = format!("{}/", self.0.path().canonicalize().expect("it exists").display());
         let words = format!("glomers {line}").replace("./", &directory);
@@ -58,7 +58,7 @@ fn each_line_becomes_the_command_that_was_meant() {
             "diff ./node ./node 3a",
             "diff --workload broadcast --node-count 1 --time-limit 20 --rate 10 ./node ./node",
         ),
-        // What was a command already stays one.
+        // A command line that was already valid is unchanged.
         ("test -w echo --bin ./node one echo", "test -w echo --bin ./node one echo"),
         ("test --bin ./node --rate 5 verbose", "test --bin ./node --rate 5 verbose"),
         ("test --bin ./node", "test --bin ./node"),

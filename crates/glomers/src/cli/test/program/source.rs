@@ -1,4 +1,4 @@
-//! Files that are no programs by themselves: how to build them, or what runs them.
+//! Advice for files that are not executable by themselves: how to build or run them.
 
 use std::{env, fs::File, io::Read, path::Path};
 
@@ -38,11 +38,11 @@ const LANGUAGES: [(&str, Tool); 21] = [
     ("ts", Interpreter("node")),
 ];
 
-/// The file of a project, the extension of its sources, and how it is built.
+/// For each kind of project: its manifest, the extension of its sources, and its build command.
 const PROJECTS: [(&str, &str, &str); 2] =
     [("go.mod", "go", "go build -o node ."), ("Cargo.toml", "rs", "cargo build && ls target/debug")];
 
-/// What to do with a source file that has no `#!` line.
+/// Advice for a source file without a `#!` line.
 pub(super) fn advice(path: &Path) -> Option<String> {
     let extension = path.extension()?.to_str()?;
     let (_, tool) = LANGUAGES.iter().find(|(known, _)| *known == extension)?;
@@ -77,7 +77,7 @@ pub(super) fn advice(path: &Path) -> Option<String> {
     })
 }
 
-/// How to run a file of Java's that was built. `None` if it is another file.
+/// How to run a `.jar` or `.class` file. `None` for any other file.
 pub(super) fn built_advice(path: &Path) -> Option<String> {
     let file = std::path::absolute(path).ok()?;
     match path.extension()?.to_str()? {
@@ -91,7 +91,7 @@ pub(super) fn built_advice(path: &Path) -> Option<String> {
     }
 }
 
-/// What to do where no file is at `path`. `arguments` follow it on the command line, as in `python3 node.py`.
+/// Advice for when no file exists at `path`. `arguments` follow it on the command line, as in `python3 node.py`.
 pub(in crate::cli) fn missing_advice(path: &str, arguments: &[String]) -> String {
     let mut words = path.split_whitespace().chain(arguments.iter().map(String::as_str));
     let on_path = |name: &str| {
@@ -117,8 +117,8 @@ pub(in crate::cli) fn missing_advice(path: &str, arguments: &[String]) -> String
     "The path is relative to the current directory; PATH is not searched. Has the node been built?".to_owned()
 }
 
-/// The options that start a file by the program that runs it, with this program's own options before the file. Nodes run in directories of their own,
-/// so its path must be absolute.
+/// Suggests the options that run `file` with `program`, whose own `options` come before the file. The file's path must
+/// be absolute, because nodes run in their own directories.
 fn run_by(program: &str, options: &str, file: &Path) -> String {
     format!(
         "Name what runs it, and the file as its argument:\n  --bin \"$(command -v {program})\" -- {options}{}",
