@@ -5,11 +5,11 @@
 //!
 //! In reading order:
 //!
-//! - [`plots`] draws them: `latency-raw`, `latency-quantiles` and `rate`.
+//! - [`plots`] draws `latency-raw`, `latency-quantiles` and `rate`.
 //! - [`messages`] collects the network's journal and draws the Lamport diagram `messages.svg`.
 //! - [`timeline`] collects operations and writes `timeline.html`.
 //! - [`cycles`] writes and draws the cycles of transactions that the checker found.
-//! - [`svg`], [`ink`], [`axis`], [`raster`] and [`escape`] are the tools of the others.
+//! - [`svg`], [`ink`], [`axis`], [`raster`] and [`escape`] are helpers for the others.
 
 pub mod axis;
 pub mod cycles;
@@ -26,14 +26,14 @@ use std::path::{Path, PathBuf};
 /// Why a report could not be written.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
-    /// The file system refused.
+    /// Writing a file failed.
     #[error(
         "the report {path} could not be written: {source} (is the disk full, or the store not writable?)"
     )]
     Write {
         /// The file that was being written.
         path: PathBuf,
-        /// What the system answered.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// The drawing could not be turned into pixels.
@@ -41,7 +41,7 @@ pub enum ReportError {
     Raster {
         /// The PNG that was being drawn.
         path: PathBuf,
-        /// What the rasteriser answered.
+        /// The rasteriser's error.
         source: raster::RasterError,
     },
 }

@@ -1,9 +1,9 @@
-//! The page of a run: what it shows, whoever sends it.
+//! The content of a run's page, whether it is served or written to a file.
 //!
-//! - `trail` shows what happened to what a finding speaks of, `cycle` the transactions of an anomaly, and `inevitable` from when on the run was
-//!   lost.
-//! - `links` makes links of what sentences name; `address` has the addresses of files.
-//! - `scripts` are those of the page, `columns` and `history` what they read: the journal.
+//! - `trail` shows the trail of a finding, `cycle` the transactions of an anomaly, and `inevitable` when the failure
+//!   became inevitable.
+//! - `links` turns references in sentences into links; `address` builds the URLs of files.
+//! - `scripts` has the page's scripts; `columns` and `history` encode the journal for them.
 //! - `one_file` is the page as one file that needs no server.
 
 pub(crate) mod address;
@@ -42,12 +42,12 @@ pub(crate) struct RunPage {
     time: String,
     workload: String,
     state: &'static str,
-    /// What to know of the run, in a few words each.
+    /// Key facts about the run, in a few words each.
     facts: Vec<String>,
     sentence: Vec<Shown>,
     /// The operations that the sentence is about and does not name.
     operations: Vec<u64>,
-    /// What the sentence leaves out of its finding, such as the last lines that a node wrote.
+    /// The part of the finding that the sentence omits, such as the last lines that a node wrote.
     details: Option<Vec<Shown>>,
     trouble: Option<String>,
     command: Option<String>,
@@ -59,7 +59,7 @@ pub(crate) struct RunPage {
     cycle: Option<Cycle>,
     findings: Vec<FindingShown>,
     trail: Option<TrailShown>,
-    /// From which moment on the failure of a shrunk run could not be avoided.
+    /// When the failure of a shrunk run became inevitable.
     inevitability: Option<InevitabilityShown>,
     /// The numbers of the trail's messages, for the script.
     trail_messages: String,
@@ -69,15 +69,15 @@ pub(crate) struct RunPage {
     cycles: Vec<(String, String)>,
     /// The address of each node's log, its name, and its length.
     logs: Vec<(String, String, String)>,
-    /// The name of the one that is shown first.
+    /// The name of the log that is shown first.
     first_log: String,
     has_timeline: bool,
     /// Whether there is something for the scripts to show.
     pub(crate) has_journal: bool,
     refresh: bool,
-    /// The run of the same workload before this one, for a comparison.
+    /// The previous run of the same workload, for a comparison.
     pub(crate) earlier: Option<String>,
-    /// What the page itself holds, if it is to need no server.
+    /// The embedded content, if the page must work without a server.
     inlined: Option<Inlined>,
 }
 
@@ -89,10 +89,10 @@ struct FindingShown {
     cycle: Option<Cycle>,
 }
 
-/// What a page that is one file holds.
+/// The content that is embedded in a single-file page.
 #[derive(Default)]
 struct Inlined {
-    /// What the page may do: apply this style and run this script.
+    /// The content security policy, which allows only this style and this script.
     policy: String,
     style: String,
     script: String,
@@ -100,7 +100,7 @@ struct Inlined {
     sections: Vec<(&'static str, String)>,
     /// The names of the pictures among them.
     pictures: Vec<String>,
-    /// What there is no room for.
+    /// Descriptions of the parts that did not fit.
     left_out: Vec<String>,
 }
 
@@ -120,7 +120,7 @@ const DOCUMENTS: [(&str, &str, &str); 9] = [
 impl RunPage {
     pub(crate) fn read(relative: &str, directory: &Path) -> RunPage {
         let (mut summary, results) = RunSummary::read_with_results(directory);
-        // They are stored among the other findings too, for programs that read the sentences alone.
+        // The details are also stored as a separate finding, for programs that read only the sentences.
         let details = summary.headline.as_ref().and_then(|headline| {
             let is_part = |finding: &Finding| headline.sentence.ends_with(&finding.sentence);
             summary.findings.iter().position(is_part)
@@ -210,7 +210,7 @@ impl RunPage {
 }
 
 impl RunPage {
-    /// The page as one file, which lies in the run's directory.
+    /// Turns the page into a single file in the run's directory.
     fn with(mut self, inlined: Inlined) -> Self {
         let above = format!("{}/", self.address);
         let beside = |link: &str| link.strip_prefix(&above).unwrap_or(link).to_owned();
@@ -248,7 +248,7 @@ struct Style<'a> {
     inks: &'a [Ink],
 }
 
-/// The run in a few words each: what a person asks first.
+/// The key facts about a run, in a few words each.
 fn facts(summary: &RunSummary) -> Vec<String> {
     let mut facts = Vec::new();
     let started = summary.started.as_ref().map(|started| date(started).unwrap_or_else(|| started.clone()));
@@ -269,7 +269,7 @@ fn facts(summary: &RunSummary) -> Vec<String> {
     facts
 }
 
-/// `18 Dec 2026, 15:07:29 UTC`, from what `run.json` has.
+/// Formats the start time in `run.json`: `18 Dec 2026, 15:07:29 UTC`.
 fn date(started: &str) -> Option<String> {
     let moment = started.parse::<Timestamp>().ok()?.to_zoned(TimeZone::UTC);
     strtime::format("%-d %b %Y, %H:%M:%S UTC", &moment).ok()

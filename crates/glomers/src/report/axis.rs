@@ -1,6 +1,6 @@
 //! Scales and the labels on them.
 
-/// Where values of one range fall on a line of the drawing.
+/// Maps a range of values to pixels along an axis.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Scale {
     from: f64,
@@ -11,18 +11,18 @@ pub struct Scale {
 }
 
 impl Scale {
-    /// Equal differences are equal distances: values `from`…`to` fall on pixels `start`…`end`.
+    /// A linear scale that maps the values `from`…`to` to the pixels `start`…`end`.
     pub fn linear(from: f64, to: f64, start: f64, end: f64) -> Scale {
         Scale { from, to: if to > from { to } else { from + 1.0 }, start, end, logarithmic: false }
     }
 
-    /// Equal ratios are equal distances; both ends must be positive.
+    /// A logarithmic scale. Both ends must be positive.
     pub fn logarithmic(from: f64, to: f64, start: f64, end: f64) -> Scale {
         let (from, to) = (from.log10(), to.log10());
         Scale { from, to: if to > from { to } else { from + 1.0 }, start, end, logarithmic: true }
     }
 
-    /// The pixel of a value. A value beyond the range falls beyond the line.
+    /// The pixel of a value. Values outside the range are not clamped.
     pub fn at(&self, value: f64) -> f64 {
         let value = if self.logarithmic { value.log10() } else { value };
         self.start + (value - self.from) / (self.to - self.from) * (self.end - self.start)
@@ -85,8 +85,9 @@ pub fn linear_ticks(end: f64, count: usize) -> Vec<Tick> {
         .collect()
 }
 
-/// Latencies in milliseconds on a logarithmic scale. Each power of ten has a label, and where there are fewer than three of these, 2 and
-/// 5 too; with many, every second power. If `fine`, all other multiples are lines without a label.
+/// Ticks for latencies in milliseconds on a logarithmic scale. Each power of ten has a label. With fewer than three
+/// powers, 2 and 5 have one too; with many, only every second power does. If `fine`, all other multiples are lines
+/// without a label.
 pub fn latency_ticks(from_ms: f64, to_ms: f64, fine: bool) -> Vec<Tick> {
     let (first, last) = (from_ms.log10().floor() as i32, to_ms.log10().ceil() as i32);
     let decades = to_ms.log10() - from_ms.log10();

@@ -9,11 +9,11 @@ use super::{ReportError, write_file};
 /// The directory of these files, inside that of the run.
 pub const DIRECTORY: &str = "elle";
 
-/// How many cycles of one anomaly are drawn. The results name them all.
+/// The most cycles of one anomaly that are drawn. The results list them all.
 const MAX_CYCLES: usize = 16;
 
-/// Writes the cycles in these results into files named by anomaly: all of them into one text, `elle/G1c.txt`, as Elle does, and
-/// the first ones as pictures, `elle/G1c-1.svg`. Returns how many pictures there are.
+/// Writes the cycles in these results into files named by anomaly. All go into one text file, `elle/G1c.txt`, as in
+/// Elle, and the first few into pictures, `elle/G1c-1.svg`. Returns the number of pictures.
 ///
 /// # Errors
 /// A file can't be written.
@@ -40,7 +40,7 @@ pub fn write_cycles(results: &Value, run_directory: &Path) -> Result<usize, Repo
     Ok(count)
 }
 
-/// A cycle as text: its transactions, and what puts each before the next.
+/// A cycle as text: its transactions, and the dependency between each and the next.
 fn written(cycle: &Value) -> Option<String> {
     let steps = cycle.get("steps")?.as_elements()?;
     let operations = cycle.get("cycle")?.as_elements()?.get(..steps.len()).filter(|all| !all.is_empty())?;

@@ -22,10 +22,10 @@ pub const MAX_MESSAGES: usize = 1500;
 /// How many characters of a body the tooltip of its arrow shows.
 const MAX_BODY: usize = 2000;
 
-/// How many events of one kind are kept, in case a few messages are delivered over and over.
+/// The most events that are kept, in case a few messages are delivered over and over.
 const MAX_EVENTS: usize = 4 * MAX_MESSAGES;
 
-/// What the diagram shows of the network, in the journal's order.
+/// A network event for the diagram. Events come in the journal's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event<'a> {
     /// A host sent a message.
@@ -34,23 +34,23 @@ pub enum Event<'a> {
         message: u64,
         /// Nanoseconds since the run began.
         time_ns: u64,
-        /// Who sent it.
+        /// The sender.
         src: &'a str,
-        /// To whom.
+        /// The receiver.
         dest: &'a str,
         /// The body, as JSON. It is untrusted.
         body: &'a str,
     },
-    /// It arrived; a duplicated message arrives more than once.
+    /// A message arrived. A duplicated message arrives more than once.
     Delivered {
-        /// Which message.
+        /// The message's number.
         message: u64,
         /// Nanoseconds since the run began.
         time_ns: u64,
     },
-    /// It will never arrive.
+    /// A message was dropped.
     Dropped {
-        /// Which message.
+        /// The message's number.
         message: u64,
         /// Nanoseconds since the run began.
         time_ns: u64,
@@ -61,14 +61,14 @@ pub enum Event<'a> {
     FaultBegan {
         /// Nanoseconds since the run began.
         time_ns: u64,
-        /// What it is called; the same name ends it.
+        /// The fault's name, which its end refers to.
         name: &'a str,
     },
-    /// It ends.
+    /// A fault ends.
     FaultEnded {
         /// Nanoseconds since the run began.
         time_ns: u64,
-        /// What it is called.
+        /// The fault's name.
         name: &'a str,
     },
 }
@@ -91,7 +91,7 @@ pub struct Messages {
     faults: Faults,
     /// The names of the network's active rules.
     rules: BTreeMap<u64, String>,
-    /// When the first operation could start: the history and all sentences count from then.
+    /// When the first operation could start. Times in the history and in findings count from here.
     origin_ns: Option<u64>,
     omitted: u64,
 }

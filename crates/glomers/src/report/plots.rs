@@ -1,8 +1,8 @@
-//! The three plots of a run: `latency-raw`, `latency-quantiles` and `rate`, each as `.svg` and, beside an
-//! operating system, as `.png`.
+//! The three plots of a run: `latency-raw`, `latency-quantiles` and `rate`. Each is written as `.svg` and, except in a
+//! web page, as `.png`.
 //!
-//! All three have the same frame: one panel for each function, one above the other, over one axis of time, with the
-//! faults above and through them. So a moment is on the same vertical line in all of them.
+//! All three have the same frame: one panel per function, stacked over one time axis, with the faults drawn above and
+//! through them. So a given time has the same x coordinate in every panel.
 
 mod frame;
 #[cfg_attr(not(unix), path = "plots/no_picture.rs")]
@@ -21,7 +21,7 @@ pub use raw::latency_raw;
 use super::{ReportError, svg::Svg, write_file};
 use crate::threads::both;
 
-/// The files of [`write_plots`], without their endings, in the order in which a page shows them.
+/// The file names of [`write_plots`], without extensions, in the order in which a page shows them.
 pub const PLOTS: [&str; 3] = ["latency-raw", "latency-quantiles", "rate"];
 
 /// Draws the three plots into a run's directory. The title says which run it is: `lin-kv, seed 42`.

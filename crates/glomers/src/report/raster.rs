@@ -1,6 +1,7 @@
 //! Turns a drawing into pixels, with the fonts embedded in the binary.
 //!
-//! Every part of a drawing, letters too, becomes polygons. How much a polygon covers of a pixel at its edge is computed exactly.
+//! Every part of a drawing, including letters, becomes polygons. The coverage of pixels at a polygon's edge is computed
+//! exactly.
 
 use std::{
     f64::consts::TAU,
@@ -21,10 +22,10 @@ pub const SCALE: f32 = 2.0;
 /// Inter, regular: a subset, under the SIL Open Font License in `assets/fonts`.
 const REGULAR: &[u8] = include_bytes!("../../assets/fonts/Inter-Regular.otf");
 
-/// Inter, semi-bold: likewise.
+/// Inter, semi-bold: a subset under the same licence.
 const SEMI_BOLD: &[u8] = include_bytes!("../../assets/fonts/Inter-SemiBold.otf");
 
-/// How many pixels a picture has at most: 300 MB.
+/// The most pixels in a picture, which then takes 300 MB.
 const MAX_PIXELS: f64 = 1e8;
 
 /// Why a drawing can't be rasterised. None of these happens to a drawing of a sensible size.
@@ -43,7 +44,8 @@ pub enum RasterError {
     Encode(#[from] io::Error),
 }
 
-/// The drawing as a PNG in light colours, [`SCALE`] times its size. Dashed lines are solid in it. Costs some milliseconds.
+/// The drawing as a PNG in light colours, [`SCALE`] times its size. Dashed lines are drawn solid. Takes a few
+/// milliseconds.
 pub fn png(drawing: &Svg) -> Result<Vec<u8>, RasterError> {
     let [width, height] = drawing.size.map(|side| (side * f64::from(SCALE)).round());
     if !(1.0..=MAX_PIXELS).contains(&(width * height)) {
@@ -65,7 +67,7 @@ struct Canvas {
 impl Canvas {
     fn draw(drawing: &Svg, width: usize, height: usize) -> Canvas {
         let mut canvas = Canvas { width, height, pixels: vec![[0xff; 3]; width * height] };
-        // The first part is the paper itself.
+        // The first part is the background.
         for part in &drawing.parts[1..] {
             match part {
                 Part::Path(path, style) => canvas.path(path, *style),
@@ -122,7 +124,7 @@ impl Canvas {
         self.fill(&rings, ink, opacity);
     }
 
-    /// Paints what is inside the polygons, by the non-zero rule.
+    /// Fills the polygons, by the non-zero winding rule.
     fn fill(&mut self, rings: &[Ring], ink: Ink, opacity: f64) {
         let mut changes = Vec::new();
         for ring in rings {
@@ -147,8 +149,8 @@ impl Canvas {
         }
     }
 
-    /// Adds by how much a side of a polygon changes the covered part of the pixels from some pixel on. To its right it covers, or uncovers,
-    /// as much of a row's height as it passes through.
+    /// Records how one side of a polygon changes the coverage, as pairs of a pixel and a change that applies from that
+    /// pixel on. In each row, the side covers or uncovers the area to its right, by the height that it spans there.
     fn add_side(&self, from: Point, to: Point, changes: &mut Vec<(usize, f64)>) {
         let [from, to] = [from, to].map(|point| point.map(|value| value * f64::from(SCALE)));
         if from[1] == to[1] {
@@ -174,11 +176,11 @@ impl Canvas {
         }
     }
 
-    /// The file, compressed for speed: a run waits for this.
+    /// Encodes the PNG with fast compression, since a run waits for this.
     fn encode(&self) -> io::Result<Vec<u8>> {
         let mut rows = ZlibEncoder::new(Vec::new(), Compression::fast());
         for row in self.pixels.chunks_exact(self.width) {
-            // Each row names its filter first: none.
+            // Each row begins with its filter type: 0, no filter.
             rows.write_all(&[0])?;
             rows.write_all(row.as_flattened())?;
         }
@@ -223,7 +225,7 @@ fn rings(path: &Path) -> Vec<Ring> {
     rings
 }
 
-/// A circle that is small enough for few corners.
+/// A circle as a polygon. Few corners are enough, since the circles are small.
 fn circle([x, y]: Point, radius: f64) -> Ring {
     let angles = (0..=16).map(|corner| f64::from(corner) * TAU / 16.0);
     angles.map(|angle| [x - radius * angle.cos(), y + radius * angle.sin()]).collect()
@@ -290,10 +292,10 @@ impl OutlineBuilder for Pen {
     fn close(&mut self) {}
 }
 
-/// Where the corners of a curve are: at the size of a label four straight lines look round.
+/// Where a curve is sampled. At the size of a label, four straight segments look round.
 const CURVE: [f64; 4] = [0.25, 0.5, 0.75, 1.0];
 
-/// The point at some part of the way from one to another.
+/// Interpolates linearly between two points.
 fn mix(from: Point, to: Point, part: f64) -> Point {
     [from[0] + (to[0] - from[0]) * part, from[1] + (to[1] - from[1]) * part]
 }
@@ -347,7 +349,7 @@ mod tests {
         let mut rows = Vec::new();
         ZlibDecoder::new(&file[41..]).read_to_end(&mut rows).expect("compressed rows");
         assert_eq!(rows, [vec![0], [0xc8, 0x1d, 0x5f].repeat(20)].concat().repeat(10));
-        // The last chunk and its check are the same in every PNG.
+        // The last chunk and its checksum are the same in every PNG.
         assert!(file.ends_with(b"\0\0\0\0IEND\xae\x42\x60\x82"));
     }
 

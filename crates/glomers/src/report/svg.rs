@@ -33,7 +33,7 @@ pub struct Svg {
 #[derive(Debug)]
 pub(super) enum Part {
     Path(Path, Style),
-    /// Texts one after the other. The first decides how the whole line is anchored and turned.
+    /// Several texts on one line. The first sets the anchor and the rotation of the whole line.
     Text(Point, Vec<(String, Text)>),
     /// The parts up to the next `TipEnd` have this tooltip.
     Tip(String),
@@ -67,12 +67,12 @@ impl Style {
         Style { ink, width: Some(width), opacity: 1.0, dashes: None }
     }
 
-    /// The same with an opacity: 0 is invisible, 1 is solid.
+    /// Sets the opacity: 0 is invisible, 1 is solid.
     pub const fn opacity(self, opacity: f64) -> Style {
         Style { opacity, ..self }
     }
 
-    /// The same, the outline broken into dashes of `on` pixels, `off` pixels apart.
+    /// Breaks the outline into dashes of `on` pixels, `off` pixels apart.
     pub const fn dashed(self, on: f64, off: f64) -> Style {
         Style { dashes: Some((on, off)), ..self }
     }
@@ -106,22 +106,22 @@ impl Text {
         Text { ink, size, anchor: Anchor::Start, bold: false, halo: false, turn_degrees: 0.0 }
     }
 
-    /// The same, anchored elsewhere.
+    /// Sets the anchor.
     pub const fn anchor(self, anchor: Anchor) -> Text {
         Text { anchor, ..self }
     }
 
-    /// The same, heavier.
+    /// Makes the text bold.
     pub const fn bold(self) -> Text {
         Text { bold: true, ..self }
     }
 
-    /// The same, with an outline in the colour of the paper, so that lines below do not cross the letters.
+    /// Adds an outline in the background colour, so that lines below do not cross the letters.
     pub const fn halo(self) -> Text {
         Text { halo: true, ..self }
     }
 
-    /// The same, turned clockwise around its point.
+    /// Rotates the text clockwise around its point.
     pub const fn turned(self, turn_degrees: f64) -> Text {
         Text { turn_degrees, ..self }
     }
@@ -170,7 +170,7 @@ impl Svg {
         self.path(&Path { steps: vec![Step::Dot(centre, radius)] }, style);
     }
 
-    /// A path; nothing is drawn of an empty one.
+    /// A path. An empty one is ignored.
     pub fn path(&mut self, path: &Path, style: Style) {
         if !path.is_empty() {
             self.parts.push(Part::Path(path.clone(), style));
@@ -232,7 +232,8 @@ impl Part {
     }
 }
 
-/// The part as an element of the file. Each colour is in it twice: as an attribute, and as the class by which a dark page overrides it.
+/// The part as an SVG element. Each colour appears twice: as an attribute, and as the class by which a dark page
+/// overrides it.
 impl Display for Part {
     fn fmt(&self, file: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

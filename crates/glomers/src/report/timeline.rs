@@ -1,4 +1,4 @@
-//! `timeline.html`: who did what when, a column for each process, time in proportion.
+//! `timeline.html`: the operations on a linear time axis, with a column for each process.
 //!
 //! The page needs no other file and no script. Each bar has the indices of its two entries in the history as anchors,
 //! `#i12`, by which findings point at operations.
@@ -21,7 +21,7 @@ use super::{
     write_file,
 };
 
-/// How many operations are drawn; the rest are counted.
+/// The most operations that are drawn. The rest are counted.
 pub const MAX_OPERATIONS: usize = 10_000;
 
 /// How many characters of a value or an error are shown.
@@ -86,7 +86,7 @@ impl Timeline {
         if operation.process == Process::Nemesis {
             self.faults.observe(&operation.f, operation.time_ns);
         }
-        // Both entries of the nemesis' operations are `info`: the first begins what the second ends.
+        // Both entries of a nemesis operation are `info`: the first begins it and the second ends it.
         let open = self.open.remove(&operation.process);
         let begins = operation.is_invoke() || (operation.process == Process::Nemesis && open.is_none());
         match open {

@@ -1,6 +1,6 @@
 //! The messages and operations of a journal as columns, in bounded memory.
 //!
-//! `layout` writes them, and `nearest` chooses those for which there is room.
+//! `layout` encodes them, and `nearest` chooses those that fit.
 
 mod layout;
 pub(crate) mod nearest;
@@ -18,13 +18,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::{report::escape::shortened, run_directory::journal::Journal};
 
-/// How many messages a page gets. The rest are counted.
+/// The most messages in a page. The rest are counted.
 pub(crate) const MAX_MESSAGES: usize = 2_000_000;
-/// How many operations a page gets. The rest are counted.
+/// The most operations in a page. The rest are counted.
 const MAX_OPERATIONS: usize = 500_000;
-/// How many other events a page gets. The rest are counted.
+/// The most other events in a page. The rest are counted.
 const MAX_EVENTS: usize = 20_000;
-/// How many different names of one kind are told apart: nodes choose the types and receivers of their messages. Any others share the last.
+/// The most distinct names of one kind, since nodes choose the types and receivers of their messages. Any further names
+/// share the last entry.
 const MAX_NAMES: usize = 4096;
 /// How many characters of a name or a sentence are sent.
 const MAX_NAME: usize = 80;
@@ -32,10 +33,10 @@ const MAX_SENTENCE: usize = 300;
 
 /// The fate of a message that has not ended.
 const IN_FLIGHT: u8 = 0;
-/// The fate of one that arrived. Higher numbers are reasons for a drop, from [`Head::reasons`].
+/// The fate of a delivered message. Higher numbers are reasons for a drop, from [`Head::reasons`].
 const DELIVERED: u8 = 1;
 const FIRST_REASON: u8 = 2;
-/// An order that has not come.
+/// The order or index of an end that has not happened.
 const NEVER: u32 = u32::MAX;
 
 /// A journal's content for the page, in the journal's time.
@@ -54,7 +55,8 @@ pub(crate) struct Columns {
     events: Vec<Event>,
     omitted: Omitted,
     end_ns: u64,
-    /// When the first operation could start, in the journal's time: the history and all sentences count from then.
+    /// When the first operation could start, in the journal's time. Times in the history and in findings count from
+    /// here.
     origin_ns: Option<u64>,
     trouble: Option<String>,
     kept: Vec<(u64, u64)>,
@@ -86,7 +88,7 @@ struct Bar {
     outcome: u8,
 }
 
-/// What happened to a host or to the network.
+/// An event of a host or of the network.
 #[derive(Debug, Serialize)]
 struct Event {
     #[serde(skip)]
@@ -101,7 +103,7 @@ struct Event {
     text: Option<String>,
 }
 
-/// What is not in the columns, because they are bounded.
+/// Counts of the items that exceeded the limits.
 #[derive(Debug, Default, Serialize)]
 struct Omitted {
     messages: u64,
@@ -142,7 +144,7 @@ struct Typed<'a> {
 }
 
 impl Columns {
-    /// Reads a journal. One that ends early or is damaged is read up to there, and the page says so.
+    /// Reads a journal. A truncated or damaged one is read up to that point, and the page says so.
     pub(crate) fn read(journal: &Journal) -> Self {
         let mut columns = Self::default();
         let ((), damage) =
@@ -150,7 +152,7 @@ impl Columns {
         if let Some(damage) = damage {
             columns.trouble = Some(damage.cause.to_string());
         }
-        // A copy is found when it arrives; among the rows it stands where it was sent.
+        // A duplicate is discovered when it arrives, but its row belongs where it was sent.
         columns.messages.sort_by_key(|message| message.sent_order);
         columns
     }
@@ -198,7 +200,7 @@ impl Columns {
             Entry::HostAdded { host, role } => {
                 let number = self.hosts.number(host.as_str(), MAX_NAMES);
                 self.roles.insert(number, role_name(*role));
-                // Every operation may have a client of its own: these are no events that a person looks for.
+                // Every operation may have its own client, so adding one is not worth showing.
                 if *role == HostRole::Client {
                     return;
                 }
@@ -251,7 +253,7 @@ impl Columns {
     fn ended(&mut self, number: u64, fate: u8, time_ns: u64, order: u32) {
         let Some(&row) = self.rows.get(&number) else { return };
         let message = self.messages[row];
-        // A drop after the delivery takes the delivery back; another delivery is that of a copy.
+        // A drop after the delivery revokes the delivery. A second delivery is that of a duplicate.
         let is_copy = message.fate != IN_FLIGHT && !(message.fate == DELIVERED && fate != DELIVERED);
         let ended = Message { fate, end_ns: time_ns, end_order: order, ..message };
         if !is_copy {

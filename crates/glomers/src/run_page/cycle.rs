@@ -1,4 +1,5 @@
-//! An anomaly of transactions as a picture: the transactions below each other, and an arrow for each reason why one came before the next.
+//! An anomaly of transactions as a picture: the transactions in a column, with an arrow for the dependency between each
+//! and the next.
 //!
 //! Arrows begin and end at the step of the transaction that they are about. The last one leads back to the top: that is the contradiction.
 
@@ -9,13 +10,13 @@ use glomers_check::{Finding, Value};
 
 use crate::report::escape::shortened;
 
-/// How many transactions a picture has at most. Of a longer cycle the sentence has to do.
+/// The most transactions in a picture. A longer cycle is only described in text.
 const MAX_TRANSACTIONS: usize = 8;
-/// How many steps of a transaction are shown; those that the cycle is about always are.
+/// The most steps shown of a transaction. Steps that are part of the cycle are always shown.
 const MAX_STEPS: usize = 8;
-/// How many characters a line has.
+/// The maximum length of a line, in characters.
 const LINE_CHARS: usize = 44;
-/// How many characters of a value an arrow's label has.
+/// The maximum length of a value in an arrow's label, in characters.
 const VALUE_CHARS: usize = 12;
 
 const LEFT: u32 = 34;
@@ -32,7 +33,7 @@ pub(super) struct Cycle {
     height: u32,
     transactions: Vec<Transaction>,
     arrows: Vec<Arrow>,
-    /// What they have in common, where there are no arrows: text and height.
+    /// In a picture without arrows, what the transactions have in common: text and y coordinate.
     notes: Vec<(String, u32)>,
 }
 
@@ -51,15 +52,15 @@ struct Row {
     text: String,
     /// The middle of the line.
     y: u32,
-    /// Which step of the transaction it is; none for `…`.
+    /// Which step of the transaction it is; `None` for `…`.
     step: Option<usize>,
     is_meant: bool,
 }
 
-/// Why a transaction came before another.
+/// A dependency between two transactions.
 #[derive(Debug)]
 struct Arrow {
-    /// `ww`, `wr`, `rw`, or `rt` for the order in time.
+    /// `ww`, `wr`, `rw`, or `rt` for real-time order.
     kind: &'static str,
     path: String,
     /// Its tip.
@@ -71,7 +72,7 @@ struct Arrow {
 }
 
 impl Cycle {
-    /// The picture of what a finding names, from the anomalies in the results of a run. None if it is no cycle and no lost update.
+    /// The picture for a finding, from the anomalies in a run's results. `None` unless it is a cycle or a lost update.
     pub(super) fn of(finding: &Finding, results: &Value) -> Option<Self> {
         let wanted: BTreeSet<u64> = finding.operations.iter().copied().collect();
         let anomalies = results.get("workload")?.get("anomalies")?.as_map()?;
@@ -175,7 +176,7 @@ impl Transaction {
         self.top + self.height
     }
 
-    /// Where an arrow about a step begins or ends; without one, at the title.
+    /// The y coordinate at which an arrow for `step` begins or ends. Without a step, that of the title.
     fn height_of(&self, step: Option<usize>) -> u32 {
         let row = self.rows.iter().find(|row| step.is_some() && row.step == step);
         row.map_or(self.top + HEADER / 2, |row| row.y)
@@ -190,7 +191,7 @@ impl Arrow {
         let is_last = next == 0;
         let above = if is_last { &transactions[place - 1] } else { &transactions[place] };
         let (kind, label) = reason(step, place + 1, next + 1);
-        // The way back is as wide as there is room beside the boxes.
+        // The arrow back to the top uses all the room beside the boxes.
         let (edge, bow) = if is_last { (LEFT + WIDTH, LEFT + WIDTH + 30) } else { (LEFT, LEFT - 30) };
         let (tip, back) = if is_last { (edge + 6, 8) } else { (edge - 6, -8) };
         Self {
@@ -204,7 +205,7 @@ impl Arrow {
     }
 }
 
-/// The kind of a step, and in words why one transaction came before the next.
+/// The kind of a dependency, and a label that says why one transaction came before the next.
 fn reason(step: &Value, one: usize, next: usize) -> (&'static str, String) {
     let part = |name: &str| step.get(name).map(short).unwrap_or_default();
     let (key, value, later) = (part("key"), part("value"), part("value'"));
@@ -236,7 +237,7 @@ fn short(value: &Value) -> String {
     shortened(&value.to_string(), VALUE_CHARS)
 }
 
-/// `append 16 to key 7`, `read key 15: [5 6 7]`. Of a long list the end is shown, where what is new stands.
+/// `append 16 to key 7`, `read key 15: [5 6 7]`. A long list is cut to its end, which has the newest elements.
 fn step_text(step: &Value) -> String {
     let text = match step.as_sequence() {
         Some([kind, key, value]) => match kind.as_keyword().or_else(|| kind.as_str()) {

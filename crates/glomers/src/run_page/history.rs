@@ -6,16 +6,16 @@ use serde_json::json;
 
 use crate::report::escape::shortened;
 
-/// How many characters of a value a line has.
+/// The maximum length of a value as text, in characters.
 const MAX_VALUE: usize = 400;
-/// How many bytes a value has that is written as JSON. Longer ones are left out.
+/// The maximum size of a value as JSON, in bytes. Longer ones are left out.
 const MAX_JSON: usize = 200_000;
 
 /// How values are written.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Values {
-    /// As text for people, shortened.
+    /// As human-readable text, shortened.
     #[default]
     Text,
     /// As JSON.
@@ -38,7 +38,7 @@ pub(crate) fn history_line(operation: &Operation, values: Values) -> String {
     };
     let (index, time_ns, kind) = (operation.index, operation.time_ns, operation.kind.name());
     let mut line = format!("[{index},{time_ns},{process},\"{kind}\",{function}");
-    // A value that is too long is left out with what would come after it.
+    // A value that is too long is left out, and so is the error after it.
     if let Some(value) = value {
         line.push_str(&format!(",{value},{error}"));
     }

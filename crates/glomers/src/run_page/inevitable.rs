@@ -1,4 +1,4 @@
-//! From which moment on the failure of a shrunk run could not be avoided, as the run page shows it.
+//! The part of the run page that shows when the failure of a shrunk run became inevitable.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use glomers_workbench::inevitable::{Inevitability, Point};
 
 use crate::run_directory::{files, reading};
 
-/// The file may come from anywhere; ours is far smaller.
+/// The file is untrusted. Those that we write are far smaller.
 const MAX_BYTES: u64 = 1 << 20;
 /// How many lines the page shows.
 const MAX_LINES: usize = 200;
@@ -14,7 +14,7 @@ const MAX_LINES: usize = 200;
 /// The share of runs that fail after each moment, and the faults between the moments.
 pub(super) struct InevitabilityShown {
     pub(super) sentence: String,
-    /// How many runs tried each moment.
+    /// The number of runs for each moment.
     pub(super) tries: u64,
     pub(super) moments: Vec<MomentShown>,
 }
@@ -24,15 +24,15 @@ pub(super) struct MomentShown {
     pub(super) time: String,
     /// Where the moment is in the drawing.
     pub(super) place: Option<String>,
-    /// How many runs failed; none for a fault.
+    /// How many runs failed; `None` for a fault.
     pub(super) failed: Option<u64>,
     pub(super) event: String,
     pub(super) is_turning: bool,
 }
 
 impl InevitabilityShown {
-    /// What `glomers shrink` has found out about the run in a directory. `nodes`: those of the run; without a journal there is no drawing to link
-    /// to, and this is none.
+    /// Reads the result of `glomers shrink` from a run directory. `nodes` are the run's nodes, or `None` if there is no
+    /// journal and so no drawing to link to.
     pub(super) fn read(directory: &Path, nodes: Option<&[String]>) -> Option<Self> {
         let text = reading::read_text(&directory.join(files::INEVITABLE), MAX_BYTES).ok()?;
         let found: Inevitability = serde_json::from_str(&text).ok()?;
@@ -52,7 +52,7 @@ impl InevitabilityShown {
         let faults =
             found.faults().iter().map(|fault| (fault.time_ns, moment(fault.time_ns, None, &fault.statement)));
         let mut points = found.points().iter().map(|point| (point.time_ns, tried(point)));
-        // The beginning comes first, and a fault before the moment that it makes.
+        // The beginning comes first, and a fault comes before a moment with the same time.
         let mut moments: Vec<(u64, MomentShown)> =
             points.next().into_iter().chain(faults).chain(points).collect();
         moments.sort_by_key(|(time_ns, _)| *time_ns);

@@ -8,13 +8,14 @@ use super::address::encoded;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Shown {
     pub(super) text: String,
-    /// The place that it names, as the page's address has it: `#op9`.
+    /// The URL fragment of the place that it names: `#op9`.
     pub(super) place: Option<String>,
-    /// Whether it is a value, a message, or stood between backticks.
+    /// Whether it is a value, a message, or was between backticks.
     pub(super) is_code: bool,
 }
 
-/// A sentence in pieces. `nodes`: those of the run. Without a journal there is no drawing to link to, and this is none.
+/// Splits a sentence into pieces with links. `nodes` are the run's nodes, or `None` if there is no journal and so no
+/// drawing to link to.
 pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Shown> {
     let place = |piece: &Piece| match piece {
         Piece::Operation { operation, .. } => Some(format!("#op{operation}")),
@@ -25,7 +26,7 @@ pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Shown> {
     let mut shown = Vec::new();
     for piece in text.pieces() {
         match piece {
-            // Several lines quote what a program wrote, whose backticks are its own.
+            // Multi-line text quotes a program's output, whose backticks are not markup.
             Piece::Text(words) if !words.contains('\n') => add_words(words, &mut shown),
             _ => shown.push(Shown {
                 text: piece.as_str().to_owned(),
@@ -37,7 +38,7 @@ pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Shown> {
     shown
 }
 
-/// Adds plain words. What stands between two backticks is code.
+/// Adds plain words. Text between two backticks is code.
 fn add_words(mut words: &str, shown: &mut Vec<Shown>) {
     let mut add = |text: &str, is_code| {
         if !text.is_empty() {

@@ -1,7 +1,7 @@
 //! The page of a run as one file that needs no server: `report.html`.
 //!
 //! - `bundle` makes one script of the page's modules.
-//! - `sections` chooses the data for which there is room.
+//! - `sections` chooses the data that fits.
 
 mod bundle;
 mod sections;
@@ -15,14 +15,14 @@ use sha2::{Digest, Sha256};
 
 use super::{Inlined, RunPage, style_sheet};
 
-/// How large the file is at most, in bytes, as long as the findings themselves are not larger.
+/// The maximum size of the file in bytes, unless the findings alone are larger.
 const MAX_BYTES: usize = 2 << 20;
-/// How much room the data has at least, in bytes.
+/// The minimum room for the data, in bytes.
 const MIN_ROOM: usize = 256 << 10;
-/// For what is known only when the data has been chosen: the names of pictures, and the sentence about what is left out.
+/// Room reserved for text that depends on the chosen data: the names of pictures, and the sentence about omissions.
 const SPARE: usize = 16 << 10;
 
-/// Why there is no such page.
+/// Why the page can't be made.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReportError {
     /// The run can't be read.
@@ -42,7 +42,7 @@ pub(crate) fn page(directory: &Path) -> Result<String, ReportError> {
     let page = RunPage::read(&relative, directory);
     let (style, script) = (style_sheet()?, bundle::script());
     let hash = |text: &str| BASE64_STANDARD.encode(Sha256::digest(text));
-    // The browser itself sees to it that nothing else runs and that nothing is loaded from anywhere.
+    // This makes the browser enforce that no other script runs and that nothing is loaded.
     let policy = format!(
         "default-src 'none'; script-src 'sha256-{}'; style-src 'sha256-{}'; img-src blob:; form-action 'none'; base-uri 'none'; require-trusted-types-for 'script'",
         hash(&script),

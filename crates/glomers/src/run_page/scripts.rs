@@ -1,4 +1,4 @@
-//! The scripts of the page, which the binary holds.
+//! The scripts of the page, embedded in the binary.
 
 macro_rules! modules {
     ($($name:literal),* $(,)?) => {

@@ -6,9 +6,9 @@ use glomers_workbench::trail::{Step, Trail};
 use super::links::{Shown, linked};
 use crate::report::{axis::grouped, escape::shortened};
 
-/// Results may come from anywhere; a trail of ours is far shorter.
+/// Results are untrusted. The trails that we write are far shorter.
 const MAX_LINES: usize = 200;
-/// How many hosts have a lane of their own. The steps name all.
+/// The most hosts that get a lane. The text of the steps names all hosts.
 const MAX_LANES: usize = 9;
 /// How far lanes are apart, in pixels.
 const LANE: usize = 38;
@@ -31,7 +31,7 @@ pub(super) struct StepShown {
     pub(super) message: Option<u64>,
     pub(super) text: Vec<Shown>,
     pub(super) arrows: Vec<Arrow>,
-    /// Where something happens to a host, without a message.
+    /// The position of an event on a host that has no message.
     pub(super) spot: Option<usize>,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Arrow {
 }
 
 impl TrailShown {
-    /// `nodes`: those of the run. Without a journal there is no drawing to link to, and this is none.
+    /// `nodes` are the run's nodes, or `None` if there is no journal and so no drawing to link to.
     pub(super) fn new(trail: &Trail, nodes: Option<&[String]>) -> Self {
         let steps = &trail.steps[..trail.steps.len().min(MAX_LINES)];
         let hosts = lanes(steps);
@@ -100,7 +100,7 @@ impl StepShown {
 }
 
 impl Arrow {
-    /// One that is lost ends before its receiver, with a cross.
+    /// The arrow of a lost message ends before its receiver, with a cross.
     fn new(from: usize, to: usize, is_lost: bool) -> Self {
         let (tip, back) = if from < to { (to - 1, -7) } else { (to + 1, 7) };
         let cross = if from < to { to - LANE / 3 } else { to + LANE / 3 };

@@ -1,4 +1,4 @@
-//! Lines, arrows and words.
+//! Draws the diagram's lines, arrows and labels.
 
 use super::{
     Mark, Message, Messages, What,
@@ -16,7 +16,7 @@ const TOP: f64 = 78.0;
 const BOTTOM: f64 = 40.0;
 /// The mean width of a character of a label, in pixels.
 const CHARACTER: f64 = 5.0;
-/// The least distance of two times, in pixels.
+/// The minimum distance between two time labels, in pixels.
 const TIME_GAP: f64 = 26.0;
 
 pub(super) fn draw(messages: &Messages, title: &str) -> Svg {
@@ -167,7 +167,7 @@ impl Sheet<'_> {
         });
     }
 
-    /// A message that was on its way when the journal, or the drawing, ended.
+    /// A message that was in flight when the journal, or the drawing, ended.
     fn draw_unfinished(&mut self, message: &Message, start: usize) {
         let [from, to] = self.ends(message, start, start);
         let to = [from[0] + (to[0] - from[0]).clamp(-30.0, 30.0), from[1] + 6.0];
@@ -177,7 +177,7 @@ impl Sheet<'_> {
         self.svg.with_tip(&tip, |svg| svg.line(from, to, style));
     }
 
-    /// The time of an event as the history has it.
+    /// The time of an event, on the history's clock.
     fn time_of(&self, mark: usize) -> String {
         time_label(self.messages.marks[mark].time_ns, self.messages.origin_ns.unwrap_or(0))
     }
@@ -192,7 +192,7 @@ impl Sheet<'_> {
         GUTTER + self.pitch * (column as f64 + 0.5)
     }
 
-    /// The index of the first event at or after a time.
+    /// The y coordinate just above the first event at or after a time.
     fn height_at(&self, time_ns: u64) -> f64 {
         let index = self.messages.marks.partition_point(|mark| mark.time_ns < time_ns);
         self.layout.heights.get(index).map_or(self.height - BOTTOM / 2.0, |height| TOP + height - 6.0)
@@ -207,7 +207,7 @@ fn ink(message: &Message) -> Ink {
     if client { Ink::Client } else { Ink::Server }
 }
 
-/// A time as the history has it. What nodes were sent before the first operation has a negative one.
+/// A time on the history's clock. Messages before the first operation have negative times.
 fn time_label(time_ns: u64, origin_ns: u64) -> String {
     let sign = if time_ns < origin_ns { "−" } else { "" };
     let distance_ns = time_ns.abs_diff(origin_ns);
@@ -218,7 +218,7 @@ fn time_label(time_ns: u64, origin_ns: u64) -> String {
     }
 }
 
-/// An arrow; from a host to itself it is a bow at its right side.
+/// An arrow. From a host to itself, it is a loop on the right side.
 fn draw_arrow(svg: &mut Svg, from: Point, to: Point, ink: Ink) {
     let mut line = Path::new();
     line.move_to(from);
@@ -263,6 +263,7 @@ fn draw_label(svg: &mut Svg, from: Point, to: Point, label: &str, ink: Ink) {
     // The text reads from left to right, whichever way the arrow points.
     let turn_degrees = if width > 0.0 { height.atan2(width) } else { (-height).atan2(-width) }.to_degrees();
     let text = Text::new(ink, 9.5).anchor(Anchor::Middle).halo().turned(turn_degrees);
-    // Nearer to the start than to the end: there the arrows of a burst to many hosts no longer overlap, and cross few others.
+    // Place it nearer the start than the end. There the arrows of a burst to many hosts no longer overlap, and they
+    // cross few others.
     svg.text([from[0] + 0.42 * width, from[1] + 0.42 * height - 3.5], &shortened(label, fits), text);
 }

@@ -1,4 +1,4 @@
-//! From the world's journal to the events of the diagram.
+//! Converts the world's journal into events of the diagram.
 
 use glomers_workbench::run::operation_record;
 use glomers_world::{
@@ -9,8 +9,8 @@ use glomers_world::{
 use super::{Event, Messages};
 
 impl Messages {
-    /// Adds the next record of a run's journal: messages and their fates, rules of the network, nodes that are down or paused.
-    /// The first operation says from when on times are counted. Other records are ignored.
+    /// Adds the next record of a run's journal: messages and their fates, network rules, and nodes that are down or
+    /// paused. The first operation sets the origin of times. Other records are ignored.
     pub fn observe_record(&mut self, record: &Record) {
         let time_ns = record.time.as_ns();
         match &record.entry {

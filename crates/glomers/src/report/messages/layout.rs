@@ -4,7 +4,7 @@ use std::{cmp::Ordering, collections::BTreeMap};
 
 use super::{Mark, Message};
 
-/// The least distance of the rows of two events, in pixels.
+/// The minimum distance between the rows of two events, in pixels.
 const ROW: f64 = 13.0;
 
 /// The additional height of a row for each factor of ten of a pause above 0.1 ms, in pixels.
@@ -30,7 +30,7 @@ pub(super) struct Host {
     pub(super) last: usize,
 }
 
-/// What a host is, by its name; columns are in this order.
+/// A host's role, derived from its name. Columns are in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
     Client,

@@ -1,4 +1,4 @@
-//! The diagram as its readers get it.
+//! Tests of the finished diagram.
 
 use glomers_check::{Operation, OperationKind, Process, Value};
 use glomers_node::{NodeId, Time};

@@ -39,8 +39,8 @@ pub(super) struct Panel<'a> {
 }
 
 impl<'a> Frame<'a> {
-    /// The paper with its title, the run's name, the axis of time and the faults; `right_margin` pixels are left for
-    /// labels beside the panels. Without data it holds one sentence and no panel.
+    /// Draws the title, the run's name, the time axis and the faults. Leaves `right_margin` pixels for labels beside
+    /// the panels. Without data, the plot has one sentence and no panel.
     pub(super) fn new(perf: &'a Perf, heading: &str, title: &str, right_margin: f64) -> Frame<'a> {
         let functions: Vec<&Function> =
             perf.functions().iter().filter(|function| completed(function) > 0).collect();
@@ -158,7 +158,7 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// The nearest place where a line of one pixel is sharp.
+/// The nearest coordinate at which a one-pixel line is sharp.
 fn between_pixels(place: f64) -> f64 {
     place.floor() + 0.5
 }
@@ -168,8 +168,8 @@ pub(super) fn completed(function: &Function) -> u64 {
     function.outcomes.iter().map(|(_, outcome)| outcome.total.count()).sum()
 }
 
-/// A round width for the windows of a plot, in nanoseconds: a multiple of the collector's windows, so wide that there
-/// are at most `windows` of them, each with about `operations` of the `total`.
+/// A round width for the windows of a plot, in nanoseconds. It is a multiple of the collector's windows, and wide
+/// enough that there are at most `windows` of them, each with about `operations` of the `total`.
 pub(super) fn window_ns(perf: &Perf, windows: u64, operations: u64, total: u64) -> u64 {
     let for_count = perf.end_ns() / windows;
     let for_data = (u128::from(perf.end_ns()) * u128::from(operations) / u128::from(total.max(1))) as u64;

@@ -1,5 +1,5 @@
-//! What stands in for `picture` in a web page, which shows the SVG: a picture would take longer than the run, and its letters a tenth of a
-//! megabyte.
+//! Replaces `picture` in a web page, which shows the SVG. A PNG would take longer than the run, and its font would add
+//! a tenth of a megabyte.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! A plot as a picture, for documents that take no SVG.
+//! A plot as a PNG, for documents that don't accept SVG.
 
 use std::path::Path;
 

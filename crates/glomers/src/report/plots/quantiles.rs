@@ -16,7 +16,7 @@ const QUANTILES: [f64; 4] = [0.5, 0.95, 0.99, 1.0];
 const INKS: [(Ink, &str); 4] =
     [(Ink::Median, "median"), (Ink::P95, "95 %"), (Ink::P99, "99 %"), (Ink::Max, "max")];
 
-/// The least distance of two labels' base lines, in pixels.
+/// The minimum distance between two labels' baselines, in pixels.
 const LABEL_GAP: f64 = 12.0;
 
 /// Draws the median, the 0.95 and 0.99 quantile and the maximum of the latencies in each window of time, over
@@ -95,7 +95,8 @@ fn draw_line(svg: &mut Svg, points: &[Option<Point>], ink: Ink) {
     svg.path(&dots, Style::fill(ink));
 }
 
-/// Names each line to the right of the panel, whose lower right corner is given, the labels pushed apart where the lines meet.
+/// Labels each line to the right of the panel, whose lower right corner is given. Labels that would overlap are pushed
+/// apart.
 fn draw_labels(svg: &mut Svg, mut ends: Vec<(Point, Ink, &str)>, [right, bottom]: Point) {
     ends.sort_by(|left, right| left.0[1].total_cmp(&right.0[1]));
     let mut heights: Vec<f64> = ends.iter().map(|end| end.0[1] + 3.5).collect();

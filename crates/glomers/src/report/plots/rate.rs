@@ -1,4 +1,4 @@
-//! `rate`: how many operations completed each second, and how.
+//! `rate`: completed operations per second, by outcome.
 
 use glomers_workbench::verdict::perf::{Function, Outcome, Perf};
 

@@ -1,4 +1,4 @@
-//! `latency-raw`: every operation as a dot: its invocation to the right, its latency upwards.
+//! `latency-raw`: every operation as a dot, with its invocation time as x and its latency as y.
 
 use glomers_workbench::verdict::perf::{Cell, LatencyGrid, Perf};
 use rustc_hash::FxHashMap;
@@ -13,13 +13,13 @@ use crate::report::{
 /// Up to this many dots of one colour are drawn separately; more are thinned to a grid.
 const FEW_DOTS: usize = 1500;
 
-/// If a factor of ten is higher than this, in pixels, there is room for lines between its ends.
+/// If a decade is taller than this many pixels, there is room for minor grid lines.
 pub(super) const FINE_DECADE: f64 = 48.0;
 
 /// The pitch, in pixels, of the grid that dots are thinned to.
 const PITCH: f64 = 1.5;
 
-/// Up to how many operations one dot of the thinned grid represents, and its opacity.
+/// The shades of the thinned grid: the most operations that a dot represents, and its opacity.
 const SHADES: [(u64, f64); 4] = [(1, 0.38), (3, 0.6), (9, 0.8), (u64::MAX, 1.0)];
 
 /// Draws the latency of every operation, coloured by outcome. Where dots would cover each other, their shade shows
@@ -43,7 +43,8 @@ pub fn latency_raw(perf: &Perf, title: &str) -> Svg {
     frame.svg
 }
 
-/// The latencies that a plot must reach, in milliseconds, rounded outwards: at least a factor of five.
+/// The range of latencies that a plot covers, in milliseconds. It is rounded outwards and spans at least a factor of
+/// five.
 pub(super) fn latency_range_ms(perf: &Perf) -> (f64, f64) {
     let outcomes = perf.functions().iter().flat_map(|function| function.outcomes.iter());
     let latencies_ms =
@@ -91,7 +92,7 @@ fn draw_dots(svg: &mut Svg, dots: Vec<(Point, u64)>, ink: Ink) {
     }
 }
 
-/// One dot in the middle of each square of the pitch that has any, in the order of their first appearance.
+/// One dot in the middle of each occupied grid square, in the order of first appearance.
 fn thinned(dots: Vec<(Point, u64)>) -> Vec<(Point, u64)> {
     let mut places: FxHashMap<[i32; 2], usize> = FxHashMap::default();
     let mut thinned: Vec<(Point, u64)> = Vec::new();

@@ -1,4 +1,4 @@
-//! The plots as their readers get them.
+//! Tests of the finished plots.
 
 use glomers_check::{Operation, OperationKind, Process};
 

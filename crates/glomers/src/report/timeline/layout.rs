@@ -16,9 +16,9 @@ const NAME: usize = 108;
 const GUTTER: usize = 84;
 /// The height of a line of text.
 const LINE: f64 = 15.0;
-/// The page is never taller than this, in pixels; browsers draw some millions, and nobody scrolls that far.
+/// The maximum height of the page, in pixels. Browsers can draw a few million, but that is too far to scroll.
 const TALLEST: f64 = 400_000.0;
-/// The distance of two times.
+/// The distance between two time labels.
 const TIME_GAP: f64 = 90.0;
 
 /// The page's geometry.
@@ -44,12 +44,12 @@ pub(super) struct Placed<'a> {
     pub(super) left: usize,
     pub(super) top: String,
     pub(super) height: String,
-    /// The words beside it; empty if the next bar leaves no room.
+    /// The text beside the bar; empty if the next bar leaves no room.
     pub(super) label: String,
     pub(super) details: Vec<(&'static str, String)>,
 }
 
-/// The time of a fault.
+/// The time span of a fault.
 pub(super) struct Band {
     pub(super) name: String,
     /// How far its name is from the edge. Each fault has its own place, because several may be active at once.
@@ -117,8 +117,8 @@ fn details(bar: &Bar) -> Vec<(&'static str, String)> {
     details
 }
 
-/// The column of each bar. A process whose operation ended in `info` never comes back, so the next new one takes its
-/// column: these are mostly the same client under a new number. The nemesis has the first column.
+/// The column of each bar. A process whose operation ended in `info` never comes back, so the next new process takes
+/// its column; it is usually the same client under a new number. The nemesis has the first column.
 fn assign(bars: &[Bar]) -> Vec<usize> {
     let mut column_of: BTreeMap<Process, usize> = BTreeMap::new();
     // For each column when it becomes free; `None` while its process may come back.
@@ -182,7 +182,7 @@ fn next_in_column(bars: &[Bar], columns: &[usize]) -> Vec<Option<usize>> {
     next
 }
 
-/// The scale at which half of the bars have room for their words before the next one begins.
+/// The scale at which half of the bars have room for their label before the next one begins.
 fn pixels_per_ns(bars: &[Bar], columns: &[usize], end_ns: u64) -> f64 {
     let next = next_in_column(bars, columns);
     let gaps = next.iter().zip(bars).filter_map(|(next, bar)| Some(bars[(*next)?].start_ns - bar.start_ns));

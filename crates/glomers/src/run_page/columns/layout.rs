@@ -1,4 +1,4 @@
-//! The bytes of the columns: as a server sends them, and in fewer for a page that is one file.
+//! Encodes the columns: in the format that the server sends, and in a compact one for the single-file page.
 
 use serde::Serialize;
 
@@ -20,7 +20,7 @@ struct Head<'a> {
     events: Vec<EventShown<'a>>,
     omitted: &'a Omitted,
     trouble: Option<&'a str>,
-    /// From when to when messages are there, in nanoseconds; empty where that is always.
+    /// The time ranges whose messages are included, in nanoseconds; empty if all are.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     kept: Vec<[i64; 2]>,
 }
@@ -39,7 +39,7 @@ struct EventShown<'a> {
 }
 
 impl Columns {
-    /// A time of the journal as the page has it.
+    /// Converts a time of the journal to the page's time.
     fn shown(&self, time_ns: u64) -> i64 {
         (time_ns as i64).wrapping_sub(self.origin_ns.unwrap_or_default() as i64)
     }
@@ -72,7 +72,7 @@ impl Columns {
         out
     }
 
-    /// What stands before the columns: the name of the format, a length, and the head as JSON.
+    /// The bytes before the columns: the name of the format, a length, and the head as JSON.
     fn head(&self) -> Vec<u8> {
         let role = |number| self.roles.get(&to_u16(number)).copied().unwrap_or("unknown");
         let hosts = self.hosts.names.iter().enumerate();
@@ -105,8 +105,8 @@ impl Columns {
         out
     }
 
-    /// The same in fewer bytes, about eight a message once they are deflated: each number is the difference to one that is known by then, as
-    /// many times seven bits as it needs. Numbers that may be negative have their sign in the lowest bit; where one may be missing, 0 says so.
+    /// A compact encoding, about eight bytes per message once deflated. Each number is a varint of the difference from
+    /// an earlier one. Signed numbers have their sign in the lowest bit. For optional numbers, 0 means missing.
     pub(crate) fn pack(&self) -> Vec<u8> {
         let mut out = self.head();
         let (messages, bars) = (&self.messages, &self.operations);
@@ -179,12 +179,12 @@ fn unsigned(out: &mut Vec<u8>, mut number: u64) {
     out.push(number as u8);
 }
 
-/// With the sign in the lowest bit.
+/// Writes a varint with the sign in the lowest bit (zigzag encoding).
 fn signed(out: &mut Vec<u8>, number: i64) {
     unsigned(out, ((number << 1) ^ (number >> 63)) as u64);
 }
 
-/// One more than that, or 0 for nothing.
+/// Like `signed`, but adds one, so that 0 means `None`.
 fn optional(out: &mut Vec<u8>, number: Option<i64>) {
     unsigned(out, number.map_or(0, |number| ((number << 1) ^ (number >> 63)) as u64 + 1));
 }

@@ -1,4 +1,5 @@
-//! Which messages and operations stay where there is no room for all: those nearest in time to what the verdict names.
+//! Chooses the messages and operations to keep if not all fit: those nearest in time to the ones that the verdict
+//! names.
 
 use rustc_hash::FxHashSet;
 
@@ -9,7 +10,7 @@ use super::Columns;
 pub(crate) struct Moments(Vec<u64>);
 
 impl Moments {
-    /// How far a time is from the nearest of them.
+    /// The distance from a time to the nearest moment.
     pub(crate) fn distance_ns(&self, time_ns: u64) -> u64 {
         let after = self.0.partition_point(|moment| *moment < time_ns);
         let near = self.0[after.saturating_sub(1)..].iter().take(2);
@@ -18,7 +19,8 @@ impl Moments {
 }
 
 impl Columns {
-    /// When messages, by their numbers, and operations, by an index of the history, were under way. Without any of them, the run's end.
+    /// The start and end times of these messages (by number) and operations (by history index). If there are none, the
+    /// end of the run.
     pub(crate) fn moments(&self, messages: &[u64], operations: &[u64]) -> Moments {
         let messages: FxHashSet<u64> = messages.iter().copied().collect();
         let operations: FxHashSet<u64> = operations.iter().copied().collect();
@@ -28,7 +30,7 @@ impl Columns {
         });
         let mut times: Vec<u64> = named.flat_map(|message| [message.sent_ns, message.end_ns]).collect();
         times.extend(bars.flat_map(|bar| [bar.start_ns, bar.end_ns]));
-        // What has not ended has no time of its end.
+        // A message or operation that has not ended has 0 as its end time.
         times.retain(|time_ns| *time_ns > 0);
         if times.is_empty() {
             times.push(self.end_ns);
@@ -43,7 +45,7 @@ impl Columns {
         [self.messages.len(), self.operations.len()]
     }
 
-    /// Those that a page can't have, because the journal has too many.
+    /// The number of messages that were omitted because the journal has too many.
     pub(crate) fn omitted_messages(&self) -> u64 {
         self.omitted.messages
     }
@@ -82,7 +84,7 @@ impl Columns {
     }
 }
 
-/// The distance up to which about `count` of these times are near.
+/// The distance from the moments within which about `count` of these times lie.
 pub(crate) fn limit(times_ns: impl Iterator<Item = u64>, count: usize, moments: &Moments) -> u64 {
     let mut distances: Vec<u64> = times_ns.map(|time_ns| moments.distance_ns(time_ns)).collect();
     match count {

@@ -1,7 +1,7 @@
 //! The modules of the run page as one script.
 //!
-//! Each module becomes a function that returns what it exports, in an order in which each comes after those that it imports. They keep to one
-//! form of `import` and `export`, a line each; a test says where one does not.
+//! Each module becomes a function that returns its exports, and is placed after the modules that it imports. Modules
+//! must use one form of `import` and `export`, each on a single line; a test checks this.
 
 use crate::run_page::scripts::MODULES;
 
@@ -22,7 +22,7 @@ fn add(name: &'static str, done: &mut Vec<&'static str>, script: &mut String) {
     if done.contains(&name) {
         return;
     }
-    // A circle ends here; then a name would be used before it is there, which the test would find.
+    // This ends an import cycle. A name would then be used before its definition, which the test would find.
     done.push(name);
     let (name, text) = module(name);
     let mut body = String::new();
@@ -50,7 +50,7 @@ fn add(name: &'static str, done: &mut Vec<&'static str>, script: &mut String) {
         .push_str(&format!("const {} = (() => {{\n{body}return {{ {exports} }};\n}})();\n", function(name)));
 }
 
-/// The module of a name, or the one in its place.
+/// The module with this name, or its replacement.
 fn module(name: &str) -> (&'static str, &'static str) {
     let name = if name == REPLACED.0 { REPLACED.1 } else { name };
     *MODULES.iter().find(|(module, _)| *module == name).expect("modules import each other only")
@@ -64,14 +64,14 @@ fn import(line: &str) -> Option<(&str, &'static str)> {
     Some((names, module(file.strip_suffix("\";")?).0))
 }
 
-/// The name that a declaration gives.
+/// The name that a declaration introduces.
 fn exported_name(declaration: &str) -> Option<&str> {
     let declaration = declaration.strip_prefix("async ").unwrap_or(declaration);
     let (_, rest) = declaration.split_once(' ')?;
     rest.split(|character: char| !character.is_alphanumeric() && character != '_').next()
 }
 
-/// The name of the function's result.
+/// The name of the constant that holds a module's exports.
 fn function(module: &str) -> String {
     format!("${}", module.trim_end_matches(".js"))
 }

@@ -1,5 +1,5 @@
-//! The parts of a run that a page holds itself: as much as there is room for, and of what there is too much, that which is nearest in time to
-//! what the verdict names.
+//! The data of a run that is embedded in its page. If not everything fits, the parts nearest in time to the verdict's
+//! operations and messages are kept.
 
 use std::{
     fs::File,
@@ -27,27 +27,27 @@ use crate::{
     store::summary::RunSummary,
 };
 
-/// How many bodies and how many entries of the history are tried at most, and about how many bytes of each.
+/// The most bodies, and the most history entries, that are considered, and the approximate limit in bytes for each.
 const MAX_LINES: usize = 60_000;
 const MAX_BYTES: usize = 48 << 20;
-/// How many characters of a body the page has.
+/// The maximum length of a body, in characters.
 const MAX_BODY: usize = 4000;
-/// How large results, a log's end and a picture are at most, in bytes, before they are deflated.
+/// The maximum sizes of the results, a log's tail and a picture, in bytes before they are deflated.
 const MAX_RESULTS: u64 = 8 << 20;
 const MAX_LOG: u64 = 256 << 10;
 const MAX_PICTURE: u64 = 1 << 20;
 
-/// What a page holds.
+/// The data that is embedded in a page.
 #[derive(Default)]
 pub(super) struct Sections {
-    /// The bytes that are left, once they are in base64.
+    /// The remaining room, in bytes of base64.
     room: usize,
     pub(super) parts: Vec<(&'static str, String)>,
     pub(super) pictures: Vec<String>,
     pub(super) left_out: Vec<String>,
 }
 
-/// Lines, each with its distance from what matters.
+/// Lines, each with its distance in time from the nearest important moment.
 #[derive(Default)]
 struct Lines {
     lines: Vec<(u64, String)>,
@@ -56,7 +56,7 @@ struct Lines {
 }
 
 impl Lines {
-    /// Takes a line if it is near enough. It is made only then.
+    /// Adds a line if it is near enough. `line` is only called in that case.
     fn add(&mut self, distance_ns: u64, limit_ns: u64, line: impl FnOnce() -> String) {
         self.total += 1;
         if distance_ns <= limit_ns && self.bytes < MAX_BYTES && self.lines.len() < 2 * MAX_LINES {
@@ -68,7 +68,7 @@ impl Lines {
 }
 
 impl Sections {
-    /// As much of a run as has room in so many bytes of base64.
+    /// Reads as much of a run as fits into `room` bytes of base64.
     pub(super) fn read(directory: &Path, page: &RunPage, room: usize) -> io::Result<Self> {
         let mut sections = Self { room, ..Self::default() };
         let summary = RunSummary::read(directory);
@@ -79,7 +79,7 @@ impl Sections {
         let findings = summary.headline.iter().chain(&summary.findings);
         let operations: Vec<u64> = findings.flat_map(|finding| &finding.operations).copied().collect();
         let moments = columns.moments(&messages, &operations);
-        // Where the journal is damaged, the columns say so.
+        // The columns already report any damage to the journal.
         let ([history, values, bodies], _) =
             journal.read(|journal| lines(journal.records(), &columns, &moments));
         sections.add_columns(&mut columns, &moments);
@@ -132,7 +132,7 @@ impl Sections {
         }
     }
 
-    /// Adds as many lines as a share of the room holds, the nearest of them, in their order.
+    /// Adds the nearest lines that fit into a share of the room, in their original order.
     fn add_lines(
         &mut self,
         name: &'static str,
@@ -166,13 +166,14 @@ impl Sections {
             count = (count as f64 * 0.9 * room as f64 / deflated.len() as f64) as usize;
         }
         self.note_of(what, shown, lines.total);
-        // A run without any has them all: without a section the page would say that they had no room.
+        // Add the section even if the run has no lines. Without it, the page would say that they did not fit.
         if shown > 0 || lines.total == 0 {
             self.add(name, &deflated);
         }
     }
 
-    /// The history with its values, which the views of the checkers are made of: all of it or nothing, as they would say what is not so.
+    /// Adds the history with full values, from which the checker views are built. It is all or nothing, since a partial
+    /// history would make the views wrong.
     fn add_values(&mut self, values: &Lines) {
         let text: String = values.lines.iter().map(|(_, line)| line.as_str()).collect();
         let deflated = deflate(text.as_bytes());
@@ -247,7 +248,7 @@ impl Sections {
     }
 }
 
-/// The history as text, the same with whole values, and the bodies, in one reading of the journal.
+/// The history as text, the history with full values, and the message bodies, in one pass over the journal.
 fn lines(records: impl Iterator<Item = Record>, columns: &Columns, moments: &Moments) -> [Lines; 3] {
     let [mut history, mut values, mut bodies] = <[Lines; 3]>::default();
     let body_limit_ns = limit(columns.sendings().map(|(_, time_ns)| time_ns), MAX_LINES, moments);
@@ -275,7 +276,7 @@ fn lines(records: impl Iterator<Item = Record>, columns: &Columns, moments: &Mom
     [history, values, bodies]
 }
 
-/// The end of a file from the beginning of a line, and how many bytes stand before it.
+/// The tail of a file from the beginning of a line, and the number of bytes before it.
 fn end_of(path: &Path, length: u64) -> io::Result<(String, u64)> {
     let mut file: File = reading::open_regular(path)?;
     let start = file.metadata()?.len().saturating_sub(length);
@@ -306,7 +307,7 @@ mod tests {
     fn what_has_no_room_is_left_out_and_counted_and_the_nearest_stays() {
         let mut lines = Lines::default();
         for number in 0_u64..5000 {
-            // They can hardly be deflated.
+            // These lines hardly compress.
             let text = format!("{:x}\n", number.wrapping_mul(0x9e37_79b9_7f4a_7c15));
             lines.add(number.abs_diff(2500), u64::MAX, || text);
         }
