@@ -31,23 +31,23 @@ use crate::system;
 pub mod files {
     /// What was run: the plan, the program, the command line, the version, and how it ended.
     pub const RUN: &str = "run.json";
-    /// Every message's fate and every operation, in one order.
+    /// The fate of every message and every operation, in a single order.
     pub const JOURNAL: &str = "run.journal";
     /// The results map, as Maelstrom writes it.
     pub const RESULTS_EDN: &str = "results.edn";
     /// The same map as JSON.
     pub const RESULTS_JSON: &str = "results.json";
-    /// The operations, one a line, as EDN.
+    /// The operations, one per line, as EDN.
     pub const HISTORY_EDN: &str = "history.edn";
-    /// The operations, one a line, as columns.
+    /// The operations, one per line, as columns.
     pub const HISTORY_TEXT: &str = "history.txt";
     /// The faults that were injected, as a script that repeats them.
     pub const FAULTS: &str = "faults.txt";
     /// The file that describes the workload, if there is one.
     pub const WORKLOAD: &str = "workload.toml";
-    /// From which moment on the failure of a shrunk run was inevitable.
+    /// When the failure of a shrunk run became inevitable.
     pub const INEVITABLE: &str = "inevitable.json";
-    /// What `glomers replay --node` leaves: the log of the node, or the lines that it is given.
+    /// The output of `glomers replay --node`: the node's log, or its input lines.
     pub const REPLAY: &str = "replay";
     /// The log of the workbench, as on the terminal.
     pub const LOG: &str = "jepsen.log";
@@ -77,7 +77,7 @@ impl StoreError {
     }
 }
 
-/// The directory of a run that is under way.
+/// The directory of a run in progress.
 #[derive(Debug, Clone)]
 pub struct RunDirectory {
     store: PathBuf,
@@ -114,7 +114,7 @@ impl RunDirectory {
         Ok(directory)
     }
 
-    /// Where it is, as an absolute path.
+    /// The absolute path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -147,7 +147,7 @@ impl RunDirectory {
         })
     }
 
-    /// Where a file is written until it is complete.
+    /// The temporary path at which a file is written until it is complete.
     pub(crate) fn unfinished(&self, name: &str) -> PathBuf {
         self.file(&format!("{name}.new"))
     }
@@ -155,7 +155,7 @@ impl RunDirectory {
     /// Lets `write` write a temporary file, and renames it: a reader finds the complete file or none.
     ///
     /// # Errors
-    /// What `write` says, and when the file can't be put in its place.
+    /// If `write` fails, or the file can't be renamed.
     pub fn replace<E: From<StoreError>>(
         &self,
         name: &str,
@@ -180,7 +180,7 @@ impl RunDirectory {
         self.link(&format!("{}/latest", self.workload))
     }
 
-    /// Replaces a link in one step, so that a reader never finds it missing.
+    /// Replaces a link atomically, so that a reader never finds it missing.
     fn link(&self, name: &str) -> Result<(), StoreError> {
         let link = self.store.join(name);
         let run = self.path.file_name().expect("a run directory has a name");
@@ -190,7 +190,7 @@ impl RunDirectory {
     }
 }
 
-/// Points a link at a target in one step, whether it exists or not.
+/// Creates or replaces a link atomically.
 pub(crate) fn replace_link(link: &Path, target: &Path) -> io::Result<()> {
     let mut beside = link.as_os_str().to_owned();
     beside.push(format!(".{}", system::process_id()));
@@ -199,20 +199,21 @@ pub(crate) fn replace_link(link: &Path, target: &Path) -> io::Result<()> {
     system::link(target, &beside).and_then(|()| fs::rename(&beside, link))
 }
 
-/// Whether the run in this directory is still going on: its workbench holds a lock on the log until it ends or is killed.
+/// Whether the run in this directory is still in progress. Its workbench holds a lock on the log until it ends or is
+/// killed.
 pub fn is_under_way(directory: &Path) -> bool {
     let Ok(log) = reading::open_regular(&directory.join(files::LOG)) else { return false };
     system::lock_shared(log).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
 }
 
-/// How the directory of a run is named after its start, in UTC: `20261122T082841.127Z`.
+/// The name of a run's directory, from its start time in UTC: `20261122T082841.127Z`.
 const NAME_FORMAT: &str = "%Y%m%dT%H%M%S.%3fZ";
 
 fn directory_name(started: Timestamp) -> String {
     strtime::format(NAME_FORMAT, &started.to_zoned(TimeZone::UTC)).expect("a fixed format of a valid time")
 }
 
-/// When the run in a directory of this name began. None if it is not the name of a run.
+/// Parses a run's start time from its directory name. `None` if it is not the name of a run.
 pub(crate) fn start_of(name: &str) -> Option<Timestamp> {
     let time = strtime::parse(NAME_FORMAT, name).ok()?.to_datetime().ok()?;
     time.to_zoned(TimeZone::UTC).ok().map(|zoned| zoned.timestamp())

@@ -1,17 +1,18 @@
 //! `glomers serve`: the runs of a store, as pages.
 //!
-//! Every request reads the run directories again, so a running or interrupted run is shown with what it has recorded. Only the index uses
-//! what was kept of runs that have ended. What nodes printed is untrusted: pages escape it and load
-//! nothing but their own style and scripts, files are never sent as anything a browser would run.
+//! Every request reads the run directories again, so a running or interrupted run is shown with what it has recorded.
+//! Only the index uses cached data, for runs that have ended. Node output is untrusted: pages escape it and load only
+//! their own style and scripts, and files are never sent with a type that a browser would run.
 //!
 //! In reading order:
 //!
-//! - `index` lists the runs, with `trends` of their figures; `pages` are a directory and a text file; `download` sends files and archives as they are.
+//! - `index` lists the runs, with `trends` of their figures; `pages` shows directories and text files; `download` sends
+//!   raw files and archives.
 //! - `compare` shows two runs side by side, and `delete` removes one.
-//! - `run` sends the page of a run, `script` its scripts, and `data` what they read: the journal as columns. The page itself is in
-//!   `run_page`.
+//! - `run` sends the page of a run, `script` its scripts, and `data` the journal as columns for those scripts. The page
+//!   itself is in `run_page`.
 //! - `site` is the playground, which has a server of its own.
-//! - `live` tells the page of a run that is going on when there is more.
+//! - `live` notifies the page of a running test when there is more data.
 
 mod compare;
 mod data;
@@ -55,7 +56,7 @@ pub enum ServeError {
     Store {
         /// The directory.
         path: std::path::PathBuf,
-        /// What the system answered.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// The address is in use, or does not belong to this machine.
@@ -63,7 +64,7 @@ pub enum ServeError {
     Listen {
         /// The address.
         address: SocketAddr,
-        /// What the system answered.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// The program was built without the playground.
@@ -95,11 +96,12 @@ pub fn serve(
     listen(router(store, allowed_hosts), address, ready)
 }
 
-/// Serves the playground, the workbench as a web page, until the process is interrupted. The rest is as with [`serve`].
+/// Serves the playground, the workbench as a web page, until the process is interrupted. The parameters are those of
+/// [`serve`].
 ///
 /// # Errors
 ///
-/// When there is no playground here, or the address cannot be listened on.
+/// If this program has no playground, or the address cannot be listened on.
 pub fn playground(
     address: SocketAddr,
     allowed_hosts: Vec<String>,
@@ -124,7 +126,7 @@ fn listen(router: Router, address: SocketAddr, ready: impl FnOnce(SocketAddr)) -
         };
         tokio::select! {
             biased;
-            // Requests under way are cut off: Ctrl-C must not wait for a download.
+            // Requests in progress are cut off: Ctrl-C must not wait for a download.
             () = interrupted => Ok(()),
             result = axum::serve(listener, router).into_future() => result.map_err(ServeError::Server),
         }
@@ -160,12 +162,12 @@ pub fn router(store: Store, allowed_hosts: Vec<String>) -> Router {
         .with_state(Arc::new(store))
 }
 
-/// The policy for pages and files in a browser: they may load our own style and pictures, and no scripts. Only the page of a run with a
-/// journal has another: [`SCRIPT_POLICY`].
+/// The default content security policy: a page may load our own style and pictures, and no scripts. The page of a run
+/// with a journal has [`SCRIPT_POLICY`] instead.
 const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// The policy of that page: it also loads our own scripts, which fetch from this server alone. A file of a run is no script for a browser, as
-/// none is sent with a type of one.
+/// The policy of a run's page: it may also load our own scripts, which fetch only from this server. A run's files can't
+/// be loaded as scripts, since none is sent with a script's content type.
 const SCRIPT_POLICY: &str = "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'self'; img-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
 /// Refuses requests with a foreign host name.
@@ -207,9 +209,9 @@ enum Failure {
     Refused(Refusal),
     Host(String),
     Busy,
-    /// A page of another server asks for a deletion.
+    /// A deletion was requested by a page of another origin.
     Foreign,
-    /// The run to be deleted is going on.
+    /// The run to be deleted is in progress.
     UnderWay,
     Io(std::io::Error),
     Page(askama::Error),

@@ -1,8 +1,9 @@
-//! The directory that runs are written to, `store/WORKLOAD/TIME/`, as a whole: its runs are listed, summarised and deleted here.
+//! The store, which has a directory `store/WORKLOAD/TIME/` for each run. This module lists, summarises and deletes its
+//! runs.
 //!
 //! - [`summary`] reads one run's figures from its directory.
-//! - [`overview`] is what a list says of a run, kept so that a store of ten thousand runs is listed at once.
-//! - [`retention`] says which runs are to be deleted, by their age, number and size.
+//! - [`overview`] is a run's entry in a list. It is cached, so that ten thousand runs are listed at once.
+//! - [`retention`] chooses the runs to delete, by their age, number and size.
 
 pub mod overview;
 pub mod retention;
@@ -36,27 +37,27 @@ pub struct Store {
     overviews: Arc<Mutex<Overviews>>,
 }
 
-/// Why a run is not deleted.
+/// Why a run can't be deleted.
 #[derive(Debug, thiserror::Error)]
 pub enum DeleteError {
-    /// Its workbench is at work.
+    /// The run is still in progress.
     #[error("the run is going on. Stop it before you delete it")]
     UnderWay,
     /// It, or the directory that holds it, is a link.
     #[error("it is a link, which is not followed")]
     Link,
-    /// The system refuses.
+    /// An I/O error.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
 
-/// What the name of a run begins with while it is being deleted. Hidden names are no runs.
+/// The prefix of a run's name while it is being deleted. Hidden directories are not listed as runs.
 const DELETED: &str = ".deleted-";
 
-/// A run that began so recently may not have its log yet, by which one knows that it is going on.
+/// A run that began this recently may not have its log yet, whose lock shows that it is in progress.
 const BEGINNING: Duration = Duration::from_secs(10);
 
-/// Why a path is not followed.
+/// Why a path can't be resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
     /// It does not exist.
@@ -65,7 +66,7 @@ pub enum Refusal {
     Outside,
 }
 
-/// Where a run lies.
+/// The location of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunPath {
     /// `WORKLOAD/TIME`, as pages address it.
@@ -86,7 +87,7 @@ impl Store {
         Ok(Store { overviews: Arc::new(Mutex::new(Overviews::of(&root))), root })
     }
 
-    /// Where it is.
+    /// The store's directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -106,7 +107,7 @@ impl Store {
         if resolved.starts_with(&self.root) { Ok(resolved) } else { Err(Refusal::Outside) }
     }
 
-    /// All runs, the newest first, without links: their targets are in the list themselves.
+    /// All runs, the newest first. Links are left out, since their targets are listed.
     pub fn runs(&self) -> Vec<RunPath> {
         let mut runs = Vec::new();
         for workload in directories(&self.root) {
@@ -120,23 +121,23 @@ impl Store {
         runs
     }
 
-    /// What a list says of a run. Costs two looks at the file system if the run ended before it was last asked for, and otherwise the
-    /// reading of its results.
+    /// A run's entry in a list. Costs two `stat` calls if the run had ended when it was last asked for; otherwise reads
+    /// its results.
     pub fn overview(&self, run: &RunPath) -> Overview {
         self.overviews.lock().unwrap_or_else(PoisonError::into_inner).get(run)
     }
 
-    /// Keeps the overviews for the next process that asks, if that is worth it and the store can be written.
+    /// Saves the cached overviews for later processes, if there are enough new ones and the store is writable.
     pub fn keep_overviews(&self) {
         self.overviews.lock().unwrap_or_else(PoisonError::into_inner).save();
     }
 
-    /// Deletes a run that has ended. Links such as `latest` then point to the newest that is left, or are gone too.
+    /// Deletes a run that has ended. Links such as `latest` then point to the newest remaining run, or are removed.
     ///
-    /// The run disappears at once, and its files afterwards: nobody finds half of it.
+    /// The run is first hidden by a rename, so that no reader finds it half deleted.
     ///
     /// # Errors
-    /// [`DeleteError`]. A run that is going on is never touched, nor anything behind a link.
+    /// [`DeleteError`]. A run in progress is never touched, nor anything behind a link.
     pub fn delete(&self, run: &RunPath) -> Result<(), DeleteError> {
         let (Some(workload), Some(name)) = (run.directory.parent(), run.directory.file_name()) else {
             return Err(DeleteError::Link);
@@ -156,19 +157,19 @@ impl Store {
         Ok(fs::remove_dir_all(hidden)?)
     }
 
-    /// Deletes what deletions have left that were cut off.
+    /// Removes the remains of interrupted deletions.
     fn delete_remains(&self) {
         for workload in directories(&self.root) {
             let workload = self.root.join(workload);
             let entries = fs::read_dir(&workload).into_iter().flatten().flatten();
             for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(DELETED)) {
-                // Another process may be at it.
+                // Another process may be deleting it.
                 let _ = fs::remove_dir_all(entry.path());
             }
         }
     }
 
-    /// Points `latest` and `current` to the newest run that is left where their run is gone.
+    /// Points `latest` and `current` to the newest remaining run, if their target is gone.
     fn mend_links(&self, workload: &Path) -> io::Result<()> {
         for link in [self.root.join("latest"), self.root.join("current"), workload.join("latest")] {
             let is_link = fs::symlink_metadata(&link).is_ok_and(|metadata| metadata.is_symlink());
@@ -190,12 +191,12 @@ impl Store {
 }
 
 impl RunPath {
-    /// When the run began, by its name. None if the directory does not have the name of a run.
+    /// When the run began, according to its name. `None` if the directory is not named like a run.
     pub fn started(&self) -> Option<Timestamp> {
         run_directory::start_of(self.directory.file_name()?.to_str()?)
     }
 
-    /// How much room the run takes on the disk, in bytes. Looks at each of its files, and follows no links.
+    /// The run's size on disk, in bytes. Visits each of its files, and follows no links.
     pub fn size_bytes(&self) -> u64 {
         size_bytes(&self.directory)
     }
@@ -211,7 +212,7 @@ fn size_bytes(directory: &Path) -> u64 {
     entries.map(size).sum()
 }
 
-/// Whether a run was made a moment ago and has no log yet, so that nobody can tell whether it is going on.
+/// Whether a run was created a moment ago and has no log yet, so that it is unknown whether it is in progress.
 fn has_just_begun(directory: &Path) -> bool {
     if directory.join(files::LOG).exists() {
         return false;

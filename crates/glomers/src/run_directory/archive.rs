@@ -1,5 +1,5 @@
-//! Runs in a zip file, as `glomers serve` sends them or as a person packs them. An archive may come from anybody: it is unpacked into a fresh
-//! directory, nothing leaves that, and neither the number nor the sizes of its files are believed.
+//! Runs in a zip file, sent by `glomers serve` or packed by hand. Archives are untrusted: each is unpacked into a fresh
+//! directory that no file may escape, and the declared number and sizes of its files are not believed.
 
 use std::{
     fs::{self, File},
@@ -39,7 +39,7 @@ impl Unpacked {
     }
 }
 
-/// Why an archive isn't opened.
+/// Why an archive can't be opened.
 #[derive(Debug, thiserror::Error)]
 #[error("{} can't be opened as an archive of runs: {reason}", path.display())]
 pub struct ArchiveError {
@@ -86,7 +86,7 @@ pub fn is_archive(path: &Path) -> bool {
 /// Unpacks the runs of an archive into a temporary directory.
 ///
 /// # Errors
-/// When it is no zip file, holds no run, or holds what an archive of runs doesn't: files outside of its directory, links, or too much.
+/// If the file is not a zip file, holds no run, exceeds the limits, or has links or files outside its directory.
 pub fn unpack(path: &Path) -> Result<Unpacked, ArchiveError> {
     unpack_within(path, LIMITS).map_err(|reason| ArchiveError { path: path.to_owned(), reason })
 }
@@ -122,7 +122,7 @@ fn unpack_within(path: &Path, limits: Limits) -> Result<Unpacked, Reason> {
             io::ErrorKind::AlreadyExists => Reason::Twice(name),
             _ => Reason::Io(error),
         })?;
-        // What comes out counts, not what the archive says of it.
+        // Count the bytes that are unpacked, not the size that the archive declares.
         let copied = io::copy(&mut entry.take(left.saturating_add(1)), &mut file)?;
         left = left.checked_sub(copied).ok_or(Reason::Bytes(limits.bytes))?;
     }
@@ -140,20 +140,20 @@ fn unpack_within(path: &Path, limits: Limits) -> Result<Unpacked, Reason> {
         fs::rename(&run, &place)?;
         unpacked.runs.push(place);
     }
-    // What is no run is not kept. If all of it was one, it has moved.
+    // Remove everything that is not a run. If the whole archive was one run, `raw` has already been moved.
     if raw.exists() {
         fs::remove_dir_all(&raw)?;
     }
     if unpacked.runs.is_empty() { Err(Reason::NoRun) } else { Ok(unpacked) }
 }
 
-/// Whether a path goes down only, and not too far.
+/// Whether a path only descends, by at most `max_depth` components.
 fn is_plain(path: &Path, max_depth: usize) -> bool {
     path.components().count() <= max_depth
         && path.components().all(|component| matches!(component, Component::Normal(_)))
 }
 
-/// The directories of runs in a directory, with their names. A run has none in it.
+/// The run directories below a directory, with their names. Runs are not nested.
 fn runs_in(directory: &Path, name: &str) -> io::Result<Vec<(PathBuf, String)>> {
     let is_run =
         [files::RUN, files::JOURNAL, files::HISTORY_EDN].iter().any(|file| directory.join(file).is_file());
@@ -184,7 +184,7 @@ fn place_of(run: &Path, name: &str) -> (String, String) {
     const MAX_BYTES: u64 = 64 << 20;
     let text = reading::read_text(&run.join(files::RUN), MAX_BYTES).unwrap_or_default();
     let workload = serde_json::from_str::<Planned>(&text).map(|planned| planned.plan.workload);
-    // The name becomes that of a directory, and the file is not ours.
+    // The workload becomes a directory name, and the file is untrusted.
     let is_word = |word: &String| {
         !word.is_empty()
             && word.chars().all(|character| character.is_ascii_alphanumeric() || character == '-')
@@ -249,7 +249,7 @@ mod tests {
         for name in ["../run.json", "a/../../run.json", "/tmp/run.json", "a/./../run.json", "..\\run.json"] {
             let (scratch, path) = archive(&[("a/run.json", RUN), (name, RUN)]);
             let refusal = unpack(&path).map(|unpacked| unpacked.runs);
-            // A backslash is a character of a name here.
+            // On this platform, a backslash is an ordinary character in a name.
             if name.contains('\\') && refusal.is_ok() {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! `independent/KEY/`: the history and the results of each key by themselves, where Jepsen writes them.
+//! `independent/KEY/`: the history and the results of each key, in the place where Jepsen writes them.
 
 use std::{collections::BTreeMap, fmt::Write as _, fs, io::BufReader};
 
@@ -9,8 +9,9 @@ use super::{RunDirectory, StoreError, files};
 /// The directory of the keys, inside that of the run.
 const DIRECTORY: &str = "independent";
 
-/// Writes `results.edn` and `history.edn` of each key, if the workload has independent ones. The history of a key has values without
-/// the key, and what the nemesis did. It holds as much as the run's own `history.edn`, from which it is made.
+/// Writes `results.edn` and `history.edn` for each key, if the workload has independent keys. A key's history has the
+/// values without the key, and the nemesis operations. It is made from the run's own `history.edn`, and so has the same
+/// limit.
 ///
 /// # Errors
 /// A file can't be read or written.
@@ -34,7 +35,7 @@ pub(super) fn write(directory: &RunDirectory, results: &Value) -> Result<(), Sto
         }
     }
     for (key, results) in of_keys {
-        // The name becomes a file name, and clients may have learnt it from a node.
+        // The key becomes a file name, and clients may have learnt it from a node.
         let name = key.as_str().map_or_else(|| key.to_string(), str::to_owned);
         if !Name::is_plain(&name) || name.contains('/') || name.starts_with('.') {
             continue;
@@ -53,7 +54,7 @@ fn add(history: &mut String, operation: &Operation) {
     writeln!(history, "{operation}").expect("a string grows without errors");
 }
 
-/// The parts of a client's value that names its key.
+/// Splits a client operation's value into its key and the value proper.
 fn key_and_value(operation: &Operation) -> Option<(&Value, &Value)> {
     match operation.value.as_sequence() {
         Some([key, value]) if operation.is_client() => Some((key, value)),

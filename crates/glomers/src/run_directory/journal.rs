@@ -1,5 +1,5 @@
-//! Reading the journal of a run. It may end in the middle of a frame, since a run may be killed, and it may be damaged: whoever reads it
-//! gets what was read together with what could not be.
+//! Reads the journal of a run. It may be damaged, or end in the middle of a frame if the run was killed. The caller
+//! gets the readable part together with a description of the damage.
 
 use std::{
     cell::{Cell, RefCell},
@@ -25,7 +25,7 @@ impl Journal {
     /// Opens the journal in the directory of a run.
     ///
     /// # Errors
-    /// When there is none, or it is no regular file.
+    /// If the journal is missing or is not a regular file.
     pub fn open(directory: &Path) -> io::Result<Self> {
         Ok(Self { file: reading::open_regular(&directory.join(files::JOURNAL))? })
     }
@@ -38,20 +38,20 @@ impl Journal {
         Ok(Self { file: File::open(path)? })
     }
 
-    /// Lets `read` read, and returns what it made of the journal and where that could not be read on, if it came so far.
+    /// Calls `read` on the journal. Returns its result, and the damage if `read` reached any.
     pub fn read<T>(&self, read: impl FnOnce(&Passes<'_>) -> T) -> (T, Option<Damage>) {
         let passes = Passes { file: &self.file, last: Cell::new(None), damage: RefCell::default() };
         let made = read(&passes);
         (made, passes.damage.into_inner())
     }
 
-    /// The operations one after the other. An error is the last item.
+    /// Iterates over the operations. An error is the last item.
     pub fn into_operations(self) -> impl Iterator<Item = Result<Operation, RecordError>> {
         operation_record::operations(JournalReader::new(BufReader::new(self.file)))
     }
 }
 
-/// Lets `read` read two journals at a time; as [`Journal::read`].
+/// Like [`Journal::read`], but for two journals at once.
 pub fn read_both<T>(
     [left, right]: [&Journal; 2],
     read: impl FnOnce(&Passes<'_>, &Passes<'_>) -> T,
@@ -60,13 +60,13 @@ pub fn read_both<T>(
     (made, [of_left, of_right])
 }
 
-/// Reads a journal, as often as it takes.
+/// Reads a journal in any number of passes.
 #[derive(Debug)]
 pub struct Passes<'a> {
     file: &'a File,
     /// The time of the last record.
     last: Cell<Option<Time>>,
-    /// The first damage that was met.
+    /// The first damage that was found.
     damage: RefCell<Option<Damage>>,
 }
 
@@ -89,13 +89,13 @@ impl Passes<'_> {
         })
     }
 
-    /// The operation that a record holds. None if it holds none, or none of this version, which is damage.
+    /// The operation in a record. `None` if there is none, or if this version can't decode it, which counts as damage.
     pub fn operation(&self, record: &Record) -> Option<Operation> {
         let Entry::UserRecord(bytes) = &record.entry else { return None };
         operation_record::decode(record.sequence, bytes).map_err(|error| self.stop(error)).ok()
     }
 
-    /// The operations among the records, up to the first that is none of this version.
+    /// The operations among the records, up to the first that this version can't decode.
     pub fn operations(&self) -> impl Iterator<Item = Operation> + '_ {
         let operations = self.records().filter_map(|record| match &record.entry {
             Entry::UserRecord(bytes) => Some(operation_record::decode(record.sequence, bytes)),
@@ -110,13 +110,13 @@ impl Passes<'_> {
     }
 }
 
-/// Where a journal can't be read on, and why. What came before is whole.
+/// Where a journal becomes unreadable, and why. Everything before that point is intact.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {cause}", self.place())]
 pub struct Damage {
-    /// The time of the last record before it; none if there is no record before it.
+    /// The time of the last record before the damage, if there is one.
     pub after: Option<Time>,
-    /// What is wrong there.
+    /// The error at that point.
     #[source]
     pub cause: RecordError,
 }
@@ -153,7 +153,7 @@ pub(crate) mod tests {
                 f: "read".into(),
                 value: Value::from(*value),
                 error: None,
-                // A frame is full with it.
+                // Padding that fills a frame.
                 extra: vec![("padding".into(), Value::string("x".repeat(300 << 10)))],
             };
             let mut bytes = Vec::new();
@@ -169,7 +169,7 @@ pub(crate) mod tests {
         directory.path().join(files::JOURNAL)
     }
 
-    /// Takes the last bytes of a journal away, as a kill in the middle of a write does.
+    /// Removes the last bytes of a journal, as a kill in the middle of a write does.
     pub(crate) fn cut_short(directory: &tempfile::TempDir) {
         let bytes = fs::read(path(directory)).expect("it is there");
         fs::write(path(directory), &bytes[..bytes.len() - 3]).expect("writable");

@@ -1,4 +1,4 @@
-//! The log of a run: what the workbench did, line by line, with dates; and the nodes' own logs, followed.
+//! The log of a run, with a timestamped line for each action of the workbench, and a follower for the nodes' own logs.
 
 use std::{
     fs::File,
@@ -27,7 +27,7 @@ impl Log {
     pub(crate) fn create(directory: &RunDirectory) -> Result<Self, StoreError> {
         let path = directory.file(files::LOG);
         let file = File::create(&path).map_err(|error| StoreError::new("create", &path, error))?;
-        // NFS locks a file only for those who may write to it.
+        // NFS locks a file only if it is open for writing.
         let lock = File::options().write(true).open(&path).and_then(system::lock);
         let lock = lock.map_err(|error| StoreError::new("lock", &path, error))?;
         Ok(Self { file: BufWriter::new(file), path, _lock: lock })
@@ -47,7 +47,7 @@ impl Log {
     }
 }
 
-/// Follows files that others write to.
+/// Follows files that other processes write to.
 #[derive(Default)]
 pub(crate) struct Follower {
     files: Vec<Followed>,
@@ -63,15 +63,15 @@ struct Followed {
 
 /// A line this long is shown in pieces.
 const LINE_LIMIT_BYTES: usize = 16 * 1024;
-/// So much of one log is read at a time: whoever follows has other things to do.
+/// Bytes read from one log per step, so that following does not block the caller.
 const STEP_BYTES: u64 = 64 << 10;
-/// A follower that is further behind than this skips all but the end: a terminal is no place for a flood.
+/// A follower that lags by more than this skips to the end, so as not to flood the terminal.
 const LAG_LIMIT_BYTES: u64 = 1 << 20;
-/// How much of the end it shows.
+/// How much of the end is shown after a skip.
 const FLOOD_END_BYTES: u64 = 4 << 10;
 
 impl Follower {
-    /// Follows this file too, from its beginning. One that is followed already is not followed twice.
+    /// Starts to follow a file from its beginning, unless it is already followed.
     pub(crate) fn add(&mut self, path: PathBuf) {
         if self.files.iter().all(|followed| followed.path != path) {
             let name = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
@@ -79,15 +79,15 @@ impl Follower {
         }
     }
 
-    /// Shows the lines that have been completed since the last call, each with its node's name, as far as a short step goes.
-    /// Whatever could drive a terminal is escaped.
+    /// Shows the lines completed since the last call, each with its node's name. Reads at most one step of each log.
+    /// Terminal control characters are escaped.
     pub(crate) fn follow(&mut self, show: &mut dyn FnMut(&str)) {
         for followed in &mut self.files {
             followed.follow(show);
         }
     }
 
-    /// Shows what is left when the run has ended, also a last line without a newline.
+    /// Shows the rest after the run has ended, including a last line without a newline.
     pub(crate) fn finish(mut self, show: &mut dyn FnMut(&str)) {
         for followed in &mut self.files {
             for _ in 0..=LAG_LIMIT_BYTES / STEP_BYTES {
@@ -102,7 +102,7 @@ impl Follower {
 
 impl Followed {
     fn follow(&mut self, show: &mut dyn FnMut(&str)) {
-        // A log that can't be read is not worth a run: the file itself is what counts.
+        // An unreadable log must not fail the run: what matters is the file, not its display.
         let Ok(mut file) = glomers_world::open_node_log(&self.path) else { return };
         let Ok(length) = file.metadata().map(|metadata| metadata.len()) else { return };
         if length.saturating_sub(self.offset) > LAG_LIMIT_BYTES {

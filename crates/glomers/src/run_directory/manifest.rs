@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::run_directory::{RunDirectory, StoreError, files, reading};
 
-/// The format of `run.json` that this version writes. Files of format 1 have no number and no kinds of findings, and those of the first
-/// release no headline: [`why::headline`](crate::why) finds it again.
+/// The format of `run.json` that this version writes. Files of format 1 have no format number and no kinds of findings.
+/// Those of the first release have no headline either; [`why::headline`](crate::why) recovers it.
 const FORMAT: u32 = 2;
 /// `run.json` is never longer than this, in bytes: its findings are bounded when they are made.
 const MAX_BYTES: u64 = 64 << 20;
@@ -32,7 +32,7 @@ pub struct RunFile {
     pub version: String,
     /// When the run began, in UTC.
     pub started: String,
-    /// Whether it is still going on, or how it ended.
+    /// Whether the run is in progress, or how it ended.
     pub status: RunStatus,
     /// The plan.
     pub plan: Plan,
@@ -48,10 +48,10 @@ pub struct RunFile {
     /// The finding that the sentence quotes.
     #[serde(default)]
     pub headline: Option<Finding>,
-    /// What else decides the verdict.
+    /// The other findings that decide the verdict.
     #[serde(default)]
     pub findings: Vec<Finding>,
-    /// What a reader should know although it does not decide the verdict.
+    /// Warnings, which do not affect the verdict.
     #[serde(default)]
     pub warnings: Vec<Warning>,
     /// The hash over every event, once the run has ended. In real time it differs from run to run; under virtual time equal runs have equal
@@ -67,10 +67,10 @@ fn first_format() -> u32 {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RunClock {
-    /// The machine's.
+    /// The machine's clock.
     #[default]
     Real,
-    /// One that moves while all nodes wait. The same seed gives the same run.
+    /// A clock that advances while all nodes wait. The same seed gives the same run.
     Virtual,
 }
 
@@ -83,24 +83,24 @@ impl From<ClockKind> for RunClock {
     }
 }
 
-/// Whether a run is still going on.
+/// Whether a run is in progress, or how it ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RunStatus {
-    /// It is still going on, or the workbench was killed: [`is_under_way`](super::is_under_way) tells which.
+    /// It is in progress, or the workbench was killed. Use [`is_under_way`](super::is_under_way) to distinguish them.
     Running,
     /// It is complete.
     Finished,
     /// A signal ended it.
     Interrupted,
-    /// A node never got to the first operation.
+    /// A node failed before the first operation.
     Failed,
     /// The workbench itself failed.
     Error,
 }
 
 impl RunFile {
-    /// What is known when the run begins.
+    /// The file's content at the start of a run.
     pub(crate) fn new(
         directory: &RunDirectory,
         plan: &Plan,
@@ -125,7 +125,7 @@ impl RunFile {
         }
     }
 
-    /// Adds what is known when it has ended.
+    /// Adds the outcome of the run.
     pub(crate) fn conclude(&mut self, conclusion: &Conclusion) {
         self.status = match conclusion.ending {
             Ending::Complete | Ending::FailedFast => RunStatus::Finished,
@@ -139,21 +139,21 @@ impl RunFile {
         self.trace_hash = Some(format!("{:016x}", conclusion.trace_hash));
     }
 
-    /// Adds why the workbench could not go on.
+    /// Records the error that stopped the workbench.
     pub(crate) fn fail(&mut self, error: String) {
         self.status = RunStatus::Error;
         self.sentence = Some(error);
     }
 
-    /// All that decides the verdict, the most important first.
+    /// All findings that decide the verdict, the most important first.
     pub fn all_findings(&self) -> impl Iterator<Item = &Finding> {
         self.headline.iter().chain(&self.findings)
     }
 
-    /// Reads the one in the directory of a run.
+    /// Reads `run.json` from a run directory.
     ///
     /// # Errors
-    /// When there is none, or it can't be understood, as that of a later format.
+    /// If the file is missing or can't be parsed, or has a later format.
     pub fn read(directory: &Path) -> io::Result<Self> {
         let run = Self::read_json(directory)?;
         let format = run.get("format").and_then(serde_json::Value::as_u64).unwrap_or(1);
@@ -166,10 +166,11 @@ impl RunFile {
         Ok(serde_json::from_value(run)?)
     }
 
-    /// The same as JSON, for who needs only parts of it: the plan of another version may not be understood.
+    /// Reads the file as untyped JSON, for callers that need only parts of it. The plan of another version may not
+    /// parse.
     ///
     /// # Errors
-    /// When there is none, or it is no JSON.
+    /// If the file is missing or is not JSON.
     pub(crate) fn read_json(directory: &Path) -> io::Result<serde_json::Value> {
         let text = reading::read_text(&directory.join(files::RUN), MAX_BYTES)?;
         Ok(serde_json::from_str(&text)?)
@@ -188,7 +189,7 @@ pub struct NodeProgram {
     pub program: PathBuf,
     /// Its arguments, the same for every node.
     pub arguments: Vec<String>,
-    /// Whether it came with Glomers, so that what it solves is not the user's solution.
+    /// Whether it came with Glomers, so that its runs don't count as the user's solutions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_bundled: bool,
 }

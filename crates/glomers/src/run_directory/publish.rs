@@ -27,11 +27,11 @@ pub enum PublishError {
     History(#[from] HistoryError),
 }
 
-/// Writes every report of a run into its directory. The plots are drawn at the same time as the rest. With [`Mode::Compat`] there are
-/// also the files of each key, as scripts for Maelstrom look for them.
+/// Writes every report of a run into its directory. The plots are drawn in parallel with the rest. [`Mode::Compat`]
+/// adds the files of each key, which scripts for Maelstrom expect.
 ///
 /// # Errors
-/// [`PublishError`] for the first that can't be written. The others are still written.
+/// [`PublishError`] for the first report that can't be written. The others are still written.
 pub(crate) fn write_reports(
     directory: &RunDirectory,
     conclusion: &Conclusion,

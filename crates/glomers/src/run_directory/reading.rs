@@ -12,7 +12,7 @@ use glomers_check::{Value, edn};
 use super::files;
 use crate::system::open_without_waiting;
 
-/// Opens a regular file. Never waits.
+/// Opens a regular file. Never blocks.
 ///
 /// # Errors
 /// When it does not exist, or is something else: a link, a directory, a pipe, a device.
@@ -41,9 +41,9 @@ pub fn read_text(path: &Path, limit_bytes: u64) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// `:nodes` of a run's results: what its nodes did against the protocol. None if there are no results.
+/// `:nodes` of a run's results: the nodes' protocol violations. `None` if there are no results.
 pub fn recorded_nodes(directory: &Path) -> Option<Value> {
-    /// Results larger than this are many keys' details, in bytes.
+    /// In bytes. Larger results consist of the details of many keys.
     const LIMIT: u64 = 32 << 20;
     let text = read_text(&directory.join(files::RESULTS_EDN), LIMIT).ok()?;
     edn::read(&text).ok()?.get("nodes").cloned()

@@ -21,7 +21,7 @@ use crate::{
     run_page::address::encoded,
 };
 
-/// How many entries of the histories are compared.
+/// The most history entries that are compared.
 const MAX_COMPARED: usize = 1_000_000;
 /// How many characters of a value are shown.
 const MAX_VALUE: usize = 300;
@@ -46,7 +46,7 @@ pub(super) async fn page(
 #[template(path = "compare.html")]
 struct Comparison {
     runs: [Run; 2],
-    /// A figure of each, and whether they differ.
+    /// Each figure's name, its value in both runs, and the difference.
     figures: Vec<(String, [String; 2], String)>,
     difference: Difference,
 }
@@ -58,14 +58,14 @@ struct Run {
     sentence: String,
 }
 
-/// Where the histories part.
+/// Where the histories diverge.
 #[derive(Debug, PartialEq)]
 enum Difference {
-    /// They can't be compared, or not to their ends: a sentence.
+    /// They can't be compared, or not to the end. Holds the explanation.
     Unknown(String),
-    /// They are the same: a sentence.
+    /// They are equal. Holds a sentence that says so.
     None(String),
-    /// Where they differ, as a sentence, and the entries there: index and text, or nothing where one ends.
+    /// They differ. Holds a sentence, and the index and text of each history's entry there, or `None` if it has ended.
     At(String, [Option<(u64, String)>; 2]),
 }
 
@@ -94,7 +94,7 @@ impl Comparison {
     }
 }
 
-/// The figures that either run has, and by how much the second is more or less.
+/// The figures that either run has, and how the second differs from the first.
 fn figures(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], String)> {
     let mut rows = Vec::new();
     let mut words = |name: &str, left: Option<String>, right: Option<String>| {
@@ -151,7 +151,7 @@ fn figures(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], S
     rows
 }
 
-/// Where the histories part. Times are left out: they differ between any two real runs.
+/// Finds where the histories diverge. Times are ignored, since they differ between any two real runs.
 fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
     let (left, right) = match (Journal::open(left), Journal::open(right)) {
         (Ok(left), Ok(right)) => (left, right),
@@ -168,7 +168,7 @@ fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
         }
         (MAX_COMPARED, None)
     });
-    // A journal that can't be read on is not one that ends.
+    // A damaged journal must not be mistaken for one that has ended.
     let damage = ["first", "second"].iter().zip(damage).find_map(|(which, damage)| {
         damage.map(|damage| format!("The journal of the {which} run is damaged: {damage}."))
     });
@@ -199,7 +199,7 @@ fn unopened(which: &str, error: &std::io::Error) -> String {
     format!("The histories are not compared: the journal of the {which} run can't be opened: {error}.")
 }
 
-/// What two histories share before they part, as a sentence.
+/// A sentence about the common prefix of two histories.
 fn in_common(entries: usize) -> String {
     match entries {
         0 => "The histories have no entry in common at their beginning.".to_owned(),

@@ -30,17 +30,17 @@ use crate::{
     why,
 };
 
-/// How many journals are read at a time: each keeps a core busy, and may take some hundred megabytes.
+/// Limits how many journals are read at a time. Each keeps a core busy, and may take a few hundred megabytes.
 pub(super) static READING: Semaphore = Semaphore::const_new(2);
-/// How many characters of a body or a value are sent. The journal has all of them.
+/// The most characters sent of a body or a value. The journal has the full text.
 const MAX_BODY: usize = 20_000;
-/// How many entries of a history are sent, and about how many bytes.
+/// The most history entries that are sent, and the approximate limit in bytes.
 const MAX_ENTRIES: usize = 1_000_000;
 const MAX_HISTORY: usize = 128 << 20;
-/// How many messages a search finds.
+/// The most messages that a search returns.
 const MAX_FOUND: usize = 200_000;
 
-/// The header that says where a journal could not be read on.
+/// The header that says where a journal is damaged.
 const DAMAGE_HEADER: HeaderName = HeaderName::from_static("x-journal-damage");
 
 /// The run's messages, operations and events; ARCHITECTURE.md has the format.
@@ -95,7 +95,7 @@ fn history_lines(journal: &Passes<'_>, values: Values) -> String {
     lines
 }
 
-/// What to look up in the journal: one of these.
+/// What to look up in the journal. A request sets one of the fields.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Wanted {
@@ -107,9 +107,9 @@ pub(super) struct Wanted {
     text: Option<String>,
     /// Messages that carry a value anywhere in their bodies, as JSON or as plain text.
     carried: Option<String>,
-    /// What happened to what a finding speaks of, by its number, from 0.
+    /// The trail of a finding, by its number from 0.
     finding: Option<usize>,
-    /// What happened to a value, as JSON or as plain text.
+    /// The trail of a value, given as JSON or as plain text.
     value: Option<String>,
 }
 
@@ -149,7 +149,8 @@ pub(super) async fn detail(
     .await
 }
 
-/// What was found. What was not found in the part of a journal that can be read may stand in the other.
+/// Returns what was found. Finding nothing in a damaged journal is an error, since the item may be in the unreadable
+/// part.
 fn found_in(
     (found, damage): (Option<serde_json::Value>, Option<Damage>),
 ) -> Result<Option<serde_json::Value>, Failure> {
@@ -183,7 +184,7 @@ fn operation(journal: &Passes<'_>, index: u64) -> Option<serde_json::Value> {
     }))
 }
 
-/// A value as a person writes it: as JSON, or as plain text.
+/// Parses a value from the user, as JSON or else as plain text.
 fn from_text(text: &str) -> glomers_check::Value {
     glomers_check::Value::from_json(text).unwrap_or_else(|_| glomers_check::Value::string(text))
 }

@@ -1,4 +1,4 @@
-//! Deletes a run: a page that asks, and the form that it sends.
+//! Deletes a run: the confirmation page, and the handler of its form.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ struct Question {
 }
 
 fn find(store: &Store, path: &str) -> Result<RunPath, Failure> {
-    // Only what is listed as a run is deleted, and by its own name, never through a link.
+    // Only a listed run is deleted, and only by its own name, never through a link.
     store.runs().into_iter().find(|run| run.relative == path).ok_or(Failure::Refused(Refusal::Missing))
 }
 
@@ -60,8 +60,8 @@ pub(super) async fn run(
     .await
 }
 
-/// Whether a page of this server sent the request: a browser names the origin of each form that it posts. Another page on this machine, or a
-/// request that does not say, is refused.
+/// Whether a page of this server sent the request. Browsers send the origin of every form that they post. Requests from
+/// another page on this machine, or without an origin, are refused.
 fn is_same_origin(headers: &HeaderMap) -> bool {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let (Some(origin), Some(host)) = (text(header::ORIGIN), text(header::HOST)) else { return false };

@@ -87,7 +87,8 @@ pub(super) async fn archive(
         .collect();
     tokio::task::spawn_blocking(move || {
         if let Err(error) = pack(&directory, &top, sender.clone()) {
-            // The reader notices that the transfer breaks off. If the reader has gone, sending fails, which does not matter.
+            // The reader notices that the transfer is cut off. If the reader has gone, sending fails, which does not
+            // matter.
             let _ = sender.blocking_send(Err(error));
         }
         drop(place);

@@ -1,4 +1,4 @@
-//! The index of runs: a table that can be filtered and sorted, and how the figures of each program went.
+//! The index of runs: a table that can be filtered and sorted, and trends of each program's figures.
 
 use std::{cmp::Ordering, sync::Arc};
 
@@ -19,9 +19,9 @@ use crate::{report::axis::grouped, run_page::address::encoded};
 
 /// How many runs a page has.
 const RUNS_PER_PAGE: usize = 100;
-/// How many of the newest runs that pass the filter are looked at for trends.
+/// How many of the newest matching runs are used for trends.
 const RUNS_OF_TRENDS: usize = 400;
-/// How many characters of a verdict's sentence a row has.
+/// The maximum length of a verdict's sentence in a row, in characters.
 const SENTENCE_CHARS: usize = 160;
 
 /// Which runs are listed, and in which order.
@@ -90,7 +90,7 @@ impl Index {
         workloads.dedup();
         let first = filter.page.saturating_mul(RUNS_PER_PAGE);
         let is_by_time = !SORTS.iter().skip(1).any(|(sort, ..)| *sort == filter.sort);
-        // In the order of time no more runs are read than are shown.
+        // When sorting by time, read only as many runs as are shown.
         let wanted =
             if is_by_time { RUNS_OF_TRENDS.max(first.saturating_add(RUNS_PER_PAGE + 1)) } else { usize::MAX };
         let text = filter.text.to_lowercase();
@@ -138,7 +138,7 @@ impl Index {
 }
 
 impl Filter {
-    /// `text`: what is searched for, in lower case.
+    /// `text` is the search text, in lower case.
     fn passes(&self, text: &str, run: &RunPath, overview: &Overview) -> bool {
         let texts = [
             Some(&run.relative),

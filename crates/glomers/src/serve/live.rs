@@ -1,4 +1,4 @@
-//! A run that is going on: server-sent events tell its page when there is more to read, and when it has ended.
+//! Server-sent events that notify the page of a running test when there is more to read, and when the run has ended.
 
 use std::{convert::Infallible, path::PathBuf, sync::Arc, time::Duration};
 
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::run_directory::{files, is_under_way, reading};
 
-/// How often the journal is looked at.
+/// How often the journal is polled.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// `grown` with the journal's length in bytes whenever it has become longer, then `ended`.

@@ -27,10 +27,10 @@ use crate::{
     },
 };
 
-/// How much of a text file a page shows, in bytes: its end.
+/// A page shows at most this many bytes from the end of a text file.
 const MAX_TEXT: u64 = 256 << 10;
 
-/// How many bytes are read to number the lines of the rest.
+/// The most bytes that are read to count the lines before the part that is shown.
 const MAX_COUNTED: u64 = 256 << 20;
 
 /// The store itself as a directory.
@@ -38,7 +38,7 @@ pub(super) async fn top_directory(Shared(store): Shared<Arc<Store>>) -> Result<H
     blocking(move || Ok(Html(directory_page("", &store.resolve(".")?)?))).await
 }
 
-/// A text file with line numbers; of a large file, only the end.
+/// A text file with line numbers. A large file is cut to its end.
 pub(super) async fn text(
     Shared(store): Shared<Arc<Store>>,
     Path(path): Path<String>,
@@ -59,7 +59,7 @@ pub(super) async fn style() -> Result<Response, Failure> {
     Ok(([(header::CONTENT_TYPE, "text/css; charset=utf-8")], style).into_response())
 }
 
-/// What a browser shows in the tab.
+/// The icon in the browser's tab.
 pub(super) async fn icon() -> impl IntoResponse {
     ([(header::CONTENT_TYPE, "image/svg+xml")], include_str!("../../assets/icon.svg"))
 }
@@ -121,7 +121,7 @@ impl TextPage {
         let mut file = reading::open_regular(file)?;
         let length = file.metadata()?.len();
         let start = length.saturating_sub(MAX_TEXT);
-        // Lines are counted only as long as that is quick: a sparse file can be larger than any disk.
+        // Count lines only if that is quick: a sparse file can be larger than any disk.
         let before = if start <= MAX_COUNTED { count_lines(&mut file, start)? } else { 0 };
         file.seek(SeekFrom::Start(start))?;
         let mut bytes = Vec::new();
@@ -160,7 +160,7 @@ struct Message<'a> {
     sentence: &'a str,
 }
 
-/// The way to a file: the name and the address of each directory above it, and of itself.
+/// The breadcrumbs of a file: the name and address of each ancestor directory, and of the file itself.
 fn crumbs(path: &str) -> Vec<(String, String)> {
     let mut crumbs = vec![("store".to_owned(), String::new())];
     let mut address = String::new();

@@ -1,4 +1,4 @@
-//! Sends the page of a run, or the same as one file.
+//! Sends the page of a run, for viewing or as a single file.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ pub(super) async fn page(
     .await
 }
 
-/// The run of the same workload before one.
+/// The previous run of the same workload.
 fn earlier(store: &Store, relative: &str) -> Option<String> {
     let (workload, _) = relative.split_once('/')?;
     let runs = store.runs().into_iter().map(|run| run.relative);
@@ -48,7 +48,7 @@ fn earlier(store: &Store, relative: &str) -> Option<String> {
     later.find(|other| other.split('/').next() == Some(workload)).map(|other| encoded(&other))
 }
 
-/// The page of a run of the store, to be kept.
+/// The single-file page of a run, as a download.
 pub(super) async fn download(
     Shared(store): Shared<Arc<Store>>,
     Path(path): Path<String>,
@@ -65,7 +65,7 @@ pub(super) async fn download(
         })?;
         let headers = [
             (header::CONTENT_TYPE, "text/html; charset=utf-8"),
-            // Here it has no rights: what a run recorded never runs a script in the name of this server.
+            // Send it as an attachment, so that nothing a run recorded can run a script with this server's origin.
             (header::CONTENT_DISPOSITION, "attachment; filename=\"report.html\""),
         ];
         Ok((headers, page).into_response())

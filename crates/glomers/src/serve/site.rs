@@ -1,4 +1,5 @@
-//! The playground: the workbench as a web page. An installed program has its files in itself; that of a clone finds what `make playground` has built.
+//! The playground: the workbench as a web page. An installed program has its files built in. A program in a clone uses
+//! the output of `make playground`.
 
 use std::{
     borrow::Cow,
@@ -23,7 +24,7 @@ const OWN: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/playground.rs"
 
 /// The page that a browser asks for first.
 const FIRST: &str = "index.html";
-/// By this page a directory is known as that of the playground.
+/// The page that identifies a directory as the playground's.
 const MARK: &str = "cell.html";
 
 /// Where the files are.
@@ -36,7 +37,7 @@ pub(super) enum Site {
 }
 
 impl Site {
-    /// The files of this program, or those that `make playground` has put beside it or above it.
+    /// The built-in files, or else those that `make playground` has put next to or above this program.
     pub(super) fn find() -> Option<Self> {
         if !OWN.is_empty() {
             return Some(Self::Own);
@@ -49,7 +50,7 @@ impl Site {
     fn read(&self, name: &str) -> Option<Cow<'static, [u8]>> {
         match self {
             Self::Own => OWN.iter().find(|(own, _)| *own == name).map(|(_, bytes)| Cow::Borrowed(*bytes)),
-            // All files lie side by side, so a path is none of them.
+            // All files are in one flat directory, so refuse anything but a plain name.
             Self::Directory(directory) => {
                 let is_name = FilePath::new(name).file_name().is_some_and(|file| file == name);
                 let read = is_name.then(|| fs::read(directory.join(name)));
@@ -59,7 +60,7 @@ impl Site {
     }
 }
 
-/// The router of the playground. Its pages say themselves what they may load and run.
+/// The router of the playground. Its pages declare their own content security policy.
 pub(super) fn router(site: Site, allowed_hosts: Vec<String>) -> Router {
     let allowed_hosts: Arc<[String]> = allowed_hosts.into();
     Router::new()

@@ -1,4 +1,4 @@
-//! Requests and what they are answered with, without a socket.
+//! Tests of requests and responses, without a socket.
 
 use std::{
     io::{Cursor, Read},
@@ -36,7 +36,7 @@ impl Answer {
 /// A store with a valid, an invalid, a running and a killed run, all of them hostile where a node could be.
 struct TestStore {
     root: tempfile::TempDir,
-    /// What the workbench of the running run holds.
+    /// The lock that the workbench of the running run holds.
     _lock: Flock<std::fs::File>,
 }
 
@@ -324,7 +324,7 @@ async fn a_run_is_packed_whole_and_without_links() {
     let mut log = String::new();
     archive.by_name("echo-20261101T000000/node-logs/n0.log").unwrap().read_to_string(&mut log).unwrap();
     assert!(log.starts_with("starting\n"));
-    // What is sent is opened again, as the run that it was.
+    // The downloaded archive opens as the same run.
     let file = root.path().join("downloaded");
     std::fs::write(&file, answer.body).unwrap();
     let unpacked = crate::run_directory::archive::unpack(&file).unwrap();

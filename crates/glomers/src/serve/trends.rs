@@ -1,16 +1,16 @@
-//! How the runs of one program at one workload went, one after the other: their verdicts, and a line for each figure.
+//! Trends over the runs of one program on one workload: their verdicts, and a line for each figure.
 
 use crate::{report::axis::grouped, run_page::address::encoded, store::overview::Overview};
 
-/// How many runs a trend has: the newest.
+/// A trend shows at most this many of the newest runs.
 const MAX_RUNS: usize = 40;
-/// How many trends a page has: those with the newest runs.
+/// The most trends on a page. Those with the newest runs are shown.
 const MAX_TRENDS: usize = 12;
 /// The size of a line, in pixels.
 const WIDTH: f64 = 240.0;
 const HEIGHT: f64 = 26.0;
 
-/// The runs of one program at one workload, the oldest first.
+/// The runs of one program on one workload, the oldest first.
 pub(super) struct Trend {
     pub(super) workload: String,
     pub(super) program: String,
@@ -25,7 +25,7 @@ pub(super) struct Mark {
     pub(super) title: String,
 }
 
-/// How a figure went.
+/// The trend of one figure.
 pub(super) struct Line {
     pub(super) name: &'static str,
     /// The newest figure, and the least and the greatest.
@@ -33,7 +33,7 @@ pub(super) struct Line {
     pub(super) range: String,
     /// The points of a line in SVG.
     pub(super) points: String,
-    /// The last of them.
+    /// The last point.
     pub(super) end: [String; 2],
 }
 
@@ -46,10 +46,10 @@ const FIGURES: [Figure; 3] = [
     ("share that is ok", |run| run.ok_share),
 ];
 
-/// The runs of one program at one workload, the newest first, each with its path.
+/// The runs of one program on one workload, the newest first, each with its path.
 type Group<'a> = ((&'a str, &'a str), Vec<(&'a str, &'a Overview)>);
 
-/// The trends of some runs, which are in the order of time, the newest first. One run alone is no trend.
+/// The trends of some runs, which must be sorted newest first. A trend needs at least two runs.
 pub(super) fn trends<'a>(runs: impl IntoIterator<Item = (&'a str, &'a Overview)>) -> Vec<Trend> {
     let mut groups: Vec<Group<'a>> = Vec::new();
     for (path, run) in runs {
@@ -87,7 +87,7 @@ impl Trend {
 }
 
 impl Line {
-    /// A line through the figures of runs that have one. None if fewer than two have, or if all are 0.
+    /// A line through the runs that have the figure. `None` if fewer than two have it, or if it is always 0.
     fn new(name: &'static str, figures: &[Option<f64>]) -> Option<Self> {
         let known: Vec<(usize, f64)> =
             figures.iter().enumerate().filter_map(|(place, figure)| Some((place, (*figure)?))).collect();

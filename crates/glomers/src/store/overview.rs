@@ -1,7 +1,8 @@
-//! What a list says of a run, and the file that keeps it: reading ten thousand results takes a minute, reading this file an instant.
+//! A run's entry in a list, and the file that caches these entries. Reading ten thousand results takes a minute;
+//! reading the cache takes an instant.
 //!
-//! What was kept is used only while `run.json` and `results.edn` are the very files that it was read from, which their inode, size and
-//! time of change tell. Only runs with results are kept: of any other the state can change without a change of its files.
+//! A cached entry is used only while `run.json` and `results.edn` have the same inode, size and change time as when it
+//! was read. Only runs with results are cached: the state of any other run can change while its files don't.
 
 use std::{
     collections::BTreeMap,
@@ -21,22 +22,22 @@ use crate::{
     system,
 };
 
-/// The file, in the directory of the store.
+/// The cache file, in the directory of the store.
 const FILE: &str = ".overviews.json";
 
-/// A larger file is not read, in bytes.
+/// The largest cache file that is read, in bytes.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// With fewer new entries than this the file is not written again: they are read quickly enough.
+/// The file is rewritten only for at least this many new entries. Fewer are quick enough to read again.
 const WORTH_KEEPING: usize = 50;
 
 /// How much of the verdict's sentence is kept, in characters.
 const SENTENCE_CHARS: usize = 600;
 
-/// What a list says of a run.
+/// A run's entry in a list.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Overview {
-    /// Whether it is still going on, or how it ended.
+    /// Whether the run is in progress, or how it ended.
     pub state: State,
     /// The workload's name.
     pub workload: String,
@@ -80,15 +81,15 @@ impl From<RunSummary> for Overview {
 #[derive(Debug)]
 pub(super) struct Overviews {
     root: PathBuf,
-    /// By the path of the run in the store. None until the first is asked for.
+    /// By the path of the run in the store. `None` until the first request.
     kept: Option<BTreeMap<String, Kept>>,
     new_entries: usize,
 }
 
-/// Changes with what an overview says of the same files.
+/// Must change whenever the same files yield a different overview.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+2");
 
-/// The file's content. One of another version is ignored.
+/// The cache file's content. It is ignored if its version differs.
 #[derive(Serialize, Deserialize)]
 struct Content {
     version: String,
@@ -102,7 +103,7 @@ struct Kept {
     overview: Overview,
 }
 
-/// What changes when a file is written or replaced.
+/// The metadata that changes when a file is written or replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Identity {
     inode: u64,
@@ -130,7 +131,7 @@ impl Overviews {
 
     pub(super) fn get(&mut self, run: &RunPath) -> Overview {
         let kept = self.kept.get_or_insert_with(|| read(&self.root).unwrap_or_default());
-        // The files are looked at before they are read: one that changes meanwhile is read again next time.
+        // Take the files' identity before reading them, so that a file that changes meanwhile is read again next time.
         let Some(files) = Identity::of_run(&run.directory) else {
             kept.remove(&run.relative);
             return RunSummary::read(&run.directory).into();
@@ -146,7 +147,7 @@ impl Overviews {
         overview
     }
 
-    /// Writes the file. A store that can't be written is read as before.
+    /// Writes the cache file. If the store is not writable, it keeps working without one.
     pub(super) fn save(&mut self) {
         let Some(kept) = self.kept.as_mut().filter(|_| self.new_entries >= WORTH_KEEPING) else { return };
         kept.retain(|run, _| self.root.join(run).exists());

@@ -1,4 +1,4 @@
-//! Which runs are deleted: those that are too old, too many, or take too much room.
+//! Chooses the runs to delete: those that are too old, too many, or too large in total.
 
 use std::{fmt, time::Duration};
 
@@ -7,14 +7,14 @@ use jiff::Timestamp;
 use super::{DeleteError, RunPath, Store};
 use crate::run_directory::is_under_way;
 
-/// What is kept. A run goes as soon as one of the limits says so; the newest stay.
+/// The limits of a store. A run is deleted if it exceeds any of them; the newest runs are kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Retention {
-    /// How long ago a run may have begun.
+    /// The maximum time since a run began.
     pub max_age: Option<Duration>,
-    /// How many runs there may be.
+    /// The maximum number of runs.
     pub max_runs: Option<u64>,
-    /// How much room all of them may take, in bytes on the disk.
+    /// The maximum size of all runs on disk, in bytes.
     pub max_size_bytes: Option<u64>,
 }
 
@@ -25,7 +25,7 @@ pub enum Reason {
     Age,
     /// Enough newer ones are kept.
     Count,
-    /// The newer ones take all the room.
+    /// The newer ones use up the size limit.
     Size,
 }
 
@@ -39,27 +39,28 @@ impl fmt::Display for Reason {
     }
 }
 
-/// A run that the retention gives up.
+/// A run that exceeds the limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expired {
     /// The run.
     pub run: RunPath,
-    /// Why.
+    /// The limit that it exceeds.
     pub reason: Reason,
-    /// The room that it takes, in bytes.
+    /// Its size on disk, in bytes.
     pub size_bytes: u64,
 }
 
 impl Retention {
-    /// Whether it limits nothing.
+    /// Whether no limit is set.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// The runs of a store that are to be deleted, the newest first. Runs that are going on stay and count, and so do those that
-    /// began at `kept_from` or later. A directory that does not have the name of a run, such as one of Maelstrom's, is left alone.
+    /// The runs of a store to delete, the newest first. Runs in progress and runs that began at `kept_from` or later
+    /// are kept, but count towards the limits. A directory that is not named like a run, such as one of Maelstrom's, is
+    /// left alone.
     ///
-    /// With a limit on the size, it looks at every file of the store.
+    /// With a limit on the size, this visits every file of the store.
     pub fn expired(&self, store: &Store, now: Timestamp, kept_from: Option<Timestamp>) -> Vec<Expired> {
         let (mut count, mut total_bytes, mut is_full) = (0, 0, false);
         let is_kept = |started| kept_from.is_some_and(|from| started >= from);
@@ -71,7 +72,7 @@ impl Retention {
             });
             let measured = self.max_size_bytes.map(|_| run.size_bytes());
             let size_bytes = measured.unwrap_or_default();
-            // What is older than a run that did not fit goes too, even if it is small.
+            // Once a run does not fit, all older runs are deleted too, even small ones.
             is_full |= self.max_size_bytes.is_some_and(|max| total_bytes + size_bytes > max);
             let reason = if is_old {
                 Some(Reason::Age)
@@ -97,16 +98,16 @@ impl Retention {
     }
 }
 
-/// What came of deleting runs.
+/// The outcome of deleting runs.
 #[derive(Debug, Default)]
 pub struct Pruned {
-    /// The runs that are gone.
+    /// The runs that were deleted.
     pub deleted: Vec<Expired>,
     /// Those that could not be deleted, and why.
     pub failed: Vec<(Expired, DeleteError)>,
 }
 
-/// Deletes runs. One that can't be deleted does not keep the others.
+/// Deletes runs. A failure for one run does not stop the deletion of the others.
 pub fn prune(store: &Store, expired: Vec<Expired>) -> Pruned {
     store.delete_remains();
     let mut pruned = Pruned::default();

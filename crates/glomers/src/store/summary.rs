@@ -1,4 +1,4 @@
-//! A run as its directory shows it, even where files are missing or incomplete.
+//! Summarises a run from its directory, even if files are missing or incomplete.
 
 use std::{io, path::Path};
 
@@ -11,7 +11,8 @@ use crate::{
     shell,
 };
 
-/// Results larger than this are not read for a page, in bytes: their bulk is the details of many keys, not figures.
+/// The largest results that are read for a page, in bytes. Larger ones consist of the details of many keys, not of
+/// figures.
 const MAX_RESULTS: u64 = 32 << 20;
 
 /// A run, read back from its directory.
@@ -22,7 +23,7 @@ const MAX_RESULTS: u64 = 32 << 20;
 /// - `results.edn`, written when it has ended: Maelstrom's map, and `:nodes`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RunSummary {
-    /// Whether the run is still going on, or how it ended.
+    /// Whether the run is in progress, or how it ended.
     pub state: State,
     /// The workload's name.
     pub workload: Option<String>,
@@ -52,13 +53,13 @@ pub struct RunSummary {
     pub figures: Vec<(&'static str, f64)>,
     /// Which parts of the results are not valid, such as `workload`.
     pub blamed: Vec<String>,
-    /// The finding that the verdict's sentence tells.
+    /// The finding that the verdict's sentence quotes.
     pub headline: Option<Finding>,
     /// What the checkers found, the most important first.
     pub findings: Vec<Finding>,
-    /// What happened to what the first finding speaks of.
+    /// The trail of the first finding.
     pub trail: Option<Trail>,
-    /// What a reader of the verdict should know although it does not decide it, in sentences.
+    /// Warnings, which do not affect the verdict.
     pub warnings: Vec<String>,
     /// The verdict in one sentence, as `run.json` has it.
     pub told: Option<String>,
@@ -66,25 +67,25 @@ pub struct RunSummary {
     pub trouble: Option<String>,
 }
 
-/// Whether a run is still going on, or how it ended. Written as its [name](State::name).
+/// Whether a run is in progress, or how it ended. Serialized as its [name](State::name).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "&'static str", try_from = "String")]
 pub enum State {
     /// It has results.
     Finished(Validity),
-    /// It is still going on.
+    /// It is in progress.
     Running,
     /// The workbench was killed, or the machine stopped.
     Killed,
-    /// The workbench could not go on, such as on a full disk.
+    /// The workbench failed, such as on a full disk.
     Error,
-    /// A signal ended it before its time, so that it has no verdict.
+    /// A signal ended it early, so it has no verdict.
     #[default]
     Interrupted,
 }
 
 impl State {
-    /// That of a run which has ended.
+    /// The state of a run that has ended.
     pub fn of(conclusion: &Conclusion) -> Self {
         match conclusion.ending {
             Ending::Interrupted { .. } => Self::Interrupted,
@@ -140,13 +141,13 @@ impl RunSummary {
         Self::read_with_results(directory).0
     }
 
-    /// The same with the results, as far as they can be read.
+    /// Like `read`, but also returns the results, if they can be read.
     pub(crate) fn read_with_results(directory: &Path) -> (RunSummary, Option<Value>) {
         let mut summary = RunSummary::default();
         let mut read = None;
         let status = summary.read_plan(directory);
         if summary.workload.is_none() {
-            // The directory of a run lies in that of its workload.
+            // A run's parent directory is named after its workload.
             let parent = directory.parent().and_then(Path::file_name);
             summary.workload = parent.map(|name| name.to_string_lossy().into_owned());
         }
@@ -200,8 +201,8 @@ impl RunSummary {
         }
     }
 
-    /// A run that was interrupted has no verdict. Earlier versions judged it as if it had come to its end, and accused nodes of what they had had
-    /// no time for.
+    /// Removes the verdict of an interrupted run. Earlier versions judged such a run as if it were complete, and blamed
+    /// nodes for work that they had had no time to do.
     fn take_verdict_back(&mut self) {
         if self.state == State::Finished(Validity::Invalid) {
             self.told = Some("The run was interrupted, so it has no verdict.".to_owned());

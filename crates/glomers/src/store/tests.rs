@@ -39,7 +39,7 @@ fn runs_are_listed_newest_first_whatever_their_workload() {
     assert_eq!(names, ["lin-kv/20261103T000000", "echo/20261102T000000", "echo/20261101T000000"]);
 }
 
-/// A store with an empty run for each of these names, each with a log that nobody holds.
+/// A store with an empty run for each of these names, each with an unlocked log.
 fn store_with(runs: &[&str]) -> (tempfile::TempDir, Store) {
     let root = tempfile::tempdir().unwrap();
     for run in runs {
@@ -138,7 +138,7 @@ fn an_overview_is_never_older_than_the_run() {
     let (root, store) = store_with(&RUNS);
     let directory = store.runs()[0].directory.clone();
     let write = |name: &str, text: &str| {
-        // As runs write their files: whole, or not at all.
+        // Write atomically, as runs do.
         fs::write(directory.join("new"), text).unwrap();
         fs::rename(directory.join("new"), directory.join(name)).unwrap();
     };
@@ -170,7 +170,7 @@ fn overviews_are_kept_for_the_next_process() {
     let file = root.path().join(".overviews.json");
     let kept = fs::read_to_string(&file).unwrap();
     assert_eq!(read(&Store::open(root.path()).unwrap()), first);
-    // What is kept is what is shown, as long as the run's files are the same.
+    // The cached overview is shown as long as the run's files are unchanged.
     fs::write(&file, kept.replace("Read.", "Kept.")).unwrap();
     assert!(read(&Store::open(root.path()).unwrap()).iter().all(|overview| overview.sentence == "Kept."));
     for damaged in ["", "[]", &kept[..kept.len() / 2], &kept.replace("version\":\"", "version\":\"9")] {
