@@ -7,23 +7,23 @@ use crate::doc;
 /// The pages of `docs/src`, each with its name, as `build.rs` has collected them.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/book.rs"));
 
-/// The pages that the registries write, so that they are there without the book.
+/// Pages that are generated from the registries, so they are available without the book.
 const WRITTEN: [Written; 2] = [("protocol", doc::protocol_page), ("workload-file", doc::workload_file_page)];
 
-/// The name of a page, and what writes it.
+/// A page's name and the function that generates it.
 type Written = (&'static str, fn() -> String);
 
 /// A page by its name, in Markdown.
 ///
 /// # Errors
-/// Says which pages there are.
+/// If there is no such page. The error suggests known pages.
 pub(crate) fn page(name: &str) -> Result<String, String> {
     let name = name.trim_end_matches(".md").to_lowercase().replace(['_', ' '], "-");
     if let Some((_, write)) = WRITTEN.iter().find(|(known, _)| *known == name) {
         return Ok(write());
     }
     match PAGES.iter().find(|(known, _)| *known == name) {
-        // Comments mark the blocks that tests hold equal to their sources.
+        // HTML comments mark the blocks that tests compare with their sources.
         Some((_, text)) => Ok(text.split_inclusive('\n').filter(|line| !line.starts_with("<!--")).collect()),
         None => {
             let mut known: Vec<&str> = WRITTEN.iter().map(|(name, _)| *name).collect();

@@ -1,5 +1,5 @@
-//! The bundled nodes as parts of this program: as processes of their own, and inside a run under virtual time. `no_bundled.rs` stands in for
-//! this module in a program without them.
+//! The bundled nodes, built into this program. They run as separate processes, or in-process under virtual time.
+//! `no_bundled.rs` replaces this module in a build without them.
 
 #[cfg_attr(not(unix), path = "bundled/no_process.rs")]
 mod process;
@@ -18,10 +18,10 @@ use crate::{run_directory::manifest::NodeProgram, system};
 /// The command of `glomers` that runs a bundled node.
 pub(crate) const COMMAND: &str = "node";
 
-/// What makes a node's core.
+/// A constructor of a node's core.
 type Make = Box<dyn FnOnce(CoreOptions) -> NodeCore>;
 
-/// A bundled node: its name, and how it is made of its arguments.
+/// A bundled node: its name, and a function that builds it from its arguments.
 type Bundled = (&'static str, fn(Vec<OsString>) -> Result<Make, String>);
 
 pub(crate) const NODES: [Bundled; 10] = [
@@ -44,13 +44,13 @@ fn made_by<S: 'static>(router: impl FnOnce(Node) -> Router<S> + 'static) -> Resu
     Ok(Box::new(move |options| NodeCore::new(options, router)))
 }
 
-/// Runs a bundled node on stdin and stdout. None if there is none of that name.
+/// Runs a bundled node on stdin and stdout. Returns `None` if no node has that name.
 pub(crate) fn run(name: &str, arguments: Vec<OsString>) -> Option<ExitCode> {
     let (_, make) = NODES.iter().find(|(node, _)| *node == name)?;
     Some(match make(arguments) {
         Ok(make) => run_core(make),
         Err(error) => {
-            // Nobody is left to hear it if stderr is closed.
+            // If stderr is closed, there is nowhere to report the error.
             let _ = writeln!(std::io::stderr(), "{name}: {error}");
             ExitCode::from(BAD_ARGUMENTS)
         }
@@ -59,7 +59,8 @@ pub(crate) fn run(name: &str, arguments: Vec<OsString>) -> Option<ExitCode> {
 
 const BAD_ARGUMENTS: u8 = 254;
 
-/// What starts the nodes of a run under virtual time inside this process, if they are bundled ones. The logs go into a directory.
+/// Returns a function that starts the nodes of a virtual-time run inside this process, or `None` if `program` is not a
+/// bundled node. Their logs go into the directory `logs`.
 pub(crate) fn start(program: &NodeProgram, logs: &Path) -> Option<StartStepped> {
     let (command, arguments) = program.arguments.split_first()?;
     let (name, arguments) = arguments.split_first()?;
@@ -84,10 +85,10 @@ pub(crate) fn start(program: &NodeProgram, logs: &Path) -> Option<StartStepped> 
 
 /// A bundled node that the world steps. It reads and prints as its process would.
 struct InProcess {
-    /// Or why its arguments are wrong.
+    /// The node, or the error about its arguments.
     core: Result<LineCore, String>,
     log: VirtualLog,
-    /// Its clock begins with its first step.
+    /// The time of the first step, which is zero on the node's clock.
     started_at: Option<Time>,
 }
 
@@ -145,7 +146,7 @@ thread_local! {
     static LOGGED: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Does the work of a node, and returns what it logs meanwhile.
+/// Runs `work` and returns what it logged.
 fn logged(work: impl FnOnce()) -> Vec<u8> {
     static LOG: OnceLock<Dispatch> = OnceLock::new();
     let log = LOG.get_or_init(|| log_to(|| Lines));

@@ -11,13 +11,13 @@ pub use advice::Advice;
 pub struct Challenge {
     /// Its number, such as `3d`.
     pub number: &'static str,
-    /// What it asks for.
+    /// A short title.
     pub title: &'static str,
-    /// What it is about, and what to try.
+    /// The task, hints and next steps.
     pub advice: Advice,
     /// The tests to pass, in order.
     pub runs: &'static [Run],
-    /// The bundled node that solves it, and its arguments.
+    /// The bundled node that solves it.
     pub node: &'static str,
     /// The arguments of that node.
     pub node_arguments: &'static [&'static str],
@@ -30,14 +30,14 @@ pub struct Challenge {
 pub struct Run {
     /// The official options, without `--bin`.
     pub options: &'static str,
-    /// Limits for its figures, in addition to a valid run.
+    /// Limits that its figures must meet. The run must also be valid.
     pub targets: &'static [&'static str],
     /// Further figures to show.
     pub figures: &'static [&'static str],
 }
 
 impl Challenge {
-    /// Whether its official runs take this long.
+    /// Whether all its official runs have this time limit.
     pub(crate) fn has_time_limit(&self, limit: Duration) -> bool {
         let seconds = limit.as_secs_f64().to_string();
         self.runs.iter().flat_map(Run::settings).all(|(name, value)| name != "time-limit" || value == seconds)
@@ -70,13 +70,14 @@ const AVAILABILITY: &[&str] = &["availability.ok-fraction"];
 const TRAFFIC: &[&str] = &["net.servers.msgs-per-op"];
 const SPREAD: &[&str] = &["net.servers.msgs-per-op", "stable-latency.p50", "stable-latency.max"];
 
-/// What 3d and 3e are tried with beside their official run.
+/// The extra run of 3d and 3e, in addition to the official one.
 const BROADCAST_UNDER_PARTITIONS: Run = Run {
     figures: SPREAD,
     ..run("-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100 --nemesis partition")
 };
 
-/// What 5c has to stay below: half of the best published figure for 5b, since the challenge asks for clearly fewer messages than there.
+/// The target of 5c: half the best published figure for 5b, since the challenge asks for clearly fewer messages than
+/// 5b.
 const CLEARLY_FEWER: &[&str] = &["net.servers.msgs-per-op<3.5"];
 
 /// Every challenge, in the official order.

@@ -1,8 +1,8 @@
-//! The checkers on an existing history.
+//! Runs the checkers on an existing history.
 //!
-//! [`Source`] opens a file or the directory of a run. A [`Question`] says what is known of the history; the rest is recognized from its
-//! operations. [`check()`] gives an [`Answer`], which [`report`] and [`crate::junit`] print. A [`Watch`] shows the progress of a long check,
-//! and can end it.
+//! [`Source`] opens a file or a run directory. A [`Question`] holds what is known about the history; the rest is
+//! recognized from its operations. [`check()`] returns an [`Answer`], which [`report`] and [`crate::junit`] print. A
+//! [`Watch`] shows the progress of a long check and can interrupt it.
 
 mod choice;
 mod functions;
@@ -39,24 +39,24 @@ pub use self::{
     watch::Watch,
 };
 
-/// How many entries are looked at before it is guessed what a history is of.
+/// The number of entries read before the kind of history is guessed.
 const BEGINNING: usize = 1_000;
 
-/// How many, if the first ones leave it open.
+/// The most entries read if the first ones are not enough for a guess.
 const LONG_BEGINNING: usize = 200_000;
 
 /// What is known about a history from the command line. The rest is recognised.
 #[derive(Clone)]
 pub struct Question {
-    /// The workload that the history is of.
+    /// The workload that produced the history.
     pub workload: Option<&'static Definition>,
     /// The checker to use, by its name in [`glomers_check::registry::ALL`].
     pub checker: Option<String>,
-    /// The consistency models that transactions were promised; empty for what the run or Maelstrom assumes.
+    /// The consistency models that transactions must satisfy. If empty, the run's models or Maelstrom's default apply.
     pub models: Vec<Model>,
-    /// What the order of a register's versions is inferred from, besides what the models promise.
+    /// How to infer the order of a register's versions, beyond what the models guarantee.
     pub version_orders: Option<VersionOrders>,
-    /// The value that a register has before anything is written; nil if it is not said.
+    /// The value of a register before the first write. The default is nil.
     pub initial: Option<Value>,
     /// Whether the first transaction writes the initial values.
     pub has_initial_transaction: bool,
@@ -73,24 +73,24 @@ pub struct Answer {
     pub validity: Validity,
     /// The verdict in one sentence. It may quote what a node sent: escape it before it reaches a terminal.
     pub sentence: String,
-    /// What a person should know, the most important first.
+    /// The findings, the most important first.
     pub findings: Vec<Finding>,
     /// The results map, with Maelstrom's keys.
     pub results: Value,
-    /// The operations of clients that were read.
+    /// Counts of the client operations that were read.
     pub counts: OperationCounts,
-    /// What it was checked as; `None` if that could not be determined.
+    /// The checker or workload that was used; `None` if it could not be determined.
     pub checked_as: Option<String>,
-    /// Why it was checked as that.
+    /// Why that checker was chosen.
     pub reason: String,
-    /// What all chance of the run was drawn from, where the run tells.
+    /// The run's seed, if it was recorded.
     pub seed: Option<u64>,
 }
 
-/// What only a whole reading tells of a history, so that it has to be read once more.
+/// Facts about a history that emerge only while it is read, and that require another pass.
 #[derive(Debug, Default)]
 struct Reading {
-    /// The times contradict the order of the lines, and are to be followed.
+    /// The timestamps contradict the order of the lines, so operations are sorted by time.
     is_by_time: bool,
     /// An operation whose beginning is missing.
     missing: Option<Box<Operation>>,
@@ -98,13 +98,13 @@ struct Reading {
 
 /// Reads a history to its end and checks it.
 ///
-/// Nothing is kept but what the checkers keep. A history that cannot be read to its end is `unknown`, unless what comes
-/// before is invalid already: no end makes that good. The same holds where the watch interrupts it.
+/// Only the checkers' state is kept in memory. A history that cannot be read to its end is `unknown`, unless the part
+/// that was read is invalid however it continues. The same holds if the watch interrupts the check.
 ///
-/// A file whose times contradict the order of its lines is read once more, as a whole, and in the order of time.
+/// If a file's timestamps contradict the order of its lines, it is read again as a whole and sorted by time.
 pub fn check(path: &Path, mut source: Source, question: &Question, watch: &Watch) -> Answer {
     let mut reading = Reading::default();
-    // A trace is in the order of time, and standard input is gone.
+    // A trace is already sorted by time, and standard input can't be read twice.
     let can_reopen = source.told.format.is_some() && path != Path::new("-");
     let names = source.told.names.clone();
     loop {
@@ -120,10 +120,11 @@ pub fn check(path: &Path, mut source: Source, question: &Question, watch: &Watch
     }
 }
 
-/// Opens the history at a path, or the trace that this mapping reads, and checks it. The functions of a history get new names first.
+/// Opens and checks the history at `path`, after renaming its `functions`. If `trace` is given, the file is read as a
+/// trace with that mapping.
 ///
 /// # Errors
-/// When there is nothing to read.
+/// If the history can't be opened.
 pub(crate) fn check_at(
     path: &Path,
     trace: Option<&Mapping>,
@@ -141,7 +142,7 @@ pub(crate) fn check_at(
 /// Reads a history once.
 ///
 /// # Errors
-/// It has to be read in another way.
+/// If another pass is needed. The error says how to read the history then.
 fn examine(
     path: &Path,
     source: Source,
@@ -197,7 +198,7 @@ fn examine(
             choice.reason.push_str(&names.explanation());
             Examination::new(choice, recognition.keys(), nodes)
         }
-        // If the history is broken so early that nothing can be recognised, the break is what to report.
+        // If the damage comes so early that nothing can be recognised, report the damage.
         Err(reason) => return Ok(undecided(path, &damage.unwrap_or(reason), told.seed)),
     };
     reading.missing.iter().for_each(|operation| examination.workload.observe(operation));
@@ -235,7 +236,7 @@ fn examine(
         return Err(Reading { is_by_time: reading.is_by_time, missing: Some(Box::new(missing.clone())) });
     }
     let refuted = examination.guess.confirm(&recognition).err();
-    // What had not ended when the recording broke off may be missing from the beginning, too.
+    // Operations that were still open when the recording stopped may be missing, even from the beginning.
     examination.needs_the_end |= reading.is_by_time;
     let mut answer = examination.finish(path, damage, refuted, told.seed);
     if !indices.is_empty() {
@@ -250,7 +251,7 @@ fn examine(
     Ok(answer)
 }
 
-/// The operations in the order of time, if there is one, and the index that each had in the file.
+/// Sorts the operations by time, if possible. Also returns the index that each had in the file.
 fn by_time(operations: Operations) -> (Operations, Vec<u64>) {
     let (mut all, mut damage) = (Vec::new(), None);
     for operation in operations {
@@ -266,7 +267,7 @@ fn by_time(operations: Operations) -> (Operations, Vec<u64>) {
     (Box::new(sorted.into_iter().map(Ok).chain(damage)), indices)
 }
 
-/// That a history was read in the order of time, and where the operations of its first finding stand in the file.
+/// A note that the history was sorted by time, with the positions in the file of the first finding's operations.
 fn as_recorded(first: Option<&Finding>, indices: &[u64]) -> Finding {
     let mut sentence = "The order of its lines is not that of :time, as where operations are written down when they have ended. \
                         It was read in the order of time, and its operations are numbered in that order."
@@ -284,7 +285,8 @@ fn as_recorded(first: Option<&Finding>, indices: &[u64]) -> Finding {
     Finding::new(sentence, operations)
 }
 
-/// The names that the checkers have for the functions of a history, where it has others. The operations are then recognised under these.
+/// Maps a history's function names to those that the checkers use, if they differ. `recognition` is then rebuilt with
+/// the new names.
 fn usual_names(
     beginning: &[Operation],
     recognition: &mut Recognition,
@@ -316,7 +318,7 @@ fn usual_names(
     Names::default()
 }
 
-/// The operations without the first transaction, whose values are nil in the others: the beginning.
+/// Drops the first transaction, and replaces its values in the others by nil, the initial value.
 fn after_initial_transaction(mut operations: Operations) -> Operations {
     let (invoke, completed) = match (operations.next(), operations.next()) {
         (Some(Ok(invoke)), Some(Ok(completed))) => (invoke, completed),
@@ -340,9 +342,10 @@ fn capitalised(sentence: &str) -> String {
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
 
-/// Which spans the operations of a finding are, if they come from a trace: there is no other way to find them in it.
+/// Names the spans of a finding's operations, if the history is a trace. There is no other way to find them in the
+/// trace.
 fn spans_of(finding: &Finding, spans: &[Arc<str>]) -> Option<String> {
-    /// A cycle of transactions may have any number; the rest is found from these.
+    /// A cycle can have any number of transactions. The rest can be found from the first few.
     const SHOWN: usize = 8;
     let mut names: Vec<&str> = Vec::new();
     for index in &finding.operations {
@@ -355,7 +358,7 @@ fn spans_of(finding: &Finding, spans: &[Arc<str>]) -> Option<String> {
     (!names.is_empty()).then(|| format!("In the trace: {}.", names.join("; ")))
 }
 
-/// The answer where nothing could be checked, for this reason.
+/// The answer for a history that could not be checked, for `reason`.
 pub fn undecided(path: &Path, reason: &str, seed: Option<u64>) -> Answer {
     let Verdict { validity, results, findings } = Verdict::unknown(reason);
     Answer {
@@ -371,18 +374,18 @@ pub fn undecided(path: &Path, reason: &str, seed: Option<u64>) -> Answer {
     }
 }
 
-/// The checkers at work.
+/// A check in progress.
 struct Examination {
     checked_as: String,
     reason: String,
-    /// Those that look at any workload, which a history that was cut short can do no justice.
+    /// The checkers that apply to every workload. They can't judge a truncated history fairly.
     general: Vec<(&'static str, Guarded)>,
     workload: Guarded,
     types: Types,
     records: Records,
-    /// Whether that one can say nothing for certain of a history that breaks off.
+    /// Whether the workload's checker is unreliable on a truncated history.
     needs_the_end: bool,
-    /// What the run itself recorded of its nodes.
+    /// The run's own results about its nodes.
     nodes: Option<Value>,
     guess: Guess,
     counts: OperationCounts,
@@ -415,7 +418,7 @@ impl Examination {
         self.records.observe(operation);
     }
 
-    /// The answer. A verdict on what the history turned out not to be is none.
+    /// Builds the answer. If the guessed kind of history was `refuted`, the workload's verdict is unknown.
     fn finish(
         self,
         path: &Path,
@@ -427,14 +430,14 @@ impl Examination {
             None => Box::new(self.workload).finish(),
             Some(reason) => Verdict::unknown(reason),
         };
-        // What is missing from a set may be read after all, where the history went on.
+        // An element that is missing from a set might still be read in the lost part of the history.
         let is_hopeless = workload.validity == Validity::Invalid && !self.needs_the_end;
         let mut validity = workload.validity;
         let mut findings = workload.findings;
         if damage.is_some() && self.needs_the_end {
             findings.clear();
         } else if validity == Validity::Invalid {
-            // It may be the reason for all others.
+            // A changed type may be the cause of all other findings.
             let place = findings.len().min(1);
             findings.splice(place..place, self.types.into_finding());
         }

@@ -16,11 +16,11 @@ const BODY_CHARS: usize = 200;
 pub(crate) struct Difference {
     /// The event's number in both journals.
     pub(crate) sequence: u64,
-    /// What happened in each. `None` where the run had ended.
+    /// The event in each run. `None` if that run had ended.
     pub(crate) events: [Option<String>; 2],
-    /// The node whose doing it is, if it is a node's.
+    /// The node that caused the event, if any.
     pub(crate) node: Option<String>,
-    /// What the nodes had done until then that virtual time can't answer for.
+    /// Notes on earlier actions of the nodes that virtual time can't make deterministic.
     pub(crate) notices: Vec<String>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) fn first_difference(one: &Path, other: &Path) -> io::Result<Option<Di
     let (one, other) = (Journal::open(one)?, Journal::open(other)?);
     let (difference, damage) =
         journal::read_both([&one, &other], |one, other| first_different(one.records(), other.records()));
-    // A damaged journal ends before the other one, which is no difference.
+    // A damaged journal ends before the other one. That is an error, not a difference.
     match damage.into_iter().flatten().next() {
         Some(damage) => Err(io::Error::new(io::ErrorKind::InvalidData, damage)),
         None => Ok(difference),

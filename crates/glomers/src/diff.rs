@@ -1,4 +1,4 @@
-//! Two programs in the same runs: what `glomers diff` finds.
+//! `glomers diff`: compares two programs on the same runs.
 
 use std::fmt::{self, Write as _};
 
@@ -42,14 +42,14 @@ pub(crate) struct SeedComparison {
     pub(crate) difference: Option<Difference>,
 }
 
-/// What matters of one run.
+/// The figures of one run that are compared.
 #[derive(Debug)]
 pub(crate) struct Run {
     validity: Validity,
     sentence: String,
     operations: u64,
     server_messages: u64,
-    /// Those of the operations that succeeded.
+    /// The latencies of the operations that succeeded.
     latencies_ns: Vec<u64>,
 }
 
@@ -80,7 +80,7 @@ struct Verdicts {
 #[derive(Debug, Serialize)]
 pub(crate) struct Difference {
     seed: u64,
-    /// What each program did instead, with its time. `None` where the run had ended.
+    /// What each program sent at that point, with its time. `None` if that run had ended.
     events: [Option<String>; 2],
 }
 
@@ -108,8 +108,8 @@ impl Run {
 }
 
 impl Difference {
-    /// Compares what each node sent, one message after the other. Neither ids of messages nor times count: each program numbers its messages in its
-    /// own way, and none computes as long as another.
+    /// Compares the messages of each node in order. Message ids and times are ignored, because programs number their
+    /// messages differently and take different times to compute.
     pub(crate) fn find(seed: u64, nodes: &[NodeId], journals: [&[u8]; 2]) -> Option<Self> {
         let [one, other] = journals.map(|journal| sent_messages(journal, nodes));
         let first_difference = |(one, other): (&Vec<Message>, &Vec<Message>)| {
@@ -125,7 +125,7 @@ impl Difference {
     }
 }
 
-/// What a node sent.
+/// A message that a node sent.
 #[derive(Debug)]
 struct Message {
     time_ns: u64,
@@ -190,7 +190,7 @@ impl Comparison {
         }
     }
 
-    /// The verdict on the second program: what a change to the first comes to.
+    /// The verdict on the second program, which is the changed one.
     pub(crate) fn validity(&self) -> Validity {
         match &self.programs[1] {
             Figures { invalid: 1.., .. } => Validity::Invalid,
@@ -203,7 +203,7 @@ impl Comparison {
         serde_json::to_string_pretty(self).expect("figures and texts are JSON") + "\n"
     }
 
-    /// For a terminal.
+    /// The comparison as text for a terminal.
     pub(crate) fn to_text(&self) -> String {
         let table = self.table(presets::NOTHING);
         let mut text = format!("\n{table}\n\n");
@@ -218,7 +218,7 @@ impl Comparison {
         escape_lines(&text)
     }
 
-    /// For the description of a change.
+    /// The comparison as Markdown, for the description of a change.
     pub(crate) fn to_markdown(&self) -> String {
         let mut text = format!("{}\n\n", self.table(presets::ASCII_MARKDOWN));
         for Verdicts { seed, sentences } in self.verdicts_that_differ.iter().take(MAX_SHOWN) {

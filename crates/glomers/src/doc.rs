@@ -9,12 +9,12 @@ use glomers_workbench::{
     workloads::{self, Definition},
 };
 
-/// What holds for every message.
+/// The rules for all messages.
 const MESSAGES: &str = include_str!("doc/messages.md");
 /// What a node may expect of the machine.
 const PROCESS: &str = include_str!("doc/process.md");
 
-/// All that one needs to write a node in any language, in Markdown.
+/// Everything needed to write a node in any language, in Markdown.
 pub fn protocol_page() -> String {
     let mut page = format!("# The protocol\n\n{MESSAGES}");
     page.push_str("| code | name | definite |\n|---|---|---|\n");
@@ -44,13 +44,13 @@ pub fn protocol_page() -> String {
     page
 }
 
-/// What a node is asked by a workload, and what it has to answer.
+/// The requests that a workload sends to a node, and the expected replies.
 pub fn workload_section(workload: &Definition) -> String {
     let rpcs: String = workload.rpcs.iter().map(|rpc| describe(rpc)).collect();
     format!("\n### {}\n\n{}\n{rpcs}", workload.name, workload.doc)
 }
 
-/// What the file of a workload says.
+/// The reference page for workload files.
 pub fn workload_file_page() -> String {
     format!("{}\n{}", include_str!("doc/workload-file.md"), workloads::file::reference())
 }

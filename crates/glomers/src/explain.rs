@@ -1,4 +1,5 @@
-//! What the services promise and what the faults do, with examples: `glomers explain seq-kv`. Workloads have a page, too.
+//! `glomers explain`: the guarantees of the services and the effects of the faults, with examples, as in
+//! `glomers explain seq-kv`. Workloads have pages, too.
 //!
 //! The examples are not canned. Each is run on the real service with a fixed seed whenever the page is printed, and every answer that a
 //! linearizable service would not have given is marked.
@@ -12,10 +13,10 @@ use glomers_workbench::{nemeses, workloads};
 
 use crate::{challenges, doc, wrap};
 
-/// The topic about faults that a person writes down.
+/// The topic about scripted faults.
 const SCRIPT: &str = "nemesis-script";
 
-/// What can be explained, with one sentence each: the services, the faults, and the script of faults.
+/// All topics, with one sentence each: the services, the faults, and the fault script.
 pub fn topics() -> impl Iterator<Item = (&'static str, &'static str)> {
     let services = glomers_world::services::ALL.iter().map(|service| (service.name, service.doc));
     let faults = nemeses::ALL.iter().map(|fault| (fault.name, fault.doc));
@@ -35,7 +36,7 @@ pub fn contents() -> String {
     page
 }
 
-/// What the nodes are asked by a workload, and its challenges; `None` where there is no such workload.
+/// The page of a workload, with its requests and its challenges; `None` if there is no such workload.
 pub fn workload(name: &str) -> Option<String> {
     let workload = workloads::find(name)?;
     let mut page = wrap::markdown(&doc::workload_section(workload)) + "\n";
@@ -50,7 +51,7 @@ pub fn workload(name: &str) -> Option<String> {
     Some(page)
 }
 
-/// The explanation of a topic, as text for a terminal; `None` where there is no such topic.
+/// The explanation of a topic, as text for a terminal; `None` if there is no such topic.
 pub fn page(topic: &str) -> Option<String> {
     let (name, doc) = topics().find(|(name, _)| *name == topic)?;
     let mut page = format!("{}\n", wrap::paragraphs(&format!("{name}: {doc}")));

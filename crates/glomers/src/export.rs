@@ -23,7 +23,7 @@ use crate::run_directory::{
     manifest::RunFile,
 };
 
-/// How many characters of a body or a value an export has, where it is only shown.
+/// The most characters exported of a body or value that is only for display.
 const MAX_TEXT: usize = 2_000;
 
 /// The tool that a run is exported for.
@@ -40,14 +40,14 @@ pub enum Target {
 /// Why a run can't be exported.
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
-    /// What is named is not the directory of a run.
+    /// The path is not a run directory.
     #[error("{} can't be exported: its {file} can't be read: {source}. Name the directory of a run.", path.display())]
     Run {
         /// The directory.
         path: PathBuf,
         /// The file that is missing or damaged.
         file: &'static str,
-        /// What the system says.
+        /// The I/O error.
         source: io::Error,
     },
     /// The export can't be written.
@@ -55,15 +55,15 @@ pub enum ExportError {
     Write(#[from] io::Error),
 }
 
-/// What came of an export.
+/// The outcome of an export.
 #[derive(Debug, Default)]
 pub struct Exported {
-    /// What a reader should know: damage of the journal, and what was left out.
+    /// Warnings about damage to the journal, and about anything that was left out.
     pub notes: Vec<String>,
 }
 
-/// Exports the run in `directory`. Reads its journal once, for ShiViz twice. Memory grows with the number of messages: about 200 bytes for each, and its body
-/// (shortened) for OpenTelemetry.
+/// Exports the run in `directory`. Reads its journal once, or twice for ShiViz. Memory grows with the number of
+/// messages: about 200 bytes each, plus the shortened body for OpenTelemetry.
 ///
 /// # Errors
 /// When the directory holds no run, or `out` can't be written.
@@ -82,20 +82,20 @@ pub fn export(directory: &Path, target: Target, out: &mut impl Write) -> Result<
     Ok(Exported { notes: damage.into_iter().chain(left_out).collect() })
 }
 
-/// The type of a body; all bodies of messages have one, unless a node breaks the protocol.
+/// The `type` of a body. Every body has one, unless a node breaks the protocol.
 fn kind_of(body: &str) -> String {
     #[derive(Deserialize)]
     struct Typed<'a> {
         #[serde(rename = "type", borrow)]
         kind: std::borrow::Cow<'a, str>,
     }
-    /// A type is a word. A node may send any text as one.
+    /// A type is normally one word, but a node may send any text.
     const MAX_KIND: usize = 80;
     let typed = serde_json::from_str::<Typed<'_>>(body);
     typed.map_or_else(|_| "(no type)".to_owned(), |typed| shown(&typed.kind, MAX_KIND))
 }
 
-/// A text as a tool may show it: without control characters, shortened.
+/// Escapes control characters and shortens the text for display in another tool.
 fn shown(text: &str, max_chars: usize) -> String {
     glomers_protocol::text::shorten(&escape(text), max_chars).into_owned()
 }

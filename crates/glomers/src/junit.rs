@@ -23,7 +23,7 @@ pub struct Case<'a> {
     pub sentence: &'a str,
     /// The findings.
     pub findings: &'a [Finding],
-    /// What explains the verdict, for people; empty if there is no more than the findings.
+    /// A human-readable explanation of the verdict; empty if it adds nothing to the findings.
     pub output: &'a str,
     /// How long the test took, if that is known.
     pub time: Option<Duration>,
@@ -32,7 +32,7 @@ pub struct Case<'a> {
 /// A report with one suite. It has no dates, so the same cases make the same report.
 ///
 /// # Errors
-/// When the XML can't be written, which text in memory does not cause.
+/// If formatting fails, which does not happen when writing to memory.
 pub fn report<'a>(suite_name: &str, cases: impl IntoIterator<Item = Case<'a>>) -> Result<String, fmt::Error> {
     let cases: Vec<Case<'_>> = cases.into_iter().collect();
     let count = |validity| cases.iter().filter(|case| case.validity == validity).count();
@@ -50,7 +50,7 @@ pub fn report<'a>(suite_name: &str, cases: impl IntoIterator<Item = Case<'a>>) -
 }
 
 fn write_case(xml: &mut String, case: &Case<'_>) -> fmt::Result {
-    // Characters that XML forbids are spelt out, and only then is the markup escaped.
+    // First spell out the characters that XML forbids, then escape the markup.
     let [name, class, sentence, output] =
         [case.name, case.class, case.sentence, case.output].map(text::escape_lines);
     write!(xml, r#"        <testcase name="{}" classname="{}""#, Escaped(&name), Escaped(&class))?;

@@ -1,5 +1,5 @@
-//! What nodes keep outside of their directories. Each run gives a node a new, empty directory, but a log under `$HOME` is still there in the next
-//! run, whose nodes then return values that nobody wrote.
+//! Detects files that nodes keep outside their directories. Each run gives a node a new, empty directory, but a log
+//! under `$HOME` survives into the next run. The nodes then return values that no operation of that run wrote.
 
 use std::{
     fs::{self, Metadata},
@@ -10,16 +10,16 @@ use std::{
 use glomers_check::Validity;
 use glomers_workbench::{run::Ending, verdict::Conclusion};
 
-/// How many files a sentence names.
+/// The most files that a remark names.
 const MAX_NAMED: usize = 3;
-/// In the flags of an open file, as Linux lists them: how it may be used, and that it is only read.
+/// Linux's open flags: the mask of the access mode, and the mode for read-only.
 const ACCESS_MODE: i64 = 0o3;
 const READ_ONLY: i64 = 0;
 /// Findings about values that were read and that no operation of the run wrote.
 const UNKNOWN_VALUES: [&str; 3] = ["unexpected", "unsent-read", "unwritten-read"];
 
-/// The files that nodes have open for writing, outside of the directory that holds their own, and that are older than that: an earlier run may
-/// have written them. Where the system does not say who has which file open, there are none.
+/// The files outside `scratch` that nodes have open for writing and that are older than `scratch`. An earlier run may
+/// have written them. Empty if the system does not list the open files of processes.
 pub(crate) fn find(scratch: &Path) -> Vec<PathBuf> {
     let Ok(began) = fs::metadata(scratch).and_then(|scratch| scratch.created()) else { return Vec::new() };
     let processes = fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.path());
@@ -28,7 +28,7 @@ pub(crate) fn find(scratch: &Path) -> Vec<PathBuf> {
         fs::read_link(process.join("cwd")).is_ok_and(|directory| directory.starts_with(scratch))
     });
     let mut files: Vec<PathBuf> = nodes.flat_map(|node| written_by(&node)).collect();
-    // Nodes inherit what a shell has opened for the workbench.
+    // Nodes inherit the files that a shell has opened for the workbench.
     let inherited = written_by(Path::new("/proc/self"));
     files.retain(|file| !file.starts_with(scratch) && !inherited.contains(file) && is_older(file, began));
     files.sort();
@@ -55,7 +55,8 @@ fn is_older(file: &Path, began: SystemTime) -> bool {
     fs::symlink_metadata(file).is_ok_and(|file| is_old(&file))
 }
 
-/// What to say of such files in a run that is not valid, or of values that may come from some which are closed already.
+/// A remark for a run that is not valid. It names such files, or warns that unknown values may come from files that are
+/// already closed.
 pub(crate) fn remark(files: &[PathBuf], conclusion: &Conclusion) -> Option<String> {
     if conclusion.validity == Validity::Valid || matches!(conclusion.ending, Ending::Interrupted { .. }) {
         return None;
@@ -97,7 +98,7 @@ mod tests {
         File::create(&old).expect("the file can be written");
         let created = |path: &Path| fs::metadata(path).and_then(|file| file.created()).ok();
         let has_times = created(&old).is_some();
-        // A file system's clock may stand still for some milliseconds.
+        // A file system's clock may not advance for several milliseconds.
         let scratch = std::iter::repeat_with(|| tempfile::tempdir().expect("a temporary directory"));
         let scratch =
             scratch.into_iter().find(|scratch| !has_times || created(scratch.path()) > created(&old));

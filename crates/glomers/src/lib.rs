@@ -4,27 +4,27 @@
 //!
 //! - [`cli`]: the command line;
 //! - [`execution`]: a test with real processes, from its plan to its directory;
-//! - `node_replay`: one node of a recorded run again, alone;
-//! - `why`: what happened to what a finding speaks of;
+//! - `node_replay`: replays one node of a recorded run on its own;
+//! - `why`: traces the operations and values that a finding refers to;
 //! - `determinism`: where two runs of one plan first differ;
-//! - `diff`: two programs in the same runs;
+//! - `diff`: compares two programs on the same runs;
 //! - `virtual_run`: runs under virtual time that leave no directory, for sweeps and shrinks;
-//! - `system`, `signals`, `tty` and `threads`: what a web page lacks, where this program runs as WebAssembly; each has a file `no_…` that stands in
-//!   for it there;
+//! - `system`, `signals`, `tty` and `threads`: platform features that WebAssembly in a web page lacks; a file `no_…`
+//!   replaces each of them there;
 //! - `bundled`: the bundled nodes;
-//! - `scratch`: temporary directories, and what is left of those whose workbench was killed;
+//! - `scratch`: temporary directories, and the cleanup of those left by a killed workbench;
 //! - `shard` and [`sweep_file`]: a sweep on several machines;
-//! - [`status`]: how far a run is, and what is under way in it;
+//! - [`status`]: the progress of a run, and what is pending in it;
 //! - [`run_directory`]: the files of a run, and how they are written;
-//! - [`store`]: all runs: listed, summarised, deleted;
+//! - [`store`]: lists, summarises and deletes stored runs;
 //! - [`check`]: the checkers on an existing history;
 //! - [`export`]: a run for other tools;
 //! - [`report`], `run_page` and [`serve`]: pictures and pages;
 //! - [`challenges`]: the official commands and their targets;
-//! - [`new`]: projects to begin a challenge with;
+//! - [`new`]: starter projects for the challenges;
 //! - [`doc`] and [`explain`]: the pages generated from the registries; `book` has all pages.
 //!
-//! Runs and verdicts themselves are in [`workbench`]. A program of your own that has all this and workloads of your own is one line:
+//! Runs and verdicts are implemented in [`workbench`]. One line builds this program with your own workloads added:
 //!
 //! ```no_run
 //! use std::process::ExitCode;
@@ -89,8 +89,8 @@ pub use released::{
     simulation, workloads,
 };
 
-/// The `glomers` program with workloads of your own beside ours: `test`, `sweep`, `shrink`, `check`, `serve` and all other commands know them.
-/// [`workbench::workloads`] says how to write one.
+/// Runs the `glomers` program with your own workloads in addition to the built-in ones. `test`, `sweep`, `shrink`,
+/// `check`, `serve` and all other commands support them. See [`workbench::workloads`] for how to write one.
 ///
 /// # Panics
 /// If two workloads have the same name.

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-/// A run makes and frees some twenty pieces of memory for each message. The allocators of C libraries take a fifth of its time for that.
+/// A run makes about twenty allocations per message. With the C library's allocator, they take a fifth of its time.
 #[cfg(unix)]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

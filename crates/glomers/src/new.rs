@@ -1,7 +1,7 @@
 //! `glomers new`: a directory with a node for a challenge, its test, a Makefile and a CI file.
 //!
-//! The node solves the challenge, or leaves its handlers to the user. The files are in `projects/`, and tests build and run them; the solutions in
-//! Rust are the first nodes of the book.
+//! The node either solves the challenge or leaves its handlers to the user. The files are in `projects/`, where tests
+//! build and run them. The Rust solutions are also the first nodes of the book.
 
 mod nodes;
 mod rust;
@@ -45,32 +45,32 @@ impl Language {
 /// A project to write.
 #[derive(Debug)]
 pub struct Project<'a> {
-    /// Its name, which packages of Cargo and Go may have: see [`package_name`].
+    /// Its name, which must be valid for Cargo and Go packages: see [`package_name`].
     pub name: String,
     /// The challenge that its node solves.
     pub challenge: &'a Challenge,
     /// The language of the node.
     pub language: Language,
-    /// Where Glomers is to be had. A project in Rust needs it for its libraries.
+    /// Where to get Glomers. A Rust project needs it for its libraries.
     pub source: Option<&'a Source>,
-    /// Where its CI gets Glomers from. Without it, the CI file has a place for the URL.
+    /// Where its CI gets Glomers from. If `None`, the CI file has a placeholder for the URL.
     pub repository: Option<&'a Repository>,
-    /// Its directory in the repository that it is a part of, if it is not the root.
+    /// Its directory within the enclosing repository, unless that is the root.
     pub place: Option<String>,
 }
 
-/// A project can't be written.
+/// Why a project can't be written.
 #[derive(Debug, thiserror::Error)]
 pub enum ProjectError {
-    /// There is something already.
+    /// The directory exists and is not empty.
     #[error("{} exists and is not empty. Choose another name, or remove it.", .0.display())]
     Exists(PathBuf),
     /// A file can't be written.
     #[error("can't write {}: {source}", path.display())]
     Write {
-        /// Which.
+        /// The file.
         path: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         source: io::Error,
     },
 }
@@ -96,9 +96,9 @@ impl File {
 struct Recipes {
     /// The program that the workbench runs.
     program: String,
-    /// What builds it, if anything does.
+    /// The build command, if there is one.
     build: Option<String>,
-    /// What tests it, if that is not the challenge under virtual time.
+    /// The test command. If `None`, the test is the challenge under virtual time.
     test: Option<&'static str>,
 }
 
@@ -106,7 +106,7 @@ impl Project<'_> {
     /// Writes the project with a node that solves the challenge into a directory that is new or empty.
     ///
     /// # Errors
-    /// When the directory has something in it, or can't be written.
+    /// If the directory is not empty, or can't be written.
     pub fn write(&self, directory: &Path) -> Result<(), ProjectError> {
         self.write_files(directory, true)
     }
@@ -119,7 +119,7 @@ impl Project<'_> {
         self.write_files(directory, false)
     }
 
-    /// The path of the file with the node's handlers, from the project's directory.
+    /// The path of the file with the node's handlers, relative to the project's directory.
     pub fn node_file(&self) -> String {
         node_file(self.challenge, self.language)
     }
@@ -216,7 +216,8 @@ impl Project<'_> {
         )
     }
 
-    /// What GitHub can't carry out as it is: the file to edit, and what is to be replaced in it by the URL of a repository that GitHub can reach.
+    /// If GitHub can't run the project's CI as it is: the file to edit, and the text in it to replace by the URL of a
+    /// repository that GitHub can reach.
     pub fn unreachable(&self) -> Option<(&'static str, &str)> {
         match (self.language, self.source) {
             _ if self.repository.is_some() => None,
@@ -227,17 +228,17 @@ impl Project<'_> {
     }
 }
 
-/// The path of the file with the handlers in a project for this challenge, from the project's directory.
+/// The path of the file with the handlers in a project for this challenge, relative to the project's directory.
 pub(crate) fn node_file(challenge: &Challenge, language: Language) -> String {
     nodes::of(challenge.runs[0].workload()).file(language)
 }
 
-/// The CI file, from the project's directory.
+/// The path of the CI file, relative to the project's directory.
 pub const WORKFLOW: &str = ".github/workflows/test.yml";
 
-/// A name that packages may have, made from that of a directory: `3c` becomes `node-3c`.
+/// Derives a valid package name from a directory name: `3c` becomes `node-3c`.
 pub fn package_name(directory: &str) -> String {
-    // Cargo has directories of these names where it builds programs.
+    // Cargo reserves these names for directories next to the programs that it builds.
     let reserved = ["build", "deps", "examples", "incremental"];
     let is_part = |next: char| next.is_ascii_alphanumeric() || next == '_';
     let name = directory.replace(|next| !is_part(next), "-");
@@ -249,7 +250,7 @@ pub fn package_name(directory: &str) -> String {
     }
 }
 
-/// Where a project finds its clone of Glomers: a link on the machine of its author, a checkout in CI.
+/// Where a project finds its clone of Glomers: a symlink on the author's machine, a checkout in CI.
 const CLONE: &str = ".glomers";
 
 fn script(main: File, library: &'static str, library_text: &'static str) -> (Vec<File>, Recipes) {

@@ -1,4 +1,4 @@
-//! What stands in for `bundled` in a program without the bundled nodes.
+//! Replaces `bundled` in a build without the bundled nodes.
 
 use std::path::Path;
 

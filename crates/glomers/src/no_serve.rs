@@ -1,4 +1,4 @@
-//! What stands in for `serve` on platforms without a network, such as WebAssembly.
+//! Replaces `serve` on platforms without a network, such as WebAssembly.
 
 use std::{net::SocketAddr, path::Path};
 

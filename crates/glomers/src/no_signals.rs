@@ -1,4 +1,4 @@
-//! What stands in for `signals` on platforms that have none, such as WebAssembly: whoever runs the program ends it.
+//! Replaces `signals` on platforms without signals, such as WebAssembly. There, the host ends the program.
 
 use std::{io, sync::atomic::AtomicUsize};
 

@@ -1,5 +1,5 @@
-//! What stands in for `system` where no other program can reach the files, as in a web page: there are no rights, and no lock is ever held by
-//! another.
+//! Replaces `system` where no other program can reach the files, as in a web page. There are no permissions, and locks
+//! are never contended.
 
 use std::{
     env,
@@ -111,19 +111,20 @@ pub(crate) fn this_program() -> io::Result<PathBuf> {
     Ok(path)
 }
 
-/// Makes the place as a program finds it on a system. WebAssembly begins in the root, and `PWD` says where the page wants it.
+/// Sets up the environment that a program expects. WebAssembly starts in the root, and `PWD` names the directory that
+/// the page wants.
 pub(crate) fn enter_working_directory() {
-    // Command lines may name this program, which has the bundled nodes in itself.
+    // Command lines may name this program, which contains the bundled nodes.
     let _ = this_program();
     if let Some(directory) = env::var_os("PWD") {
-        // If there is no such directory, the first file that is opened says so.
+        // If the directory is missing, opening the first file reports the error.
         let _ = env::set_current_dir(directory);
     }
 }
 
 pub(crate) fn temporary_directory() -> PathBuf {
     let path = PathBuf::from("/tmp");
-    // If it can't be made, whoever uses it says so.
+    // If it can't be created, its first use reports the error.
     let _ = fs::create_dir_all(&path);
     path
 }

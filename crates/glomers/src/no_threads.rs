@@ -1,4 +1,4 @@
-//! What stands in for `threads` on platforms that have none, such as WebAssembly: one thing is done after the other.
+//! Replaces `threads` on platforms without threads, such as WebAssembly. Work runs sequentially.
 
 use std::fmt;
 

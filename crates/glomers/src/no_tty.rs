@@ -1,4 +1,4 @@
-//! What stands in for `tty` on platforms without terminals, such as WebAssembly.
+//! Replaces `tty` on platforms without terminals, such as WebAssembly.
 
 use std::os::fd::AsFd;
 

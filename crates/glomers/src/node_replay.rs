@@ -1,8 +1,8 @@
-//! One node of a recorded run again: it is given the lines that it got, and what it prints is compared with what it printed.
+//! Replays one node of a recorded run: feeds it the recorded input, and compares its output with the recorded output.
 //!
-//! - `recording`: what the node got and printed, from the journal.
-//! - `comparison`: what it prints now, beside that.
-//! - `debugger`: a command in front of the node, which reads the lines from a file.
+//! - `recording`: the node's input and output, from the journal.
+//! - `comparison`: compares the new output with the recording.
+//! - `debugger`: runs the node under a debugger, with its input from a file.
 
 mod comparison;
 mod debugger;
@@ -28,12 +28,12 @@ use crate::{
 
 /// How much longer than in the recorded run the node may take.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// A message that a timer brings may come so much sooner than in the recorded run.
+/// How much earlier than in the recorded run a timer may send a message.
 const TIMER_SLACK: Duration = Duration::from_millis(100);
-/// How often the node's log is looked at.
+/// How often the node's log is polled.
 const STEP: Duration = Duration::from_millis(20);
 
-/// How a node is started again.
+/// The settings of a node's replay.
 pub(crate) struct Repeat<'a> {
     pub(crate) node: &'a str,
     pub(crate) program: &'a NodeProgram,
@@ -46,16 +46,17 @@ pub(crate) struct Repeat<'a> {
 }
 
 impl Repeat<'_> {
-    /// Starts the program, gives it what the recording says, and compares what it prints. `show` gets the lines of its stderr.
+    /// Starts the program, feeds it the recorded input, and compares its output. `show` receives the lines of its
+    /// stderr.
     ///
-    /// What the node finds in its files, its earlier lives have left there. So these are repeated first, without their gaps.
+    /// The node's files come from its `earlier` starts, so those are replayed first, without their gaps.
     pub(crate) fn run<'r>(
         self,
         earlier: &[Recording],
         recording: &'r Recording,
         show: &mut dyn FnMut(&str),
     ) -> Result<Comparison<'r>, SpawnError> {
-        // Its files go when the replay ends, and it finds none of another run.
+        // A fresh directory, so the node sees no files of another run. It is removed when the replay ends.
         let scratch = Scratch::new();
         let scratch = scratch.map_err(|source| SpawnError::System { node: self.node.into(), source })?;
         for (starts, life) in (0..).zip(earlier) {
@@ -109,7 +110,7 @@ impl Repeat<'_> {
     }
 }
 
-/// Gives a node its lines.
+/// Feeds a node its input lines.
 struct Feeder<'r, 's> {
     process: LoneProcess,
     comparison: Comparison<'r>,
@@ -119,7 +120,7 @@ struct Feeder<'r, 's> {
 }
 
 impl Feeder<'_, '_> {
-    /// Each line at its recorded time.
+    /// Sends each line at its recorded time.
     fn feed_in_time(&mut self, recording: &Recording) {
         for input in &recording.inputs {
             self.read_until(input.at, |_| false);
@@ -133,7 +134,7 @@ impl Feeder<'_, '_> {
         self.await_rest(recording.end + PATIENCE);
     }
 
-    /// Each line when the node has printed what it had printed before, or has had more time for it than it took.
+    /// Sends each line once the node has printed all the output that preceded it, or has taken too long for that.
     fn feed_fast(&mut self, recording: &Recording) {
         let mut last = Duration::ZERO;
         for input in &recording.inputs {
@@ -148,7 +149,7 @@ impl Feeder<'_, '_> {
                 break;
             }
         }
-        // Without the gaps timers bring other messages than in the recorded run.
+        // Without the gaps, timers send different messages than in the recorded run.
         self.comparison.ignore_surplus_of_timers();
         self.comparison.may_end(Duration::ZERO);
         let rest = recording.end.saturating_sub(last);
@@ -156,7 +157,7 @@ impl Feeder<'_, '_> {
         self.read_until(self.clock.elapsed() + TIMER_SLACK, |_| false);
     }
 
-    /// Waits for what is still missing.
+    /// Waits for the remaining output.
     fn await_rest(&mut self, limit: Duration) {
         let is_complete = |comparison: &Comparison<'_>| comparison.is_complete();
         self.read_until(limit, is_complete);
@@ -164,7 +165,7 @@ impl Feeder<'_, '_> {
         self.comparison.finish(&format!("nothing within {limit} after the recorded time"));
     }
 
-    /// Returns whether there is a point in going on.
+    /// Sends a line to the node. Returns `false` if the comparison is already over.
     fn give(&mut self, line: &str) -> bool {
         if self.comparison.is_over() {
             return false;
@@ -174,13 +175,13 @@ impl Feeder<'_, '_> {
         true
     }
 
-    /// Reads until a time of the clock, until something holds, or until there is a difference.
+    /// Reads until the clock reaches `limit`, `is_done` holds, or there is a difference.
     fn read_until(&mut self, limit: Duration, is_done: impl Fn(&Comparison<'_>) -> bool) {
         while !self.comparison.is_over() && !is_done(&self.comparison) {
             let left = limit.saturating_sub(self.clock.elapsed());
             let event = self.process.next(left.min(STEP));
             self.follower.follow(self.show);
-            // A node that prints without end has no more time than another.
+            // The limit also applies to a node that never stops printing.
             let is_late = left.is_zero();
             match event {
                 Some(LoneEvent::Line(line)) => self.comparison.compare(&line),

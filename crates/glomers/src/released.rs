@@ -1,4 +1,5 @@
-//! Where earlier versions had what is in [`workbench`](crate::workbench) today. Programs that were written for them still compile.
+//! Re-exports of [`workbench`](crate::workbench) items under their earlier paths, so that programs written for earlier
+//! versions still compile.
 
 pub use glomers_workbench::plan::{expectation as expect, settings};
 pub use glomers_workbench::run::operation_record as record;

@@ -1,4 +1,4 @@
-//! A directory among the temporary ones for as long as it is used: for the files of nodes during a run, and for archives of runs.
+//! Temporary directories, for the files of nodes during a run and for unpacked archives of runs.
 
 use std::{fs, io, path::Path, sync::Once};
 
@@ -6,14 +6,15 @@ use tempfile::TempDir;
 
 use crate::system::{self, Locked};
 
-/// What the names of these directories begin with. All are equally long: some programs behave by the length of their paths.
+/// The prefix of these directories. All names have the same length, since some programs behave differently depending on
+/// the length of their paths.
 const PREFIX: &str = "glomers-scratch-";
 
-/// A directory that is removed with this value. What a workbench leaves that is killed, the next one removes.
+/// A directory that is removed when this is dropped. If the workbench is killed, the next one removes it.
 #[derive(Debug)]
 pub(crate) struct Scratch {
     directory: TempDir,
-    /// Marks the directory as used.
+    /// Marks the directory as in use.
     _lock: Locked,
 }
 
@@ -29,7 +30,7 @@ impl Scratch {
     fn new_in(parent: &Path) -> io::Result<Self> {
         loop {
             let directory = tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent)?;
-            // Before it is locked, another workbench may take it for abandoned.
+            // Until it is locked, another workbench may remove it as abandoned.
             if let Some(lock) = lock(directory.path()).filter(|_| directory.path().exists()) {
                 return Ok(Self { directory, _lock: lock });
             }
@@ -41,7 +42,7 @@ impl Scratch {
     }
 }
 
-/// Removes the directories that no workbench uses any more. What can't be removed stays, and does no harm.
+/// Removes the directories that no workbench uses any more. Failures are harmless and are ignored.
 fn remove_abandoned(parent: &Path) {
     let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {
@@ -52,7 +53,7 @@ fn remove_abandoned(parent: &Path) {
     }
 }
 
-/// Locks a directory, unless another process has.
+/// Locks a directory, unless another process holds its lock.
 fn lock(directory: &Path) -> Option<Locked> {
     system::open_directory(directory).and_then(system::lock).ok()
 }

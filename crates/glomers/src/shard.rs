@@ -1,4 +1,4 @@
-//! Which part of a sweep a process takes: as the command line says, or as the engine says that started many of them.
+//! Determines which part of a sweep this process runs, from the command line or from the engine that started it.
 
 use std::{fs, ops::Range, str::FromStr};
 
@@ -15,7 +15,7 @@ pub(crate) struct Shard {
 pub(crate) enum ShardArgument {
     /// `3/16`.
     Given(Shard),
-    /// `auto`, or `auto/16` where the engine does not say how many there are.
+    /// `auto`, or `auto/16` if the engine does not report the number of processes.
     Auto { count: Option<u64> },
 }
 
@@ -32,7 +32,7 @@ struct Engine {
 
 enum First {
     Number(u64),
-    /// A variable has it.
+    /// Read from this variable.
     Variable(&'static str),
 }
 
@@ -80,7 +80,7 @@ impl Shard {
             return Err(format!("--seeds has {length} seeds, too few for {} shards", self.count));
         }
         let end_of = |number: u64| {
-            // In 128 bits the product has room.
+            // The product fits in 128 bits.
             let part = u128::from(length) * u128::from(number) / u128::from(self.count);
             seeds.start + u64::try_from(part).expect("a part is no longer than the whole")
         };
@@ -92,7 +92,7 @@ impl ShardArgument {
     /// The shard of this process.
     ///
     /// # Errors
-    /// When the environment does not say.
+    /// If the environment does not determine the shard.
     pub(crate) fn find(self) -> Result<Shard, String> {
         let variable = |name: &str| std::env::var(name).ok();
         match self {
@@ -111,7 +111,7 @@ impl ShardArgument {
     }
 }
 
-/// The shard that the one engine names which has set its variables.
+/// The shard according to the environment. Exactly one engine must have set its variables.
 fn find_in(variable: &dyn Fn(&str) -> Option<String>, given: Option<u64>) -> Result<Shard, String> {
     let number = |name: &str| -> Result<u64, String> {
         let text = variable(name).ok_or_else(|| format!("{name} is not set"))?;

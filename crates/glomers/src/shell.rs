@@ -1,4 +1,4 @@
-//! Commands that are printed. Each works when it is pasted into the shell in which this program was called.
+//! Formats commands for printing. Each works when it is pasted into the shell that started this program.
 
 use std::{
     borrow::Cow,
@@ -8,7 +8,8 @@ use std::{
 
 use crate::system;
 
-/// How this program was called, for command lines that are kept. It may be another program than `glomers`, with workloads of its own.
+/// The name by which this program was called, for stored command lines. It may be a program other than `glomers`, with
+/// its own workloads.
 pub(crate) fn program() -> String {
     env::args().next().unwrap_or_else(|| "glomers".to_owned())
 }
@@ -19,19 +20,19 @@ pub(crate) fn own_name() -> String {
     if name.contains('/') {
         return quoted(&if is_elsewhere() { absolute(Path::new(&name)).display().to_string() } else { name });
     }
-    // uv and npm put what they install on the PATH of what they start, not on that of the shell.
+    // uv and npm put installed programs on the PATH of their child processes, but not on the shell's.
     if let (Some(_), Ok(program)) = (env::var_os("UV"), env::current_exe()) {
         return quoted(&program.display().to_string());
     }
     if env::var_os("npm_execpath").is_some() { format!("npx {}", quoted(&name)) } else { quoted(&name) }
 }
 
-/// A command of this program, by the words that follow its name.
+/// A command line of this program, with `words` after its name.
 pub(crate) fn own(words: &str) -> String {
     format!("{} {words}", own_name())
 }
 
-/// A text with commands of `glomers`, each as this program is called.
+/// Replaces `glomers` in the commands of a text by the name that calls this program.
 pub(crate) fn with_own_name(text: &str) -> Cow<'_, str> {
     const NAME: &str = "glomers ";
     let name = own_name();
@@ -43,7 +44,7 @@ pub(crate) fn with_own_name(text: &str) -> Cow<'_, str> {
     while let Some(place) = rest.find(NAME) {
         let (before, found) = rest.split_at(place);
         named.push_str(before);
-        // A command stands in backquotes or has a line to itself.
+        // A command is in backticks or has a line to itself.
         let is_command =
             before.ends_with('`') || named.rsplit('\n').next().is_some_and(|line| line.trim().is_empty());
         named.push_str(if is_command { &name } else { "glomers" });
@@ -67,8 +68,8 @@ pub(crate) fn command_line<'a>(words: impl IntoIterator<Item = &'a String>) -> S
     words.into_iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
 }
 
-/// The command that repeats a run, from the words with which it was begun. These name files relative to the directory that it was begun in, which
-/// the command enters if the shell is elsewhere.
+/// The command that repeats a run, from its original arguments. Their paths are relative to the directory that the run
+/// was started in, so the command changes to it if the shell is elsewhere.
 pub(crate) fn again(words: &[String], run: &Path) -> String {
     let line = match words.split_first() {
         Some((first, rest)) if *first == program() => format!("{} {}", own_name(), command_line(rest)),
@@ -84,7 +85,7 @@ pub(crate) fn again(words: &[String], run: &Path) -> String {
     }
 }
 
-/// The directory in which a run was begun: its store lies there, if it was named by a relative path.
+/// The directory in which a run was started. It is derived from the store's path, if that was relative.
 fn directory_of(words: &[String], run: &Path) -> Option<PathBuf> {
     let options = words.split(|word| word == "--").next()?;
     let store =
@@ -106,7 +107,7 @@ fn directory_of(words: &[String], run: &Path) -> Option<PathBuf> {
     system::canonical(run).ok()?.ancestors().nth(2 + depth).map(Path::to_owned)
 }
 
-/// A path as it is shorter to type: relative to the working directory if it lies below.
+/// A path relative to the working directory, if it is below it.
 pub(crate) fn relative(path: &Path) -> PathBuf {
     let directory = env::current_dir().and_then(|directory| system::canonical(&directory)).ok();
     let relative = directory.and_then(|directory| path.strip_prefix(directory).ok().map(Path::to_owned));

@@ -1,4 +1,5 @@
-//! Ctrl-C and SIGTERM: the first asks for an orderly end, the second ends the process at once. SIGUSR1 asks what is under way.
+//! Signal handling. The first Ctrl-C or SIGTERM requests an orderly shutdown, and the second ends the process at once.
+//! SIGUSR1 requests the status.
 //!
 //! A signal that was ignored when the program started stays ignored, here and in the nodes: `nohup glomers sweep …` outlives its terminal.
 
@@ -25,13 +26,14 @@ use crate::{clock::Stopwatch, tty};
 
 const SIGNALS: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
 
-/// These ask what is under way. Where there is SIGINFO, Ctrl-T sends it.
+/// The signals that request the status. On systems with SIGINFO, Ctrl-T sends it.
 #[cfg(not(any(target_os = "macos", target_os = "freebsd", target_os = "netbsd", target_os = "openbsd")))]
 const STATUS_SIGNALS: [i32; 1] = [SIGUSR1];
 #[cfg(any(target_os = "macos", target_os = "freebsd", target_os = "netbsd", target_os = "openbsd"))]
 const STATUS_SIGNALS: [i32; 2] = [SIGUSR1, signal_hook::consts::SIGINFO];
 
-/// Signals that come closer together are one: `timeout` and some CI servers send each to the process and to its group.
+/// Signals closer together than this count as one: `timeout` and some CI servers send each signal to the process and to
+/// its group.
 const SAME_SIGNAL: Duration = Duration::from_millis(250);
 
 static SIGNAL: OnceLock<Arc<AtomicUsize>> = OnceLock::new();
@@ -40,7 +42,7 @@ static STATUS: OnceLock<Arc<AtomicBool>> = OnceLock::new();
 /// Which of these signals were not ignored when the program started.
 fn heeded(signals: &[i32]) -> Vec<i32> {
     static IGNORED: OnceLock<u64> = OnceLock::new();
-    // A bit for each signal. Other systems than Linux have no such file, and there all signals are heeded.
+    // One bit per signal. Only Linux has this file; elsewhere all signals are heeded.
     let ignored = *IGNORED.get_or_init(|| {
         let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
         let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
@@ -49,15 +51,15 @@ fn heeded(signals: &[i32]) -> Vec<i32> {
     signals.iter().copied().filter(|signal| ignored >> (signal - 1) & 1 == 0).collect()
 }
 
-/// Whether Ctrl-C is to end the program.
+/// Whether Ctrl-C should end the program.
 pub(crate) fn is_interrupt_heeded() -> bool {
     !heeded(&[SIGINT]).is_empty()
 }
 
-/// Starts to watch for signals, once for the whole process, and returns where the number of the first one appears (0 until then). It
-/// stays there: one that comes between two runs ends the next before it begins.
+/// Starts to watch for signals, once per process. Returns an atomic that is 0 until the first signal, and then holds
+/// its number. It is never reset, so a signal between two runs ends the next run before it begins.
 ///
-/// On a second signal the process exits at once with 128 and the signal's number; the nodes die with it.
+/// On a second signal the process exits at once with 128 plus the signal's number; the nodes die with it.
 pub(crate) fn watch() -> &'static AtomicUsize {
     SIGNAL.get_or_init(|| {
         let number = Arc::new(AtomicUsize::new(0));
@@ -69,7 +71,7 @@ pub(crate) fn watch() -> &'static AtomicUsize {
         for signal in heeded(&STATUS_SIGNALS) {
             flag::register(signal, Arc::clone(status)).expect("this signal can be caught");
         }
-        // Where the system has no file or thread left, only the second signal is missed.
+        // If the system is out of files or threads, only the second signal is missed.
         if let Ok(signals) = Signals::new(heeded(&SIGNALS)) {
             let _ = thread::Builder::new().name("signals".to_owned()).spawn(move || exit_on_second(signals));
         }
@@ -82,15 +84,15 @@ pub(crate) fn is_status_wanted() -> bool {
     STATUS.get().is_some_and(|status| status.load(Ordering::Relaxed) && status.swap(false, Ordering::Relaxed))
 }
 
-/// Asks what is under way, as SIGUSR1 does.
+/// Requests the status, as SIGUSR1 does.
 pub(crate) fn ask_for_status() {
-    // It also ends the wait of a run in which nothing happens. Before a run has begun to watch, the signal would end the process.
+    // The signal also wakes an idle run. Before a run has started to watch, it would end the process.
     if STATUS.get().is_some() {
         let _ = low_level::raise(SIGUSR1);
     }
 }
 
-/// Waits for the first signal, and for one that is a second.
+/// Exits the process on the second distinct signal.
 fn exit_on_second(mut signals: Signals) {
     let mut first = None;
     for signal in signals.forever() {
@@ -101,7 +103,8 @@ fn exit_on_second(mut signals: Signals) {
     }
 }
 
-/// Has a signal end the world's wait, until this is dropped: one that came just before the wait would be noticed after it only.
+/// Makes signals wake the world, until this is dropped. Otherwise a signal just before a wait would be noticed only
+/// after it.
 pub(crate) struct Wake(Vec<SigId>);
 
 impl Wake {

@@ -1,4 +1,4 @@
-//! How far a run is, and what is under way in it: for a person who waits.
+//! The progress and current state of a run, for a user who is waiting for it.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use glomers_protocol::{
 use glomers_workbench::{assignment::Assignment, plan::Plan, run::Event, verdict::OperationCounts};
 use glomers_world::World;
 
-/// How far a run is.
+/// The progress of a run.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Progress {
     /// The time since the first operation could start.
@@ -20,29 +20,29 @@ pub struct Progress {
     pub operations: OperationCounts,
     /// The messages so far.
     pub messages: u64,
-    /// How often nodes have broken the protocol so far.
+    /// The number of protocol violations so far.
     pub complaints: u64,
 }
 
-/// What is under way at a moment.
+/// A snapshot of a run's state.
 #[derive(Debug, Clone)]
 pub struct Status {
-    /// How far the run is.
+    /// The progress of the run.
     pub progress: Progress,
-    /// Every member of the cluster, and how it is.
+    /// Every member of the cluster, with its state.
     pub nodes: Vec<(NodeId, NodeState)>,
     /// The operations that have begun and not ended, the oldest first.
     pub operations: Vec<OpenOperation>,
-    /// How many messages are under way.
+    /// The number of messages in flight.
     pub messages_in_flight: usize,
-    /// The faults that last, each with its beginning.
+    /// The active faults, each with its start time.
     pub faults: Vec<(String, Time)>,
 }
 
-/// How a node is.
+/// The state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeState {
-    /// It runs.
+    /// It is running.
     Alive,
     /// It was paused.
     Paused,
@@ -57,7 +57,7 @@ pub struct OpenOperation {
     pub index: u64,
     /// Its function.
     pub f: Name,
-    /// The node that the client asks.
+    /// The node that the client sent it to.
     pub node: NodeId,
     /// When it began.
     pub since: Time,
@@ -66,7 +66,7 @@ pub struct OpenOperation {
 /// Follows a run, for its status.
 pub(crate) struct Activity {
     assignment: Assignment,
-    /// What each of the clients has under way: the index, the function and the beginning.
+    /// The open operation of each client: its index, function and start time.
     open: Vec<Option<(u64, Name, Time)>>,
     faults: Vec<(String, Time)>,
 }
@@ -76,11 +76,11 @@ impl Activity {
         Self { assignment: Assignment::new(plan), open: vec![None; plan.concurrency], faults: Vec::new() }
     }
 
-    /// Takes in the next entry of the history.
+    /// Adds the next entry of the history.
     pub(crate) fn observe(&mut self, operation: &Operation) {
         self.assignment.observe(operation);
         let Process::Client(process) = operation.process else { return };
-        // A process that has taken over from another has its place.
+        // A process that replaces another uses the same slot.
         let thread = process as usize % self.open.len();
         self.open[thread] = (operation.kind == OperationKind::Invoke)
             .then(|| (operation.index, operation.f.clone(), Time::from_ns(operation.time_ns)));
@@ -124,7 +124,7 @@ impl Activity {
 
 impl fmt::Display for Status {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        /// Of more operations the rest is counted.
+        /// Operations beyond this number are only counted.
         const MAX_OPERATIONS: usize = 10;
         let now = self.progress.elapsed;
         let lasting = |since: Time| format!("{:.1} s", now.since(since.min(now)).as_secs_f64());

@@ -1,7 +1,8 @@
-//! The results of a sweep as a file of JSON lines, which grows with the sweep, survives its end, and can be put together with others.
+//! The results of a sweep as a file of JSON lines. It grows during the sweep, outlasts it, and can be merged with other
+//! such files.
 //!
-//! The first line is a `Header`, and so is the first of each later process that adds to the file. Every other line is the result of one seed.
-//! So the files of several machines are one file when they are simply written one after the other.
+//! The first line is a `Header`, and each later process that appends to the file begins with one too. Every other line
+//! is the result of one seed. So the files of several machines can simply be concatenated.
 
 use std::{
     fmt,
@@ -25,21 +26,21 @@ use crate::{
     system::{self, Locked},
 };
 
-/// The format that is read and written. The first files have no number.
+/// The format that is read and written. The earliest files have no format number.
 const FORMAT: u32 = 1;
 
-/// What the results after it belong to.
+/// Describes the sweep that the following results belong to.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Header {
     #[serde(default = "first_format")]
     format: u32,
-    /// The hash of `test`: results with equal ones may be counted together.
+    /// The hash of `test`. Results with equal hashes may be counted together.
     test_hash: String,
     /// The seeds of the whole sweep, of which a file may have a part.
     seeds: Range<u64>,
     /// The command line, word by word.
     pub(crate) argv: Vec<String>,
-    /// All that decides the result of a seed: the version of Glomers, the node's program, the plan.
+    /// Everything that determines the result of a seed: the version of Glomers, the node's program, the plan.
     test: Value,
 }
 
@@ -73,18 +74,18 @@ impl Header {
     }
 }
 
-/// Why a file can't take or give results.
+/// Why a file of results can't be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum SweepFileError {
-    /// The system refuses.
+    /// An I/O error.
     #[error("{}: {source}", path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// What the system says.
+        /// The cause.
         source: io::Error,
     },
-    /// It is something else.
+    /// The file does not begin with a header.
     #[error("{} does not begin like a file that `glomers sweep --out` has written", path.display())]
     NoHeader {
         /// The file.
@@ -103,7 +104,7 @@ pub enum SweepFileError {
     OtherTest {
         /// The file.
         path: PathBuf,
-        /// The header's, from 1.
+        /// The line of the header, from 1.
         line: usize,
         /// The first difference.
         difference: String,
@@ -133,7 +134,7 @@ pub(crate) struct Collected {
     pub(crate) results: Results,
     pub(crate) header: Option<Header>,
     seeds: Vec<Range<u64>>,
-    /// How many lines could not be read, as the last one of a process that was killed while it wrote.
+    /// The number of unreadable lines, such as the last line of a process that was killed while writing.
     pub(crate) damaged: u64,
 }
 
@@ -141,7 +142,7 @@ impl Collected {
     /// Reads a file.
     ///
     /// # Errors
-    /// [`SweepFileError`]. A damaged line is none.
+    /// [`SweepFileError`]. A damaged line is not an error.
     pub(crate) fn read(&mut self, path: &Path) -> Result<(), SweepFileError> {
         let file = File::open(path).map_err(|error| SweepFileError::new(path, error))?;
         self.read_lines(path, file)
@@ -198,7 +199,7 @@ impl Collected {
     }
 }
 
-/// A file that takes the results of a sweep.
+/// A file to which a sweep appends its results.
 #[derive(Debug)]
 pub(crate) struct SweepFile {
     path: PathBuf,
@@ -246,7 +247,7 @@ impl SweepFile {
         self.write(&line)
     }
 
-    /// In one call, so that a line is there whole or is the last one.
+    /// Writes a line in one call, so that only the last line can be incomplete.
     fn write(&mut self, line: &str) -> Result<(), SweepFileError> {
         (&*self.file)
             .write_all(format!("{line}\n").as_bytes())
@@ -258,7 +259,7 @@ fn sha256(content: &[u8]) -> String {
     Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Where two values differ first, in words.
+/// Describes the first difference between two values.
 fn first_difference(place: &str, one: &Value, other: &Value) -> Option<String> {
     if one == other {
         return None;

@@ -1,5 +1,5 @@
-//! What an operating system's files have beside names and bytes: links, locks, rights. `no_system.rs` stands in for this module on platforms
-//! without an operating system, such as a web page.
+//! File features that need an operating system: links, locks, permissions. `no_system.rs` replaces this module on
+//! platforms without one, such as a web page.
 
 use std::{
     env,
@@ -17,7 +17,7 @@ pub(crate) const HAS_PROCESSES: bool = true;
 /// A file that is locked until this is dropped, or this process ends.
 pub(crate) type Locked = Flock<File>;
 
-/// Locks a file for this process alone.
+/// Takes an exclusive lock on a file.
 ///
 /// # Errors
 /// [`io::ErrorKind::WouldBlock`] if another process has locked it.
@@ -25,10 +25,10 @@ pub(crate) fn lock(file: File) -> io::Result<Locked> {
     Flock::lock(file, FlockArg::LockExclusiveNonblock).map_err(|(_, error)| error.into())
 }
 
-/// Locks a file together with others that do the same.
+/// Takes a shared lock on a file.
 ///
 /// # Errors
-/// [`io::ErrorKind::WouldBlock`] if another process has locked it for itself alone.
+/// [`io::ErrorKind::WouldBlock`] if another process holds an exclusive lock.
 pub(crate) fn lock_shared(file: File) -> io::Result<Locked> {
     Flock::lock(file, FlockArg::LockSharedNonblock).map_err(|(_, error)| error.into())
 }
@@ -39,7 +39,7 @@ pub(crate) fn open_directory(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).custom_flags(flags).open(path)
 }
 
-/// Opens whatever is at a path, for reading. Never waits, and follows no link.
+/// Opens any kind of file for reading. Never blocks, and follows no link.
 pub(crate) fn open_without_waiting(path: &Path) -> io::Result<File> {
     let flags = OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_NOCTTY;
     OpenOptions::new().read(true).custom_flags(flags.bits()).open(path).map_err(|error| {
@@ -61,29 +61,30 @@ pub(crate) fn link(target: &Path, link: &Path) -> io::Result<()> {
     std::os::unix::fs::symlink(target, link)
 }
 
-/// The absolute path of what is there, with every link followed.
+/// The absolute path of an existing file, with every link resolved.
 pub(crate) fn canonical(path: &Path) -> io::Result<PathBuf> {
     path.canonicalize()
 }
 
-/// Whether a file is marked as a program.
+/// Whether a file is executable.
 pub(crate) fn is_executable(file: &Metadata) -> bool {
     file.permissions().mode() & 0o111 != 0
 }
 
-/// Marks a file as a program.
+/// Makes a file executable.
 pub(crate) fn make_executable(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o755))
 }
 
-/// How much room a file takes on the disk, in bytes.
+/// A file's size on disk, in bytes.
 pub(crate) fn disk_bytes(file: &Metadata) -> u64 {
-    /// What `st_blocks` counts, whatever the disk's own blocks are.
+    /// The unit of `st_blocks`, whatever the disk's own block size.
     const BLOCK_BYTES: u64 = 512;
     file.blocks() * BLOCK_BYTES
 }
 
-/// What changes when a file is replaced, and when it is written: its inode, and the time of the last change in seconds and nanoseconds.
+/// The metadata that changes when a file is replaced or written: its inode, and its change time in seconds and
+/// nanoseconds.
 pub(crate) fn identity(file: &Metadata) -> (u64, i64, i64) {
     (file.ino(), file.ctime(), file.ctime_nsec())
 }
@@ -93,7 +94,7 @@ pub(crate) fn this_program() -> io::Result<PathBuf> {
     env::current_exe()
 }
 
-/// Enters the directory that the program was called in. An operating system has done so.
+/// Enters the directory that the program was called in. Here the operating system has already done so.
 pub(crate) fn enter_working_directory() {}
 
 /// Where temporary directories are made.
@@ -101,7 +102,7 @@ pub(crate) fn temporary_directory() -> PathBuf {
     env::temp_dir()
 }
 
-/// The number of this process.
+/// The id of this process.
 pub(crate) fn process_id() -> u32 {
     std::process::id()
 }

@@ -1,17 +1,18 @@
-//! Work that is done beside other work. `no_threads.rs` stands in for this module on platforms without threads: there it is done in turn.
+//! Background and parallel work. On platforms without threads, `no_threads.rs` replaces this module and runs the work
+//! sequentially.
 
 use std::{
     panic::resume_unwind,
     thread::{self, JoinHandle},
 };
 
-/// Work that goes on by itself, and its result.
+/// Work on a background thread, and its result.
 #[derive(Debug)]
 pub(crate) struct Worker<T>(JoinHandle<T>);
 
 impl<T: Send + 'static> Worker<T> {
-    /// Begins the work, which gives way to everything else that wants a processor. On a busy machine it may hardly go on. Without threads
-    /// it begins when its result is waited for.
+    /// Starts the work at the lowest priority, so it may make little progress on a busy machine. Without threads, it
+    /// starts when its result is waited for.
     pub(crate) fn start(work: impl FnOnce() -> T + Send + 'static) -> Self {
         Self(thread::spawn(|| {
             give_way();
@@ -19,20 +20,20 @@ impl<T: Send + 'static> Worker<T> {
         }))
     }
 
-    /// Ends its [`thread::park_timeout`].
+    /// Wakes the worker from [`thread::park_timeout`].
     pub(crate) fn wake(&self) {
         self.0.thread().unpark();
     }
 
-    /// Waits for the result. A panic of the work continues here.
+    /// Waits for the result. A panic in the work is propagated.
     pub(crate) fn finish(self) -> T {
         self.0.join().unwrap_or_else(|panic| resume_unwind(panic))
     }
 }
 
-/// Gives this thread the lowest priority, where a thread can have its own.
+/// Gives this thread the lowest priority, on systems with per-thread priorities.
 fn give_way() {
-    // Where that is refused, the work takes its share as before.
+    // If that is refused, the work keeps its normal priority.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::nice(19);
 }

@@ -1,5 +1,5 @@
-//! What a run changes of the terminal, and puts back however it ends: keys are read as they are pressed, and the terminal's own progress
-//! indicator runs.
+//! Terminal settings that a run changes, and restores however it ends: reading single key presses, and the terminal's
+//! own progress indicator.
 
 use std::{
     io::{self, IsTerminal, PipeReader, PipeWriter, Write},
@@ -21,17 +21,17 @@ use nix::{
     unistd::{getpgrp, read, tcgetpgrp},
 };
 
-/// How the terminal was set before keys were read.
+/// The terminal's settings from before keys were read.
 static SAVED: Mutex<Option<Termios>> = Mutex::new(None);
 /// Whether the terminal shows its progress indicator.
 static SHOWS_PROGRESS: AtomicBool = AtomicBool::new(false);
 
-/// The width of the terminal behind this stream, in characters. `None` if it is no terminal.
+/// The width of the terminal behind this stream, in characters. `None` if it is not a terminal.
 pub(crate) fn columns(stream: &impl AsFd) -> Option<usize> {
     terminal_size::terminal_size_of(stream).map(|(terminal_size::Width(columns), _)| usize::from(columns))
 }
 
-/// Shows the progress where the terminal itself does, such as in its tab (OSC 9;4).
+/// Sets the terminal's own progress indicator, such as in its tab (OSC 9;4).
 pub(crate) fn show_progress(percent: u8) {
     if anstyle_progress::supports_term_progress(io::stderr().is_terminal()) {
         SHOWS_PROGRESS.store(true, Ordering::Relaxed);
@@ -39,7 +39,7 @@ pub(crate) fn show_progress(percent: u8) {
     }
 }
 
-/// Puts everything back.
+/// Restores the terminal.
 pub(crate) fn restore() {
     if SHOWS_PROGRESS.swap(false, Ordering::Relaxed) {
         let _ = write!(io::stderr(), "{}", TermProgress::remove());
@@ -52,7 +52,8 @@ pub(crate) fn restore() {
     }
 }
 
-/// Whether the terminal listens to this process. One in the background is stopped when it reads or changes the terminal.
+/// Whether this process is in the terminal's foreground. A background process is stopped when it reads or changes the
+/// terminal.
 fn is_ours(terminal: BorrowedFd<'_>) -> bool {
     tcgetpgrp(terminal).is_ok_and(|group| group == getpgrp())
 }
@@ -73,7 +74,7 @@ impl Keys {
         }
         let saved = tcgetattr(&stdin).ok()?;
         let mut by_key = saved.clone();
-        // Ctrl-C and Ctrl-Z stay signals.
+        // Ctrl-C and Ctrl-Z still send signals.
         by_key.local_flags.remove(LocalFlags::ICANON | LocalFlags::ECHO);
         let (is_over, stop) = io::pipe().ok()?;
         *SAVED.lock().unwrap_or_else(PoisonError::into_inner) = Some(saved);
@@ -95,7 +96,7 @@ impl Drop for Keys {
 }
 
 fn follow(is_over: &PipeReader, on_t: fn()) {
-    // In the background reading fails then, instead of stopping the whole run.
+    // With SIGTTIN blocked, a read in the background fails instead of stopping the whole run.
     let mut from_background = SigSet::empty();
     from_background.add(Signal::SIGTTIN);
     if from_background.thread_block().is_err() {

@@ -32,17 +32,17 @@ impl VirtualRuns {
         Self { program, mode, signal }
     }
 
-    /// The signal that has ended the last run and would end the next, if there was one.
+    /// The signal that interrupted the last run, if any. It would also end the next run.
     pub(crate) fn interrupted(&self) -> Option<u8> {
         u8::try_from(self.signal.load(Ordering::Relaxed)).ok().filter(|signal| *signal > 0)
     }
 
-    /// Carries out a plan, and returns what it came to with its history.
+    /// Carries out a plan, and returns its conclusion and history.
     pub(crate) fn run(&self, plan: &Plan) -> Result<(Conclusion, Vec<Operation>), RunError> {
         self.run_until(plan, self.signal)
     }
 
-    /// The same until the number is no longer zero.
+    /// Like `run`, but stops once `stop` is not zero.
     pub(crate) fn run_until(
         &self,
         plan: &Plan,
@@ -51,7 +51,7 @@ impl VirtualRuns {
         self.run_in(self.world(plan, Journal::hash_only()), plan, stop)
     }
 
-    /// The same to its end, although a signal has come.
+    /// Like `run`, but runs to the end even after a signal.
     pub(crate) fn run_after_signal(&self, plan: &Plan) -> Result<(Conclusion, Vec<Operation>), RunError> {
         self.run_in(virtual_world(plan, Journal::hash_only()), plan, &AtomicUsize::new(0))
     }
@@ -71,7 +71,7 @@ impl VirtualRuns {
         carry_out(plan, self.mode, world, self.hosting(&scratch), stop)
     }
 
-    /// Carries out a plan in an order of deliveries, until the number is no longer zero.
+    /// Carries out a plan with an explicit delivery order. Stops once `stop` is not zero.
     pub(crate) fn run_in_order(
         &self,
         plan: &Plan,
@@ -103,7 +103,7 @@ impl VirtualRuns {
     }
 }
 
-/// How the nodes of a run under virtual time are run, with directories of their own below `scratch`, and their logs in `logs`.
+/// How to host the nodes of a virtual-time run, with their own directories below `scratch` and their logs in `logs`.
 pub(crate) fn hosting(program: &NodeProgram, scratch: &Path, logs: &Path) -> Hosting {
     match bundled::start(program, logs) {
         Some(start) => Hosting::Stepped(start),
@@ -122,7 +122,7 @@ pub(crate) fn specification(program: &NodeProgram, scratch: &Path, logs: &Path) 
     })
 }
 
-/// The directory of a node's own, below that of its run. A node whose disk is replaced gets another.
+/// A node's own directory, below that of its run. A node whose disk is replaced gets a new one.
 fn node_directory(scratch: &Path, node: &NodeId, disk: u64) -> PathBuf {
     scratch.join(format!("{node}-{disk}"))
 }

@@ -15,7 +15,8 @@ use crate::{
     },
 };
 
-/// The finding that the verdict of a run quotes. The first release stored only its sentence; there the checkers find it again.
+/// The finding that the verdict of a run quotes. The first release stored only its sentence, so for those runs the
+/// checkers find it again.
 pub(crate) fn headline(directory: &Path, run: &RunFile) -> Option<Finding> {
     if run.headline.is_some() || run.format > 1 {
         return run.headline.clone();
@@ -41,12 +42,12 @@ pub(crate) fn value(directory: &Path, value: &Value) -> io::Result<Trail> {
     Ok(with_damage(trail, damage.as_ref()))
 }
 
-/// The trail of an operation; none if the run has no such operation, as far as its journal can be read.
+/// The trail of an operation; `None` if it is not in the readable part of the journal.
 pub(crate) fn operation(directory: &Path, index: u64) -> io::Result<Option<Trail>> {
     trail(directory, |journal| Trail::of_operation(|| journal.records(), index))
 }
 
-/// The trail of a finding; none if it names nothing that is in the journal, as far as that can be read.
+/// The trail of a finding; `None` if it names nothing in the readable part of the journal.
 pub(crate) fn finding(directory: &Path, finding: &Finding) -> io::Result<Option<Trail>> {
     trail(directory, |journal| verdict::trail_of_finding(|| journal.records(), finding))
 }
@@ -54,24 +55,24 @@ pub(crate) fn finding(directory: &Path, finding: &Finding) -> io::Result<Option<
 /// The operations of a finding.
 ///
 /// # Errors
-/// If there is no journal that can be opened.
+/// If the journal can't be opened.
 pub(crate) fn excerpt(directory: &Path, finding: &Finding) -> io::Result<Vec<Call>> {
     Ok(Journal::open(directory)?.read(|journal| calls(journal, finding)).0)
 }
 
-/// An operation with its beginning and its end.
+/// An operation with its invocation and its completion.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Call {
     begin: Operation,
-    /// None if it never ended.
+    /// `None` if it never completed.
     end: Option<Operation>,
 }
 
 /// The operations that a finding names, from the journal.
 pub(crate) fn calls(journal: &Passes<'_>, finding: &Finding) -> Vec<Call> {
-    /// A person reads no more.
+    /// More would be too many to read.
     const MAX_CALLS: usize = 12;
-    // Each has two entries.
+    // Each call has two entries.
     let named = &finding.operations[..finding.operations.len().min(2 * MAX_CALLS)];
     let is_named = |operation: &Operation| named.contains(&operation.index);
     let mut open: FxHashMap<Process, Operation> = FxHashMap::default();
@@ -138,7 +139,7 @@ fn trail(directory: &Path, tell: impl FnOnce(&Passes<'_>) -> Option<Trail>) -> i
     }
 }
 
-/// A trail from a damaged journal says so: what came later is not known.
+/// Adds a note to a trail from a damaged journal, since later events are unknown.
 fn with_damage(mut trail: Trail, damage: Option<&Damage>) -> Trail {
     if let Some(damage) = damage {
         trail.conclusions.push(format!("This is what is known until there: {damage}."));

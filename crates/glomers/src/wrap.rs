@@ -1,4 +1,4 @@
-//! Text in lines that fit any terminal.
+//! Wraps text to fit a terminal.
 
 /// How wide a page is at most, in characters.
 pub(crate) const PAGE_COLUMNS: usize = 80;
@@ -30,8 +30,8 @@ pub(crate) fn lines<'a>(
     text
 }
 
-/// A text of one or more lines in a terminal of this many columns; without it, each line stays as long as it is. What a line is continued in is
-/// indented like the line itself. Words that are longer than a line are left to the terminal.
+/// Wraps one or more lines to `columns`, or leaves their length alone if that is `None`. Continuation lines keep the
+/// indentation of their line. Words longer than a line are left to the terminal.
 pub(crate) fn hang(text: &str, first_indent: &str, next_indent: &str, columns: Option<usize>) -> String {
     let mut wrapped = String::new();
     for (place, line) in text.lines().enumerate() {
@@ -65,8 +65,8 @@ pub(crate) fn hang(text: &str, first_indent: &str, next_indent: &str, columns: O
     wrapped
 }
 
-/// A text whose sentences fit a terminal of this many columns. In a row of a table, where cells are two spaces apart, only the last cell is wrapped.
-/// Commands stay whole.
+/// Wraps a text to `columns`. In a table row, whose cells are two spaces apart, only the last cell is wrapped. Commands
+/// are not wrapped.
 pub(crate) fn fit(text: &str, columns: Option<usize>) -> String {
     let Some(columns) = columns else { return text.to_owned() };
     let fit = |line: &str| {
@@ -95,7 +95,8 @@ pub(crate) fn paragraphs(text: &str) -> String {
     paragraphs.collect::<Vec<_>>().join("\n\n")
 }
 
-/// Markdown with headings, paragraphs, lists and blocks, as text for a terminal. The lines of a block stay whole.
+/// Converts Markdown with headings, paragraphs, lists and code blocks into text for a terminal. Code blocks are not
+/// wrapped.
 pub(crate) fn markdown(text: &str) -> String {
     let paragraph = |text: &str| match text.strip_prefix("- ") {
         Some(items) => {

@@ -1,4 +1,4 @@
-//! What stands in for `process` on platforms without processes: there is nobody to talk to on stdin and stdout.
+//! Replaces `process` on platforms without processes, where no peer is connected to stdin and stdout.
 
 use std::process::ExitCode;
 

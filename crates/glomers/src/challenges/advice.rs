@@ -1,6 +1,8 @@
-//! The challenges in words: the task, hints one at a time, and what to try after that. The command line, the book and the web page show these texts.
+//! The texts of the challenges: the task, a series of hints, and what to try afterwards. The command line, the book and
+//! the web page show them.
 //!
-//! They are Markdown with paragraphs, lists and blocks only. There is a file for each workload, with the messages that its challenges share.
+//! The texts are Markdown with paragraphs, lists and code blocks only. Each workload has one file, which also holds the
+//! example messages that its challenges share.
 
 mod broadcast;
 mod echo;
@@ -20,18 +22,18 @@ pub(super) use self::{
     unique_ids::UNIQUE_IDS,
 };
 
-/// A challenge in words.
+/// The texts of a challenge.
 #[derive(Debug)]
 pub struct Advice {
     /// What the nodes must do, in one paragraph.
     pub asks: &'static str,
     /// What the test does, and when a run is valid.
     pub details: &'static str,
-    /// An example of each message: the sender, and the body without its numbers.
+    /// An example of each message: the sender, and the body without message ids.
     pub messages: &'static str,
     /// The first hint, which is only a nudge.
     pub first: &'static str,
-    /// The other hints. Each says more than the one before, and the last nearly all.
+    /// The other hints. Each reveals more than the one before, and the last nearly everything.
     pub more: &'static [&'static str],
     /// What to improve once it is solved.
     pub further: &'static str,
@@ -56,7 +58,7 @@ mod tests {
 
     use super::super::ALL;
 
-    /// The half of a screen that a page has for a task.
+    /// A page has half a screen for the task.
     const MOST_CHARACTERS: usize = 1200;
 
     #[test]
@@ -68,7 +70,7 @@ mod tests {
             let mut requests = 0;
             for line in with_clients {
                 let (sender, text) = line.split_once(':').unwrap_or_else(|| panic!("{line}"));
-                // Examples leave out the numbers of messages.
+                // Examples leave out message ids.
                 let text = text.replacen('{', r#"{"in_reply_to": 1, "#, 1);
                 let body = Value::from_json_body(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
                 let name = body.get("type").and_then(Value::as_str).expect("it has a type");

@@ -1,4 +1,4 @@
-//! What to check a history for: what the question or the run says, or what its operations look like.
+//! Chooses the checkers for a history: from the question, from the run, or from the look of its operations.
 
 use glomers_check::{
     Availability, Checker, Exceptions, Stats,
@@ -8,20 +8,20 @@ use glomers_workbench::workloads::Definition;
 
 use super::{Question, Watch, recognition::Recognition, source::Told};
 
-/// The checkers for a history, and why these.
+/// The checkers for a history, and the reason for choosing them.
 pub(super) struct Choice {
     pub(super) checked_as: String,
     pub(super) reason: String,
-    /// Those that look at any workload, by their key in the results.
+    /// The checkers that apply to every workload, with their keys in the results.
     pub(super) general: Vec<(&'static str, Box<dyn Checker>)>,
     pub(super) checker: Box<dyn Checker>,
-    /// Whether that one can't decide an incomplete history.
+    /// Whether `checker` can't decide an incomplete history.
     pub(super) needs_the_end: bool,
     /// The guess from the beginning of the history.
     pub(super) guess: Guess,
 }
 
-/// What a choice guessed from the beginning of a history, which the rest of it may contradict.
+/// A guess based on the beginning of a history. The rest of the history may contradict it.
 #[derive(Debug, Default)]
 pub(super) struct Guess {
     checker: Option<&'static str>,
@@ -29,7 +29,7 @@ pub(super) struct Guess {
 }
 
 impl Guess {
-    /// Why the guess was wrong, now that all of the history has been seen.
+    /// Checks the guess against the whole history.
     ///
     /// # Errors
     /// A sentence that says what the history turned out to be.
@@ -58,7 +58,7 @@ impl Guess {
 /// Chooses by the question first, then by the history's directory, then by its first operations.
 ///
 /// # Errors
-/// A sentence that says what the operations could be, and how to say which.
+/// A sentence that lists what the operations could be, and how to choose.
 pub(super) fn choose(
     question: &Question,
     told: &Told,
@@ -102,7 +102,7 @@ fn single(
     })
 }
 
-/// The reason, and that `--initial` has no effect. It was always taken, so it is no error.
+/// Adds a note to `reason` if `--initial` has no effect. That is not an error, because the option was always accepted.
 fn reason_with(reason: &str, entry: &Entry, question: &Question) -> String {
     let is_useless = question.initial.is_some() && !entry.takes_initial;
     format!("{reason}{}", if is_useless { "; --initial has no effect on it" } else { "" })
@@ -123,7 +123,7 @@ fn require_use_of_options(entry: &Entry, question: &Question) -> Result<(), Stri
     }
 }
 
-/// What a run of a workload is checked for: its own checker, and those that look at any.
+/// The checkers for a run of a workload: the workload's own, and the general ones.
 fn workload_choice(
     workload: &Definition,
     who: &str,

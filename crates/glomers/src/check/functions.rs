@@ -1,13 +1,13 @@
-//! What a history calls its functions, and what the checkers call them.
+//! Maps the function names of a history to those that the checkers use.
 
 use std::collections::BTreeSet;
 
 use glomers_check::{Name, Operation};
 
-/// The functions of checkers, each with other names that stores and locks have for it. Case, `-` and `_` make no difference.
+/// The checkers' function names, each with the synonyms that stores and locks use. Case, `-` and `_` are ignored.
 type Table = &'static [(&'static str, &'static [&'static str])];
 
-/// Functions that only differ in their case.
+/// Functions without synonyms: only their case may differ.
 const USUAL: Table = &[
     ("read", &[]),
     ("write", &[]),
@@ -29,7 +29,7 @@ const USUAL: Table = &[
     ("poll", &[]),
 ];
 
-/// Stores of texts, in which a missing one may be read as an empty one.
+/// String stores, where a missing value may be read as an empty string.
 const TEXTS: Table = &[("get", &["read", "load", "fetch"]), ("put", &["write", "set", "store"])];
 
 const REGISTERS: Table = &[
@@ -49,20 +49,20 @@ const LOCKS: Table = &[("acquire", &["lock"]), ("release", &["unlock"])];
 pub(super) struct Names(Vec<(Name, Name)>);
 
 impl Names {
-    /// These names, as `--functions` gives them.
+    /// The names given with `--functions`.
     pub(super) fn given(names: &[(String, String)]) -> Self {
         let name = |text: &String| Name::new(text.trim_start_matches(':'));
         Self(names.iter().map(|(found, usual)| (name(found), name(usual))).collect())
     }
 
-    /// What the functions of a history may be called by a checker, the most likely names first.
+    /// Possible renamings of a history's functions, the most likely first.
     pub(super) fn guesses(functions: &BTreeSet<Name>) -> impl Iterator<Item = Self> {
         [USUAL, TEXTS, REGISTERS, COUNTERS, LOCKS]
             .into_iter()
             .filter_map(|table| Self::from_table(functions, table))
     }
 
-    /// None if the table lacks one of the functions, or changes none.
+    /// Returns `None` if the table lacks one of the functions, or renames none.
     fn from_table(functions: &BTreeSet<Name>, table: Table) -> Option<Self> {
         let mut names = Vec::new();
         for function in functions {
@@ -84,7 +84,7 @@ impl Names {
         }
     }
 
-    /// What was taken for what, if anything was.
+    /// Describes the renamings. Empty if there are none.
     pub(super) fn explanation(&self) -> String {
         let names: Vec<String> =
             self.0.iter().map(|(found, usual)| format!("{found} was taken for {usual}")).collect();

@@ -1,7 +1,7 @@
-//! Recognises what a history is of, by its operations.
+//! Recognises the kind of a history from its operations.
 //!
-//! A check begins before the whole history has been read, so the kind of history is guessed from the first operations. Counting goes on
-//! to the end: if later operations contradict the guess, its verdict is dropped.
+//! A check begins before the whole history has been read, so the kind of history is guessed from the first operations.
+//! Counting continues to the end: if later operations contradict the guess, the verdict is dropped.
 
 use std::collections::BTreeSet;
 
@@ -18,13 +18,13 @@ pub(super) struct Recognition {
     /// Invocations, and those that name a key under `:key`.
     invocation_count: u64,
     beside_count: u64,
-    /// Invocations whose value is a pair, those that ask for its second half, and compare-and-sets.
+    /// Invocations whose value is a pair, those with nil as its second half (reads), and compare-and-sets.
     pair_count: u64,
     question_count: u64,
     cas_count: u64,
-    /// Compare-and-sets whose second half is a pair again.
+    /// Compare-and-sets whose second half is itself a pair.
     nested_cas_count: u64,
-    /// Whether something else than a text was put.
+    /// Whether a `put` had a value that is not a string.
     has_put_values: bool,
     transactions: Transactions,
     reads: Reads,
@@ -34,15 +34,15 @@ pub(super) struct Recognition {
 #[derive(Debug, Default)]
 struct Transactions {
     functions: BTreeSet<&'static str>,
-    /// Whether some operation is no transaction.
+    /// Whether some operation is not a transaction.
     has_others: bool,
-    /// Whether some read showed a list.
+    /// Whether some read returned a list.
     has_lists: bool,
-    /// Whether some read showed what is neither a list nor nil.
+    /// Whether some read returned a value that is neither a list nor nil.
     has_values: bool,
 }
 
-/// What reads showed, other than nil.
+/// The kinds of value that reads returned, other than nil.
 #[derive(Debug, Default)]
 struct Reads {
     has_integers: bool,
@@ -50,7 +50,7 @@ struct Reads {
     has_others: bool,
 }
 
-/// What a history is checked for, and why.
+/// The checker for a history, and the reason for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Kind {
     pub(super) checker: &'static str,
@@ -90,7 +90,7 @@ impl Recognition {
         self.cas_count += u64::from(is_cas);
         let Some([_, second]) = operation.value.as_sequence() else { return };
         self.pair_count += 1;
-        // A compare-and-set of one register is a pair too, but nothing is asked for in it.
+        // A compare-and-set of a single register is a pair too, but it does not read a value.
         self.question_count += u64::from(second.is_nil() && !is_cas);
         self.nested_cas_count +=
             u64::from(is_cas && second.as_sequence().is_some_and(|pair| pair.len() == 2));
@@ -112,7 +112,7 @@ impl Recognition {
         &self.functions
     }
 
-    /// Whether further operations may settle what is still open.
+    /// Whether the kind of history is still ambiguous, so that more operations may settle it.
     pub(super) fn is_open(&self) -> bool {
         let may_have_keys = self.pair_count == self.invocation_count
             && self.beside_count < self.invocation_count
@@ -126,7 +126,7 @@ impl Recognition {
     /// The checker that fits, and why.
     ///
     /// # Errors
-    /// A sentence that says what the operations could be, and how to say which.
+    /// A sentence that lists what the operations could be, and how to choose.
     pub(super) fn kind(&self) -> Result<Kind, String> {
         let listed = self.functions.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
         let kind = |checker, reason: String| Ok(Kind { checker, reason });
@@ -197,7 +197,7 @@ impl Recognition {
 
 impl Transactions {
     fn observe(&mut self, operation: &Operation) {
-        // A question that was left out, or the end of an operation that failed, may be anything.
+        // A nil value, or the completion of an operation that did not succeed, says nothing about the kind.
         if self.has_others || operation.value.is_nil() || !(operation.is_invoke() || operation.is_ok()) {
             return;
         }
@@ -225,7 +225,7 @@ impl Transactions {
         }
     }
 
-    /// Whether they are on lists or registers, if that is certain.
+    /// Whether it is certain if the transactions work on lists or on registers.
     fn tell(&self) -> bool {
         self.functions.len() > 1 || self.has_lists || self.has_values
     }

@@ -1,17 +1,17 @@
-//! Where findings have numbers of the history, the file has lines of operations and names of processes.
+//! Translates the indices and process numbers of findings into the file's line numbers and process names.
 
 use std::collections::BTreeMap;
 
 use glomers_check::{Finding, Operation, Process, Value};
 
-/// How many lines and processes are listed: a cycle of transactions may have any number.
+/// The most lines and processes that are listed. A cycle of transactions can have any number.
 const SHOWN: usize = 8;
 
-/// What the file calls its processes, and on which lines it has whole operations.
+/// The file's process names, and the lines on which it has whole operations.
 #[derive(Debug, Default)]
 pub(super) struct Records {
     names: BTreeMap<u64, String>,
-    /// By the index of an entry that has one of the two.
+    /// By entry index, for entries with a line number or a process name.
     places: BTreeMap<u64, Place>,
 }
 
@@ -23,7 +23,7 @@ struct Place {
 }
 
 impl Records {
-    /// Takes in an entry of the history.
+    /// Adds an entry of the history.
     pub(super) fn observe(&mut self, operation: &Operation) {
         let line = operation.get("recorded-line").and_then(Value::as_int);
         let process = match (operation.process, operation.get("process-name")) {
@@ -39,7 +39,7 @@ impl Records {
         }
     }
 
-    /// Where the file has the operations of a finding, and what it calls their processes.
+    /// A note with the lines of a finding's operations and the names of their processes.
     pub(super) fn place_of(&self, finding: &Finding) -> Option<Finding> {
         let places = || finding.operations.iter().filter_map(|index| self.places.get(index));
         // A file without line breaks has everything on one line.
@@ -57,7 +57,7 @@ impl Records {
     }
 }
 
-/// The smallest of these, each once.
+/// The smallest `SHOWN` distinct values, sorted.
 fn listed<T: Ord>(all: impl Iterator<Item = T>) -> Vec<T> {
     let mut all: Vec<T> = all.collect();
     all.sort_unstable();

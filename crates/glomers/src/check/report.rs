@@ -8,7 +8,7 @@ use glomers_protocol::text;
 
 use super::Answer;
 
-/// How many findings are shown; the results contain all.
+/// The most findings that are shown. The results contain all of them.
 const SHOWN: usize = 20;
 
 /// The answers as text for a terminal, with control characters escaped.
@@ -71,8 +71,8 @@ fn escape(text: &str) -> String {
 
 /// The answers as one map: that of the only history, or `:results` by file, `:failures` and `:valid?`.
 ///
-/// To Maelstrom's keys come `:file`, `:checked-as`, `:reason`, `:seed` and `:findings`, each of which is a map of a
-/// `:sentence` and the indices of its `:operations`.
+/// Maelstrom's keys are extended by `:file`, `:checked-as`, `:reason`, `:seed` and `:findings`. Each finding is a map
+/// with a `:sentence` and the indices of its `:operations`.
 pub fn results(answers: &[Answer]) -> Value {
     if let [answer] = answers {
         return result(answer);

@@ -30,39 +30,39 @@ use crate::{
     system,
 };
 
-/// The operations of a history as they are read; after an error nothing more is.
+/// The operations of a history, read lazily. Nothing is read after an error.
 pub(super) type Operations = Box<dyn Iterator<Item = Result<Operation, String>>>;
 
-/// A history that is about to be read, and what its directory says about it.
+/// An opened history, with the metadata from its directory.
 pub struct Source {
     pub(super) operations: Operations,
     pub(super) told: Told,
 }
 
-/// What is known about a history without its operations.
+/// Metadata of a history: everything that is known without reading its operations.
 #[derive(Default)]
 pub(super) struct Told {
-    /// The workload, and who says so.
+    /// The workload, and the source of that information.
     pub(super) workload: Option<(&'static Definition, &'static str)>,
-    /// The names that its functions were given.
+    /// The renamings of its functions.
     pub(super) names: Names,
-    /// The text format; none for a journal or a trace.
+    /// The text format; `None` for a journal or a trace.
     pub(super) format: Option<Format>,
     /// The span of each operation of a trace.
     pub(super) spans: Vec<Arc<str>>,
     /// The run's seed.
     pub(super) seed: Option<u64>,
-    /// What the run's transactions were promised.
+    /// The consistency models that the run's transactions must satisfy.
     pub(super) models: Vec<Model>,
-    /// What the run's nodes did against the protocol, as its results tell: no operation shows it.
+    /// The nodes' protocol violations, from the run's results. The operations don't show them.
     pub(super) nodes: Option<Value>,
     /// The share of operations that had to succeed, if it is the history of a run.
     pub(super) availability: Option<AvailabilityGoal>,
-    /// Whether a signal ended the run, so that its history breaks off.
+    /// Whether a signal ended the run, so that its history is truncated.
     pub(super) is_interrupted: bool,
 }
 
-/// Why there is nothing to read.
+/// Why a history can't be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// There is no such file.
@@ -71,15 +71,15 @@ pub enum OpenError {
         /// The path as given.
         path: PathBuf,
     },
-    /// The system refuses.
+    /// The operating system can't open the file.
     #[error("{} cannot be opened: {source}", path.display())]
     Refused {
         /// The path.
         path: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         source: io::Error,
     },
-    /// A zip file that is no archive of a run.
+    /// A zip file that is not an archive of a run.
     #[error(transparent)]
     Archive(#[from] ArchiveError),
     /// A zip file with several runs.
@@ -87,10 +87,10 @@ pub enum OpenError {
     ManyRuns {
         /// The archive.
         path: PathBuf,
-        /// How many.
+        /// The number of runs.
         count: usize,
     },
-    /// A directory, where only a file can be a trace.
+    /// A trace was expected, but the path is not a trace file.
     #[error("{} is no file. --otlp reads a file of OpenTelemetry's spans, as the collector's file exporter writes it.", path.display())]
     NoTrace {
         /// The path as given.
@@ -104,13 +104,13 @@ pub enum OpenError {
     },
 }
 
-/// The log in the directory of a run of Jepsen or Maelstrom: its options stand in it.
+/// The log in a run directory of Jepsen or Maelstrom. It contains the run's options.
 const JEPSEN_LOG: &str = "jepsen.log";
 
-/// Where else the directory of a run of Jepsen has its operations, the best first.
+/// Other files in a Jepsen run directory that contain the operations, the best first.
 const LOGS: [&str; 2] = [files::HISTORY_TEXT, JEPSEN_LOG];
 
-/// Where a history is, which has been found and not yet been read.
+/// The location of a history that has been found but not yet read.
 enum Place {
     StandardInput,
     Text(PathBuf),
@@ -128,7 +128,7 @@ impl Place {
             return Ok(if is_journal { Self::Journal(path.to_owned()) } else { Self::Text(path.to_owned()) });
         }
         let [history, journal] = [files::HISTORY_EDN, files::JOURNAL].map(|name| path.join(name));
-        // The journal comes first: it is whole as far as the run got, and the history of a long run is not.
+        // Prefer the journal: it covers the whole run, whereas the history file of a long run is incomplete.
         if journal.is_file() {
             Ok(Self::Journal(journal))
         } else if history.is_file() {
@@ -194,11 +194,12 @@ impl Source {
         })
     }
 
-    /// Opens a history: a file, the directory of a run or a zip file of it, or standard input, which is `-`. The watch sees what is read of a file.
+    /// Opens a history: a file, a run directory, a zip file of one, or `-` for standard input. The watch counts the
+    /// bytes read from a file.
     ///
     /// # Errors
-    /// There is nothing of that name, it cannot be opened, or it is a directory without a run. What is there and makes
-    /// no sense is no error here: reading it says so.
+    /// If the path does not exist, cannot be opened, or is a directory without a run. Malformed content is not an error
+    /// here; it is reported when the history is read.
     pub fn open(path: &Path, watch: &Watch) -> Result<Self, OpenError> {
         let mut source = Self::open_whole(path, watch)?;
         if source.told.is_interrupted {
@@ -240,7 +241,7 @@ impl Source {
         })
     }
 
-    /// The same history with other names for its functions: pairs of what it calls one, and what a checker does.
+    /// Renames the history's functions. Each pair is the name in the history and the name that a checker uses.
     #[must_use]
     pub fn with_functions(self, functions: &[(String, String)]) -> Self {
         self.with_names(Names::given(functions))
@@ -310,7 +311,7 @@ impl Source {
     }
 }
 
-/// The operations up to the first line that is damaged: behind it one is missing, and no verdict would be certain.
+/// The operations up to the first damaged line. After it an operation is missing, so no verdict would be certain.
 fn undamaged(mut reader: Reader<impl BufRead>) -> impl Iterator<Item = Result<Operation, String>> {
     let mut is_damaged = false;
     std::iter::from_fn(move || {
@@ -356,7 +357,8 @@ fn sentence(error: &dyn std::error::Error) -> String {
     sentence
 }
 
-/// What `run.json` says, or Jepsen's log, or the name of the parent directory, which Maelstrom's store names after the workload.
+/// Reads the metadata from `run.json`, or else from Jepsen's log, or else from the name of the parent directory, which
+/// in Maelstrom's store is the workload.
 fn told_by_run(directory: &Path) -> Told {
     let text = std::fs::read_to_string(directory.join(files::RUN)).unwrap_or_default();
     match serde_json::from_str::<RunFile>(&text) {
@@ -373,7 +375,7 @@ fn told_by_run(directory: &Path) -> Told {
     }
 }
 
-/// What `jepsen.log` says, and otherwise the name of the directory above.
+/// Reads the metadata from `jepsen.log`, or else from the name of the parent directory.
 fn told_by_jepsen(directory: &Path) -> Told {
     let log = File::open(directory.join(JEPSEN_LOG)).ok();
     let options =

@@ -1,17 +1,18 @@
-//! Values that came back in another type than they were sent: `"1"` or `1.0` for `1`.
+//! Detects values that came back with a different type than they were sent with: `"1"` or `1.0` for `1`.
 
 use glomers_check::{Finding, Operation, Value, registry::Keys};
 use rustc_hash::FxHashMap;
 
-/// A type that changes on the way does so from the beginning: so many different values are remembered.
+/// The most distinct values that are remembered. If types change on the way, they do so from the beginning.
 const REMEMBERED: usize = 10_000;
 
-/// Finds the first value that is the same as one that was sent but for its type.
+/// Finds the first value that differs from a sent one only in its type.
 #[derive(Debug, Default)]
 pub(super) struct Types {
-    /// Where keys stand.
+    /// Where operations have their keys.
     keys: Keys,
-    /// The values that were sent, by their text and by whether they are keys; none where one was sent in several types.
+    /// The values that were sent, by whether they are keys and by their text. `None` for a value that was sent with
+    /// several types.
     sent: FxHashMap<(bool, String), Option<(Value, u64)>>,
     found: Option<Finding>,
 }
@@ -21,7 +22,7 @@ impl Types {
         Self { keys, ..Self::default() }
     }
 
-    /// Takes in an entry of the history.
+    /// Adds an entry of the history.
     pub(super) fn observe(&mut self, operation: &Operation) {
         if self.found.is_some() || self.sent.len() >= REMEMBERED || !operation.is_client() {
             return;
@@ -51,13 +52,13 @@ impl Types {
         }
     }
 
-    /// What there is to say of an invalid history.
+    /// The finding to add if the history is invalid.
     pub(super) fn into_finding(self) -> Option<Finding> {
         self.found
     }
 }
 
-/// Finds the numbers and texts in a value, each with its text and with whether it is a key.
+/// Collects the numbers and strings in a value, each with its text and whether it is a key.
 fn visit<'a>(value: &'a Value, is_pair: bool, is_key: bool, scalars: &mut Vec<(bool, String, &'a Value)>) {
     if let Some(text) = text_of(value) {
         scalars.push((is_key, text, value));
@@ -78,7 +79,7 @@ fn visit<'a>(value: &'a Value, is_pair: bool, is_key: bool, scalars: &mut Vec<(b
     }
 }
 
-/// How a number or a text looks without its type.
+/// The text of a number or string, without its type.
 fn text_of(value: &Value) -> Option<String> {
     match value {
         Value::Int(number) => Some(number.to_string()),

@@ -10,7 +10,7 @@ use std::{
 
 use glomers_check::Interrupt;
 
-/// What a check shares with the thread that watches it. A clone is the same watch.
+/// State that a check shares with the thread that watches it. Clones share the same state.
 #[derive(Debug, Clone, Default)]
 pub struct Watch {
     interrupt: Interrupt,
@@ -21,12 +21,12 @@ pub struct Watch {
 struct Counters {
     operations: AtomicU64,
     bytes: AtomicU64,
-    /// 0 if it is unknown.
+    /// The size of the file; 0 if it is unknown.
     all_bytes: AtomicU64,
 }
 
 impl Watch {
-    /// What ends the check, once raised.
+    /// The flag that ends the check when it is raised.
     pub fn interrupt(&self) -> &Interrupt {
         &self.interrupt
     }
@@ -36,7 +36,7 @@ impl Watch {
         self.counters.operations.load(Relaxed)
     }
 
-    /// Which share of the file has been read, from 0 to 1, if its size is known.
+    /// The fraction of the file that has been read, from 0 to 1, if its size is known.
     pub fn share_read(&self) -> Option<f64> {
         let all = self.counters.all_bytes.load(Relaxed);
         (all > 0).then(|| (self.counters.bytes.load(Relaxed) as f64 / all as f64).min(1.0))
@@ -46,14 +46,14 @@ impl Watch {
         self.counters.operations.fetch_add(1, Relaxed);
     }
 
-    /// A source of this many bytes, which counts what is read.
+    /// Wraps a source of `bytes` bytes so that reads from it are counted.
     pub(super) fn counted<R: Read>(&self, source: R, bytes: u64) -> Counted<R> {
         self.counters.all_bytes.store(bytes, Relaxed);
         Counted { source, counters: Arc::clone(&self.counters) }
     }
 }
 
-/// A source of bytes that are counted.
+/// A reader that counts the bytes it reads.
 pub(super) struct Counted<R> {
     source: R,
     counters: Arc<Counters>,

@@ -1,4 +1,4 @@
-//! A few operations on a real service, one after the other, and whether some order of them explains the answers.
+//! Runs a few operations on a real service in sequence, and searches for an order that explains the answers.
 
 use std::{cell::Cell, collections::BTreeMap, fmt, rc::Rc};
 
@@ -10,7 +10,7 @@ use glomers_protocol::{ErrorCode, RawValue, RpcError};
 use glomers_world::{ClockKind, HostRole, Journal, TurnOutcome, World, WorldOptions};
 use serde_json::value::to_raw_value;
 
-/// What a node asks of a service.
+/// A node's request to a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Call {
     Read(&'static str),
@@ -27,7 +27,7 @@ pub(super) enum Answer {
     Refused(ErrorCode),
 }
 
-/// One operation, when it is over.
+/// A completed operation.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Step {
     pub(super) node: &'static str,
@@ -90,7 +90,7 @@ fn raw(value: impl serde::Serialize) -> Box<RawValue> {
     to_raw_value(&value).expect("texts and integers are JSON")
 }
 
-/// The registers of a store, or how many time stamps were given out.
+/// A model of a service: its registers, and the number of time stamps issued.
 #[derive(Debug, Clone, Default)]
 struct Registers {
     values: BTreeMap<&'static str, u64>,
@@ -142,7 +142,7 @@ fn extend_order(steps: &[Step], registers: &Registers, order: &mut Vec<usize>) -
     for (index, step) in
         steps.iter().enumerate().filter(|(index, _)| !order.contains(index)).collect::<Vec<_>>()
     {
-        // Only the first of a node's steps that are left can be next.
+        // Only a node's earliest remaining step can come next.
         if waiting.contains(&step.node) {
             continue;
         }

@@ -179,7 +179,7 @@ impl Explanation {
     }
 }
 
-/// The steps in the order in time, with a remark where a linearizable service would have answered something else.
+/// Writes the steps in real-time order, with a remark where a linearizable service would have answered differently.
 fn write_steps(page: &mut String, steps: &[Step]) {
     for (number, (step, expected)) in (1..).zip(steps.iter().zip(answers_in_time(steps))) {
         let asked = format!("{} {}", step.node, step.call);

@@ -1,7 +1,8 @@
-//! Spans of OpenTelemetry as JSON lines, and the history back from them.
+//! Writes a run as OpenTelemetry spans in JSON lines, and reads the history back from them.
 //!
-//! Each operation is a span that carries its entries of the history as EDN, in the attributes `glomers.begin` and `glomers.end`: whatever a
-//! collector does to the order and grouping of spans, the history comes back whole. Messages are spans too, of the host that sent them.
+//! Each operation is a span that carries its history entries as EDN, in the attributes `glomers.begin` and
+//! `glomers.end`. So the whole history can be restored, however a collector reorders and regroups the spans. Each
+//! message is a span of the host that sent it.
 
 use std::{
     hash::Hasher,
@@ -69,9 +70,9 @@ struct Writer<'a, W> {
     started_ns: u64,
     /// The time of the last entry of the history.
     last_ns: u64,
-    /// What processes have begun.
+    /// The open operation of each process, with its start time.
     open: FxHashMap<Process, (Operation, u64)>,
-    /// Messages on their way: sender, receiver, type, body, when it was sent, and whether a copy has ended.
+    /// Messages in flight: sender, receiver, type, body, send time, and whether a copy has ended.
     messages: FxHashMap<u64, Message>,
 }
 
@@ -84,7 +85,7 @@ struct Message {
     has_ended: bool,
 }
 
-/// What differs between spans.
+/// The fields that differ between spans.
 struct Span<'a> {
     service: &'a str,
     name: &'a str,
@@ -99,7 +100,7 @@ struct Span<'a> {
 }
 
 impl<W: Write> Writer<'_, W> {
-    /// The first span stands for the run. It says what a check needs to know beside the operations.
+    /// Writes the first span, which represents the run. It carries what a check needs besides the operations.
     fn run_span(&mut self, run: &RunFile, directory: &Path) -> io::Result<()> {
         let nodes = reading::recorded_nodes(directory);
         let mut attributes = vec![
@@ -140,7 +141,7 @@ impl<W: Write> Writer<'_, W> {
                 self.message(*message, Some(time_ns), record.sequence, Some(reason))
             }
             Entry::UserRecord(_) => {
-                // Events at one time count as concurrent in a trace. In the run they had an order.
+                // A trace treats events with the same time as concurrent, but in the run they had an order.
                 let time_ns = time_ns.max(self.last_ns + 1);
                 self.last_ns = time_ns;
                 journal.operation(record).map_or(Ok(()), |operation| self.operation(operation, time_ns))
@@ -180,7 +181,7 @@ impl<W: Write> Writer<'_, W> {
             let reason = ended.error.as_ref().map_or_else(|| ended.kind.name().to_owned(), Edn::to_string);
             error = failed.then_some(reason);
         }
-        // Only an operation can be open. An entry of the nemesis is a moment.
+        // Only an operation can be open. A nemesis entry is an instant.
         let end_ns = match end {
             Some((_, end_ns)) => Some(end_ns),
             None if begun.is_invoke() => None,
@@ -199,7 +200,7 @@ impl<W: Write> Writer<'_, W> {
         })
     }
 
-    /// A copy of a message, which has ended or is still on its way.
+    /// Writes the span of one copy of a message, which has ended or is still in flight.
     fn message(
         &mut self,
         number: u64,
@@ -228,7 +229,7 @@ impl<W: Write> Writer<'_, W> {
         })
     }
 
-    /// Writes what has no end.
+    /// Writes the operations and messages that never ended.
     fn finish(mut self) -> io::Result<()> {
         let mut open: Vec<(Operation, u64)> = self.open.drain().map(|(_, open)| open).collect();
         open.sort_by_key(|(operation, _)| operation.index);
@@ -284,7 +285,8 @@ pub(crate) struct Recorded {
     pub(crate) arguments: Vec<String>,
     pub(crate) availability: Option<AvailabilityGoal>,
     pub(crate) nodes: Option<Edn>,
-    /// The entries of the history with the spans that carry them, in their order. Where one is missing, a sentence that says so is the last.
+    /// The entries of the history in order, each with its span. If an entry is missing, the list ends with an error
+    /// that says so.
     pub(crate) entries: Vec<Result<(Operation, Arc<str>), String>>,
 }
 
@@ -344,10 +346,11 @@ struct Attribute {
     value: Value,
 }
 
-/// Reads what [`write`] wrote, in whatever order and grouping a collector has left it. Memory is that of the history.
+/// Reads the output of [`write`], however a collector has reordered and regrouped it. Holds the whole history in
+/// memory.
 ///
 /// # Errors
-/// A sentence: the text is no JSON, breaks off, or an entry makes no sense.
+/// If the text is not JSON, is truncated, or has a malformed entry.
 pub(crate) fn read(mut source: impl BufRead) -> Result<Recorded, String> {
     let mut recorded = Recorded::default();
     let mut entries = Vec::new();

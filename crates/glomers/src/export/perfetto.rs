@@ -1,8 +1,9 @@
-//! A trace for Perfetto, in its own format rather than Chrome's JSON: that has microseconds only, and its flows can't join events of
+//! A trace for Perfetto, in its native format. Chrome's JSON has only microseconds, and its flows can't join events of
 //! asynchronous tracks.
 //!
 //! - `operations` is a process with a track for each process of the history, and a slice for each operation on it.
-//! - Each host is a process with a track `messages`: an event for each message that it sent, got or did not get, joined by a flow.
+//! - Each host is a process with a track `messages`. It has an event for each message that the host sent, received or
+//!   missed; a flow joins the events of one message.
 //! - `faults` is a process with a track for the actions of the nemesis, and one for what they did to the network and to hosts.
 
 mod message;
@@ -20,9 +21,9 @@ use self::message::{EventType, Message, field};
 use super::{MAX_TEXT, kind_of, shown};
 use crate::run_directory::journal::Passes;
 
-/// All packets are of one sequence.
+/// All packets belong to one sequence.
 const SEQUENCE: u64 = 1;
-/// How many characters the name of a slice has.
+/// The maximum length of a slice's name, in characters.
 const MAX_NAME: usize = 100;
 
 pub(super) fn write(journal: &Passes<'_>, out: &mut impl Write) -> io::Result<()> {
@@ -51,14 +52,14 @@ struct Writer<'a, W> {
     messages: FxHashMap<u64, Sent>,
 }
 
-/// What later events of a message name.
+/// The details of a sent message that its later events refer to.
 struct Sent {
     kind: String,
     src: String,
     dest: String,
 }
 
-/// Tracks of one name for faults that may overlap: each fault is alone on its track while it lasts.
+/// Tracks with the same name, for faults that may overlap. Each fault has a track to itself while it lasts.
 struct Lanes {
     parent: Track,
     lanes: Vec<(Track, Option<String>)>,
@@ -187,7 +188,7 @@ impl<'a, W: Write> Writer<'a, W> {
         self.event(time_ns, &annotated(end(track), &annotations))
     }
 
-    /// One event of a message's way, on the track of a host.
+    /// Writes one event of a message on the track of a host.
     fn passage(
         &mut self,
         time_ns: u64,
@@ -197,7 +198,7 @@ impl<'a, W: Write> Writer<'a, W> {
         message: u64,
         annotations: &[Message],
     ) -> io::Result<()> {
-        // 0 is no flow.
+        // Flow id 0 means no flow.
         let event = event(EventType::Instant, track, category, name).fixed(field::EVENT_FLOW, message + 1);
         self.event(time_ns, &annotated(annotated(event, &[number("message", message)]), annotations))
     }
@@ -225,7 +226,7 @@ impl<'a, W: Write> Writer<'a, W> {
     }
 
     fn fault_ends(&mut self, time_ns: u64, key: &str) -> io::Result<()> {
-        // A node that is killed after it has ended by itself is down twice.
+        // A node that is killed after it has exited has two open slices.
         while let Some((track, fault)) =
             self.faults.lanes.iter_mut().find(|(_, fault)| fault.as_deref() == Some(key))
         {
@@ -272,7 +273,7 @@ impl<'a, W: Write> Writer<'a, W> {
 
     fn packet(&mut self, packet: Message) -> io::Result<()> {
         let packet = packet.number(field::PACKET_SEQUENCE, SEQUENCE);
-        // Traces of one packet, one after the other, are one trace.
+        // Concatenated one-packet traces form a single trace.
         self.out.write_all(Message::default().message(field::TRACE_PACKET, &packet).as_bytes())
     }
 }

@@ -1,7 +1,7 @@
-//! Events with vector clocks, for ShiViz: what each host sent and got, and what happened to it.
+//! Events with vector clocks, for ShiViz: what each host sent and received, and what happened to it.
 //!
-//! The first line is the regular expression that takes the others apart, the second would separate several executions. ShiViz takes both from
-//! there when it is given the file.
+//! The first line is the regular expression that parses the events. The second would be the delimiter between
+//! executions. ShiViz reads both from the file.
 
 use std::{
     collections::BTreeMap,
@@ -14,17 +14,17 @@ use rustc_hash::FxHashMap;
 use super::{kind_of, shown};
 use crate::run_directory::journal::Passes;
 
-/// How many events are written: a browser draws no more of them.
+/// The most events that are written. A browser can't draw more.
 const MAX_EVENTS: usize = 100_000;
-/// How many characters of a body an event has.
+/// The maximum length of a body in an event, in characters.
 const MAX_BODY: usize = 300;
 
-/// What every line after the second is like. `.` is any character but a line's end.
+/// The pattern of every line after the second. `.` matches any character but a line break.
 const PATTERN: &str = r"(?<date>\d+\.\d{9}) (?<host>\S+) (?<clock>\{[^{}]*\}) (?<event>.*)";
 
 /// Writes the events; returns a sentence about what is left out.
 pub(super) fn write(journal: &Passes<'_>, out: &mut impl Write) -> io::Result<Option<String>> {
-    // The fate of a message stands beside its sending, where a person looks for it.
+    // A message's loss is noted on its send event, where a reader looks for it.
     let losses = journal.records().filter_map(|record| match record.entry {
         Entry::Dropped { message, reason } => Some((message, reason.to_string())),
         _ => None,
@@ -44,13 +44,13 @@ pub(super) fn write(journal: &Passes<'_>, out: &mut impl Write) -> io::Result<Op
     Ok(None)
 }
 
-/// How many events of each host are known, by its name.
+/// A vector clock: the number of known events, by host name.
 type Clock = BTreeMap<String, u64>;
 
 struct Writer<'a, W> {
     out: &'a mut W,
     clocks: FxHashMap<String, Clock>,
-    /// Messages on their way: the clock when each was sent, its receiver, sender and type.
+    /// Messages in flight: the clock at sending, the receiver, the sender and the type.
     messages: FxHashMap<u64, (Clock, String, String, String)>,
     events: usize,
 }

@@ -1,4 +1,4 @@
-//! The nodes that a project can begin with: one for each workload of the challenges, in each language.
+//! The starter nodes: one for each workload of the challenges, in each language.
 
 use std::{fs, path::Path};
 
@@ -7,10 +7,10 @@ use super::Language;
 /// A node that solves a challenge, in each language.
 pub(super) struct Node {
     workload: &'static str,
-    /// The name of its file; Java has a class.
+    /// The name of its file. Java uses `class` instead.
     name: &'static str,
     class: &'static str,
-    /// The type in Rust whose `router` makes it.
+    /// The Rust type whose `router` builds the node.
     pub(super) server: &'static str,
     rust: &'static str,
     go: &'static str,
@@ -54,7 +54,7 @@ pub(super) fn of(workload: &str) -> &'static Node {
 }
 
 impl Node {
-    /// The path of the file with its handlers, from the project's directory.
+    /// The path of the file with its handlers, relative to the project's directory.
     pub(super) fn file(&self, language: Language) -> String {
         let Self { name, class, .. } = self;
         match language {
@@ -70,7 +70,7 @@ impl Node {
     pub(super) fn solution(&self, language: Language) -> String {
         match language {
             Language::Rust => {
-                // The book shows what stands between these marks.
+                // These marks delimit the parts that the book shows.
                 let is_kept = |line: &&str| !line.starts_with("// ANCHOR");
                 self.rust.lines().filter(is_kept).flat_map(|line| [line, "\n"]).collect()
             }
@@ -82,7 +82,7 @@ impl Node {
     }
 }
 
-/// Whether a program is the solution of a new project, as it was written: its file is still the same.
+/// Whether a program belongs to a new project whose solution file is unchanged.
 pub(crate) fn is_unchanged_solution(program: &Path) -> bool {
     /// The program of a project in Rust is in `target/release`.
     const MAX_DEPTH: usize = 3;

@@ -34,7 +34,7 @@ fn manifest(project: &Project<'_>) -> String {
         }
         Some(Source::Registry) | None => format!("\"{}\"", env!("CARGO_PKG_VERSION")),
     };
-    // Cargo takes what lies below for members.
+    // Cargo treats packages below a workspace as its members.
     let (advice, exclude) = match project.source {
         Some(Source::Clone(_)) => {
             (format!("# {CLONE} is a link to a clone of Glomers.\n"), format!("exclude = [\"{CLONE}\"]\n"))

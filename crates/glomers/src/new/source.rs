@@ -1,4 +1,4 @@
-//! Where a project gets Glomers from: the place that this program came from, unless the command line names another.
+//! Where a project gets Glomers from. By default, that is where this program came from.
 
 use std::{
     env,
@@ -7,18 +7,18 @@ use std::{
 
 use crate::system;
 
-/// Where the libraries and the program are to be had.
+/// Where to get the libraries and the program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
     /// A clone on this machine.
     Clone(PathBuf),
     /// A git repository.
     Git(Repository),
-    /// The registry of Cargo, at the version of this program.
+    /// Cargo's registry, at the version of this program.
     Registry,
 }
 
-/// A git repository, and what to take of it.
+/// A git repository and a revision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Repository {
     /// Its URL.
@@ -32,18 +32,18 @@ pub struct Repository {
 pub enum Revision {
     /// By its hash.
     Commit(String),
-    /// By a tag, which a release has.
+    /// By a release's tag.
     Tag(String),
 }
 
 impl Source {
-    /// What the build script has recorded: where the sources of this program came from.
+    /// The origin of this program's sources, as recorded by the build script.
     pub fn recorded() -> Option<Self> {
         Self::parse(env!("GLOMERS_SOURCE"))
     }
 
-    /// The clone of Glomers that this program lies in, such as in its `target/debug`; else what was recorded; else the directory in which it was
-    /// built, if that is still there.
+    /// The clone of Glomers that contains this program, such as in its `target/debug`. Falls back to the recorded
+    /// source, and then to the build directory if it still exists.
     pub fn of_this_program() -> Option<Self> {
         let program = env::current_exe().ok();
         let around = program.as_deref().and_then(|program| program.ancestors().skip(1).find(is_clone));
@@ -52,12 +52,12 @@ impl Source {
         around.map(clone).or_else(Self::recorded).or_else(|| built.map(clone))
     }
 
-    /// A clone's directory or a repository's URL, as somebody types it.
+    /// Parses the directory of a clone or the URL of a repository.
     pub fn named(text: &str) -> Option<Self> {
         if text.contains("://") {
             return Some(Self::Git(Repository { url: text.to_owned(), revision: None }));
         }
-        // The project may be anywhere, so a relative path would lead nowhere.
+        // The project may be anywhere, so the path must be absolute.
         system::canonical(Path::new(text))
             .ok()
             .filter(|directory| is_clone(&directory.as_path()))

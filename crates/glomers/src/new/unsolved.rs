@@ -1,5 +1,5 @@
-//! The node without its solution: an empty handler for each message of the challenge, which says what is to be written. The messages are those
-//! of the workload, and each language has a template in `projects/unsolved`.
+//! The node without its solution: for each message of the challenge, an empty handler that describes what to write. The
+//! messages come from the workload, and each language has a template in `projects/unsolved`.
 
 use askama::Template;
 use glomers_workbench::{
@@ -10,10 +10,10 @@ use glomers_workbench::{
 use super::{Language, nodes::Node};
 use crate::{challenges::Challenge, wrap};
 
-/// How wide code in Rust is, as the project's `rustfmt.toml` has it.
+/// The line width of Rust code, as in the project's `rustfmt.toml`.
 const RUST_COLUMNS: usize = 110;
 
-/// Requests that clients only send with options which no challenge has: the workload, and the name.
+/// Requests that clients send only with options that no challenge uses, as (workload, name).
 const NOT_SENT: [(&str, &str); 2] = [("kafka", "subscribe"), ("kafka", "txn")];
 
 /// The text of the file with the handlers.
@@ -51,7 +51,7 @@ templates! {
     Java "unsolved/java.txt"
 }
 
-/// What the templates show.
+/// The data for the templates.
 struct Frame<'a> {
     challenge: &'a Challenge,
     file: String,
@@ -63,7 +63,7 @@ impl Frame<'_> {
         format!("Challenge {}: {}.", self.challenge.number, self.challenge.title)
     }
 
-    /// What the challenge asks for, as lines that begin with a mark.
+    /// The challenge's task, as lines that begin with the comment marker `mark`.
     fn asks(&self, mark: &str) -> String {
         let number = self.challenge.number;
         let hint = format!("`glomers challenge {number} --explain` has the whole task, and `--hint` a hint.");
@@ -76,7 +76,7 @@ impl Frame<'_> {
         services.find(|name| self.challenge.advice.details.contains(&format!("`{name}`")))
     }
 
-    /// What an empty handler answers, so that the report of a failed test says it.
+    /// The reply of an empty handler, so that the report of a failed test says what to write.
     fn task(&self, handler: &str) -> String {
         format!("write the handler of `{handler}` in {}", self.file)
     }
@@ -107,7 +107,8 @@ impl Handler {
         self.0.name
     }
 
-    /// What is to be done, and what the messages look like, as lines that begin with a mark. A message stays on one line.
+    /// The handler's task and messages, as lines that begin with the comment marker `mark`. A message stays on one
+    /// line.
     fn description(&self, mark: &str) -> String {
         let Rpc { name, doc, request, reply_name, reply } = self.0;
         let doc = wrap::lines(doc.split_whitespace(), mark, mark);
@@ -118,7 +119,7 @@ impl Handler {
     fn declaration(&self) -> String {
         let Rpc { name, request, reply_name, reply, .. } = self.0;
         let name_of_type = self.type_name();
-        // What comes back is of the type that it was sent with.
+        // A field of the reply has the same type as the request's field of that name.
         let sent = |field: &&'static Field| request.iter().find(|other| other.name == field.name);
         let request = fields(request.iter());
         let reply = fields(reply.iter().map(|field| sent(&field).unwrap_or(field)));
@@ -146,7 +147,7 @@ impl Handler {
     }
 }
 
-/// A message without its numbers, which libraries see to.
+/// A message body without message ids, which the libraries add.
 fn body(name: &str, fields: &[Field]) -> String {
     let fields: String =
         fields.iter().map(|field| format!(", \"{}\": {}", field.name, field.shape)).collect();
@@ -171,7 +172,7 @@ fn rust_type(shape: &Shape) -> String {
         }
         Shape::Either([Shape::Tuple(first), Shape::Tuple(second)]) if first.len() == second.len() => {
             let parts = first.iter().zip(*second).map(|pair| match pair {
-                // In place of a value that is read there is none in the request.
+                // In a request, the value to be read is null.
                 (Shape::Null, other) | (other, Shape::Null) => format!("Option<{}>", rust_type(other)),
                 (part, _) => rust_type(part),
             });

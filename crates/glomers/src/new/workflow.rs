@@ -5,7 +5,7 @@ use super::{
     source::{Repository, Revision, Source},
 };
 
-/// Where the URL of a repository belongs that this program does not know.
+/// The placeholder for a repository URL that this program does not know.
 pub(super) const UNKNOWN_URL: &str = "GLOMERS_URL";
 
 pub(super) fn text(project: &Project<'_>) -> String {
@@ -26,7 +26,7 @@ pub(super) fn text(project: &Project<'_>) -> String {
     )
 }
 
-/// A text in YAML, which would take `3` for a number.
+/// A YAML string, quoted if necessary: YAML would read `3` as a number.
 fn scalar(text: &str) -> String {
     let is_plain = |next: char| next.is_ascii_alphanumeric() || "-_./".contains(next);
     if text.starts_with(|first: char| first.is_ascii_alphabetic()) && text.chars().all(is_plain) {
@@ -36,7 +36,7 @@ fn scalar(text: &str) -> String {
     }
 }
 
-/// A project that uses a clone finds it where the link is that its author has.
+/// If the project uses a clone, CI clones Glomers to the path where the author has a symlink.
 fn libraries(project: &Project<'_>) -> String {
     if !matches!(project.source, Some(Source::Clone(_))) {
         return String::new();
@@ -45,7 +45,7 @@ fn libraries(project: &Project<'_>) -> String {
     format!("      - run: git clone --depth 1 {url} {CLONE}\n")
 }
 
-/// What Cargo has fetched and compiled.
+/// The step that caches what Cargo has fetched and compiled.
 fn dependencies(directory: Option<&str>) -> String {
     let prefix = directory.map(|directory| format!("{directory}/")).unwrap_or_default();
     format!(
@@ -54,7 +54,8 @@ fn dependencies(directory: Option<&str>) -> String {
     )
 }
 
-/// The program `glomers`: that of a release by the release's Action. Without a release it is compiled once and then cached, also if the test fails.
+/// The steps that install `glomers`. A release is installed by its Action. Any other version is compiled once and
+/// cached, even if the test fails.
 fn program(project: &Project<'_>) -> String {
     let version = env!("CARGO_PKG_VERSION");
     let (package, key) = match (project.repository, project.source) {

@@ -1,4 +1,4 @@
-//! What a node prints now, beside what it printed in the recorded run.
+//! Compares a node's output with its output in the recorded run.
 
 use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 
@@ -17,14 +17,14 @@ pub(crate) struct Comparison<'a> {
     pub(crate) given: usize,
     /// The first difference.
     pub(crate) difference: Option<Difference>,
-    /// The lines that were no messages: the first, and how many.
+    /// The lines that were not messages: the first one, and their number.
     pub(crate) rubbish: Option<(String, u64)>,
-    /// How the node ended by itself.
+    /// How the node exited, if it did so by itself.
     pub(crate) exit: Option<String>,
-    /// From when on the node may end by itself, as it did.
+    /// The time from which the node may exit, as it did in the recording.
     end_from: Option<Duration>,
     are_timers_ignored: bool,
-    /// The node's own `msg_id`s, which it may draw at random: from the recorded ones to today's.
+    /// Maps the node's recorded `msg_id`s to its new ones. A node may draw them at random.
     ids: BTreeMap<String, String>,
 }
 
@@ -35,7 +35,7 @@ pub(crate) struct Difference {
     pub(crate) part: Option<String>,
     /// What was recorded.
     pub(crate) recorded: String,
-    /// What came.
+    /// What the node did in the replay.
     pub(crate) now: String,
 }
 
@@ -71,33 +71,33 @@ impl<'a> Comparison<'a> {
         self.difference.is_some() || self.exit.is_some()
     }
 
-    /// Whether the node has done all that it did.
+    /// Whether the node has done everything in the recording.
     pub(super) fn is_complete(&self) -> bool {
         self.equal == self.recorded() && self.exit.is_some() == self.recording.exit.is_some()
     }
 
-    /// All lines are given: what the recorded node did next was to end, if it did, at this time.
+    /// Call after the last input line. Allows the node to exit from `at` on, the end of the recording.
     pub(super) fn may_end(&mut self, at: Duration) {
         self.end_from = Some(at);
     }
 
-    /// From here on, what the node sends without being asked is no surplus.
+    /// From now on, extra messages that are not replies don't count as differences.
     pub(super) fn ignore_surplus_of_timers(&mut self) {
         self.are_timers_ignored = true;
     }
 
-    /// Looks at a line that the node has printed.
+    /// Compares a line that the node has printed.
     pub(super) fn compare(&mut self, line: &[u8]) {
         let parsed = std::str::from_utf8(line).ok().and_then(|line| Envelope::parse(line).ok());
         let Some(message) = parsed else {
-            // The world drops such a line with a complaint, and the journal does not count it as a message.
+            // The world drops such a line with a protocol error, and the journal does not count it as a message.
             self.rubbish.get_or_insert_with(|| (excerpt(line, 200), 0)).1 += 1;
             return;
         };
         let body = message.body.get();
         let Some(expected) = self.recording.outputs.get(self.equal) else {
             let is_timer = keys(body).is_none_or(|keys| !keys.contains_key("in_reply_to"));
-            // Where the journal is damaged, the message may have been in the part that is lost.
+            // If the journal is damaged, the message may have been in the lost part.
             let is_known = self.recording.damage.is_none();
             if is_known && !(self.are_timers_ignored && is_timer) {
                 let now = shorten(&format!("to {}: {body}", message.dest));
@@ -114,7 +114,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Which part differs. Where none does, the `msg_id`s belong together.
+    /// Returns the part that differs. If none does, maps the recorded `msg_id` to the new one.
     fn first_difference(&mut self, expected: &Output, dest: &str, body: &str) -> Option<String> {
         if expected.dest != dest {
             return Some("dest".into());
@@ -137,9 +137,9 @@ impl<'a> Comparison<'a> {
         None
     }
 
-    /// The node has ended by itself, in words.
+    /// Records that the node exited by itself. `words` describes how.
     pub(super) fn end(&mut self, words: String, at: Duration) {
-        // As late as it did, or a little earlier.
+        // No earlier than in the recording, give or take the slack of timers.
         let is_time = self.end_from.is_some_and(|from| at + super::TIMER_SLACK >= from);
         let missing = self.recording.outputs.get(self.equal).map(show);
         match (&self.recording.exit, missing) {
@@ -155,7 +155,7 @@ impl<'a> Comparison<'a> {
         self.exit = Some(words);
     }
 
-    /// The next recorded message has not come.
+    /// Records that the next expected message did not arrive.
     pub(super) fn nothing_came(&mut self, words: &str) {
         if self.is_over() {
             return;
@@ -165,7 +165,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Nothing more is waited for.
+    /// Stops waiting. Anything that is still missing is a difference.
     pub(super) fn finish(&mut self, words: &str) {
         self.nothing_came(words);
         if !self.is_over()
@@ -179,7 +179,7 @@ impl<'a> Comparison<'a> {
         self.difference.get_or_insert(Difference { part, recorded, now });
     }
 
-    /// A line whose `in_reply_to` names the id that the node has given today. All else stays as it was, byte for byte.
+    /// Rewrites a line's `in_reply_to` to the id that the node used in the replay. All other bytes are unchanged.
     pub(super) fn with_ids<'b>(&self, line: &'b str) -> Cow<'b, str> {
         #[derive(Deserialize)]
         struct Message<'a> {

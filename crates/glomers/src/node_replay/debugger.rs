@@ -1,4 +1,4 @@
-//! A command in front of a repeated node, which reads its lines from a file.
+//! Runs a replayed node under a debugger, with its input from a file.
 
 use std::{
     fs::File,
@@ -10,13 +10,13 @@ use std::{
 
 use crate::run_directory::manifest::NodeProgram;
 
-/// How a debugger has its program read a file.
+/// How a debugger redirects its program's input from a file.
 enum Redirection {
-    /// The user says so at its prompt, with these words and the file.
+    /// The user types this command and the file at the debugger's prompt.
     AtPrompt(&'static str),
-    /// An option of its own; the program's arguments follow `--`.
+    /// The debugger has an option for it. The program's arguments follow `--`.
     Option,
-    /// As any command: its standard input is the program's, too.
+    /// The program inherits the command's standard input.
     StandardInput,
 }
 
@@ -31,7 +31,7 @@ impl Redirection {
     }
 }
 
-/// Runs the command with the program behind it. `note` tells the user how to start the program, where that is theirs to do.
+/// Runs `command` on the program. If the user must start the program at a prompt, `note` receives the instructions.
 pub(crate) fn debug(
     command: &str,
     program: &NodeProgram,
@@ -53,10 +53,10 @@ pub(crate) fn debug(
         Redirection::StandardInput => {
             let mut lines = File::open(&input)?;
             let mut process = debugger.args(&program.arguments).stdin(Stdio::piped()).spawn()?;
-            // A node reads from a pipe. Not every runtime takes a file: Python's asyncio refuses it.
+            // Use a pipe, since not every runtime accepts a file: Python's asyncio refuses it.
             if let Some(mut stdin) = process.stdin.take() {
                 thread::spawn(move || {
-                    // The program may end before it has read all.
+                    // The program may exit before it has read everything.
                     let _copied = io::copy(&mut lines, &mut stdin);
                 });
             }

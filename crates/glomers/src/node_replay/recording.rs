@@ -1,4 +1,4 @@
-//! What a node got and printed in a recorded run.
+//! A node's input and output in a recorded run.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,18 +10,18 @@ use glomers_world::{
 
 use crate::run_directory::journal::{Damage, Journal};
 
-/// What a node got and printed during one of its lives.
+/// A node's input and output from one start until it ended.
 #[derive(Debug, Default)]
 pub(crate) struct Recording {
-    /// What it got.
+    /// The lines that it received.
     pub(crate) inputs: Vec<Input>,
-    /// What it printed.
+    /// The messages that it printed.
     pub(super) outputs: Vec<Output>,
-    /// How long it lived.
+    /// How long it ran.
     pub(super) end: Duration,
-    /// How it ended by itself, in words.
+    /// How it exited, if it did so by itself.
     pub(super) exit: Option<String>,
-    /// Why the recording may lack what came later.
+    /// Damage to the journal, after which the recording may be incomplete.
     pub(crate) damage: Option<String>,
 }
 
@@ -49,16 +49,17 @@ pub(crate) enum RecordingError {
     /// The run has no such node.
     #[error("there is no node {node} in this run; it has {known}")]
     NoNode { node: String, known: String },
-    /// The node was not started so often.
+    /// The node was started fewer times.
     #[error("node {node} was started {}, so there is no start {start}", glomers_protocol::text::count(*starts, "time"))]
     NoStart { node: String, starts: u64, start: u64 },
-    /// Nothing of the journal can be read.
+    /// No part of the journal can be read.
     #[error("its journal is damaged from the beginning on: {}", .0.cause)]
     Unreadable(Damage),
 }
 
 impl Recording {
-    /// What a node got and printed after its `start`-th start, from 1. Where the journal is damaged, what came before the damage.
+    /// Reads a node's input and output after its `start`-th start, counted from 1. A damaged journal is read up to the
+    /// damage.
     pub(crate) fn read(journal: &Journal, node: &str, start: u64) -> Result<Self, RecordingError> {
         let mut reader = Reader { node, start, ..Reader::default() };
         let (end, damage) = journal.read(|journal| {
@@ -76,7 +77,7 @@ impl Recording {
         reader.finish(end)
     }
 
-    /// All that the node got, a line for each message.
+    /// All input of the node, one line per message.
     pub(crate) fn input_text(&self) -> String {
         self.inputs.iter().map(|input| format!("{}\n", input.line)).collect()
     }
@@ -91,7 +92,7 @@ struct Reader<'a> {
     starts: u64,
     born: Duration,
     is_over: bool,
-    /// The lines of messages that are under way to the node.
+    /// The lines of messages in flight to the node.
     under_way: BTreeMap<u64, String>,
 }
 
@@ -126,7 +127,7 @@ impl Reader<'_> {
                     self.recording.inputs.push(input);
                 }
             }
-            // What a dead program had not read follows its end.
+            // Input that a dead program never read is recorded after its end.
             Entry::Dropped { message, reason: DropReason::Unread } if self.starts == self.start => {
                 let inputs = &mut self.recording.inputs;
                 if let Some(unread) = inputs.iter().rposition(|input| input.message == message) {
