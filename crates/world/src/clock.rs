@@ -9,12 +9,12 @@ use glomers_node::Time;
 pub enum ClockKind {
     /// The machine's monotonic clock, in nanoseconds since the world was made.
     Real,
-    /// A clock that jumps to the next event: simulated runs take no longer than their work.
+    /// A clock that jumps to the next event, so a simulated run never waits.
     Virtual,
 }
 
-/// The time of the world. It stands still between two calls of [`advance`](Self::advance), so that all that one turn does happens at
-/// few, comparable moments, and a message costs no look at the clock.
+/// The world's time. It changes only in `refresh` and [`advance`](Self::advance), so the events of one turn share a few
+/// comparable timestamps, and a message costs no clock read.
 #[derive(Debug)]
 pub(crate) struct Clock {
     source: Source,
@@ -54,7 +54,7 @@ impl Clock {
         }
     }
 
-    /// Moves a virtual clock on to the moment of the next event; the machine's clock moves by itself.
+    /// Advances a virtual clock to the time of the next event. Does nothing to a real clock.
     pub(crate) fn advance(&mut self, to: Time) {
         match self.source {
             Source::Machine { .. } => {}

@@ -1,4 +1,4 @@
-//! What runs behind a host's name. What the network knows of it is its [`Endpoint`](crate::network::Endpoint).
+//! The core or program that runs as a host. The network sees only its [`Endpoint`](crate::network::Endpoint).
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use crate::options::Limits;
 use crate::process::RealProcess;
 use crate::program::{InputBuffer, Printed, SteppedProgram};
 
-/// What answers for a host.
+/// The implementation of a host.
 pub(crate) enum Host {
     /// A core that the world itself steps: a client, a service, or a node in simulation.
     Local(Box<NodeCore>),
@@ -19,15 +19,15 @@ pub(crate) enum Host {
     Gone,
 }
 
-/// A node behind pipes, with what is on its way through them.
+/// A node behind pipes, with its buffered input and output.
 #[derive(Debug)]
 pub(crate) struct Program {
     pub(crate) engine: Engine,
     pub(crate) input: InputBuffer,
     pub(crate) printed: Printed,
-    /// When it wants to be stepped. `None` for a process.
+    /// When to step it next. `None` for a process.
     pub(crate) deadline: Option<Time>,
-    /// How much of its input it had not read after the last step. 0 for a process, whose pipe bounds that.
+    /// Bytes of input left unread after the last step. 0 for a process, whose pipe bounds them.
     pub(crate) unread_input_bytes: usize,
     /// Whether messages are being dropped because the program does not read.
     pub(crate) is_overflowing: bool,
@@ -35,7 +35,7 @@ pub(crate) struct Program {
     pub(crate) is_input_closed: bool,
     /// Whether it has closed its standard output, as far as the world has noticed.
     pub(crate) is_output_closed: bool,
-    /// Whether the host stands in the world's list of programs with something to do.
+    /// Whether the host is in the world's list of programs with pending work.
     pub(crate) is_listed: bool,
 }
 
@@ -66,7 +66,7 @@ impl Host {
         if let Self::Program(program) = self { Some(program) } else { None }
     }
 
-    /// What its program has printed; `None` where there is no program.
+    /// The output of its program; `None` if the host is not a program.
     pub(crate) fn printed_mut(&mut self) -> Option<&mut Printed> {
         self.program_mut().map(|program| &mut program.printed)
     }
@@ -98,7 +98,8 @@ impl Program {
         }
     }
 
-    /// Empties the buffer of a program that reads no more. Returns the messages that it was given and did not read, and those that still waited.
+    /// Empties the buffer of a program that has stopped reading. Returns the messages written to it but not read, and
+    /// the messages still queued.
     pub(crate) fn abandon_input(&mut self) -> (Vec<Arrival>, Vec<Arrival>) {
         let unread_bytes = match &self.engine {
             Engine::Process(process) => process.unread_bytes(),

@@ -1,8 +1,8 @@
-//! What names a host, and what it is to the network.
+//! The index and the role of a host.
 
 use serde::{Deserialize, Serialize};
 
-/// Names a host for as long as the world lives. A node that is killed and started again is a new host with an old name.
+/// Identifies a host for the lifetime of the world. A restarted node is a new host with the same name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostIndex(pub(crate) u32);
 
@@ -12,7 +12,7 @@ impl HostIndex {
     }
 }
 
-/// What a host is to the network: it decides which links have latency and which faults can strike.
+/// The role of a host in the network. It decides which links have latency and which faults apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum HostRole {
     /// A node under test: `n0`.

@@ -1,11 +1,11 @@
-//! The journal: every message's fate, and all else that happened, in one order.
+//! The journal: the fate of every message and all other events, in one total order.
 //!
 //! - `record`: [`Record`] and [`Entry`], what a reader sees.
 //! - `wire`: how a record is encoded.
 //! - `frame`: the container, which survives a killed run.
-//! - `packing`: compression, where the feature `zstd` is set.
+//! - `packing`: compression, with the feature `zstd`.
 //! - `writer`: numbers and encodes records.
-//! - `recorder`: packs and writes, on a thread of its own where there are threads.
+//! - `recorder`: compresses and writes, on its own thread if the platform has threads.
 //! - `reader`: [`JournalReader`].
 
 mod frame;
@@ -41,15 +41,17 @@ pub(crate) enum Sink {
 }
 
 impl Journal {
-    /// Records into a file, which is replaced. A thread packs (with the feature `zstd`) and writes; a run on a slow disk waits for it rather than grow.
+    /// Records into a file, replacing any existing one. A thread compresses (with the feature `zstd`) and writes. On a
+    /// slow disk the run waits for that thread instead of buffering without limit.
     ///
     /// # Errors
-    /// Where the file cannot be created. Later errors come from [`World::turn`](crate::World::turn).
+    /// If the file cannot be created. Later errors come from [`World::turn`](crate::World::turn).
     pub fn to_file(path: &Path) -> Result<Self, JournalError> {
         Ok(Self { sink: Sink::File(Recorder::start(path.to_owned())?) })
     }
 
-    /// Records into memory, unpacked: for short simulated runs. [`World::finish`](crate::World::finish) returns the bytes.
+    /// Records into memory, uncompressed: for short simulated runs. [`World::finish`](crate::World::finish) returns the
+    /// bytes.
     pub fn in_memory() -> Self {
         Self { sink: Sink::Memory(Vec::new()) }
     }

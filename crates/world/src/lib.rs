@@ -1,8 +1,8 @@
 //! One event loop over hosts, network, rules and journal, under real or virtual time.
 //!
-//! A world knows no workload and no operation. Its user adds hosts and turns it; in between, it looks at what the clients completed.
-//! Real nodes are processes; clients, services and nodes in simulation are [`NodeCore`](glomers_node::NodeCore)s, stepped by the
-//! same loop, over the same network, into the same journal.
+//! A world knows nothing about workloads or operations. The caller adds hosts, runs the loop one turn at a time, and
+//! collects the clients' results between turns. Real nodes are processes; clients, services and nodes in simulation are
+//! [`NodeCore`](glomers_node::NodeCore)s, stepped by the same loop, over the same network, into the same journal.
 //!
 //! ```
 //! use glomers_node::{CoreOptions, Node, NodeCore, Router, RpcError, Time, messages};
@@ -35,20 +35,21 @@
 //!
 //! The modules, in reading order:
 //!
-//! - `world`: [`World`], its hosts, and what can be done to them; `options`: [`WorldOptions`].
+//! - `world`: [`World`], its hosts, and the operations on them; `options`: [`WorldOptions`].
 //! - `world::turn`: the event loop; `world::real_time`: how it waits for processes.
-//! - `network`: names, links, latency and fault rules. It knows no program: the time goes in, what arrives comes out.
-//! - `world::delivery`: between the hosts and the network.
-//! - `host`: what runs behind a name; `ids`: [`HostIndex`] and [`HostRole`].
-//! - `program`: what a node behind pipes has yet to read and has printed, whatever runs it; `world::programs`: when such a node reads and is
-//!   stepped, and how it ends; `world::output`: what it prints.
-//! - `lockstep`: such a node under virtual time; `process`: one in real time, and how it is kept from outliving the world; `preparation` and
-//!   `node_files`: what both have.
+//! - `network`: names, links, latency and fault rules. It knows nothing about programs: it takes the current time and
+//!   returns the messages that arrive.
+//! - `world::delivery`: moves messages between the hosts and the network.
+//! - `host`: the core or program that runs as a host; `ids`: [`HostIndex`] and [`HostRole`].
+//! - `program`: the input and output buffers of a node behind pipes, under either clock; `world::programs`: feeds,
+//!   steps and ends such a node; `world::output`: handles its output.
+//! - `lockstep`: such a node under virtual time; `process`: such a node in real time, and the guard that keeps it from
+//!   outliving the world; `preparation` and `node_files`: shared by both.
 //! - [`services`]: `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso`, for the nodes to use.
-//! - `clock`, `schedule`: what is due next.
+//! - `clock`, `schedule`: the time, and the events that are due.
 //! - [`journal`]: every message's fate, on disk.
-//! - `records`: the journal and all else that is kept of a run; `violation`: [`ProtocolViolation`], what a node did wrong;
-//!   `note`: [`Note`], what it did that few nodes do; `properties`: [`Properties`], what its assertions say;
+//! - `records`: the journal and the other records of a run; `violation`: [`ProtocolViolation`], a node's breach of the
+//!   protocol; `note`: [`Note`], legal but unusual behaviour; `properties`: [`Properties`], the results of assertions;
 //!   `message_event`: [`MessageEvent`], for a log of the network.
 //! - `wake`: [`WakeHandle`], to end a wait from outside.
 

@@ -1,4 +1,4 @@
-//! A program of the operating system under virtual time: it runs only inside the world's steps.
+//! A real program under virtual time. It runs only during the world's steps.
 
 use std::env;
 use std::ffi::OsString;
@@ -15,19 +15,19 @@ use crate::options::Limits;
 use crate::preparation::{DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, prepare};
 use crate::program::{ExitStatus, ProcessSpec, Rest, SpawnError, SteppedProgram};
 
-/// Variables that say where and how this program was started, not what its nodes are to do. Runs from two directories or shells would differ
-/// by them.
+/// Variables that nodes don't inherit. They describe where and how this program was started, and would make runs from
+/// different directories or shells differ.
 const LEFT_OUT: [&str; 7] = ["PWD", "OLDPWD", "SHLVL", "_", SEED_VARIABLE, DATA_VARIABLE, ASSERTION_VARIABLE];
-/// What programs have in their environment unless the user says otherwise. A .NET program would wait for a debugger at a named pipe, which virtual
-/// time does not cover, and its idle threads would spin for long before they wait.
+/// Default variables, which the user's environment overrides. Without them a .NET program would wait for a debugger on
+/// a named pipe, which virtual time does not cover, and its idle threads would spin for a long time before blocking.
 const DEFAULTS: [(&str, &str); 2] =
     [("DOTNET_EnableDiagnostics", "0"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0")];
-/// How much more than the longest line a program may print without waiting.
+/// How many bytes beyond the longest line a program may print without waiting.
 const OUTPUT_BEYOND_LINE_BYTES: usize = 1 << 20;
-/// A program that wakes up more often than this in a second of quiet polls, and makes the run slow.
+/// An idle program that wakes up more often than this per second is polling, which slows the run.
 const MAX_WAKEUPS_PER_S: u64 = 2_000;
-/// So long after its last input a program has handled it. Before that, runtimes such as Go's wake up often by themselves, which is no fault of
-/// the node.
+/// A program counts as idle this long after its last input. Before that, runtimes such as Go's wake up often by
+/// themselves, which is not the node's fault.
 const HANDLED_AFTER: Duration = Duration::from_millis(10);
 
 /// A program in lock step with the virtual clock.
@@ -35,7 +35,7 @@ const HANDLED_AFTER: Duration = Duration::from_millis(10);
 struct Lockstep {
     process: Process,
     assertions: AssertionFile,
-    /// What a kill takes of its files.
+    /// What its files lose when it is killed.
     kill_loss: CrashLoss,
     started_at: Time,
     log: VirtualLog,
@@ -45,21 +45,21 @@ struct Lockstep {
     quiet: Quiet,
 }
 
-/// How often a program woke up by itself while it had nothing to do.
+/// Counts how often a program wakes up while idle.
 #[derive(Debug, Default)]
 struct Quiet {
     /// When it was last given input, and when it was last stepped.
     spoken_to: Time,
     stepped: Time,
-    /// How often it had woken up until then.
+    /// Its total number of wake-ups at the last step.
     wakeups: u64,
-    /// The quiet since that was last looked at, and the wake-ups in it.
+    /// The idle time since the rate was last computed, and the wake-ups in that time.
     lasted: Duration,
     wakeups_in_it: u64,
 }
 
 impl Quiet {
-    /// Takes in a step. Returns how often it wakes up in a second, if that is too often.
+    /// Records a step. Returns the wake-ups per second if they exceed the limit.
     fn observe(&mut self, now: Time, has_input: bool, wakeups: u64) -> Option<u64> {
         if has_input {
             self.spoken_to = now;
@@ -77,8 +77,8 @@ impl Quiet {
     }
 }
 
-/// Loads a program. It begins to run with its first step. `seed` decides its schedule and chance; `node_seed` is the value of
-/// `GLOMERS_NODE_SEED`.
+/// Loads a program. It begins to run with its first step. `seed` decides its schedule and randomness; `node_seed` is
+/// the value of `GLOMERS_NODE_SEED`.
 pub(crate) fn start_in_lockstep(
     node: &NodeId,
     spec: &ProcessSpec,
@@ -100,7 +100,7 @@ pub(crate) fn start_in_lockstep(
         .unix_time_ns(clock_start_ns)
         .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)
         .variable("PWD", &spec.directory)
-        // Not its path, which may differ from run to run.
+        // Not the absolute path, which may differ between runs.
         .variable(DATA_VARIABLE, ".")
         .variable(ASSERTION_VARIABLE, ASSERTION_FILE)
         .variable(SEED_VARIABLE, node_seed.to_string());
@@ -136,7 +136,7 @@ pub(crate) fn start_in_lockstep(
 }
 
 impl Lockstep {
-    /// What virtual time can't answer for, and what makes it slow, since the last call.
+    /// Notes since the last call: behaviour that virtual time doesn't cover, or that makes it slow.
     fn take_notes(&mut self, now: Time, has_input: bool) -> Vec<NoteKind> {
         let notices = self.process.notices();
         let new = notices.iter().skip(self.taken_notices);
@@ -160,7 +160,7 @@ impl SteppedProgram for Lockstep {
             deadline: self.process.deadline_ns().map(|ns| self.started_at + Duration::from_nanos(ns)),
             exit: self.process.exit_status().map(ExitStatus::from),
             restless: match result {
-                // It goes on with the next step, if there is one.
+                // An interrupted program continues at the next step, if there is one.
                 Ok(()) | Err(StepError::Interrupted) => None,
                 Err(error) => Some(error.to_string()),
             },
@@ -200,7 +200,8 @@ impl SteppedProgram for Lockstep {
 mod tests {
     use super::*;
 
-    /// How often a program is said to wake up that does so every `pause_us` for three seconds, and is given input every `input_ms`.
+    /// The reported wake-up rate of a program that wakes every `pause_us` for three seconds and gets input every
+    /// `input_ms`.
     fn noticed(pause_us: u64, input_ms: u64) -> Option<u64> {
         let mut quiet = Quiet::default();
         (1..3_000_000 / pause_us).find_map(|wakeups| {

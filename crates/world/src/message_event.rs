@@ -7,7 +7,7 @@ use glomers_node::{NodeId, Time};
 /// A message as it is sent or delivered.
 #[derive(Debug, Clone, Copy)]
 pub struct MessageEvent<'a> {
-    /// Which end.
+    /// Whether it was sent or delivered.
     pub end: MessageEnd,
     /// When.
     pub time: Time,
@@ -15,7 +15,7 @@ pub struct MessageEvent<'a> {
     pub message: u64,
     /// The sender.
     pub src: &'a NodeId,
-    /// The name under which it was sent, where that is not the sender's own. It is untrusted.
+    /// The `src` that the message claims, if it differs from the sender's name. Untrusted.
     pub claimed_src: Option<&'a str>,
     /// The receiver.
     pub dest: &'a NodeId,
@@ -23,7 +23,7 @@ pub struct MessageEvent<'a> {
     pub body: &'a str,
 }
 
-/// An end of a message's way.
+/// The two ends of a message's path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MessageEnd {
     /// It was handed to the network.
@@ -32,7 +32,7 @@ pub enum MessageEnd {
     Delivered,
 }
 
-/// Whom the world shows every message event.
+/// A callback that receives every message event.
 pub(crate) struct Watcher(pub(crate) Box<dyn FnMut(&MessageEvent<'_>)>);
 
 impl fmt::Debug for Watcher {

@@ -1,4 +1,5 @@
-//! What stands in for `process` on platforms without processes, such as WebAssembly: none can be started, and the error says so.
+//! Replaces `process` on platforms without processes, such as WebAssembly. Starting one fails with an error that says
+//! so.
 
 use std::convert::Infallible;
 use std::io;
@@ -10,7 +11,7 @@ use glomers_node::assertions::Assertion;
 use crate::options::Limits;
 use crate::program::{ExitStatus, InputBuffer, ProcessSpec, SpawnError};
 
-/// There is none, so its methods are never called.
+/// Uninhabited, so its methods are never called.
 #[derive(Debug)]
 pub(crate) struct RealProcess(Infallible);
 
@@ -52,7 +53,7 @@ impl RealProcess {
     }
 }
 
-/// A process without a world. There is none.
+/// A process without a world. Uninhabited on this platform.
 #[derive(Debug)]
 pub struct LoneProcess(Infallible);
 
@@ -61,12 +62,12 @@ pub struct LoneProcess(Infallible);
 pub enum LoneEvent {
     /// It printed a line.
     Line(Vec<u8>),
-    /// It ended, in words.
+    /// It ended; the text says how.
     Ended(String),
 }
 
 impl LoneProcess {
-    /// Can't start a program.
+    /// Fails, because this platform can't start programs.
     ///
     /// # Errors
     /// Always.
@@ -74,12 +75,12 @@ impl LoneProcess {
         Err(no_processes(node))
     }
 
-    /// Is never called.
+    /// Never called.
     pub fn push(&mut self, _line: &str) {
         match self.0 {}
     }
 
-    /// Is never called.
+    /// Never called.
     pub fn next(&mut self, _timeout: Duration) -> Option<LoneEvent> {
         match self.0 {}
     }

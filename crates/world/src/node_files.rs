@@ -1,8 +1,8 @@
-//! The files of a node behind pipes, whatever runs it.
+//! The files of a node behind pipes, under either clock.
 //!
-//! - `node_log`: what it writes to stderr; `virtual_log`: the same with the times of a run.
-//! - `assertion_file`: what its assertions report.
-//! - `regular`: opens both, if nothing else is in their place.
+//! - `node_log`: its stderr; `virtual_log`: its stderr with virtual timestamps.
+//! - `assertion_file`: the reports of its assertions.
+//! - `regular`: opens both files, provided that they are regular files.
 
 mod assertion_file;
 mod node_log;

@@ -1,4 +1,4 @@
-//! What the protocol allows and few nodes do, said once.
+//! Notes on legal but unusual behaviour of nodes, each reported once.
 
 use std::fmt;
 
@@ -19,7 +19,7 @@ pub struct Note {
     pub kind: NoteKind,
 }
 
-/// What a [`Note`] is about.
+/// The kind of a [`Note`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NoteKind {
@@ -28,14 +28,14 @@ pub enum NoteKind {
         /// The name, shortened.
         claimed: String,
     },
-    /// Under virtual time, the node did something that the clock or the seed can't answer for.
+    /// Under virtual time, the node did something that the clock or the seed doesn't control.
     Lockstep {
-        /// What, as a sentence about "it".
+        /// A description, as a sentence that calls the node "it".
         notice: String,
     },
     /// Under virtual time, the node woke up very often by itself.
     BusyTimer {
-        /// How often in a second of virtual time.
+        /// Wake-ups per second of virtual time.
         per_s: u64,
     },
 }

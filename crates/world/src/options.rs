@@ -1,14 +1,14 @@
-//! What a world is made from, and what bounds it.
+//! The options and limits of a world.
 
 use std::time::Duration;
 
 use crate::clock::ClockKind;
 use crate::network::{Latency, LinkOrder};
 
-/// What a world is made from.
+/// The options of a world.
 #[derive(Debug, Clone, PartialEq)]
 pub struct WorldOptions {
-    /// The seed of all chance in the world. In virtual time the same seed gives the same run.
+    /// The seed of all randomness in the world. In virtual time the same seed gives the same run.
     pub seed: u64,
     /// The clock.
     pub clock: ClockKind,
@@ -18,22 +18,23 @@ pub struct WorldOptions {
     pub links: LinkOrder,
     /// In virtual time, a local host takes up to this long to notice a message, so that hosts interleave differently by seed.
     pub max_scheduling_delay: Duration,
-    /// Whether local hosts take each other's payloads as they are, instead of reading them from JSON. The run is the same, unless a payload
-    /// is not what is read back from its JSON.
+    /// Whether local hosts pass payloads to each other directly, instead of parsing them from JSON. The run is the
+    /// same, unless a payload doesn't survive a round trip through JSON.
     pub passes_payloads: bool,
-    /// What bounds the memory that a node can make the world use.
+    /// Limits on the memory that a node can make the world use.
     pub limits: Limits,
 }
 
-/// What bounds the memory and the disk that a node can make the world use.
+/// Limits on the memory and disk space that a node can make the world use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// A longer line is thrown away, with a complaint.
+    /// The longest line. A longer one is discarded and reported as a violation.
     pub line_bytes: usize,
-    /// When more than this waits for a node that does not read, or is under way to any one host, further messages to it are
-    /// dropped, with a complaint.
+    /// The most bytes that may wait for a node that does not read, or be in flight to any one host. Further messages to
+    /// it are dropped, and a violation is reported.
     pub input_bytes: usize,
-    /// What a node writes to stderr beyond this is discarded, with a complaint. It counts all starts of a node together.
+    /// The most bytes of stderr kept for a node, over all its starts. The rest is discarded, and a violation is
+    /// reported.
     pub log_bytes: u64,
 }
 

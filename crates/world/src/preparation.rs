@@ -1,4 +1,4 @@
-//! What is done before a program starts, whatever runs it, and why it may not start.
+//! The preparations for starting a program, under either clock, and the reasons why it may fail to start.
 
 #[cfg_attr(not(unix), path = "preparation/no_explanation.rs")]
 mod explanation;
@@ -21,7 +21,7 @@ pub(crate) const SEED_VARIABLE: &str = "GLOMERS_NODE_SEED";
 /// The variable that names the node's own directory.
 pub(crate) const DATA_VARIABLE: &str = "GLOMERS_DATA_DIR";
 
-/// A program that can be started: its directory is there, and so are its files.
+/// A program that is ready to start: its directory and files exist.
 pub(crate) struct Prepared {
     /// An absolute path.
     pub(crate) program: PathBuf,
@@ -54,8 +54,8 @@ pub(crate) fn prepare(node: &NodeId, spec: &ProcessSpec, limits: Limits) -> Resu
     Ok(Prepared { program, log, assertions: AssertionFile::new(directory) })
 }
 
-/// What the file is, where this machine cannot run it. The C library gives a file that the kernel refuses to a shell, whose message about a
-/// binary file helps nobody.
+/// Describes the file's format if this machine cannot run it. The C library would pass a file that the kernel refuses
+/// to a shell, whose message about a binary file is unhelpful.
 fn foreign_format(program: &Path) -> Option<String> {
     let start = first_bytes(program)?;
     match start.as_slice() {
@@ -71,7 +71,7 @@ fn foreign_format(program: &Path) -> Option<String> {
             };
             let machine = [*start.get(18)?, *start.get(19)?];
             let machine = if *order == 2 { u16::from_be_bytes(machine) } else { u16::from_le_bytes(machine) };
-            // Machines of 64 bits run programs of 32, most often: whether this one does, the kernel knows.
+            // 64-bit machines can usually run 32-bit programs, so leave that decision to the kernel.
             let is_small_sibling = *class == 1 && matches!((native, machine), (62, 3) | (183, 40));
             let name = match machine {
                 3 => "x86 (32 bits)".to_owned(),
@@ -92,7 +92,7 @@ fn foreign_format(program: &Path) -> Option<String> {
     }
 }
 
-/// What `env` would look for in vain: a script with Windows line ends names an interpreter that ends in a carriage return.
+/// The interpreter name of a script with Windows line ends. It ends in a carriage return, so `env` would not find it.
 fn windows_interpreter(program: &Path) -> Option<String> {
     let start = first_bytes(program)?;
     let line = start.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;

@@ -1,16 +1,17 @@
-//! Nodes that are programs of the operating system, in real time.
+//! Nodes that are operating system processes, in real time.
 //!
-//! - `real_process`: one that runs by itself, in real time; `pipe`: how much is in its pipe.
-//! - `lone_process`: [`LoneProcess`], one without a world.
-//! - `guard`: the process between the workbench and the node, which makes sure that nothing outlives either; `process_guard`: the
-//!   workbench's end of it.
-//! - `descendants`: what a node started, to pause all of it.
+//! - `real_process`: a node's process; `pipe`: the number of bytes in its pipe.
+//! - `lone_process`: [`LoneProcess`], a process without a world.
+//! - `guard`: the process between the workbench and the node, which makes sure that nothing outlives either;
+//!   `process_guard`: the workbench's end of it.
+//! - `descendants`: finds the processes that a node started, to pause them all.
 //! - `deadline`: how long to wait for other processes.
-//! - `sys`: unsafe calls, of which `pipe` has one more.
+//! - `sys`: the unsafe calls, except for one in `pipe`.
 //!
-//! Nothing that a node does makes the workbench wait without bound, and nothing that it starts outlives the run. What Linux alone
-//! can: adopting orphans, and listing children. Elsewhere a descendant that leaves the node's process group survives. So does,
-//! everywhere, what is not a descendant at all: a job that the node had another service start (`systemd-run`, `at`, `docker run`).
+//! A node can't make the workbench wait without bound, and nothing that it starts outlives the run. Only Linux can
+//! adopt orphans and list children; elsewhere a descendant that leaves the node's process group survives. On every
+//! platform, a job that the node starts through another service (`systemd-run`, `at`, `docker run`) survives, since it
+//! is not a descendant.
 
 mod deadline;
 mod descendants;

@@ -1,10 +1,10 @@
-//! What the world knows of any program behind pipes, whoever runs it.
+//! The parts common to all programs behind pipes, under either clock.
 //!
-//! - `spec`: [`ProcessSpec`] and [`SpawnError`], how one is started.
-//! - `input`: what it has yet to read; `line_queue`: the part that waits for room in its pipe.
-//! - `printed`: what it has printed; `lines`: cuts that into lines.
-//! - `exit`: [`ExitReport`], how it ended; `last_error`: what went wrong in one that lives on.
-//! - `stepped`: [`SteppedProgram`], one that runs only while the world steps it.
+//! - `spec`: [`ProcessSpec`] and [`SpawnError`], how a program is started.
+//! - `input`: its pending input; `line_queue`: the part that waits for room in its pipe.
+//! - `printed`: its output; `lines`: splits the output into lines.
+//! - `exit`: [`ExitReport`], how it ended; `last_error`: the last error of a program that is still running.
+//! - `stepped`: [`SteppedProgram`], a program that runs only while the world steps it.
 
 mod exit;
 mod input;

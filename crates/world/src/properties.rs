@@ -1,4 +1,4 @@
-//! What the nodes' assertions have shown, put together.
+//! The combined results of the nodes' assertions.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,15 @@ use glomers_node::NodeId;
 use glomers_node::assertions::Assertion;
 use glomers_protocol::text::{escape, excerpt};
 
-/// How many different messages are told apart.
+/// The most distinct messages that are tracked.
 const MAX_PROPERTIES: usize = 1_000;
-/// How much of a message or a place is kept, in characters.
+/// How much of a message or a location is kept, in characters.
 const NAME_CHARS: usize = 200;
 
-/// What the nodes' [assertions](glomers_node::assertions) have shown: those with the same message are one property, whichever node they are on.
+/// The results of the nodes' [assertions](glomers_node::assertions). Assertions with the same message form one
+/// property, across all nodes.
 ///
-/// All text in it is escaped and shortened: it can be printed on a terminal. At most 1,000 properties are told apart.
+/// All text is escaped and shortened, so it can be printed on a terminal. At most 1,000 properties are tracked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Properties {
     by_message: BTreeMap<String, Property>,
@@ -21,29 +22,29 @@ pub struct Properties {
     left_out: u64,
 }
 
-/// What is asserted with one message.
+/// All assertions with the same message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Property {
     /// The kind of assertion, as the SDK calls it: `Always`, `Sometimes`, `Reachable` and so on.
     pub kind: String,
-    /// The file and the line that first spoke of it.
+    /// The file and line of its first report.
     pub place: String,
-    /// Whether at least one of many runs must show it.
+    /// Whether it must be satisfied in at least one of many runs.
     pub must_be_seen: bool,
-    /// Whether this run has shown it.
+    /// Whether this run has satisfied it.
     pub is_seen: bool,
-    /// Whether this run has broken it.
+    /// Whether this run has violated it.
     pub is_violated: bool,
 }
 
-/// The first time that a property was broken.
+/// The first violation of a property.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PropertyViolation {
     /// The node.
     pub node: NodeId,
     /// The property.
     pub message: String,
-    /// Who broke what, where, and with which details.
+    /// A sentence with the node, the property, its location and the details.
     pub sentence: String,
 }
 
@@ -53,17 +54,17 @@ impl Properties {
         &self.by_message
     }
 
-    /// Those that were broken, in the order in which they were.
+    /// The first violation of each property, in order of occurrence.
     pub fn violations(&self) -> &[PropertyViolation] {
         &self.violations
     }
 
-    /// How many assertions were not looked at, because there were too many different ones.
+    /// The number of assertions ignored because there were too many distinct ones.
     pub fn left_out(&self) -> u64 {
         self.left_out
     }
 
-    /// Adds what a node said. Returns it in words where it shows or breaks a property for the first time.
+    /// Records an assertion. Returns a description if it satisfies or violates its property for the first time.
     pub(crate) fn observe(&mut self, node: &NodeId, assertion: &Assertion) -> Option<String> {
         let name = |text: &str| excerpt(text.as_bytes(), NAME_CHARS);
         let message = name(&assertion.message);

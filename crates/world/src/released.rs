@@ -1,4 +1,4 @@
-//! What earlier versions offered under other names. Programs that were written for them still compile.
+//! Old names from earlier versions, so that programs written for them still compile.
 
 use crate::{DropReason, World};
 

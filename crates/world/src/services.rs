@@ -1,13 +1,14 @@
-//! The services that every node may use: hosts that answer requests, each with a promise of its own.
+//! The services that every node may use: hosts that answer requests, each with its own consistency guarantee.
 //!
-//! The requests are those of Maelstrom's services (`doc/services.md`); their types, and the clients that nodes use, are in
-//! [`glomers_node::services`]. No fault cuts a service off or slows it down, though its links have the network's latency. What each store
-//! keeps is bounded: beyond 64 MiB a write fails with code 11, and says so. All it draws comes from a stream of its own.
+//! The requests are those of Maelstrom's services (`doc/services.md`); their types, and the clients that nodes use, are
+//! in [`glomers_node::services`]. No fault cuts a service off or slows it down, though its links have the network's
+//! latency. Each store holds at most 64 MiB; beyond that a write fails with code 11 and an explanation. Each has its
+//! own random stream.
 //!
 //! - `request`: requests with unusual ids, and those that cannot be answered.
 //! - `key_value`: the requests of the three key-value stores, and what a store must do.
-//! - `lin_kv`, `seq_kv`, `lww_kv`: the stores, each with its own idea of what the present is.
-//! - `lin_tso`: the oracle of time stamps.
+//! - `lin_kv`, `seq_kv`, `lww_kv`: the stores, one for each consistency model.
+//! - `lin_tso`: the timestamp oracle.
 
 mod key_value;
 mod lin_kv;
@@ -27,7 +28,7 @@ pub(crate) use request::Request;
 pub struct Definition {
     /// The name that nodes send their requests to: `lin-kv`.
     pub name: &'static str,
-    /// What it promises, in one sentence.
+    /// Its guarantee, in one sentence.
     pub doc: &'static str,
     build: fn(CoreOptions, NodeId) -> NodeCore,
 }
@@ -37,7 +38,8 @@ pub const ALL: &[Definition] =
     &[lin_kv::DEFINITION, lin_tso::DEFINITION, lww_kv::DEFINITION, seq_kv::DEFINITION];
 
 impl Definition {
-    /// The service as a core without state, to be added to a world. Its draws depend on the options' stream alone.
+    /// Builds the service as an empty core, to be added to a world. All its randomness comes from the stream in
+    /// `options`.
     pub fn build(&self, options: CoreOptions) -> NodeCore {
         (self.build)(options, self.name.into())
     }
@@ -58,7 +60,7 @@ impl World {
     /// Adds every service, in the order of [`ALL`]. Each draws from the stream `service/` and its name.
     ///
     /// # Panics
-    /// If a host with the name of a service lives.
+    /// If a host with the name of a service is alive.
     pub fn add_services(&mut self) -> Vec<HostIndex> {
         let add = |definition: &Definition| {
             let random = self.random(&format!("service/{}", definition.name));

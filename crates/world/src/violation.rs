@@ -1,4 +1,4 @@
-//! How a node broke the protocol, said so that its author can mend it.
+//! Protocol violations, described so that the node's author can fix them.
 
 use std::collections::BTreeMap;
 use std::{fmt, mem};
@@ -11,7 +11,7 @@ use crate::services;
 
 /// How much of an offending line is kept, in characters.
 pub(crate) const EXCERPT_CHARS: usize = 240;
-/// How many violations of one node are kept, and the first of each further kind; the rest are counted.
+/// How many violations of one node are kept. After that only the first of each new kind is kept; the rest are counted.
 const KEPT_PER_NODE: usize = 32;
 
 /// A node broke the protocol. It stays connected, and its later good lines count.
@@ -21,7 +21,7 @@ const KEPT_PER_NODE: usize = 32;
 pub struct ProtocolViolation {
     /// The node.
     pub node: NodeId,
-    /// Which line of its standard output it was, from 1; `None` where no line is at fault.
+    /// Which line of its standard output it was, from 1; `None` if no line is at fault.
     pub line_number: Option<u64>,
     /// The line, shortened and escaped.
     pub line: Option<String>,
@@ -37,11 +37,11 @@ pub enum ViolationKind {
     NotUtf8,
     /// A line is not a message; the text says what was expected.
     NotAMessage(String),
-    /// A line is a JSON object and yet no message, since a key is missing or has a value of another type; the text says which.
+    /// A line is a JSON object but not a message: a key is missing or has the wrong type. The text says which.
     MalformedMessage(String),
-    /// A line's `dest` is nobody.
+    /// A line's `dest` names no host.
     UnknownDestination {
-        /// The name that nobody has.
+        /// The unknown name.
         dest: String,
     },
     /// A service cannot answer a message of the node.
@@ -56,44 +56,45 @@ pub enum ViolationKind {
         /// The longest line that is read, in bytes.
         limit_bytes: usize,
     },
-    /// So much input waits for the node that messages to it are thrown away.
+    /// The node's input buffer is full, so messages to it are dropped.
     InputOverflow {
-        /// How much is kept, in bytes.
+        /// The size of the buffer, in bytes.
         limit_bytes: usize,
     },
-    /// So many messages are under way to one host that further ones are thrown away.
+    /// Too many messages are in flight to one host, so further ones are dropped.
     NetworkOverflow {
         /// The host to which they go.
         dest: String,
-        /// How much is kept, in bytes.
+        /// The limit, in bytes.
         limit_bytes: usize,
     },
-    /// The node closed its standard output and lives on.
+    /// The node closed its standard output but is still running.
     OutputClosed,
-    /// The node closed its standard input and lives on.
+    /// The node closed its standard input but is still running.
     InputClosed,
     /// The node printed a whole message without a newline after it, and then nothing for a while.
     MissingNewline,
     /// The node ended in the middle of a line.
     UnfinishedLine,
-    /// The node's log is as long as it may be; what the node writes to it from there on is discarded.
+    /// The node's log has reached its limit; further output is discarded.
     LogFull {
         /// The longest log that is kept, in bytes.
         limit_bytes: u64,
     },
     /// The node's log can't be written.
     LogUnwritable {
-        /// What the system says.
+        /// The system's error.
         reason: String,
     },
     /// Under virtual time, the node computed or printed without ever waiting, and was killed.
     Restless {
-        /// What it did, as a sentence without its end.
+        /// What it did, as a sentence without a full stop.
         reason: String,
     },
-    /// Under virtual time, the nodes sent each other so many messages that time hardly moved on, and all of them were killed.
+    /// Under virtual time, the nodes sent each other so many messages that time hardly advanced, and all of them were
+    /// killed.
     EndlessExchange {
-        /// How many messages they had sent since a second of virtual time had begun.
+        /// How many messages they had sent in the current second of virtual time.
         message_count: u64,
     },
     /// Not reported any more.
@@ -113,7 +114,7 @@ impl ProtocolViolation {
         Self { node, line_number: Some(line_number), line: Some(excerpt(line, EXCERPT_CHARS)), kind }
     }
 
-    /// What most often leads here.
+    /// The most common cause of this violation.
     pub fn usual_cause(&self) -> &'static str {
         match &self.kind {
             ViolationKind::NotUtf8 => {
@@ -170,9 +171,9 @@ impl ProtocolViolation {
     }
 }
 
-/// Why a line is not JSON, by how it looks.
+/// Guesses from its look why a line is not JSON.
 fn cause_of_no_message(line: &str, reason: &str) -> &'static str {
-    // How Python, JavaScript, Ruby and Go print the objects of a program.
+    // How Python, JavaScript, Ruby and Go print native objects.
     let is_object = |text: &str| {
         let inside = text.strip_prefix('{').map(str::trim_start);
         let has_bare_key = inside.is_some_and(|inside| !inside.is_empty() && !inside.starts_with(['"', '}']));
@@ -200,7 +201,7 @@ impl fmt::Display for ProtocolViolation {
 }
 
 impl ProtocolViolation {
-    /// Writes the sentence with `node` in place of the node's name: a page makes it a link.
+    /// Writes the sentence with `node` in place of the node's name, so that a web page can make it a link.
     pub fn write(&self, formatter: &mut fmt::Formatter<'_>, node: &dyn fmt::Display) -> fmt::Result {
         let is_empty = self.line.as_deref().is_some_and(str::is_empty);
         match &self.kind {
@@ -313,7 +314,7 @@ fn is_like_host(name: &str) -> bool {
     name.is_empty() || (number.len() < name.len() && !number.is_empty() && number.parse::<u64>().is_ok())
 }
 
-/// Which service is meant by a name that no host has, if it can be told, and which there are.
+/// For an unknown name: suggests the service that was probably meant, if any, and lists all services.
 fn services_instead_of(name: &str) -> String {
     let letters = |name: &str| -> String {
         name.chars().filter(char::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).collect()
@@ -325,8 +326,8 @@ fn services_instead_of(name: &str) -> String {
 }
 
 impl ViolationKind {
-    /// Whether messages are dropped because too many wait for a host. That is said once of a node; how many are dropped is in
-    /// [`ProtocolViolations::dropped_count`].
+    /// Whether messages are dropped because too many wait for a host. This is reported once per node; the number of
+    /// dropped messages is in [`ProtocolViolations::dropped_count`].
     pub fn is_overflow(&self) -> bool {
         matches!(self, Self::InputOverflow { .. } | Self::NetworkOverflow { .. })
     }
@@ -349,7 +350,8 @@ impl ViolationKind {
 
 /// The protocol violations of a run: the first few of each node, and how many there were.
 ///
-/// Of a node, the first 32 are kept and the first of each kind, each with at most 240 characters of the offending line.
+/// For each node, the first 32 and the first of each kind are kept, each with at most 240 characters of the offending
+/// line.
 #[derive(Debug, Clone, Default)]
 pub struct ProtocolViolations {
     kept: Vec<ProtocolViolation>,
@@ -368,7 +370,7 @@ impl ProtocolViolations {
         &self.count_by_node
     }
 
-    /// How many messages were dropped because too many waited for their receiver, also where that was paused.
+    /// How many messages were dropped because too many waited for their receiver, even if it was paused.
     pub fn dropped_count(&self) -> u64 {
         self.dropped_count
     }
@@ -378,7 +380,7 @@ impl ProtocolViolations {
         self.kept.is_empty()
     }
 
-    /// Counts one more violation of a node; whether to keep it.
+    /// Counts a node's violation. Returns whether to keep it.
     pub(crate) fn count(&mut self, node: &NodeId, kind: &ViolationKind) -> bool {
         let is_like = |known: &ProtocolViolation| {
             known.node == *node && mem::discriminant(&known.kind) == mem::discriminant(kind)

@@ -13,17 +13,17 @@ pub struct WakeHandle {
 }
 
 impl WakeHandle {
-    /// Ends the turn that waits now, or the next one at once. Never blocks.
+    /// Ends the turn that is waiting now, or else makes the next one return at once. Never blocks.
     pub fn wake(&self) {
         // A full pipe wakes as well, and a world that is gone needs no waking.
         let _ = (&*self.writer).write(&[1]);
     }
 
-    /// A descriptor that wakes as well when a byte is written to it: for signal handlers, which may do little else, as with
-    /// `signal_hook::low_level::pipe`. Writing to it never blocks.
+    /// A descriptor that also wakes the world when a byte is written to it. It is for signal handlers, which may do
+    /// little else; see `signal_hook::low_level::pipe`. Writing to it never blocks.
     ///
     /// # Errors
-    /// Where the system has no descriptor left.
+    /// If the system has no descriptor left.
     pub fn to_descriptor(&self) -> io::Result<OwnedFd> {
         self.writer.as_fd().try_clone_to_owned()
     }
@@ -52,7 +52,7 @@ impl WakePipe {
         self.reader.as_fd()
     }
 
-    /// Takes the wakings so far; whether there were any.
+    /// Drains the pipe. Returns whether there were any wake-ups.
     pub(crate) fn clear(&mut self) -> bool {
         let mut bytes = [0; 64];
         let mut was_woken = false;

@@ -1,4 +1,4 @@
-//! The world: its hosts, and what its user can do to them.
+//! The world: its hosts, and the operations on them.
 
 mod delivery;
 mod endless;
@@ -38,47 +38,47 @@ use crate::records::Records;
 use crate::schedule::{PlanningOrder, Schedule};
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
 
-/// The name under which the network notifies nodes of broken connections, in worlds where it does.
+/// The sender of notifications about broken connections, if they are enabled.
 pub const NETWORK: &str = "network";
 
 /// One network and its hosts, under one clock, with one order of events.
 ///
-/// The user adds hosts and calls [`turn`](Self::turn) again and again; between turns it looks at what its clients have completed, and
-/// starts new operations with [`spawn`](Self::spawn). A world is used on the thread that made it, and takes all its processes with
-/// it, however it ends.
+/// The caller adds hosts and calls [`turn`](Self::turn) repeatedly. Between turns it collects its clients' results and
+/// starts new operations with [`spawn`](Self::spawn). A world is used on the thread that made it, and kills all its
+/// processes when it ends, for any reason.
 pub struct World {
     pub(crate) options: WorldOptions,
     pub(crate) clock: Clock,
-    /// What runs behind each of the network's endpoints, by [`HostIndex`].
+    /// The host behind each of the network's endpoints, by [`HostIndex`].
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: Network,
     pub(crate) timers: Schedule<Timer>,
-    /// For each host that the world steps, the one wake-up among the timers that counts; others are stale.
+    /// For each host that the world steps, the time of its current wake-up. Its other wake-ups in `timers` are stale.
     pub(crate) armed: Vec<Option<Time>>,
     pub(crate) programs: Programs,
     pub(crate) real_time: RealTime,
     pub(crate) records: Records,
-    /// Under virtual time.
+    /// Detects endless exchanges of messages under virtual time.
     present_second: PresentSecond,
-    /// Where a local host's step puts what it sends; empty in between.
+    /// A buffer for the messages sent in a local host's step; empty between steps.
     pub(crate) outputs: Outputs,
 }
 
-/// What is left of a world.
+/// The results of a finished world.
 #[derive(Debug)]
 pub struct Finished {
     /// How many records the journal holds.
     pub record_count: u64,
     /// The hash of all records, by which two simulated runs are compared.
     pub trace_hash: u64,
-    /// The journal, where it was kept in memory.
+    /// The journal, if it was kept in memory.
     pub journal: Option<Vec<u8>>,
     /// Nodes that had ended by themselves since the last turn.
     pub exits: Vec<ExitReport>,
-    /// What the nodes' assertions have shown.
+    /// The results of the nodes' assertions.
     pub properties: Properties,
-    /// How long each message between servers was under way, since the last [`set_delivery_order`](World::set_delivery_order). None in real time, and if
-    /// there were more than 20,000.
+    /// The delay of each message between servers since the last [`set_delivery_order`](World::set_delivery_order).
+    /// `None` in real time, or if there were more than 20,000.
     pub delays: Option<Vec<LinkDelay>>,
 }
 
@@ -134,12 +134,12 @@ impl World {
         world
     }
 
-    /// The time of the world, as of the last thing that happened in it.
+    /// The world's time, as of its last event.
     pub fn now(&self) -> Time {
         self.clock.now()
     }
 
-    /// What the world was made from.
+    /// The options that the world was created with.
     pub fn options(&self) -> &WorldOptions {
         &self.options
     }
@@ -149,13 +149,13 @@ impl World {
         Random::derive(self.options.seed, stream_name)
     }
 
-    /// Has the network draw delays, losses and the like from another seed from now on. What hosts draw stays as it is.
+    /// Reseeds the network's random delays, losses and the like. The hosts' random streams are unaffected.
     pub fn reseed_network(&mut self, seed: u64) {
         self.network.reseed(seed);
     }
 
-    /// Replaces the latency model: from now on `order` decides when messages between servers arrive. For virtual time alone, since a real
-    /// network would add delays of its own.
+    /// Replaces the latency model: from now on `order` decides when messages between servers arrive. Only for virtual
+    /// time, since a real network would add delays of its own.
     pub fn set_delivery_order(&mut self, order: DeliveryOrder) {
         self.network.set_order(self.clock.now(), order);
     }
@@ -163,7 +163,7 @@ impl World {
     /// Adds a host that the world itself steps: a client, a service, or a node in simulation.
     ///
     /// # Panics
-    /// If a host of that name lives: names are the caller's to give out.
+    /// If a host with that name is alive. The caller must keep names unique.
     pub fn add_local(&mut self, id: NodeId, role: HostRole, core: NodeCore) -> HostIndex {
         assert!(!self.is_taken(&id), "a host named {id} lives already");
         let is_ready = role != HostRole::Node || core.id().is_some();
@@ -172,8 +172,8 @@ impl World {
         host
     }
 
-    /// Runs a task on a local host, now, until it first waits. Does nothing on a host that is dead, gone, or a process; on one that
-    /// is paused, the task waits with it.
+    /// Runs a task on a local host, now, until it first waits. Does nothing on a host that is dead, gone, or a process;
+    /// on a paused host, the task waits until the host resumes.
     pub fn spawn(&mut self, host: HostIndex, task: impl Future<Output = ()> + 'static) {
         let Some(node) = self.node(host) else { return };
         node.spawn(task);
@@ -182,7 +182,7 @@ impl World {
         }
     }
 
-    /// A handle on a local host's node; `None` where the host is dead, gone, or a process.
+    /// A handle on a local host's node; `None` if the host is dead, gone, or a process.
     pub fn node(&self, host: HostIndex) -> Option<&Node> {
         match &self.hosts[host.slot()] {
             Host::Local(core) => Some(core.node()),
@@ -205,13 +205,13 @@ impl World {
         self.network.endpoint(host).is_alive()
     }
 
-    /// Whether the host lives and was [paused](Self::pause).
+    /// Whether the host is alive and [paused](Self::pause).
     pub fn is_paused(&self, host: HostIndex) -> bool {
         let endpoint = self.network.endpoint(host);
         endpoint.is_alive() && endpoint.is_paused
     }
 
-    /// The beginning of a line that a process has printed and not ended yet, fit for a terminal.
+    /// The incomplete line that a process has printed so far, escaped for a terminal.
     pub fn unfinished_line(&self, host: HostIndex) -> Option<String> {
         let line = self.hosts[host.slot()].program()?.printed.lines.unfinished();
         (!line.is_empty()).then(|| text::excerpt(line, EXCERPT_CHARS))
@@ -222,34 +222,35 @@ impl World {
         self.hosts[host.slot()].program().map_or(0, |program| program.printed.lines.progress().0)
     }
 
-    /// The last error that a living program wrote to stderr, such as a traceback, in lines that are fit for a terminal. Empty where there is none.
+    /// The last error that a running program wrote to stderr, such as a traceback, in lines escaped for a terminal.
+    /// Empty if there is none.
     pub fn last_error(&self, host: HostIndex) -> Vec<String> {
         self.hosts[host.slot()].program().map(Program::last_error).unwrap_or_default()
     }
 
-    /// Whether a process stands still because of a signal such as SIGSTOP, from any sender. `false` where the system does not say.
+    /// Whether a process is stopped by a signal such as SIGSTOP, from any sender. `false` if the system does not say.
     pub fn is_stopped(&mut self, host: HostIndex) -> bool {
         self.hosts[host.slot()].process_mut().is_some_and(RealProcess::is_stopped)
     }
 
-    /// Takes a host out of the world, as a client that is done: what still comes for it is dropped, and no node is to blame.
+    /// Removes a host, such as a client that has finished. Later messages to it are dropped, and no node is blamed.
     pub fn remove(&mut self, host: HostIndex) {
         self.end(host, Presence::Removed, |host| WireEntry::HostRemoved { host });
     }
 
-    /// Kills a host: it loses its state, and what comes for it is lost. What it had sent stays sent; what it had not read is lost. A
-    /// new host may take its name.
+    /// Kills a host. It loses its state and its unread messages, and messages that arrive for it are dropped. Messages
+    /// that it has sent are unaffected. A new host may take its name.
     pub fn kill(&mut self, host: HostIndex) {
         self.end(host, Presence::Dead, |host| WireEntry::HostKilled { host });
     }
 
-    /// Suspends a host until [`resume`](Self::resume): a process and all that it started get SIGSTOP, a local host is not
-    /// stepped. What comes for it waits.
+    /// Suspends a host until [`resume`](Self::resume): a process and all that it started get SIGSTOP, a local host is
+    /// not stepped. Messages to it are held back.
     pub fn pause(&mut self, host: HostIndex) {
         if !self.is_alive(host) {
             return;
         }
-        // What has arrived before is delivered before.
+        // Deliver the messages that arrived before the pause.
         self.write_input(host);
         if !self.network.pause(host) {
             return;
@@ -261,7 +262,7 @@ impl World {
             .host_entry(self.clock.now(), self.network.endpoint(host), |host| WireEntry::HostPaused { host });
     }
 
-    /// Lets a paused host go on.
+    /// Resumes a paused host.
     pub fn resume(&mut self, host: HostIndex) {
         let now = self.clock.now();
         if !self.network.resume(now, host) {
@@ -274,7 +275,7 @@ impl World {
         }
     }
 
-    /// Begins a fault of the network.
+    /// Begins a network fault.
     pub fn install_rule(&mut self, rule: impl Rule + 'static) -> RuleId {
         let description = rule.description();
         let id = self.network.install_rule(Box::new(rule));
@@ -283,19 +284,19 @@ impl World {
         id
     }
 
-    /// Ends a fault of the network. Does nothing where it has ended.
+    /// Ends a network fault. Does nothing if it has already ended.
     pub fn remove_rule(&mut self, rule: RuleId) {
         if self.network.remove_rule(rule) {
             self.records.journal.append(self.clock.now(), WireEntry::RuleRemoved { rule: rule.0 });
         }
     }
 
-    /// Appends an entry of the user's own to the journal, such as an operation, and returns its number in the one order.
+    /// Appends the caller's own entry to the journal, such as an operation, and returns its sequence number.
     pub fn append_user_record(&mut self, payload: &[u8]) -> u64 {
         self.records.journal.append(self.clock.now(), WireEntry::UserRecord(payload))
     }
 
-    /// Shows every message to `watcher` too, when it is sent and when it is delivered. Costs a call for each.
+    /// Adds a watcher, which is called when any message is sent and when it is delivered.
     pub fn watch(&mut self, watcher: impl FnMut(&MessageEvent<'_>) + 'static) {
         self.records.watchers.push(Watcher(Box::new(watcher)));
     }
@@ -305,12 +306,12 @@ impl World {
         &self.records.violations
     }
 
-    /// What the nodes did that the protocol allows and few nodes do.
+    /// Legal but unusual behaviour of the nodes.
     pub fn notes(&self) -> &[Note] {
         &self.records.notes
     }
 
-    /// What the nodes' assertions have shown, as far as they have been read.
+    /// The results of the nodes' assertions, as far as they have been read.
     pub fn properties(&self) -> &Properties {
         &self.records.properties
     }
@@ -320,7 +321,7 @@ impl World {
         self.network.statistics()
     }
 
-    /// How many messages are under way, with those that wait for a host that is paused or has not answered init.
+    /// The number of messages in flight, including those held for a host that is paused or has not answered init.
     pub fn messages_in_flight(&self) -> usize {
         self.network.in_flight_count()
     }
@@ -333,7 +334,7 @@ impl World {
     /// Ends the world: kills every process, and completes the journal.
     ///
     /// # Errors
-    /// Where the journal could not be written. The processes are gone all the same.
+    /// If the journal could not be written. The processes are gone all the same.
     pub fn finish(mut self) -> Result<Finished, JournalError> {
         self.notice_exits();
         let exits = std::mem::take(&mut self.programs.exits);
@@ -366,7 +367,7 @@ impl World {
         index
     }
 
-    /// Ends a host's life, if it lives. What a process had printed is still sent.
+    /// Ends a host, if it is alive. Messages that a process has already printed are still sent.
     fn end(&mut self, host: HostIndex, presence: Presence, entry: impl FnOnce(Name<'_>) -> WireEntry<'_>) {
         if !self.is_alive(host) {
             return;
@@ -380,7 +381,7 @@ impl World {
         self.network.end(now, host, presence, &mut self.records);
     }
 
-    /// Takes in what the assertions of a core or process have reported. Those of a stepped program come with each step.
+    /// Records the assertions that a core or process has reported. A stepped program returns its own with each step.
     pub(crate) fn hear(&mut self, host: HostIndex) {
         let assertions = match &mut self.hosts[host.slot()] {
             Host::Local(core) => core.take_assertions(),

@@ -1,4 +1,4 @@
-//! The container: a journal is a run of frames, each with a header of its own, each readable without the others.
+//! The container: a journal is a sequence of frames. Each has its own header and can be read independently.
 //!
 //! A header is 48 bytes, little-endian:
 //!
@@ -6,26 +6,26 @@
 //! |---|---|
 //! | 4 | `GLMJ` |
 //! | 2 | version of the format |
-//! | 2 | 1 where the payload is a zstd frame, 0 where it is plain |
+//! | 2 | 1 if the payload is a zstd frame, 0 if it is uncompressed |
 //! | 8 | sequence number of the first record |
 //! | 8 | time of the first record, in nanoseconds |
-//! | 4 | how many records |
+//! | 4 | number of records |
 //! | 4 | bytes of the payload, unpacked |
-//! | 4 | bytes of the payload, as it stands in the file |
+//! | 4 | bytes of the payload, as stored |
 //! | 4 | zero |
-//! | 8 | XXH3-64 of the forty bytes before, then of the payload as it stands in the file |
+//! | 8 | XXH3-64 of the preceding 40 bytes, followed by the stored payload |
 
 use glomers_node::Time;
 use xxhash_rust::xxh3::Xxh3Default;
 
 /// The size of a header.
 pub(crate) const HEADER_BYTES: usize = 48;
-/// No frame is larger than this, unpacked: the longest line of a node, many times over. A header that claims more is damaged.
+/// The maximum unpacked size of a frame: many times the longest line of a node. A header that claims more is damaged.
 pub(crate) const MAX_FRAME_BYTES: u32 = 256 << 20;
 
 const MAGIC: [u8; 4] = *b"GLMJ";
-/// The format of records that is read and written, those of the world's user included. A record of a new kind is an error to older
-/// readers, so it needs a new number; `wire` as it is now then stays as the reader of format 1.
+/// The version of the record format, including user records. Older readers reject a new kind of record, so adding one
+/// needs a new version. The current `wire` then remains as the reader of format 1.
 const VERSION: u16 = 1;
 const HASHED_BYTES: usize = HEADER_BYTES - 8;
 
@@ -40,7 +40,7 @@ pub(crate) struct FrameHeader {
     pub(crate) stored_bytes: u32,
 }
 
-/// Why a header cannot be one.
+/// Why a header is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HeaderFault {
     NotAFrame,
@@ -85,7 +85,7 @@ impl FrameHeader {
         if is_too_large { Err(HeaderFault::TooLarge) } else { Ok(header) }
     }
 
-    /// Whether header and payload are as they were written.
+    /// Whether header and payload match the checksum.
     pub(crate) fn is_intact(header: &[u8; HEADER_BYTES], payload: &[u8]) -> bool {
         checksum(header, payload) == u64::from_le_bytes(field(header, HASHED_BYTES))
     }

@@ -1,8 +1,9 @@
-//! Packing the frames of a journal file.
+//! Compression of the frames of a journal file.
 //!
-//! Compression is C code that takes longer to compile than all else in this crate, and a simulation keeps its journal in memory, where
-//! frames are plain. So it is behind the feature `zstd`, which the application sets. Frames of both kinds are read alike; without the
-//! feature files are written plain, and reading a packed one fails with an error that says so.
+//! zstd is C code that takes longer to compile than the rest of this crate, and a simulation keeps its journal in
+//! memory, uncompressed. So compression is behind the feature `zstd`, which the application enables. The reader handles
+//! both kinds of frame. Without the feature, files are written uncompressed, and reading a compressed one fails with an
+//! error that says so.
 
 use std::io;
 
@@ -29,7 +30,7 @@ mod imp {
             zstd::bulk::Compressor::new(ZSTD_LEVEL).map(Self)
         }
 
-        /// Appends a payload to `stored`, packed where that is supported, and returns whether it is.
+        /// Appends a payload to `stored`, compressed if that is supported. Returns whether it was compressed.
         pub(in super::super) fn pack(&mut self, payload: &[u8], stored: &mut Vec<u8>) -> io::Result<bool> {
             let start = stored.len();
             stored.resize(start + zstd::zstd_safe::compress_bound(payload.len()), 0);
@@ -56,7 +57,7 @@ mod imp {
             Ok(Self)
         }
 
-        /// Appends a payload to `stored`, packed where that is supported, and returns whether it is.
+        /// Appends a payload to `stored`, compressed if that is supported. Returns whether it was compressed.
         #[expect(clippy::unnecessary_wraps, clippy::unused_self, reason = "packing for real can fail")]
         pub(in super::super) fn pack(&mut self, payload: &[u8], stored: &mut Vec<u8>) -> io::Result<bool> {
             stored.extend_from_slice(payload);

@@ -14,12 +14,12 @@ use super::wire::WireRecord;
 
 /// Reads a journal in the order it was written, holding one frame at a time.
 ///
-/// The journal of a run that was killed may end in the middle of a frame: all records before it are read, and then one
-/// [`JournalReadError::Truncated`] says where it stopped. After an error the iterator ends.
+/// The journal of a run that was killed may end in the middle of a frame: the reader yields all records before that
+/// frame, then one [`JournalReadError::Truncated`] with its position. After an error the iterator ends.
 #[derive(Debug)]
 pub struct JournalReader<R> {
     source: R,
-    /// How many bytes of the source have been used up.
+    /// Bytes consumed from the source.
     offset: u64,
     frame: Vec<u8>,
     position: usize,
@@ -30,7 +30,7 @@ pub struct JournalReader<R> {
     has_ended: bool,
 }
 
-/// Why a journal cannot be read on. Everything before was whole.
+/// Why the rest of a journal cannot be read. All earlier records were intact.
 #[derive(Debug, Error)]
 pub enum JournalReadError {
     /// The run was killed while the last frame was being written.
@@ -50,7 +50,7 @@ pub enum JournalReadError {
         offset: u64,
         /// How many records come before it.
         records: u64,
-        /// What does not fit.
+        /// What is wrong with the frame.
         reason: &'static str,
     },
     /// Another version of this program wrote the journal.
@@ -61,7 +61,7 @@ pub enum JournalReadError {
         /// The version that the file claims.
         version: u16,
     },
-    /// The journal is packed, and this program cannot unpack it.
+    /// The journal is compressed, and this build cannot decompress it.
     #[error(
         "the journal is packed with zstd, which this program was built without: build it with the feature `zstd` of glomers-world"
     )]
@@ -75,7 +75,7 @@ impl JournalReader<BufReader<File>> {
     /// Opens a journal file.
     ///
     /// # Errors
-    /// Where the file cannot be opened.
+    /// If the file cannot be opened.
     pub fn open(path: &Path) -> io::Result<Self> {
         Ok(Self::new(BufReader::new(File::open(path)?)))
     }
@@ -179,7 +179,7 @@ impl<R: Read> Iterator for JournalReader<R> {
     }
 }
 
-/// Fills the buffer unless the source ends before; returns how much of it was filled.
+/// Fills the buffer, or reads until the source ends. Returns the number of bytes read.
 fn read_up_to(source: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
     let mut filled = 0;
     while filled < buffer.len() {

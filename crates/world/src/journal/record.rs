@@ -1,14 +1,14 @@
-//! What the journal tells: one record for every step of every message, and for all else that happened to the world.
+//! The journal's records: one for every step of every message, and one for every other event.
 
 use glomers_node::{NodeId, Time};
 
 use crate::ids::HostRole;
 use crate::network::DropReason;
 
-/// One entry of the journal, with its place in the run's one order.
+/// One entry of the journal, with its position in the run's total order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// The entry's number: 0, 1, 2 and so on. Times never decide an order, this does.
+    /// The entry's number, counted from 0. This number orders entries; times never do.
     pub sequence: u64,
     /// When it happened.
     pub time: Time,
@@ -23,10 +23,10 @@ pub enum Entry {
     HostAdded {
         /// Its name.
         host: NodeId,
-        /// What it is.
+        /// Its role.
         role: HostRole,
     },
-    /// A host was taken out of the world, as a client that is done.
+    /// A host was removed from the world, such as a client that has finished.
     HostRemoved {
         /// Its name.
         host: NodeId,
@@ -41,7 +41,7 @@ pub enum Entry {
         /// Its name.
         host: NodeId,
     },
-    /// A paused host goes on.
+    /// A paused host was resumed.
     HostResumed {
         /// Its name.
         host: NodeId,
@@ -55,11 +55,11 @@ pub enum Entry {
     },
     /// A host handed a message to the network.
     Sent {
-        /// The message's number, which its other entries repeat.
+        /// The message's number, by which its other entries refer to it.
         message: u64,
         /// The sender.
         src: NodeId,
-        /// The name under which it was sent, where that is not the sender's own.
+        /// The `src` that the message claims, if it differs from the sender's name.
         claimed_src: Option<NodeId>,
         /// The receiver.
         dest: NodeId,
@@ -68,7 +68,8 @@ pub enum Entry {
     },
     /// A message reached its receiver: a core was stepped with it, or the pipe of a process's standard input took it.
     ///
-    /// An [`Entry::Dropped`] of the same message that follows takes it back: the process ended before it had read the message.
+    /// An [`Entry::Dropped`] of the same message that follows cancels the delivery: the process ended before it had
+    /// read the message.
     Delivered {
         /// The message's number.
         message: u64,
@@ -80,14 +81,14 @@ pub enum Entry {
         /// Why.
         reason: DropReason,
     },
-    /// A fault of the network began.
+    /// A network fault began.
     RuleInstalled {
         /// The rule's number.
         rule: u64,
         /// What it does, in words.
         description: String,
     },
-    /// A fault of the network ended.
+    /// A network fault ended.
     RuleRemoved {
         /// The rule's number.
         rule: u64,
@@ -99,20 +100,20 @@ pub enum Entry {
         /// What it did, in a sentence, free of control characters.
         text: String,
     },
-    /// A node did something that the protocol allows and few nodes do.
+    /// A node did something legal but unusual.
     Note {
         /// The node.
         host: NodeId,
         /// What it did, in a sentence, free of control characters.
         text: String,
     },
-    /// An assertion of a node showed or broke a property for the first time in the run.
+    /// A node's assertion satisfied or violated a property for the first time in the run.
     Assertion {
         /// The node.
         host: NodeId,
-        /// What it said, in a sentence, free of control characters.
+        /// A sentence that describes it, free of control characters.
         text: String,
     },
-    /// An entry of the world's user, such as an operation of a client, in the user's own encoding.
+    /// An entry written by the caller in its own encoding, such as a client's operation.
     UserRecord(Vec<u8>),
 }

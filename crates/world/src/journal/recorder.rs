@@ -1,4 +1,4 @@
-//! Packs frames and writes them to the disk: on a thread of its own, where there are threads.
+//! Compresses frames and writes them to disk, on a separate thread if the platform has threads.
 
 #[cfg_attr(not(unix), path = "recorder/in_turn.rs")]
 mod thread;
@@ -13,16 +13,16 @@ use super::frame::{FrameHeader, HEADER_BYTES};
 use super::packing::Packer;
 pub(crate) use thread::Recorder;
 
-/// A buffer that one long record has left larger than this is not used again.
+/// A buffer that a long record has grown beyond this size is not reused.
 const KEPT_BUFFER_BYTES: usize = 1 << 20;
 
-/// The journal cannot be written. The run goes on without it.
+/// The journal cannot be written. The run continues without it.
 #[derive(Debug, Error)]
 #[error("the journal {} could not be written: {source}; what was recorded before can still be read", path.display())]
 pub struct JournalError {
     /// The journal's file.
     pub path: PathBuf,
-    /// What the system says: no space is left, perhaps.
+    /// The system's error, such as a full disk.
     pub source: io::Error,
 }
 
@@ -35,7 +35,7 @@ pub(crate) struct Frame {
 /// The recorder has stopped; [`Recorder::finish`] says why.
 pub(crate) struct Stopped;
 
-/// The file, with the memory that writing needs.
+/// The journal file, with its compressor and write buffer.
 struct FrameFile {
     file: File,
     packer: Packer,
@@ -47,7 +47,7 @@ impl FrameFile {
         Ok(Self { file: File::create(path)?, packer: Packer::new()?, stored: Vec::new() })
     }
 
-    /// Writes a frame, and returns its buffer for another one, unless that is too large to keep.
+    /// Writes a frame. Returns its buffer for reuse, unless the buffer is too large to keep.
     fn write(&mut self, Frame { header, mut payload }: Frame) -> io::Result<Option<Vec<u8>>> {
         self.stored.clear();
         self.stored.resize(HEADER_BYTES, 0);

@@ -7,7 +7,7 @@ use super::wire::WireRecord;
 use super::{Entry, Journal, JournalReadError, JournalReader, JournalWriter, Record, WireEntry};
 use crate::ids::HostRole;
 
-/// Writes so many messages between two hosts, and returns the journal.
+/// Writes `message_count` rounds of messages between two hosts, and returns the journal.
 fn write(journal: Journal, message_count: u64) -> Option<Vec<u8>> {
     let mut writer = JournalWriter::new(journal);
     for (number, id) in ["n0", "n1"].into_iter().enumerate() {
@@ -111,7 +111,7 @@ fn a_full_disk_is_an_error_once_and_recording_goes_on() {
     let mut writer = JournalWriter::new(journal);
     let body = "x".repeat(1 << 20);
     let mut errors = 0;
-    // The recorder notices in its own time; its channel is bounded, so it must before a hundred frames.
+    // The recorder fails asynchronously. Its channel is bounded, so the error must surface within a hundred frames.
     for message in 0..100 {
         writer.append(Time::ZERO, WireEntry::UserRecord(body.as_bytes()));
         writer.append(Time::ZERO, WireEntry::Delivered { message });
@@ -150,7 +150,7 @@ fn a_packed_journal_is_read_or_refused_with_the_reason() {
     }
 }
 
-/// A record of a new kind is an error to older readers: it needs a new number of the format.
+/// Older readers reject a new kind of record, so adding one needs a new format version.
 #[test]
 fn format_1_has_these_records_and_no_others() {
     // The first variant of each type, numbers that are zero, and texts that are empty.
@@ -166,6 +166,6 @@ fn format_1_has_these_records_and_no_others() {
     let (dropped, host_added) = (2, 3);
     assert_eq!(known(1, [0; 4]), 16, "kinds of records");
     assert_eq!(known(3, [0, dropped, 0, 0]), 10, "reasons for which messages are dropped");
-    // Before the role stands a name: spelt, of length 0.
+    // A name precedes the role: spelt out, with length 0.
     assert_eq!(known(4, [0, host_added, 0, 0]), 3, "roles of hosts");
 }

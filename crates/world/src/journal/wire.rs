@@ -1,4 +1,4 @@
-//! How a record stands in a frame of format 1: postcard, with borrowed text, and each name spelt once a frame.
+//! The encoding of records in format 1: postcard, with borrowed text, and each name spelt out once per frame.
 
 use std::borrow::Cow;
 
@@ -9,7 +9,7 @@ use super::record::{Entry, Record};
 use crate::ids::HostRole;
 use crate::network::DropReason;
 
-/// A record without its sequence number, which follows from its place.
+/// A record without its sequence number, which follows from its position.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct WireRecord<'a> {
     /// Nanoseconds since the record before, or since the frame's first time.
@@ -21,7 +21,7 @@ pub(crate) struct WireRecord<'a> {
 /// [`Entry`] as it is written: nothing is copied on the way into a frame.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum WireEntry<'a> {
-    // The two that make up nearly all of a journal stand first; variants are only ever added at the end.
+    // The two variants that make up nearly all of a journal come first. Add new variants only at the end.
     Sent {
         message: u64,
         #[serde(borrow)]
@@ -110,7 +110,7 @@ pub(crate) enum Name<'a> {
 pub(crate) struct UnknownName;
 
 impl WireRecord<'_> {
-    /// Makes the record whole. `names` are those the frame has spelt so far, in order.
+    /// Converts to a full record. `names` are the names that the frame has spelt out so far, in order.
     pub(crate) fn resolve(
         self,
         sequence: u64,
@@ -158,7 +158,7 @@ impl WireRecord<'_> {
     }
 }
 
-/// Bytes as one run: serde's own way for `&[u8]` goes byte by byte.
+/// Encodes bytes as one block; serde's default for `&[u8]` encodes them one by one.
 mod as_bytes {
     use serde::{Deserialize, Deserializer, Serializer};
 

@@ -1,8 +1,9 @@
-//! Connections between nodes, where links keep their order: what TCP gives a program.
+//! TCP-like connections between nodes, for ordered links.
 //!
-//! What loses a message elsewhere breaks the connection here, in both directions at once. Until both ends have noticed, nothing gets through;
-//! what is sent after that goes by the next connection. So a node receives the beginning of what was sent by one connection, then that of
-//! another, and so on. A message of its own is never lost in between.
+//! A fault that would lose a message on an unordered link breaks the connection instead, in both directions at once.
+//! Nothing gets through until both ends have noticed; later messages use the next connection. So a node receives a
+//! prefix of the messages of one connection, then a prefix of the next, and so on. Within a connection there are no
+//! gaps.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,43 +15,43 @@ use super::in_flight::InFlight;
 use super::{Addressee, Arrival, DropReason, LinkOrder, Message, Network, Trace, weight};
 use crate::ids::{HostIndex, HostRole};
 
-/// How long after a connection has broken both ends have noticed.
+/// How long both ends take to notice that a connection has broken.
 const DETECTION: Duration = Duration::from_millis(100);
 
 /// The connections between all pairs of nodes.
 #[derive(Debug, Default)]
 pub(super) struct Connections {
     by_ends: BTreeMap<Ends, Connection>,
-    /// The host in whose name nodes are notified of a break, if they are.
+    /// The sender of disconnect notifications; `None` if nodes are not notified.
     announcer: Option<HostIndex>,
 }
 
-/// The first hosts of two names, the earlier one first.
+/// The first host of each of the two names, in ascending order.
 type Ends = [HostIndex; 2];
 
 /// The newest connection between two nodes.
 #[derive(Debug, Default)]
 struct Connection {
-    /// How many there were before.
+    /// The number of earlier connections between them.
     number: u64,
     /// When both ends will have noticed that it has broken.
     noticed_at: Option<Time>,
     ends: [End; 2],
 }
 
-/// What a connection knows of one of its ends.
+/// The state of one end of a connection.
 #[derive(Debug, Default)]
 struct End {
     /// Whether this end has sent or received anything. Only then is it notified of a break.
     is_in_use: bool,
-    /// The latest time at which a message to it is due. None that is sent later comes before.
+    /// The latest due time of any message to this end. Later messages never arrive before it.
     latest_due: Time,
-    /// The message to it that a rule holds up just before it arrives, and until when. All behind it wait.
+    /// The message to this end that a rule delays at delivery, and until when. Later messages wait behind it.
     held_up: Option<(u64, Time)>,
 }
 
 impl Network {
-    /// Has this host notify nodes of broken connections.
+    /// Makes `host` the sender of disconnect notifications.
     pub(crate) fn announce_breaks_as(&mut self, host: HostIndex) {
         self.connections.announcer = Some(host);
     }
@@ -59,7 +60,7 @@ impl Network {
         self.connections.announcer == Some(host)
     }
 
-    /// The number of the connection by which a message goes now. `None` where it goes its own way.
+    /// The number of the connection for a message sent now. `None` if the link has no connections.
     pub(super) fn connect(
         &mut self,
         now: Time,
@@ -87,7 +88,7 @@ impl Network {
         Some(number)
     }
 
-    /// When a message is due that would be due at this time if no other went before it.
+    /// Postpones `due` if needed, so that the message overtakes no earlier one on its connection.
     pub(super) fn keep_order(&mut self, arrival: &Arrival, due: Time) -> Time {
         let Some((connection, to)) = self.connection_of(arrival) else { return due };
         let latest_due = &mut connection.ends[to].latest_due;
@@ -95,15 +96,15 @@ impl Network {
         *latest_due
     }
 
-    /// A rule holds a message up that was about to arrive.
+    /// Records that a rule has delayed a message at delivery.
     pub(super) fn hold_up(&mut self, arrival: &Arrival, until: Time) {
         if let Some((connection, to)) = self.connection_of(arrival) {
             connection.ends[to].held_up = Some((arrival.number, until));
         }
     }
 
-    /// Until when a message that is due has to wait for others. Nothing overtakes what its receiver could not take before, or what was sent
-    /// before it by the same connection.
+    /// Until when a due message must wait for others. It may overtake neither messages that were held back for its
+    /// receiver nor earlier messages on its connection.
     pub(super) fn must_wait_until(&mut self, now: Time, slot: u32) -> Option<Time> {
         let InFlight { arrival, has_arrived, .. } = self.in_flight.get(slot);
         if *has_arrived {
@@ -123,19 +124,19 @@ impl Network {
         Some(until)
     }
 
-    /// Whether a message that is due has got through: it goes its own way, or its connection has lasted.
+    /// Whether a due message gets through: it uses no connection, or its connection is intact.
     pub(super) fn is_connected(&mut self, arrival: &Arrival) -> bool {
         arrival.connection.is_none() || self.connection_of(arrival).is_some()
     }
 
-    /// A message has come to its receiver, which wants to know from now on if the connection breaks.
+    /// Marks the receiver's end as in use, so that it is notified if the connection breaks.
     pub(super) fn receive(&mut self, arrival: &Arrival) {
         if let Some((connection, to)) = self.connection_of(arrival) {
             connection.ends[to].is_in_use = true;
         }
     }
 
-    /// A message, or one copy of it, will never arrive. That breaks the connection by which it went.
+    /// Drops a message, or one copy of it, and breaks its connection.
     pub(crate) fn lose(&mut self, now: Time, arrival: &Arrival, reason: &DropReason, trace: &mut impl Trace) {
         trace.dropped(now, arrival.number, reason);
         if self.connection_of(arrival).is_some() {
@@ -144,7 +145,7 @@ impl Network {
         }
     }
 
-    /// A node has died, and with it its end of each of its connections.
+    /// Breaks all connections of a node that has died.
     pub(super) fn disconnect_all(&mut self, now: Time, host: HostIndex, trace: &mut impl Trace) {
         let first = self.endpoints.get(host).first;
         let of_host: Vec<Ends> =
@@ -170,7 +171,8 @@ impl Network {
         }
     }
 
-    /// Notifies one end of a connection that it has broken. Messages by the next connection are sent later, so they arrive after this.
+    /// Notifies one end of a connection that it has broken. Messages on the next connection are sent later, so they
+    /// arrive after this.
     fn announce(&mut self, now: Time, due: Time, ends: Ends, end: usize, trace: &mut impl Trace) {
         let Some(src) = self.connections.announcer else { return };
         let dest = self.endpoints.current_host_named(ends[end]);
@@ -194,7 +196,7 @@ impl Network {
         self.arrivals.plan(due, slot);
     }
 
-    /// The connection by which a message went, if that lasts, and which of its ends is the receiver's.
+    /// A message's connection, if still intact, and the index of the receiver's end.
     fn connection_of(&mut self, arrival: &Arrival) -> Option<(&mut Connection, usize)> {
         let number = arrival.connection?;
         let (src, dest) = (self.endpoints.get(arrival.src), self.endpoints.get(arrival.dest));
@@ -204,7 +206,7 @@ impl Network {
     }
 }
 
-/// The ends of the connection between two names, and the places of the sender and the receiver there.
+/// The ends of the connection between two names, and the indices of the sender and the receiver in them.
 fn ends(src: HostIndex, dest: HostIndex) -> (Ends, [usize; 2]) {
     if src < dest { ([src, dest], [0, 1]) } else { ([dest, src], [1, 0]) }
 }

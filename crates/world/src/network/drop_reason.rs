@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// Why a message never arrived.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DropReason {
-    /// A partition stood between sender and receiver.
+    /// A partition separated sender and receiver.
     Partition,
     /// The network lost it.
     Loss,
@@ -17,15 +17,15 @@ pub enum DropReason {
     RemovedHost,
     /// No host has that name.
     UnknownDestination,
-    /// The receiver has not read its input for so long that no more is kept for it.
+    /// The receiver has left so much input unread that its buffer is full.
     Overflow,
     /// The receiver has closed its standard input.
     InputClosed,
-    /// A rule of the world's user, in its own words.
+    /// A custom rule dropped it, for the given reason.
     Rule(String),
     /// It had reached the receiver's host, which ended before its program had read it.
     Unread,
-    /// The connection by which it was sent broke before it arrived.
+    /// Its connection broke before it arrived.
     Disconnected,
 }
 

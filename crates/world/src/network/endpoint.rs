@@ -7,12 +7,12 @@ use rustc_hash::FxHashMap;
 
 use crate::ids::{HostIndex, HostRole};
 
-/// A host as the network sees it. Endpoints are never used twice, so that a late message still knows its sender.
+/// A host as the network sees it. Endpoints are never reused, so that a late message still knows its sender.
 #[derive(Debug)]
 pub(crate) struct Endpoint {
     pub(crate) host: HostIndex,
     pub(crate) id: NodeId,
-    /// The first host of that name: a node stays the same to others when it is started again.
+    /// The first host with this name. It identifies a node across restarts.
     pub(super) first: HostIndex,
     pub(crate) role: HostRole,
     pub(crate) kind: EndpointKind,
@@ -20,9 +20,9 @@ pub(crate) struct Endpoint {
     pub(crate) is_paused: bool,
     /// Whether it has answered init, or needs none.
     pub(super) is_ready: bool,
-    /// The memory of the messages under way to this host, and of those held back.
+    /// Bytes of the messages in flight to this host, including those held back.
     pub(super) in_flight_bytes: usize,
-    /// Messages that arrived and must wait, in order, by their slots.
+    /// The slots of messages that have arrived and must wait, in order.
     pub(super) held: VecDeque<u32>,
     /// How many messages were held back and are due now. Nothing may overtake them.
     pub(super) released_count: usize,
@@ -43,7 +43,7 @@ pub(crate) enum Presence {
     Alive,
     /// Killed, or ended by itself.
     Dead,
-    /// Taken out of the world by its user, as clients are.
+    /// Removed by the caller, as clients are.
     Removed,
 }
 
@@ -52,18 +52,18 @@ impl Endpoint {
         self.presence == Presence::Alive
     }
 
-    /// Whether what arrives for it has to wait now, from any sender.
+    /// Whether all arriving messages must wait now, regardless of the sender.
     pub(super) fn may_hold(&self) -> bool {
         self.is_paused || self.released_count > 0
     }
 
-    /// Whether it lives and the world itself steps it.
+    /// Whether it is alive and stepped by the world itself.
     pub(super) fn is_local(&self) -> bool {
         self.is_alive() && self.kind != EndpointKind::Process
     }
 }
 
-/// Every host there ever was, and who has which name now.
+/// All hosts, past and present, and the current host of each name.
 #[derive(Debug, Default)]
 pub(super) struct Endpoints {
     list: Vec<Endpoint>,
@@ -115,8 +115,8 @@ impl Endpoints {
         self.list.iter().filter(|endpoint| endpoint.id == *id).count()
     }
 
-    /// A message finds its receiver by name, as on any network: one that was sent before a node was killed reaches the node that was
-    /// started in its place.
+    /// Resolves a receiver by name, as a real network does: a message sent before a node was killed reaches the
+    /// restarted node.
     pub(super) fn current_host_named(&self, dest: HostIndex) -> HostIndex {
         let endpoint = self.get(dest);
         if endpoint.is_alive() { dest } else { self.find(endpoint.id.as_str()).unwrap_or(dest) }

@@ -7,13 +7,13 @@ use super::{Arrival, DropReason, Network, Presence, Trace, readiness, weight};
 use crate::ids::{HostIndex, HostRole};
 
 impl Network {
-    /// Holds back what arrives for a host. False where that is so already, or the host is not alive.
+    /// Starts holding back a host's messages. Returns false if it is already paused or not alive.
     pub(crate) fn pause(&mut self, host: HostIndex) -> bool {
         let endpoint = self.endpoints.get_mut(host);
         endpoint.is_alive() && !std::mem::replace(&mut endpoint.is_paused, true)
     }
 
-    /// Lets a paused host have its messages again: what was held back is due now. False where it is not paused.
+    /// Resumes a paused host; its held messages become due now. Returns false if it is not paused.
     pub(crate) fn resume(&mut self, now: Time, host: HostIndex) -> bool {
         let endpoint = self.endpoints.get_mut(host);
         if !endpoint.is_alive() || !std::mem::replace(&mut endpoint.is_paused, false) {
@@ -23,7 +23,7 @@ impl Network {
         true
     }
 
-    /// Ends a host's presence. What was held back for it is lost.
+    /// Marks a host as dead or removed, and drops its held messages.
     pub(crate) fn end(&mut self, now: Time, host: HostIndex, presence: Presence, trace: &mut impl Trace) {
         let endpoint = self.endpoints.get_mut(host);
         endpoint.presence = presence;
@@ -38,7 +38,7 @@ impl Network {
         }
     }
 
-    /// Plans what was held back for a host, for now and in order. What must wait still is held back again.
+    /// Schedules a host's held messages for now, in order. Those that must still wait are held back again.
     pub(super) fn release(&mut self, now: Time, host: HostIndex) {
         let endpoint = self.endpoints.get_mut(host);
         let held = std::mem::take(&mut endpoint.held);
@@ -55,7 +55,7 @@ impl Network {
         dest.is_paused || (!dest.is_ready && is_from_peer && !readiness::is_reply(body))
     }
 
-    /// Holds back a message that has arrived, unless too much is held already. No node is to blame for that.
+    /// Holds back an arrived message, or drops it if too much is held already. That overflow is not blamed on a node.
     pub(super) fn hold(&mut self, now: Time, arrival: Arrival, body: String, trace: &mut impl Trace) {
         let held_bytes = self.endpoints.get(arrival.dest).in_flight_bytes;
         let is_too_much = held_bytes + weight(&body) > self.options.in_flight_limit_bytes;

@@ -1,4 +1,4 @@
-//! How long a message is under way.
+//! The latency of messages.
 
 use std::time::Duration;
 
@@ -10,17 +10,17 @@ use serde::{Deserialize, Serialize};
 pub struct Latency {
     /// The mean, in milliseconds. Zero takes the direct path, which keeps no message waiting.
     pub mean_ms: f64,
-    /// How the latencies lie around the mean.
+    /// The distribution of latencies around the mean.
     pub distribution: LatencyDistribution,
 }
 
-/// How latencies lie around their mean.
+/// The distribution of latencies around their mean.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LatencyDistribution {
     /// Always the mean.
     Constant,
-    /// Anything between nothing and twice the mean, each as likely.
+    /// Uniform between zero and twice the mean.
     Uniform,
     /// Mostly short, now and then very long.
     Exponential,
@@ -35,8 +35,8 @@ impl Latency {
         Self { mean_ms, distribution: LatencyDistribution::Constant }
     }
 
-    /// Draws one message's latency. Costs one draw, also where the distribution is constant, so that changing the distribution
-    /// leaves every other decision of the stream where it was; costs none where there is no latency.
+    /// Draws one message's latency. Takes one random number even if the distribution is constant, so that changing the
+    /// distribution doesn't shift the rest of the stream. Takes none if there is no latency.
     pub fn draw(&self, random: &mut Random) -> Duration {
         if self.is_none() {
             return Duration::ZERO;
@@ -49,7 +49,7 @@ impl Latency {
             LatencyDistribution::Uniform => 2.0 * self.mean_ms * random.f64(),
             LatencyDistribution::Exponential => random.exponential(self.mean_ms),
         };
-        // The cast saturates: a latency that is not a number or beyond all bounds never panics.
+        // The cast saturates, so a NaN or huge latency never panics.
         Duration::from_nanos((latency_ms * 1e6) as u64)
     }
 

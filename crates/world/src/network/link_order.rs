@@ -7,18 +7,20 @@ use serde::{Deserialize, Serialize};
 
 /// Whether the messages from one node to another keep their order.
 ///
-/// As text it is what `--links` takes: `unordered`, `ordered` or `ordered,notify`.
+/// Its text form is the value of `--links`: `unordered`, `ordered` or `ordered,notify`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum LinkOrder {
-    /// Each message goes its own way, as a datagram does: it may be lost or doubled by itself, and overtake others.
+    /// Messages are independent, like datagrams: each may be lost or duplicated, or overtake others.
     #[default]
     Unordered,
-    /// Two nodes have a connection, as with TCP: while it lasts, nothing between them is lost, doubled or reordered. Whatever would lose or
-    /// double a message breaks the connection instead. What is under way then is lost, and so is what either of them sends in the next 100 ms;
-    /// after that the next connection begins by itself.
+    /// Two nodes have a connection, as with TCP: while it lasts, no message between them is lost, duplicated or
+    /// reordered. A fault that would lose or duplicate a message breaks the connection instead. Messages in flight are
+    /// then lost, as are those that either node sends in the next 100 ms. After that a new connection opens
+    /// automatically.
     Ordered,
-    /// The same, and both nodes are notified of the break by a [`Disconnected`](glomers_protocol::Disconnected) message.
+    /// Like `Ordered`, but both nodes are notified of the break by a [`Disconnected`](glomers_protocol::Disconnected)
+    /// message.
     OrderedNotify,
 }
 

@@ -9,8 +9,8 @@ use crate::ids::HostIndex;
 
 /// Receives an event for every step of every message, in order.
 ///
-/// A message ends as delivered or dropped, each copy by itself. A message that was dropped after it was delivered was never read: the
-/// drop takes the delivery back.
+/// Each copy of a message ends as delivered or dropped. A drop after a delivery cancels the delivery: the message was
+/// never read.
 pub(crate) trait Trace {
     /// A host handed a message to the network.
     fn sent(&mut self, now: Time, message: &Message<'_>);
@@ -18,7 +18,7 @@ pub(crate) trait Trace {
     fn delivered(&mut self, now: Time, message: &Message<'_>);
     /// A message, or one copy of it, will never arrive.
     fn dropped(&mut self, now: Time, number: u64, reason: &DropReason);
-    /// A message of this sender was dropped, because too much is under way to its receiver.
+    /// A message from `src` was dropped because too much is in flight to `dest`.
     fn overflowed(&mut self, now: Time, src: &Endpoint, dest: &Endpoint);
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct Message<'a> {
     pub(crate) body: &'a str,
 }
 
-/// To whom a message goes.
+/// The destination of a message.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Addressee<'a> {
     Host(&'a Endpoint),
@@ -44,8 +44,8 @@ pub(crate) enum Addressee<'a> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Outgoing<'a> {
     pub(crate) src: HostIndex,
-    /// The name under which it is sent, where that is not the sender's own. Its receiver sees no other; links and rules go by the
-    /// sender.
+    /// The `src` that the message claims, if it differs from the sender's name. The receiver sees only this name; links
+    /// and rules use the real sender.
     pub(crate) claimed_src: Option<&'a str>,
     pub(crate) dest: &'a str,
     pub(crate) body: &'a str,
@@ -53,25 +53,26 @@ pub(crate) struct Outgoing<'a> {
     pub(crate) sent: Option<&'a SentBody>,
 }
 
-/// What became of a message at its sending.
+/// The outcome of sending a message.
 #[derive(Debug, Clone)]
 pub(crate) enum Sent {
     /// No host has the name to which it was sent; it was dropped.
     UnknownDestination,
-    /// It is under way, or lost.
+    /// It is in flight, or lost.
     Accepted,
     /// It has arrived: hand it over now.
     Arrived(Arrival),
 }
 
-/// A message at its receiver. The caller hands it over, and reports the outcome: [`Network::delivered`](super::Network::delivered) or [`Trace::dropped`].
+/// A message at its receiver. The caller hands it over and reports the outcome:
+/// [`Network::delivered`](super::Network::delivered) or [`Trace::dropped`].
 #[derive(Debug, Clone)]
 pub(crate) struct Arrival {
     pub(crate) number: u64,
     pub(crate) src: HostIndex,
     pub(crate) claimed_src: Option<Rc<str>>,
     pub(crate) dest: HostIndex,
-    /// The number of the connection by which it was sent; `None` where it goes its own way.
+    /// The number of its connection; `None` if the link has no connections.
     pub(crate) connection: Option<u64>,
     /// What the sender knows of the body, for a receiver inside this process.
     pub(crate) sent: Option<SentBody>,

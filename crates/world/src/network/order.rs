@@ -1,8 +1,9 @@
-//! In which order messages between servers arrive: the one place that decides it.
+//! Decides the order in which messages between servers arrive. No other module does.
 //!
-//! A [`DeliveryOrder`] says how long each message is under way. It draws a latency when the message is sent, or takes one from a list of
-//! [`LinkDelay`]s, or leaves it open: then a [`Scheduler`] looks at all that is under way each time something changes, and picks what arrives
-//! next. Whichever it was, what came of it is written down as a list of delays, from which the same order comes again.
+//! A [`DeliveryOrder`] sets the delay of each message. It draws a latency when the message is sent, takes one from a
+//! list of [`LinkDelay`]s, or leaves the delay open. In the last case a [`Scheduler`] looks at all messages in flight
+//! after each change, and picks the next to arrive. In every case the resulting delays are recorded as a list, which
+//! reproduces the same order.
 
 mod given;
 mod open;
@@ -24,36 +25,38 @@ use super::{Arrival, Latency, Network, Trace};
 use crate::ids::{HostIndex, HostRole};
 use crate::schedule::Due;
 
-/// How long a message takes that nothing holds back. More than nothing, so that two nodes which answer each other without end do not stop the clock.
+/// The delay of a message that nothing holds back. Not zero, so that two nodes that answer each other forever don't
+/// stop the clock.
 const STEP: Duration = Duration::from_micros(10);
 
-/// What is written down for a message that is still under way when the run ends.
+/// The delay recorded for a message that is still in flight when the run ends.
 const UNTIL_THE_END: Duration = Duration::from_secs(3600);
-/// How many delays are written down. A run with more messages is not repeated by them.
+/// The maximum number of recorded delays. A run with more messages can't be replayed from its delays.
 const MAX_RECORDED: usize = 20_000;
 
-/// Who decides how long each message between servers is under way.
+/// How the delay of each message between servers is chosen.
 #[derive(Debug, Default)]
 pub enum DeliveryOrder {
-    /// The latency, drawn for each message by itself.
+    /// Drawn from the latency, independently for each message.
     #[default]
     Drawn,
-    /// A list: a message takes as long as the last entry for its link says that began before it was sent. Without one it takes next to nothing.
+    /// Taken from a list: a message gets the delay of the last entry for its link that began before it was sent.
+    /// Without such an entry the delay is minimal.
     Given(Vec<LinkDelay>),
     /// A scheduler, which may hold back a message within these bounds.
     Scheduled(Box<dyn Scheduler>, Patience),
 }
 
-/// Between which times a message with an open delay arrives.
+/// The bounds of a delay that a scheduler chooses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Patience {
-    /// How long one takes that is picked at once.
+    /// The delay of a message that is picked at once.
     pub least: Duration,
-    /// After how long it arrives in any case.
+    /// The delay after which a message arrives even if it was not picked.
     pub most: Duration,
 }
 
-/// A message under way whose delay is open.
+/// A message in flight whose delay is not yet decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Waiting {
     /// The message's number: the lower was sent first.
@@ -62,16 +65,16 @@ pub struct Waiting {
     pub src: HostIndex,
     /// The host to which it was sent.
     pub dest: HostIndex,
-    /// What that host is.
+    /// The role of that host.
     pub dest_role: HostRole,
 }
 
 /// Picks the message that arrives next.
 pub trait Scheduler: std::fmt::Debug {
-    /// The place of the next message among those that wait, of which there is at least one, in the order in which they were sent. `None` lets time
-    /// pass, until a message is sent or one has waited for as long as it may.
+    /// Returns the index in `waiting` of the next message to arrive. `waiting` is in sending order and never empty.
+    /// `None` lets time pass until a message is sent or one reaches its maximum delay.
     ///
-    /// Is asked again after each event in which a message arrived or was sent.
+    /// Called again after each event in which a message arrived or was sent.
     fn next(&mut self, waiting: &[Waiting]) -> Option<usize>;
 
     /// Whether it also decides about messages from and to clients. Most should not: latency there hides anomalies.
@@ -81,16 +84,17 @@ pub trait Scheduler: std::fmt::Debug {
 }
 
 impl DeliveryOrder {
-    /// Priorities by which few messages are late, but those by much. Burckhardt, Kothari, Musuvathi and Nagarakatte, "A Randomized Scheduler with
-    /// Probabilistic Guarantees of Finding Bugs" (ASPLOS 2010), with links in the place of threads.
+    /// Priority scheduling that delays few messages, but those for a long time. Burckhardt, Kothari, Musuvathi and
+    /// Nagarakatte, "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs" (ASPLOS 2010), with links in
+    /// place of threads.
     ///
     /// A message takes up to twice the mean latency.
     pub fn pct(seed: u64, latency: Latency) -> Self {
         Self::Scheduled(Box::new(Pct::new(Random::derive(seed, "pct"))), Patience::of(latency))
     }
 
-    /// Each message has a priority of its own, which is drawn anew when another message overtakes it to the same host. Yuan, Yang and Gu, "Partial
-    /// Order Aware Concurrency Sampling" (CAV 2018).
+    /// Each message has a priority of its own, which is drawn again when another message overtakes it to the same host.
+    /// Yuan, Yang and Gu, "Partial Order Aware Concurrency Sampling" (CAV 2018).
     ///
     /// A message takes up to twice the mean latency.
     pub fn pos(seed: u64, latency: Latency) -> Self {
@@ -99,7 +103,7 @@ impl DeliveryOrder {
 }
 
 impl Patience {
-    /// As for a uniform latency with this mean. Without any, hosts still notice messages at different times.
+    /// The bounds of a uniform latency with this mean. Even without latency, hosts notice messages at different times.
     fn of(latency: Latency) -> Self {
         const WITHOUT_LATENCY: Duration = Duration::from_micros(100);
         // The cast saturates.
@@ -108,14 +112,14 @@ impl Patience {
     }
 }
 
-/// The order at work, and what came of it so far.
+/// The active delivery order, and the delays that it has produced.
 #[derive(Debug, Default)]
 pub(super) struct OrderOfArrival {
     kind: Kind,
     began: Time,
     /// The delays of messages, in the order in which they were sent.
     delays: Vec<LinkDelay>,
-    /// How many messages there were, written down or not.
+    /// The number of messages, recorded or not.
     count: usize,
 }
 
@@ -127,10 +131,10 @@ enum Kind {
     Open(OpenOrder),
 }
 
-/// How long a message is under way, as far as that is decided when it is sent. What rules add comes on top.
+/// A message's delay, as far as it is decided at sending. Rules may add to it.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum UnderWay {
-    /// For this long, and then until the receiver notices it.
+    /// This long, plus the time that the receiver takes to notice it.
     For(Duration),
     /// For exactly this long.
     Exactly(Duration),
@@ -148,7 +152,8 @@ impl UnderWay {
 }
 
 impl Network {
-    /// Has others decide from now on how long messages between servers are under way. What is under way arrives when it would have.
+    /// Replaces the delivery order for messages between servers. Messages already in flight arrive when they would
+    /// have.
     pub(crate) fn set_order(&mut self, now: Time, order: DeliveryOrder) {
         let kind = match order {
             DeliveryOrder::Drawn => Kind::Drawn,
@@ -160,20 +165,20 @@ impl Network {
         self.order = OrderOfArrival { kind, began: now, ..OrderOfArrival::default() };
     }
 
-    /// How long each message between servers was under way since the order began; none if they were too many to be kept.
+    /// The delay of each message between servers since the order was set; `None` if there were too many to record.
     pub(crate) fn take_delays(&mut self) -> Option<Vec<LinkDelay>> {
         let delays = std::mem::take(&mut self.order.delays);
         (self.order.count <= MAX_RECORDED).then_some(delays)
     }
 
-    /// Has a scheduler decide what is next, where there is one. Call it before asking what is due.
+    /// Lets the scheduler, if any, pick the next message. Call this before asking what is due.
     pub(crate) fn settle(&mut self, now: Time) {
         if let Kind::Open(order) = &mut self.order.kind {
             order.settle(now);
         }
     }
 
-    /// When the next of the messages is due that a scheduler decides about.
+    /// When the next message that the scheduler controls is due.
     pub(super) fn next_open(&self) -> Option<Due> {
         match &self.order.kind {
             Kind::Open(order) => order.next_due(),
@@ -196,7 +201,7 @@ impl Network {
         self.arrivals.pop().map(|(_, slot)| slot)
     }
 
-    /// How long a message is under way that is sent now.
+    /// The delay of a message sent now.
     pub(super) fn under_way(&mut self, now: Time, src: HostIndex, dest: HostIndex) -> UnderWay {
         let is_between_servers = self.is_between_servers(src, dest);
         match &mut self.order.kind {
@@ -216,7 +221,7 @@ impl Network {
         }
     }
 
-    /// Puts a message on its way. Rules delay it by `held_up`.
+    /// Puts a message in flight. `held_up` is the delay that rules add.
     pub(super) fn start(
         &mut self,
         now: Time,
@@ -226,14 +231,14 @@ impl Network {
         body: &str,
         trace: &mut impl Trace,
     ) {
-        // Drawn in any case, so that other messages are noticed at the same times, however long this one takes.
+        // Always drawn, so that this message's delay doesn't change when other messages are noticed.
         let noticed_after = self.draw_scheduling_delay(arrival.dest);
         let (src, dest) = (arrival.src, arrival.dest);
         let delay = match (under_way, &self.order.kind) {
             (UnderWay::Open, Kind::Open(_)) if held_up.is_zero() => {
                 return self.leave_open(now, arrival, body, trace);
             }
-            // It must not overtake what was sent before it by the same connection.
+            // It must not overtake earlier messages on its connection.
             (UnderWay::Open, Kind::Open(order)) if arrival.connection.is_some() => order.longest(),
             (UnderWay::Open, _) => Duration::ZERO,
             (UnderWay::For(latency), _) => latency + noticed_after,
@@ -247,7 +252,7 @@ impl Network {
         }
     }
 
-    /// Puts a message on its way whose delay a scheduler decides.
+    /// Puts a message in flight and leaves its delay to the scheduler.
     fn leave_open(&mut self, now: Time, arrival: Arrival, body: &str, trace: &mut impl Trace) {
         let Arrival { number, src, dest, connection, .. } = arrival;
         let Some(slot) = self.keep(now, arrival, body, trace) else { return };
@@ -258,7 +263,7 @@ impl Network {
         }
     }
 
-    /// Writes down how long a message takes, and returns where.
+    /// Records a message's delay, and returns the index of the record.
     fn record(&mut self, now: Time, src: HostIndex, dest: HostIndex, delay: Duration) -> usize {
         let order = &mut self.order;
         if order.count < MAX_RECORDED {

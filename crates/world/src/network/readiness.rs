@@ -1,9 +1,9 @@
 //! When a node is ready for messages of its peers.
 //!
-//! A peer that starts faster may send to a node that has not handled init, which many programs cannot cope with. So what its peers
-//! ask of a node waits until the node has answered `init_ok`. Two kinds of messages end or evade the wait, or nodes that exchange
-//! messages while they handle init would wait for each other: one that a node sends to a peer (it knows its name by then), and replies
-//! to the node's own requests.
+//! A peer that starts faster may send to a node that has not handled init, which many programs cannot cope with. So
+//! messages from peers wait until the node has answered `init_ok`. Two exceptions keep nodes that exchange messages
+//! during init from deadlocking: the wait ends when the node sends to a peer (it knows its name by then), and replies
+//! to its own requests never wait.
 
 use std::borrow::Cow;
 

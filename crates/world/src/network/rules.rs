@@ -1,6 +1,6 @@
-//! Faults of the network: rules that look at a packet and say what becomes of it.
+//! Network faults: rules that inspect a packet and return a verdict.
 //!
-//! - `links`: [`Links`], which links a rule strikes.
+//! - `links`: [`Links`], the links that a rule affects.
 //! - `partition`, `loss`, `duplication`, `lateness`: the common rules.
 
 mod duplication;
@@ -24,12 +24,13 @@ pub use links::Links;
 pub use loss::{Flakiness, Loss};
 pub use partition::Partition;
 
-/// A fault of the network. Rules see every message between hosts, at its sending and once more when it is due.
+/// A network fault. Rules see every message between hosts twice: when it is sent and when it is due.
 ///
 /// A rule draws from a stream of its own, derived from the world's seed and its [`name`](Self::name): installing or removing one
 /// fault does not shift the others.
 pub trait Rule {
-    /// What the rule's random stream is called: `loss`. Each installation has a stream of its own, numbered within the name.
+    /// The name of the rule's random stream, such as `loss`. Each installation has a stream of its own, numbered within
+    /// the name.
     fn name(&self) -> &'static str;
 
     /// What the rule does, for the journal and the report: `messages from n0, n1 to n2 are lost`.
@@ -53,34 +54,35 @@ pub struct Packet<'a> {
     pub message: u64,
     /// The sender.
     pub src: &'a NodeId,
-    /// What the sender is.
+    /// The sender's role.
     pub src_role: HostRole,
     /// The receiver.
     pub dest: &'a NodeId,
-    /// What the receiver is.
+    /// The receiver's role.
     pub dest_role: HostRole,
     /// The body's JSON text.
     pub body: &'a str,
-    /// The time at which the rule looks.
+    /// The current time.
     pub now: Time,
 }
 
 impl Packet<'_> {
-    /// Whether both ends are nodes. Faults strike these links alone: a client is a person beside the node, and a service never fails.
+    /// Whether both ends are nodes. Faults affect only these links: a client sits beside its node, and a service never
+    /// fails.
     pub fn is_between_nodes(&self) -> bool {
         self.src_role == HostRole::Node && self.dest_role == HostRole::Node
     }
 }
 
-/// What becomes of a packet, if one rule alone is asked. The verdicts of several add up: a packet that any of them drops is lost,
-/// delays are added, and each duplication makes a copy.
+/// One rule's decision about a packet. The verdicts of several rules combine: a packet that any of them drops is lost,
+/// delays add up, and each duplication makes a copy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// It goes its way.
+    /// The rule leaves it alone.
     Pass,
     /// It is lost.
     Drop(DropReason),
-    /// It arrives this much later. A rule that answers so to every delivery holds a message for ever.
+    /// It arrives this much later. A rule that returns this for every delivery holds a message for ever.
     Delay(Duration),
     /// It arrives, and a second time this much later.
     Duplicate(Duration),
@@ -90,19 +92,19 @@ pub enum Verdict {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RuleId(pub(crate) u64);
 
-/// What all rules together say of a packet.
+/// The combined verdicts of all rules on a packet.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Judgement {
-    /// Why it is lost, as the first rule says that drops it.
+    /// The reason given by the first rule that drops it.
     pub(crate) dropped: Option<DropReason>,
     /// How much later it arrives.
     pub(crate) delay: Duration,
-    /// The copies, by how much later each arrives than the packet itself.
+    /// The delay of each copy, relative to the original.
     pub(crate) copies: Vec<Duration>,
 }
 
 impl Judgement {
-    /// What becomes of a message that goes by a connection: that delivers nothing twice, and breaks instead.
+    /// Adapts the judgement to a connection, which breaks instead of delivering duplicates.
     pub(crate) fn by_connection(mut self) -> Self {
         if !std::mem::take(&mut self.copies).is_empty() {
             self.dropped.get_or_insert(DropReason::Disconnected);
@@ -162,7 +164,8 @@ impl Rules {
         self.judge(|rule, random| rule.on_deliver(packet, random))
     }
 
-    /// Asks every rule, also once one has dropped the packet, so that the draws of a rule don't depend on the verdicts of others.
+    /// Asks every rule, even after one has dropped the packet, so that the draws of a rule don't depend on the verdicts
+    /// of others.
     fn judge(&mut self, mut ask: impl FnMut(&mut dyn Rule, &mut Random) -> Verdict) -> Judgement {
         let mut judgement = Judgement::default();
         for installed in &mut self.installed {

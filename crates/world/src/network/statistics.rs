@@ -13,13 +13,14 @@ pub struct NetworkStatistics {
     pub servers: MessageCounts,
 }
 
-/// How many messages of one class were sent and received. Messages to a destination that does not exist count nowhere.
+/// How many messages of one class were sent and received. Messages to a destination that does not exist are not
+/// counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct MessageCounts {
     /// Messages that a host handed to the network.
     pub send_count: u64,
-    /// Messages that a host took; one that a fault duplicated is received twice. What a process left unread when it ended was not
-    /// received.
+    /// Messages that a host received; a duplicated one counts twice. Messages that a process left unread when it ended
+    /// don't count.
     pub recv_count: u64,
     /// Distinct messages; one that a fault duplicated counts once.
     pub msg_count: u64,
@@ -36,7 +37,7 @@ impl NetworkStatistics {
         self.class_of(src, dest).recv_count += 1;
     }
 
-    /// Takes back that a message was received.
+    /// Undoes `count_received`.
     pub(crate) fn uncount_received(&mut self, src: HostRole, dest: HostRole) {
         self.all.recv_count -= 1;
         self.class_of(src, dest).recv_count -= 1;
@@ -52,7 +53,7 @@ impl NetworkStatistics {
 }
 
 impl MessageCounts {
-    /// Each message that is sent has a number of its own, so what is sent is what is distinct.
+    /// Every sent message has its own number, so it also counts as distinct.
     fn count_sent(&mut self) {
         self.send_count += 1;
         self.msg_count += 1;

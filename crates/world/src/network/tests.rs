@@ -1,4 +1,4 @@
-//! The network by itself: no hosts, no clock; what goes in, and the whole trace that comes out.
+//! The network alone, without hosts or a clock. Each test sends messages and checks the whole trace.
 
 use std::fmt::{self, Write as _};
 
@@ -94,7 +94,7 @@ impl Driver {
         self.network.end(self.now, host, presence, &mut self.trace);
     }
 
-    /// Lets everything arrive that is due by then, and every host take it.
+    /// Delivers all messages that are due by `until_ms`.
     fn drive(&mut self, until_ms: u64) {
         let until = Time::from_ns(until_ms * 1_000_000);
         while let Some(due) = self.network.next_due().filter(|due| due.time <= until) {
@@ -303,7 +303,7 @@ fn nothing_that_is_due_overtakes_what_was_held_back() {
     driver.send("n0", "n1", "1");
     driver.drive(15);
     driver.send("n0", "n1", "2");
-    // The second is due already when the host resumes, as it can be where the network is served a little late.
+    // The second is already due when the host resumes, which can happen if the network is served a little late.
     driver.now = Time::from_ns(30_000_000);
     driver.network.resume(driver.now, host);
     driver.drive(30);

@@ -1,4 +1,5 @@
-//! The file to which a program's assertions go: that of the node library, and of Antithesis's SDKs for other languages.
+//! The file to which a program reports its assertions, through the node library or an Antithesis SDK for another
+//! language.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -13,12 +14,13 @@ use super::node_log::open_node_log;
 pub(crate) const ASSERTION_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 /// The file, in the node's own directory.
 pub(crate) const ASSERTION_FILE: &str = ".antithesis-sdk.jsonl";
-/// What Antithesis's SDK for Go says of itself where it was built without cgo: always, and always false. It is about their platform, not the node.
+/// An assertion that Antithesis's Go SDK always reports, as false, when built without cgo. It concerns their platform,
+/// not the node.
 const ABOUT_THE_SDK: &str = "Go application under test compiled with CGO enabled";
-/// How much of it is read in one life of a node. An SDK writes two lines for each assertion at most.
+/// The most bytes read per start of a node. An SDK writes at most two lines for each assertion.
 const MAX_BYTES: u64 = 4 << 20;
 
-/// What a program has written there, and what of it has been read. The program need not make the file at all.
+/// Reads the assertion file incrementally. The program need not create the file at all.
 #[derive(Debug)]
 pub(crate) struct AssertionFile {
     path: PathBuf,
@@ -29,22 +31,22 @@ pub(crate) struct AssertionFile {
 }
 
 impl AssertionFile {
-    /// That of a node which is about to start in this directory. What an earlier life of it wrote is removed.
+    /// The file of a node that is about to start in `directory`. Removes the file of an earlier start.
     pub(crate) fn new(directory: &Path) -> Self {
         let path = directory.join(ASSERTION_FILE);
-        // Most often there is none. One that can't be removed can't be written by the node either.
+        // Usually there is no file. If it can't be removed, the node can't write it either.
         let _ = fs::remove_file(&path);
         Self { path, file: None, left_bytes: MAX_BYTES, unfinished: Vec::new() }
     }
 
-    /// What has been written since the last call. Lines that are no assertions are passed over: the SDKs write others, too.
+    /// The assertions written since the last call. Skips the other lines that the SDKs write.
     pub(crate) fn read_new(&mut self) -> Vec<Assertion> {
         if self.file.is_none() {
             self.file = open_node_log(&self.path).ok();
         }
         let Some(file) = &mut self.file else { return Vec::new() };
         let before = self.unfinished.len();
-        // What can't be read is as good as not written: a node may do with its file what it likes.
+        // Read errors are ignored: a node may do what it likes with its file.
         let _ = file.take(self.left_bytes).read_to_end(&mut self.unfinished);
         self.left_bytes -= (self.unfinished.len() - before) as u64;
         let Some(end) = memchr::memrchr(b'\n', &self.unfinished) else { return Vec::new() };

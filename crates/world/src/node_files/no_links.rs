@@ -1,5 +1,5 @@
-//! What stands in for `regular` on platforms whose files are those of this program alone, such as WebAssembly: a link or a pipe can't be in
-//! their place.
+//! Replaces `regular` on platforms whose files are private to this program, such as WebAssembly. There a file can't be
+//! replaced by a link or a pipe.
 
 use std::fs::{File, OpenOptions};
 use std::io;

@@ -1,7 +1,8 @@
 //! The files that hold what nodes wrote to stderr.
 //!
-//! The directory of a run may come from somebody else, and have something else in a log's place: a pipe that blocks its reader, a link to
-//! another file, a device, a sparse file of a terabyte. So logs are opened here alone, and only if they are regular files.
+//! The directory of a run may come from an untrusted source, and have something else in a log's place: a pipe that
+//! blocks its reader, a link to another file, a device, a sparse file of a terabyte. So logs are opened only here, and
+//! only if they are regular files.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -14,7 +15,7 @@ use crate::program::{TAIL_BYTES, last_error, last_lines};
 #[derive(Debug)]
 pub(crate) struct LogOrders {
     pub(crate) file: File,
-    /// The longest log that is kept, with what earlier starts of the node wrote.
+    /// The maximum size of the log, including the output of earlier starts of the node.
     pub(crate) limit_bytes: u64,
     /// How many more bytes may be written to it.
     pub(crate) budget_bytes: u64,
@@ -25,13 +26,14 @@ pub(crate) struct LogOrders {
 /// Opens a node's log for reading. It never blocks and follows no link.
 ///
 /// # Errors
-/// Where the file cannot be opened, and where it is not a regular file: [`io::ErrorKind::InvalidInput`], which says what to do.
+/// If the file cannot be opened. If it is not a regular file, the error is [`io::ErrorKind::InvalidInput`] and says
+/// what to do.
 pub fn open_node_log(path: &Path) -> io::Result<File> {
     open_regular(path, OpenOptions::new().read(true))
 }
 
-/// Opens the log of a node that is to be started, and says how much may be written to it. A log that is there is continued, since
-/// a node that is started again writes to the same.
+/// Opens the log of a node that is about to start, and computes how much may be written to it. Appends to an existing
+/// log, since a restarted node writes to the same file.
 pub(crate) fn prepare_log(path: &Path, limit_bytes: u64) -> io::Result<LogOrders> {
     let file = open_regular(path, OpenOptions::new().create(true).append(true))?;
     let length = file.metadata()?.len();
@@ -42,7 +44,7 @@ pub(crate) fn prepare_log(path: &Path, limit_bytes: u64) -> io::Result<LogOrders
     Ok(LogOrders { file, limit_bytes, budget_bytes: limit_bytes.saturating_sub(length), notice })
 }
 
-/// The last lines of a log; none where it cannot be read.
+/// The last lines of a log; empty if it cannot be read.
 pub(crate) fn last_lines_of_log(path: &Path) -> Vec<String> {
     read_end(path, TAIL_BYTES as u64).map(|end| last_lines(&end)).unwrap_or_default()
 }

@@ -18,10 +18,10 @@ pub struct VirtualLog {
 }
 
 impl VirtualLog {
-    /// Continues a log, or begins one.
+    /// Opens a log for appending, and creates it if needed.
     ///
     /// # Errors
-    /// Where the file can't be opened, or something else is in its place.
+    /// If the file can't be opened, or is not a regular file.
     pub fn open(path: PathBuf, limits: Limits) -> io::Result<Self> {
         Ok(Self::of(prepare_log(&path, limits.log_bytes)?, path))
     }
@@ -40,7 +40,7 @@ impl VirtualLog {
         last_error_of_log(&self.path)
     }
 
-    /// Returns why nothing more is written from here on, if the log ends.
+    /// Appends `bytes`. If this write ends the log, because it is full or unwritable, returns the reason.
     pub fn write(&mut self, now: Time, bytes: &[u8]) -> Option<ViolationKind> {
         let orders = self.orders.as_mut().filter(|_| !bytes.is_empty())?;
         let mut text = Vec::with_capacity(bytes.len() + 16);

@@ -11,7 +11,7 @@ use nix::sys::resource::{Resource, getrlimit};
 use super::first_bytes;
 use crate::program::SpawnError;
 
-/// Whether this program has as many files open as it may.
+/// Whether the error means that this program has reached its limit of open files.
 pub(super) fn is_out_of_files(error: &io::Error) -> bool {
     error.raw_os_error().map(Errno::from_raw) == Some(Errno::EMFILE)
 }

@@ -1,4 +1,4 @@
-//! What stands in for `explanation` on platforms whose errors have no numbers that are known here.
+//! Replaces `explanation` on platforms whose error numbers are not known here.
 
 use std::io;
 use std::path::Path;

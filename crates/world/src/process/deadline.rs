@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-/// A moment of real time. What processes do takes real time, whatever the world's clock says.
+/// A deadline in real time. Processes take real time, whichever clock the world uses.
 pub(crate) struct Deadline {
     end: Instant,
 }

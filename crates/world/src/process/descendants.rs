@@ -1,4 +1,4 @@
-//! What a node started, as the workbench sees it: to pause all of it.
+//! Finds the processes that a node started, so that the workbench can pause them all.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,11 +6,11 @@ use std::fs;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 
-/// A process may fork while others are stopped: so often the workbench looks again.
+/// The most scans for new processes. One scan isn't enough, since a process may fork while others are being stopped.
 const MAX_ROUNDS: usize = 64;
 
-/// Sends a signal to everything below `root`, until a look at all of it finds nothing new. Where the system does not list
-/// children, to the process group of `node`.
+/// Signals all descendants of `root`, and repeats until a scan finds no new one. If the system does not list children,
+/// signals the process group of `node` instead.
 pub(super) fn signal_all(root: Pid, node: Pid, signal: Signal) {
     if !fs::exists("/proc/thread-self/children").unwrap_or(false) {
         let _ = killpg(node, signal);
@@ -30,20 +30,20 @@ pub(super) fn signal_all(root: Pid, node: Pid, signal: Signal) {
     tracing::warn!("process {root} has children that start others faster than {signal} reaches them");
 }
 
-/// Whether a process stands still because of a signal; `None` where the system does not say.
+/// Whether a process is stopped by a signal; `None` if the system does not say.
 pub(super) fn is_stopped(process: Pid) -> Option<bool> {
     let is_at_stop = |process| state(process).map(|state| matches!(state, 'T' | 't'));
     if state(process)? == 'D' {
-        // It may be starting a program: then it waits in `vfork` for its child, and stops no sooner than that goes on.
+        // It may be waiting in `vfork` for a child to start a program. Then it can't stop until that child continues.
         return Some(children(process).into_iter().any(|child| is_at_stop(child) == Some(true)));
     }
     is_at_stop(process)
 }
 
-/// The letter by which the system tells a process's state: `T` is stopped, `D` sleeps where no signal wakes it, `Z` has ended.
+/// The process's state letter: `T` is stopped, `D` is in uninterruptible sleep, `Z` has ended.
 fn state(process: Pid) -> Option<char> {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    // The program's name may hold anything, also a parenthesis.
+    // The program's name may contain anything, even a parenthesis.
     stat.rsplit_once(") ")?.1.chars().next()
 }
 
@@ -59,7 +59,7 @@ fn below(root: Pid) -> Vec<Pid> {
     found
 }
 
-/// The children of all threads of a process; none where it is gone.
+/// The children of all threads of a process; empty if it is gone.
 fn children(process: Pid) -> Vec<Pid> {
     let Ok(threads) = fs::read_dir(format!("/proc/{process}/task")) else { return Vec::new() };
     let lists =

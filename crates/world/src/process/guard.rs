@@ -1,20 +1,20 @@
 //! The guard of a node: a small process between the workbench and the node, which outlives neither.
 //!
-//! Every node is started by a guard of its own, which is forked from the workbench and never runs another program. The guard is a
-//! *subreaper* (`PR_SET_CHILD_SUBREAPER`): whatever the node starts and abandons becomes the guard's child, whichever process
-//! group, session or environment it has given itself. So the guard always finds all of them, as its own children, and a number from
-//! that list cannot have been given to another process, because only the guard collects its children.
+//! Every node is started by a guard of its own, which is forked from the workbench and never runs another program. The
+//! guard is a *subreaper* (`PR_SET_CHILD_SUBREAPER`): whatever the node starts and abandons becomes the guard's child,
+//! whichever process group, session or environment it has given itself. So the guard always finds all of them among its
+//! own children. A PID from that list cannot have been reused, because only the guard reaps its children.
 //!
 //! | what happens | what the guard does |
 //! |---|---|
-//! | a descendant of the node is orphaned and ends | collects it: no zombie stays |
+//! | a descendant of the node is orphaned and ends | reaps it, so no zombie remains |
 //! | the node writes to stderr | copies it to the log, up to the limit |
-//! | the node ends, or the workbench asks for its end | kills all that is left, reports how the node ended, and ends itself |
-//! | the workbench ends, however it does | the same, without a report |
+//! | the node ends, or the workbench asks to kill it | kills all that is left, reports how the node ended, and exits |
+//! | the workbench ends, for any reason | kills all that is left and exits, without a report |
 //!
-//! It protects from nodes with bugs. A node that attacks its guard could as well attack the user's files.
+//! The guard protects against buggy nodes. A node that attacks its guard could just as well attack the user's files.
 //!
-//! The guard is forked from a process that may have many threads, so that nothing here may allocate, lock or panic.
+//! The guard is forked from a process that may have many threads, so nothing here may allocate, lock or panic.
 
 use std::fs::File;
 use std::io::{self, PipeReader};
@@ -32,17 +32,17 @@ use nix::unistd::{Pid, dup2_stderr, dup2_stdin, dup2_stdout, getpid, getppid, re
 
 use super::sys::{self, Waited};
 
-/// The one thing that the workbench ever asks for.
+/// The only command that the workbench sends.
 pub(super) const KILL: u8 = b'K';
-/// How many bytes a report takes on the control socket. That has room for thousands, so no report is ever split.
+/// The size of a report. The control socket has room for thousands, so no report is ever split.
 pub(super) const REPORT_BYTES: usize = 8;
 
 /// What the guard reports to the workbench.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Report {
-    /// The node has this process number.
+    /// The node has started with this PID.
     Started(i32),
-    /// Nothing more is written to the log: it has reached its limit (0), or the system refused (an errno).
+    /// Logging has stopped: the log reached its limit (0), or a write failed (an errno).
     LogEnded(i32),
     /// The node ended with this wait status, and nothing that it started is left.
     Ended(i32),
@@ -70,30 +70,30 @@ impl Report {
     }
 }
 
-/// What a guard is given.
+/// The descriptors and limits that a guard is given.
 #[derive(Debug)]
 pub(super) struct Assignment {
-    /// Its end of the control socket. When the other end is gone, so is the workbench.
+    /// The guard's end of the control socket. If the other end closes, the workbench is gone.
     pub(super) control: UnixStream,
     /// What the node writes to stderr. Reading it must not block.
     pub(super) stderr: PipeReader,
-    /// Where that goes.
+    /// The file to which stderr is copied.
     pub(super) log: File,
-    /// How many bytes of it.
+    /// How many bytes may be written to the log.
     pub(super) log_budget_bytes: u64,
     /// The last line of a log that reached its limit.
     pub(super) log_notice: String,
 }
 
-/// Has the command start its program below a guard. The process that the command then knows is the guard.
+/// Makes the command start its program under a guard. The child that the command returns is the guard.
 pub(super) fn guard(command: &mut Command, assignment: Assignment) {
     sys::before_exec(command, move || become_guard_or_node(&assignment));
 }
 
-/// Returns in the node alone, which goes on to run its program.
+/// Returns only in the node, which then executes its program.
 fn become_guard_or_node(assignment: &Assignment) -> io::Result<()> {
     let guard = getpid();
-    // A signal to all processes of the workbench's name, or of the terminal, is not meant for the guard.
+    // Block signals: one sent to all processes with the workbench's name or terminal is not meant for the guard.
     sigprocmask(SigmaskHow::SIG_SETMASK, Some(&SigSet::all()), None)?;
     #[cfg(target_os = "linux")]
     prctl::set_child_subreaper(true)?;
@@ -118,7 +118,8 @@ struct Guard<'a> {
     node: Pid,
     node_status: Option<i32>,
     is_stderr_open: bool,
-    /// The last read found little: the next waits a moment, so that a node which logs line by line wakes no process for each line.
+    /// Set after a short read. The next read then waits a moment, so that a node which logs line by line doesn't wake
+    /// the guard for each line.
     is_stderr_resting: bool,
     is_log_open: bool,
     log_budget_bytes: u64,
@@ -132,7 +133,7 @@ impl<'a> Guard<'a> {
     const READ_BYTES: usize = 64 << 10;
     const REST_MS: i64 = 5;
 
-    /// Takes the guard's place: keeps its three descriptors, closes all others, and reports the node's number.
+    /// Sets up the guard: keeps its three descriptors, closes all others, and reports the node's PID.
     fn new(node: Pid, assignment: &'a Assignment) -> Self {
         let _ = dup2_stdin(&assignment.control);
         let _ = dup2_stdout(&assignment.log);
@@ -166,7 +167,7 @@ impl<'a> Guard<'a> {
         self.end();
     }
 
-    /// Whether the workbench asks for the node's end, or has itself ended.
+    /// Whether the workbench has asked to kill the node, or has itself ended.
     fn is_asked_to_end(&self) -> bool {
         let mut word = [0; 16];
         match read(sys::standard_stream(Self::CONTROL), &mut word) {
@@ -176,7 +177,7 @@ impl<'a> Guard<'a> {
         }
     }
 
-    /// Collects the children that have ended. Returns whether any are left.
+    /// Reaps the children that have ended. Returns whether any are left.
     fn collect(&mut self) -> bool {
         loop {
             match sys::collect_child() {
@@ -190,8 +191,9 @@ impl<'a> Guard<'a> {
 
     /// Kills whatever is left, and reports.
     fn end(&mut self) -> ! {
-        // A process that is killed leaves its children to the guard, so that each round reaches one generation further down. One that
-        // waits for a device cannot be killed before the device answers: the workbench does not wait for that, but the guard does.
+        // The guard inherits the children of a killed process, so each round reaches one generation further down. A
+        // process that waits for a device can't be killed until the device answers. The guard waits for that; the
+        // workbench does not.
         let mut pause_ms = 0;
         loop {
             kill_children(self.node);
@@ -201,7 +203,8 @@ impl<'a> Guard<'a> {
             wait(&[], Some(pause_ms));
             pause_ms = if pause_ms < 50 { pause_ms + 1 } else { 50 };
         }
-        // A pipe holds no more than this. A process that is no descendant may have been given its other end, and write for ever.
+        // Enough reads to empty a pipe. The bound is needed because a process that is not a descendant may hold the
+        // other end and write forever.
         const MAX_READS: usize = 32;
         for _ in 0..MAX_READS {
             if !self.copy_stderr() {
@@ -212,7 +215,7 @@ impl<'a> Guard<'a> {
         sys::exit_now();
     }
 
-    /// Copies what one read gives. Returns whether there may be more.
+    /// Copies the data of one read. Returns whether there may be more.
     fn copy_stderr(&mut self) -> bool {
         let mut buffer = [0; Self::READ_BYTES];
         match read(sys::standard_stream(Self::STDERR), &mut buffer) {
@@ -255,7 +258,7 @@ fn wait(streams: &[RawFd], timeout_ms: Option<i64>) {
     for stream in streams {
         readable.insert(sys::standard_stream(*stream));
     }
-    // Only here a child that ends interrupts the guard, so that none can end unnoticed just before.
+    // SIGCHLD is unblocked only during the wait, so that no child can end unnoticed just before it.
     let mut blocked = SigSet::all();
     blocked.remove(Signal::SIGCHLD);
     let timeout = timeout_ms.map(TimeSpec::milliseconds);
@@ -273,12 +276,12 @@ fn write_all(mut bytes: &[u8]) -> nix::Result<()> {
     Ok(())
 }
 
-/// A report is lost only where the workbench is gone.
+/// Sends a report, which is lost only if the workbench is gone.
 fn report(report: Report) {
     let _ = write(sys::standard_stream(Guard::CONTROL), &report.encode());
 }
 
-/// Kills the guard's children. Only the guard collects them, so that none of these numbers can be another's.
+/// Kills the guard's children. Only the guard reaps them, so none of their PIDs can have been reused.
 fn kill_children(node: Pid) {
     let is_listed = for_each_child(|child| {
         let _ = kill(child, Signal::SIGKILL);
@@ -289,7 +292,8 @@ fn kill_children(node: Pid) {
     }
 }
 
-/// Calls `each` with a part of this process's children, at least one if there are any. Returns whether the system lists them.
+/// Calls `each` with some of this process's children, at least one if there are any. Returns whether the system lists
+/// children.
 fn for_each_child(mut each: impl FnMut(Pid)) -> bool {
     use nix::fcntl::{OFlag, open};
     use nix::sys::stat::Mode;
@@ -303,7 +307,7 @@ fn for_each_child(mut each: impl FnMut(Pid)) -> bool {
     for byte in buffer.iter().take(count) {
         match byte {
             b'0'..=b'9' => number = number.saturating_mul(10).saturating_add(i32::from(byte - b'0')),
-            // What the buffer cuts off is not followed by a space, and comes up in the next round.
+            // A PID that the buffer cuts off has no space after it, so it is left for the next round.
             _ => {
                 if number > 1 {
                     each(Pid::from_raw(number));

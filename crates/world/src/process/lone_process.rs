@@ -1,4 +1,4 @@
-//! A program without a world: whoever started it gives it lines and reads its lines.
+//! A program without a world: the caller writes lines to it and reads its lines.
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,10 +13,10 @@ use super::real_process::RealProcess;
 use crate::options::Limits;
 use crate::program::{ExitStatus, Line, LineQueue, LineSplitter, ProcessSpec, SpawnError};
 
-/// At most this much is read before somebody has looked at it.
+/// The most bytes read at a time.
 const READ_BYTES: usize = 256 << 10;
 
-/// A node's process, started and guarded as those of a [`World`](crate::World) are, of which nobody else knows.
+/// A node's process, started and guarded like those of a [`World`](crate::World), but not connected to one.
 ///
 /// Dropping it kills the process and all that it started.
 #[derive(Debug)]
@@ -31,9 +31,9 @@ pub struct LoneProcess {
 /// What a [`LoneProcess`] did.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoneEvent {
-    /// It printed a line, which is here without its newline. Of a line longer than [`Limits::line_bytes`], the beginning.
+    /// It printed this line, given without its newline. A line longer than [`Limits::line_bytes`] is truncated.
     Line(Vec<u8>),
-    /// It ended, in words: `exited with status 1`. Nothing comes after this.
+    /// It ended; the text says how: `exited with status 1`. This is the last event.
     Ended(String),
 }
 
@@ -41,7 +41,7 @@ impl LoneProcess {
     /// Starts a program. `seed` is the value of `GLOMERS_NODE_SEED`.
     ///
     /// # Errors
-    /// Where the program cannot be started; the error says what to do about it.
+    /// If the program cannot be started; the error says what to do about it.
     pub fn start(node: &NodeId, spec: &ProcessSpec, seed: u64, limits: Limits) -> Result<Self, SpawnError> {
         Ok(Self {
             process: RealProcess::spawn(node, spec, seed, limits)?,
@@ -52,7 +52,7 @@ impl LoneProcess {
         })
     }
 
-    /// Appends a line, without its newline, to what the process is to read. It is handed over by [`next`](Self::next).
+    /// Queues a line, given without its newline, for the process's stdin. [`next`](Self::next) writes it.
     pub fn push(&mut self, line: &str) {
         self.waiting.push((), |bytes| {
             bytes.extend_from_slice(line.as_bytes());
@@ -60,13 +60,13 @@ impl LoneProcess {
         });
     }
 
-    /// How many bytes of the lines the process's pipe has not taken yet.
+    /// The number of queued bytes not yet written to the process's pipe.
     pub fn waiting_bytes(&self) -> usize {
         self.waiting.unwritten().len()
     }
 
-    /// Waits until the process does something, but no longer than `timeout`; meanwhile hands over what waits. `None` when the time is up, and
-    /// at once when the process has ended.
+    /// Waits up to `timeout` for the next event, and writes queued lines meanwhile. Returns `None` on timeout, and at
+    /// once if the process has ended.
     pub fn next(&mut self, timeout: Duration) -> Option<LoneEvent> {
         let deadline = Deadline::after(timeout);
         loop {
@@ -96,7 +96,7 @@ impl LoneProcess {
         let blocked = self.process.stdin.as_ref().filter(|_| self.waiting_bytes() > 0);
         descriptors.extend(blocked.map(|stdin| wanted(stdin.as_fd(), PollFlags::POLLOUT)));
         let timeout_ms = timeout.as_micros().div_ceil(1000);
-        // An interrupted wait is a short one.
+        // An interrupted wait just returns early.
         let _ = poll(&mut descriptors, PollTimeout::try_from(timeout_ms).unwrap_or(PollTimeout::MAX));
     }
 
@@ -133,10 +133,10 @@ impl LoneProcess {
         count > 0
     }
 
-    /// Notices its end, after all that it had printed.
+    /// Queues the end of the process, if it has ended, after all its remaining output.
     fn take_end(&mut self) {
         let Some(end) = self.process.read_reports() else { return };
-        // Whoever holds the pipe open could print for ever: no pipe holds more than this.
+        // Enough reads to empty a pipe. Another process that holds the pipe open could print forever.
         const MAX_READS: usize = 8;
         for _ in 0..MAX_READS {
             if self.process.stdout.is_none() || !self.read() {

@@ -1,4 +1,4 @@
-//! The workbench's end of a [guard](super::guard): starts a node below one, and asks for its end.
+//! The workbench's end of a [guard](super::guard): starts a node under one, and asks it to kill the node.
 
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
@@ -18,8 +18,8 @@ use super::guard::{self, Assignment, KILL, REPORT_BYTES, Report};
 use crate::node_files::LogOrders;
 use crate::violation::ViolationKind;
 
-/// How long the workbench waits until a node and all that it started are dead. That takes milliseconds, unless a process waits for a
-/// device that does not answer: then its guard goes on trying, and the workbench goes on without it.
+/// How long the workbench waits for a node and all its descendants to die. That takes milliseconds, unless a process
+/// waits for an unresponsive device. Then the guard keeps trying, and the workbench continues without it.
 pub(crate) const KILL_PATIENCE: Duration = Duration::from_secs(5);
 
 /// A guard, and the socket to it.
@@ -29,13 +29,13 @@ pub(crate) struct ProcessGuard {
     control: UnixStream,
     node: Option<Pid>,
     log_limit_bytes: u64,
-    /// Why nothing more is written to the log. Not taken yet.
+    /// Why logging stopped, until the caller takes it.
     log_end: Option<ViolationKind>,
     end: Option<ExitStatus>,
 }
 
 impl ProcessGuard {
-    /// Starts a program as a node below a guard. Its stderr goes to the log; stdin and stdout are the command's own.
+    /// Starts a program as a node under a guard. Its stderr goes to the log; stdin and stdout are the command's own.
     pub(crate) fn spawn(command: &mut Command, log: LogOrders) -> io::Result<Self> {
         let (control, guards_end) = UnixStream::pair()?;
         control.set_nonblocking(true)?;
@@ -67,7 +67,7 @@ impl ProcessGuard {
         self.control.as_fd()
     }
 
-    /// Takes what the guard has reported, and returns how the node ended, if it has.
+    /// Reads the guard's reports. Returns how the node ended, if it has.
     pub(crate) fn read_reports(&mut self) -> Option<ExitStatus> {
         let mut buffer = [0; 64 * REPORT_BYTES];
         while self.end.is_none() {
@@ -87,12 +87,12 @@ impl ProcessGuard {
         self.end
     }
 
-    /// Why nothing more is written to the log, said once.
+    /// Why logging stopped. Returned only once.
     pub(crate) fn take_log_end(&mut self) -> Option<ViolationKind> {
         self.log_end.take()
     }
 
-    /// Asks for the end of the node and of all that it started.
+    /// Asks the guard to kill the node and all its descendants.
     pub(crate) fn request_kill(&mut self) {
         if self.end.is_none() {
             // A guard that has just ended has closed the socket.
@@ -100,7 +100,7 @@ impl ProcessGuard {
         }
     }
 
-    /// Waits for the end that was asked for.
+    /// Waits for a requested kill to complete.
     pub(crate) fn await_end(&mut self, deadline: &Deadline) -> ExitStatus {
         loop {
             if let Some(end) = self.read_reports() {
@@ -115,7 +115,7 @@ impl ProcessGuard {
                 return *self.end.insert(ExitStatus::from_raw(Signal::SIGKILL as i32));
             }
             let timeout = PollTimeout::try_from(left.as_millis() + 1).unwrap_or(PollTimeout::MAX);
-            // An interrupted wait is a short one.
+            // An interrupted wait just returns early.
             let _ = poll(&mut [PollFd::new(self.control.as_fd(), PollFlags::POLLIN)], timeout);
         }
     }
@@ -129,7 +129,7 @@ impl ProcessGuard {
         }
     }
 
-    /// Whether the node stands still because of a signal such as SIGSTOP. `None` where the system does not say.
+    /// Whether the node is stopped by a signal such as SIGSTOP. `None` if the system does not say.
     pub(crate) fn is_stopped(&mut self) -> Option<bool> {
         self.read_reports();
         descendants::is_stopped(self.node?)
@@ -146,7 +146,7 @@ impl ProcessGuard {
                 self.log_end = Some(ViolationKind::LogUnwritable { reason });
             }
             Report::Ended(status) => {
-                // These were its last words.
+                // The guard exits after this report.
                 let _ = self.guard.wait();
                 self.end = Some(ExitStatus::from_raw(status));
             }
@@ -163,7 +163,7 @@ impl ProcessGuard {
 }
 
 impl Drop for ProcessGuard {
-    /// The last resort, on a panic. Without it the guard would notice that its socket is closed, but only after we had gone on.
+    /// The last resort, on a panic. The guard would notice the closed socket anyway, but only after we had moved on.
     fn drop(&mut self) {
         if self.end.is_none() {
             self.request_kill();

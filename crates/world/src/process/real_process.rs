@@ -31,7 +31,7 @@ pub(crate) struct RealProcess {
     pub(crate) stdout: Option<ChildStdout>,
     /// Whether the pipe was full at the last write: write again when there is room.
     pub(crate) is_blocked: bool,
-    /// How many messages have to wait before they are written in the middle of a turn.
+    /// The number of queued messages that triggers a write in the middle of a turn.
     pub(crate) early_count: usize,
     log_file: PathBuf,
     assertions: AssertionFile,
@@ -67,7 +67,7 @@ impl RealProcess {
         Ok(Self { guard, stdin, stdout, is_blocked: false, early_count: 0, log_file, assertions })
     }
 
-    /// A buffer for what a process has yet to read.
+    /// A buffer for a process's pending input.
     pub(crate) fn input_buffer(limits: Limits) -> InputBuffer {
         InputBuffer::new(limits.input_bytes, PIPE_BYTES as u64)
     }
@@ -77,22 +77,23 @@ impl RealProcess {
         self.guard.notice()
     }
 
-    /// Takes what its guard has reported, and returns how the process ended, if it has.
+    /// Reads its guard's reports. Returns how the process ended, if it has.
     pub(crate) fn read_reports(&mut self) -> Option<ExitStatus> {
         self.guard.read_reports().map(ExitStatus::from)
     }
 
-    /// Why nothing more is written to its log, reported once.
+    /// Why logging stopped. Returned only once.
     pub(crate) fn take_violation(&mut self) -> Option<ViolationKind> {
         self.guard.take_log_end()
     }
 
-    /// Has the process and all that it started killed. Several may be asked to end before one is waited for.
+    /// Asks the guard to kill the process and its descendants. Does not wait, so several kills can be requested before
+    /// waiting for any.
     pub(crate) fn request_kill(&mut self) {
         self.guard.request_kill();
     }
 
-    /// Waits until the process and all that it started are dead, but no longer than that.
+    /// Waits until the process and its descendants are dead, or until the deadline.
     pub(crate) fn await_end(&mut self, deadline: &Deadline) {
         self.guard.await_end(deadline);
     }
@@ -107,7 +108,7 @@ impl RealProcess {
         self.guard.signal(Signal::SIGCONT);
     }
 
-    /// Whether the process stands still because of a signal.
+    /// Whether the process is stopped by a signal.
     pub(crate) fn is_stopped(&mut self) -> bool {
         self.guard.is_stopped().unwrap_or(false)
     }
@@ -155,7 +156,7 @@ impl From<std::process::ExitStatus> for ExitStatus {
 fn prepare_pipe(pipe: BorrowedFd<'_>) -> nix::Result<()> {
     let flags = OFlag::from_bits_retain(fcntl(pipe, FcntlArg::F_GETFL)?);
     fcntl(pipe, FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK))?;
-    // The system caps how much all pipes of a user hold: a smaller pipe works as well, only slower.
+    // The system caps the total size of a user's pipes. A smaller pipe works too, only slower.
     #[cfg(target_os = "linux")]
     let _ = fcntl(pipe, FcntlArg::F_SETPIPE_SZ(PIPE_BYTES));
     Ok(())

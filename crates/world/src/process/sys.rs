@@ -28,14 +28,16 @@ pub(super) fn before_exec(
 
 /// Forks once more. `None` in the new process.
 pub(super) fn fork_again() -> nix::Result<Option<Pid>> {
-    // SAFETY: called from the hook alone, which runs in a process with one thread: both sides may go on with what the hook may do.
+    // SAFETY: called only from the hook, which runs in a single-threaded process, so both sides may continue under the
+    // hook's restrictions.
     match unsafe { fork() }? {
         ForkResult::Parent { child } => Ok(Some(child)),
         ForkResult::Child => Ok(None),
     }
 }
 
-/// Has a child that ends wait to be collected and interrupt a wait for signals, whatever this process had set before it was forked.
+/// Makes ended children wait to be reaped and interrupt a wait for signals, whatever SIGCHLD disposition this process
+/// inherited.
 pub(super) fn wake_for_children() {
     use nix::sys::signal::{SigHandler, Signal, signal};
     extern "C" fn nothing(_signal: i32) {}
@@ -43,26 +45,27 @@ pub(super) fn wake_for_children() {
     let _ = unsafe { signal(Signal::SIGCHLD, SigHandler::Handler(nothing)) };
 }
 
-/// What became of this process's children.
+/// The result of trying to reap a child.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Waited {
-    /// One ended with this wait status, and its number is free again.
+    /// One ended with this wait status, and its PID is free again.
     Ended(Pid, i32),
     /// There are children, and all of them run.
     NoneReady,
-    /// There is none.
+    /// There are no children.
     NoChild,
 }
 
-/// Collects a child that has ended, without waiting.
+/// Reaps a child that has ended, without waiting.
 ///
-/// nix's `waitpid` loses a child that was killed by a real-time signal: it has collected the status by the time it rejects it.
+/// nix's `waitpid` loses a child that was killed by a real-time signal: it reaps the child, and then rejects the
+/// status.
 pub(super) fn collect_child() -> Waited {
     let mut status = 0;
     // SAFETY: waitpid writes one integer, to a place that lives across the call.
     let found = unsafe { libc::waitpid(-1, &raw mut status, libc::WNOHANG) };
     match found {
-        // A child that asked to be traced stands still, as it would below a shell.
+        // A child that asked to be traced stays stopped, as it would under a shell.
         1.. if !libc::WIFSTOPPED(status) => Waited::Ended(Pid::from_raw(found), status),
         0.. => Waited::NoneReady,
         _ => Waited::NoChild,
@@ -85,7 +88,7 @@ pub(super) fn close_from(first: RawFd) {
     }
 }
 
-/// One of the three standard streams, whatever was put in its place.
+/// One of the three standard descriptors, whatever it now refers to.
 pub(super) fn standard_stream(number: RawFd) -> BorrowedFd<'static> {
     // SAFETY: the guard puts its own descriptors into these places and never closes them.
     unsafe { BorrowedFd::borrow_raw(number) }

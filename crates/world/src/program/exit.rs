@@ -1,4 +1,4 @@
-//! How a process ended, and what it said last.
+//! How a process ended, and its last output.
 
 use std::fmt;
 
@@ -94,7 +94,7 @@ impl fmt::Display for ExitReport {
 }
 
 impl ExitReport {
-    /// Writes the sentences with `node` in place of the node's name: a page makes it a link.
+    /// Writes the report with `node` in place of the node's name, so that a web page can make it a link.
     pub fn write(&self, formatter: &mut fmt::Formatter<'_>, node: &dyn fmt::Display) -> fmt::Result {
         let at_s = self.time.as_ns() as f64 / 1e9;
         write!(formatter, "Node {node} {}, unexpectedly, {at_s:.3} s into the run.", self.status)?;
@@ -119,7 +119,7 @@ impl ExitReport {
         Ok(())
     }
 
-    /// Whether the program ended before it printed anything, as it did not find a file of its own.
+    /// Whether the program ended without printing anything, because it couldn't find one of its own files.
     fn misses_file(&self) -> bool {
         // Python, Ruby and shells; Node.js; Java with a class and with an archive; Cargo; Go.
         let complaints = [

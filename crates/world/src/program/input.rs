@@ -1,4 +1,4 @@
-//! What a process has yet to read.
+//! The pending input of a process.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
@@ -10,17 +10,17 @@ use crate::network::Arrival;
 
 /// The messages that a process has yet to read: first those that wait for room in its pipe, then those that the pipe has taken.
 ///
-/// A message counts as delivered when the pipe has taken all of it. How much of that the process has read is asked only when it has
-/// ended: what is left in the pipe then was never read.
+/// A message counts as delivered when the pipe has taken all of it. The world checks how much the process has read only
+/// after it has ended: anything still in the pipe was never read.
 #[derive(Debug)]
 pub(crate) struct InputBuffer {
     waiting: LineQueue<Waiting>,
-    /// The last lines that the pipe has taken whole: all that fit into it.
+    /// The last lines written to the pipe in full, as many as fit into it.
     taken: VecDeque<Taken>,
-    /// How long all lines are together that the pipe has taken whole since the process was started.
+    /// The total length of all lines written to the pipe in full since the process started.
     taken_lines_bytes: u64,
     limit_bytes: usize,
-    /// How much can be in the pipe.
+    /// The capacity of the pipe.
     pipe_bytes: u64,
 }
 
@@ -37,11 +37,11 @@ struct Taken {
     end: u64,
 }
 
-/// More waits than is kept.
+/// The buffer is full.
 pub(crate) struct Overflow;
 
 impl InputBuffer {
-    /// A buffer for a pipe of this size that keeps so many bytes.
+    /// A buffer that holds up to `limit_bytes`, for a pipe with a capacity of `pipe_bytes`.
     pub(crate) fn new(limit_bytes: usize, pipe_bytes: u64) -> Self {
         Self {
             waiting: LineQueue::new(),
@@ -52,12 +52,12 @@ impl InputBuffer {
         }
     }
 
-    /// A buffer for a program in lock step: its pipe takes all there is, and the unread bytes are known exactly.
+    /// A buffer for a program in lock step: writes never block, and the unread bytes are known exactly.
     pub(crate) fn without_pipe(limit_bytes: usize) -> Self {
         Self::new(limit_bytes, u64::MAX / 2)
     }
 
-    /// All but the last `unread_bytes` have been read: what they held is not needed any more.
+    /// Forgets the messages that have been read, which are all but those in the last `unread_bytes`.
     pub(crate) fn forget_read(&mut self, unread_bytes: usize) {
         let read_bytes = self.read_bytes(unread_bytes);
         while self.taken.front().is_some_and(|line| line.end <= read_bytes) {
@@ -93,8 +93,7 @@ impl InputBuffer {
         Ok(())
     }
 
-    /// Hands over what the pipe takes, with one write, and calls `delivered` with each message and its body that the pipe has now taken
-    /// whole.
+    /// Writes once to the pipe, and calls `delivered` with each message that is now written in full, and its body.
     pub(crate) fn write_to(
         &mut self,
         stdin: &mut impl Write,
@@ -112,22 +111,22 @@ impl InputBuffer {
         Ok(())
     }
 
-    /// Empties the buffer. Returns the messages that lie in the last `unread_bytes` that the pipe has taken, and those that it has not
-    /// taken whole.
+    /// Empties the buffer. Returns the messages within the last `unread_bytes` written to the pipe, and the messages
+    /// not yet written in full.
     pub(crate) fn abandon(&mut self, unread_bytes: usize) -> (Vec<Arrival>, Vec<Arrival>) {
         let read_bytes = self.read_bytes(unread_bytes);
         let unread = self.taken.drain(..).filter(|line| line.end > read_bytes).map(|line| line.arrival);
         (unread.collect(), self.waiting.take().map(|line| line.arrival).collect())
     }
 
-    /// How much the process has read if so much of what its pipe has taken is unread.
+    /// The number of bytes that the process has read, given that `unread_bytes` are still in its pipe.
     fn read_bytes(&self, unread_bytes: usize) -> u64 {
         let taken_bytes = self.taken_lines_bytes + self.waiting.taken_of_first() as u64;
         taken_bytes.saturating_sub(unread_bytes as u64)
     }
 }
 
-/// The body in a line that [`write_envelope`] has written: it stands last, before a brace and the newline.
+/// The body in a line that [`write_envelope`] has written: it comes last, before a brace and the newline.
 fn body_of(line: &[u8], body_bytes: usize) -> &str {
     let end = line.len() - "}\n".len();
     std::str::from_utf8(&line[end - body_bytes..end]).expect("a body is written as text")

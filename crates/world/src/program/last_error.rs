@@ -1,6 +1,6 @@
 //! Finds the last error in what a program logged: an exception, a panic, a traceback.
 //!
-//! Programs write them in the ways of their languages. What these have in common: a line that names the error, and indented lines around it.
+//! Each language has its own format, but all have a line that names the error, with indented lines around it.
 
 use glomers_protocol::text::excerpt;
 
@@ -8,12 +8,13 @@ use glomers_protocol::text::excerpt;
 const MAX_LINES: usize = 12;
 /// How much of each line, in characters.
 const LINE_CHARS: usize = 240;
-/// What a line that names an error contains: `KeyError: 'x'`, `java.lang.NullPointerException`, `thread 'main' panicked at`, `panic: `.
+/// Substrings that mark a line as naming an error, as in `KeyError: 'x'`, `java.lang.NullPointerException`,
+/// `thread 'main' panicked at`, `panic: `.
 const NAMES: [&str; 4] = ["Error", "Exception", "panicked at", "panic: "];
-/// How a traceback of Python begins. Its error comes last.
+/// The start of a Python traceback, in which the error comes last.
 const TRACEBACK: &str = "Traceback (most recent call last)";
 
-/// The last error, without what stands around it; nothing if there is none. The lines are free of control characters.
+/// The last error, without the surrounding log; empty if there is none. The lines are free of control characters.
 pub(crate) fn last_error(log: &[u8]) -> Vec<String> {
     let log = String::from_utf8_lossy(log);
     let lines: Vec<&str> = log.lines().collect();
@@ -22,13 +23,13 @@ pub(crate) fn last_error(log: &[u8]) -> Vec<String> {
     };
     let is_part = |line: &&&str| is_indented(line) || line.contains(TRACEBACK);
     let before = lines[..named].iter().rev().take_while(is_part).count();
-    // The text of a Rust panic stands in the next line.
+    // The message of a Rust panic is on the next line.
     let next = usize::from(lines[named].contains("panicked at"));
     let after = lines[named + 1..].iter().skip(next).take_while(|line| is_indented(line)).count();
     let end = (named + 1 + next + after).min(lines.len());
     let mut error: Vec<String> = lines[named - before..end].iter().map(|line| shown(line)).collect();
     if error.len() > MAX_LINES {
-        // The error is at the end of a traceback, and at the beginning of every other.
+        // The error is at the end of a traceback, and at the start of every other format.
         let from = if before > after { error.len() - (MAX_LINES - 1) } else { MAX_LINES - 1 };
         if before > after {
             error.splice(..from, ["…".to_owned()]);
@@ -39,7 +40,7 @@ pub(crate) fn last_error(log: &[u8]) -> Vec<String> {
     error
 }
 
-/// A line that is fit for a terminal, with its indentation.
+/// Makes a line safe to print on a terminal, and keeps its indentation.
 fn shown(line: &str) -> String {
     excerpt(line.replace('\t', "    ").as_bytes(), LINE_CHARS)
 }

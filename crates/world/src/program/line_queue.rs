@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{self, Write};
 
-/// Lines for a pipe that takes them in pieces of any size, each with a value that says what it is.
+/// Lines for a pipe that takes them in pieces of any size, each with a value that identifies it.
 ///
 /// A line is kept whole until the pipe has taken all of it. All positions count from the first line that is kept, so no write can move
 /// them out of the buffer.
@@ -54,7 +54,7 @@ impl<T> LineQueue<T> {
         self.taken
     }
 
-    /// Writes once, and calls `each` with every line that the pipe has now taken whole. A full pipe is no error.
+    /// Writes once, and calls `each` with every line that the pipe has now taken whole. A full pipe is not an error.
     pub(crate) fn write_to(
         &mut self,
         pipe: &mut impl Write,
@@ -75,7 +75,7 @@ impl<T> LineQueue<T> {
         Ok(())
     }
 
-    /// Empties the queue, and returns what the lines were that the pipe has not taken whole.
+    /// Empties the queue, and returns the values of the lines not yet written in full.
     pub(crate) fn take(&mut self) -> impl Iterator<Item = T> {
         std::mem::replace(self, Self::new()).lines.into_iter().map(|line| line.value)
     }
@@ -103,7 +103,7 @@ mod tests {
 
     use super::*;
 
-    /// A pipe that holds so many bytes, and what its reader has read.
+    /// A pipe of limited capacity, and the bytes read from it.
     struct Pipe {
         capacity: usize,
         held: VecDeque<u8>,

@@ -7,7 +7,7 @@ use memchr::memchr;
 pub(crate) struct LineSplitter {
     limit_bytes: usize,
     partial: Vec<u8>,
-    /// The line's beginning was too long and is gone; what comes up to the next newline goes too.
+    /// The current line was too long, so everything up to the next newline is discarded.
     is_discarding: bool,
     line_count: u64,
     /// Whether the last line was the SDK's greeting, which an empty line follows.
@@ -23,7 +23,7 @@ pub(crate) enum Line<'a> {
     Whole(&'a [u8]),
     /// The last line, whose newline never came.
     Unfinished(&'a [u8]),
-    /// The beginning of a line that is longer than the limit. Said once, when the limit is passed.
+    /// The beginning of a line that is longer than the limit. Reported once, when the limit is passed.
     TooLong(&'a [u8]),
 }
 
@@ -32,8 +32,8 @@ impl LineSplitter {
         Self { limit_bytes, ..Self::default() }
     }
 
-    /// Calls `each` with the number, from 1, and the text of every line that ends in this chunk. What the SDK prints is left out: the node's author
-    /// has no part in it.
+    /// Calls `each` with the number (from 1) and the text of every line that ends in this chunk. Skips the SDK's
+    /// greeting, for which the node's author is not responsible.
     pub(crate) fn split(&mut self, mut chunk: &[u8], mut each: impl FnMut(u64, Line<'_>)) {
         while let Some(end) = memchr(b'\n', chunk) {
             let (line, rest) = (&chunk[..end], &chunk[end + 1..]);
@@ -72,12 +72,13 @@ impl LineSplitter {
         }
     }
 
-    /// The beginning of a line whose end has not come. Empty where it has, and where the line is too long to be kept.
+    /// The current incomplete line. Empty if there is none, or if it is too long to keep.
     pub(crate) fn unfinished(&self) -> &[u8] {
         &self.partial
     }
 
-    /// How many lines there were, and how much there is of the next: the same twice means that nothing came in between.
+    /// The number of lines so far, and the length of the incomplete one. If two calls return the same, no output came
+    /// in between.
     pub(crate) fn progress(&self) -> (u64, usize) {
         (self.line_count, self.partial.len())
     }

@@ -1,4 +1,4 @@
-//! What a program has printed, and what is still missing of it.
+//! A program's output, including any incomplete line.
 
 use super::exit::Tail;
 use super::lines::LineSplitter;
@@ -8,9 +8,9 @@ use super::lines::LineSplitter;
 pub(crate) struct Printed {
     pub(crate) lines: LineSplitter,
     pub(crate) tail: Tail,
-    /// Whether the world killed it: a line that it was printing then is no violation.
+    /// Whether the world killed it. If so, an incomplete last line is not a violation.
     pub(crate) is_killed: bool,
-    /// Whether the world will look again at a line that has begun; see [`LineSplitter::progress`].
+    /// The progress of an incomplete line that the world will check again; see [`LineSplitter::progress`].
     pub(crate) watched_line: Option<(u64, usize)>,
 }
 

@@ -1,4 +1,4 @@
-//! How a node is started, and why it may not be.
+//! How a node is started, and why that may fail.
 
 use std::io;
 use std::path::PathBuf;
@@ -9,19 +9,22 @@ use thiserror::Error;
 
 /// How a node's process is started.
 ///
-/// The process gets the whole environment of this program, as it does from Maelstrom, so that an interpreter finds its modules and
-/// a node its settings. Three variables are added: `GLOMERS_NODE_SEED`, from which the node library draws, `GLOMERS_DATA_DIR`, the node's own
-/// directory, and `ANTITHESIS_SDK_LOCAL_OUTPUT`, a file in it to which the node's assertions go. It has a session of its own, thus no controlling terminal. All other descriptors than the three standard streams are closed, unless this program
-/// inherited them without `FD_CLOEXEC` itself.
+/// As under Maelstrom, the process inherits this program's whole environment, so that an interpreter finds its modules
+/// and a node its settings. Three variables are added: `GLOMERS_NODE_SEED`, the node library's seed;
+/// `GLOMERS_DATA_DIR`, the node's own directory; and `ANTITHESIS_SDK_LOCAL_OUTPUT`, a file in that directory for the
+/// node's assertions.
+///
+/// The process has its own session, and so no controlling terminal. All descriptors but the three standard streams are
+/// closed, unless this program itself inherited them without `FD_CLOEXEC`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProcessSpec {
-    /// The program. A relative path is taken from the present directory, before the process changes into its own.
+    /// The program. A relative path is resolved against the current directory, not the node's.
     pub program: PathBuf,
     /// Its arguments.
     pub arguments: Vec<String>,
-    /// The node's own directory, in which it runs. It is made if it is not there. Started again with the same one, a node finds its files.
+    /// The node's own working directory, created if missing. A node restarted with the same directory finds its files.
     pub directory: PathBuf,
-    /// Where its standard error goes, appended, up to [`Limits::log_bytes`](crate::Limits::log_bytes).
+    /// The file to which its standard error is appended, up to [`Limits::log_bytes`](crate::Limits::log_bytes).
     pub log_file: PathBuf,
 }
 
@@ -36,7 +39,7 @@ pub enum SpawnError {
         /// The program's path.
         program: PathBuf,
     },
-    /// The file is not marked as a program.
+    /// The file is not executable.
     #[error("node {node} cannot be started: {} is not executable; try `chmod +x {}`", program.display(), program.display())]
     NotExecutable {
         /// The node.
@@ -60,10 +63,10 @@ pub enum SpawnError {
         node: NodeId,
         /// The program's path.
         program: PathBuf,
-        /// The interpreter, fit for a terminal; `None` where the program is not a script.
+        /// The interpreter, escaped for a terminal; `None` if the program is not a script.
         interpreter: Option<String>,
     },
-    /// The program is for another kind of machine, or for no machine.
+    /// The file is a program for another kind of machine, or not a program at all.
     #[error(
         "node {node} cannot be started: {} is {what}, which this machine ({}) cannot run; build it for this machine, or name a script that runs it",
         program.display(),
@@ -85,24 +88,24 @@ pub enum SpawnError {
         /// The program's path.
         program: PathBuf,
     },
-    /// This program has as many files open as the system lets it.
+    /// This program has reached its limit of open files.
     #[error(
         "node {node} cannot be started: this program may have only {limit} files open, and each node takes 3 (6 while it starts); allow more with `ulimit -n 4096`, or run fewer nodes"
     )]
     TooManyFiles {
         /// The node.
         node: NodeId,
-        /// The limit, as `ulimit -n` says it.
+        /// The limit, as shown by `ulimit -n`.
         limit: u64,
     },
-    /// The user has as many processes as the system lets them have, or there is no memory for more.
+    /// The user has reached the limit of processes, or there is no memory for more.
     #[error(
         "node {node} cannot be started: the system gives no more processes ({source}), and each node takes 2; allow more with `ulimit -u`, end others, or run fewer nodes"
     )]
     TooManyProcesses {
         /// The node.
         node: NodeId,
-        /// What the system says.
+        /// The system's error.
         source: io::Error,
     },
     /// The working directory is not there.
@@ -112,7 +115,7 @@ pub enum SpawnError {
         node: NodeId,
         /// The directory.
         directory: PathBuf,
-        /// What the system says.
+        /// The system's error.
         source: io::Error,
     },
     /// The log file cannot be opened.
@@ -122,10 +125,10 @@ pub enum SpawnError {
         node: NodeId,
         /// The file.
         log_file: PathBuf,
-        /// What the system says.
+        /// The system's error.
         source: io::Error,
     },
-    /// A host of that name lives.
+    /// A host with that name is alive.
     #[error("node {node} cannot be started: a host of that name is running; kill or remove it first")]
     NameTaken {
         /// The node.
@@ -147,7 +150,7 @@ pub enum SpawnError {
         /// The node.
         node: NodeId,
     },
-    /// Processes take real time.
+    /// A process needs a real clock.
     #[error(
         "node {node} cannot be started: processes cannot run in virtual time; use a world with a real clock, or a node core"
     )]
@@ -155,12 +158,12 @@ pub enum SpawnError {
         /// The node.
         node: NodeId,
     },
-    /// The system refuses for another reason.
+    /// Any other system error.
     #[error("node {node} cannot be started: {source}")]
     System {
         /// The node.
         node: NodeId,
-        /// What the system says.
+        /// The system's error.
         source: io::Error,
     },
 }

@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 /// How much a store keeps, as [`Values`] counts it.
 pub(super) const LIMIT_BYTES: usize = 64 << 20;
 
-/// A key-value store: it decides which state of the past or the present an operation acts on.
+/// A key-value store. It decides which state, past or current, an operation acts on.
 pub(super) trait Store: 'static {
-    /// Carries out an operation of a client, and returns the value that is under its key afterwards.
+    /// Applies a client's operation, and returns the key's value afterwards.
     fn apply(
         &mut self,
         client: &NodeId,
@@ -34,7 +34,7 @@ pub(super) struct Operation {
     pub(super) action: Action,
 }
 
-/// The name of a register. Keys that say the same are the same key.
+/// The name of a register. Keys are equal if their JSON values are.
 #[derive(Debug, Clone)]
 pub(super) struct Key(Json);
 
@@ -51,15 +51,15 @@ pub(super) enum Action {
     },
 }
 
-/// What is under each key, and what that costs.
+/// The value of each key, and their total size in memory.
 pub(super) struct Values<V> {
     by_key: FxHashMap<Key, V>,
     bytes: usize,
 }
 
-/// What a [`Values`] counts.
+/// A value whose size a [`Values`] counts.
 pub(super) trait Weigh {
-    /// How many bytes of memory this takes, at most, whatever it shares with others.
+    /// An upper bound on the bytes of memory that this takes, even if some are shared.
     fn weigh(&self) -> usize;
 }
 
@@ -83,7 +83,7 @@ impl<V: Weigh> Values<V> {
         self.by_key.keys()
     }
 
-    /// Refuses a value under a key where it would take more memory than there is left.
+    /// Fails if storing the value under the key would exceed the memory limit.
     pub(super) fn admit(&self, key: &Key, value: &impl Weigh) -> Result<(), RpcError> {
         let former_bytes = self.get(key).map_or(0, |former| key.weigh() + former.weigh());
         let added_bytes = (key.weigh() + value.weigh()).saturating_sub(former_bytes);
@@ -106,7 +106,7 @@ impl<V> Default for Values<V> {
 }
 
 impl Weigh for Json {
-    /// The text, and once more for the canonical text, which is another one for objects and arrays.
+    /// Counts the text twice, because objects and arrays keep a separate canonical text.
     fn weigh(&self) -> usize {
         const ENTRY_BYTES: usize = 64;
         2 * self.canonical().len() + ENTRY_BYTES
@@ -151,7 +151,7 @@ impl Hash for Key {
     }
 }
 
-/// For people: a long key is cut.
+/// For error messages: a long key is truncated.
 impl fmt::Display for Key {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(formatter)
@@ -159,7 +159,8 @@ impl fmt::Display for Key {
 }
 
 impl Operation {
-    /// Decides what is under the key afterwards, where `current` is there now. An operation changes nothing where that is the same.
+    /// The key's value after the operation, given its `current` value. If the two are equal, the operation changes
+    /// nothing.
     pub(super) fn act_on(&self, current: Option<&Json>) -> Result<Json, RpcError> {
         match (&self.action, current) {
             (Action::Write(value), _) => Ok(value.clone()),
@@ -222,8 +223,8 @@ impl<S: Store> Server<S> {
     }
 }
 
-/// The requests as Maelstrom's services take them: a key or value that is missing counts as null, since JavaScript leaves out what is undefined.
-/// Those of [`glomers_node::services`] are stricter.
+/// Requests as Maelstrom's services accept them: a missing key or value counts as null, since JavaScript omits
+/// undefined members. The types in [`glomers_node::services`] are stricter.
 #[derive(Clone, Serialize, Deserialize)]
 struct Read {
     #[serde(default = "null")]
@@ -276,7 +277,7 @@ requests!(Read "read" ReadOk, Write "write" WriteOk, CompareAndSet "cas" CasOk);
 
 #[cfg(test)]
 pub(super) mod testing {
-    //! Operations and answers in few letters.
+    //! Shorthands for operations and answers.
 
     use super::*;
 
@@ -311,7 +312,7 @@ pub(super) mod testing {
     /// The value under the key afterwards, or the error's code.
     pub(crate) type Answer = Result<u64, u64>;
 
-    /// A store, and what it draws from.
+    /// A store with its random stream.
     pub(crate) struct Harness<S> {
         pub(crate) store: S,
         random: Random,

@@ -1,4 +1,4 @@
-//! `lin-tso`: an oracle of time stamps.
+//! `lin-tso`: a timestamp oracle.
 
 use std::cell::Cell;
 

@@ -1,8 +1,8 @@
-//! `lww-kv`: registers where the last writer wins, in the end.
+//! `lww-kv`: eventually consistent, last-writer-wins registers.
 //!
-//! Two replicas answer, each with a Lamport clock of its own. Before every operation one replica, drawn at random, is merged into
-//! another; then a third draw says which replica carries the operation out. The later time stamp wins a merge, and two writes with the
-//! same stamp are told apart by who is merged into whom: which of them "wins" may differ from place to place, and be undone.
+//! There are two replicas, each with its own Lamport clock. Before every operation, one random replica is merged into
+//! another; a third draw picks the replica that executes the operation. The later timestamp wins a merge. Ties go to
+//! the source of the merge, so the winner may differ between replicas, and may change later.
 
 use std::array;
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ const REPLICA_COUNT: usize = 2;
 #[derive(Default)]
 pub(super) struct LwwKv {
     replicas: [Replica; REPLICA_COUNT],
-    /// The keys on which the replicas may disagree: a merge looks at no other.
+    /// The keys on which the replicas may disagree: a merge looks only at these.
     disputed: BTreeSet<Key>,
 }
 
@@ -47,13 +47,13 @@ impl Weigh for Stamped {
 }
 
 impl LwwKv {
-    /// Brings one replica what another knows.
+    /// Merges replica `source` into replica `dest`.
     fn merge(&mut self, source: usize, dest: usize) {
         let Ok([source, dest]) = self.replicas.get_disjoint_mut([source, dest]) else { return };
         dest.clock = dest.clock.max(source.clock);
         for key in &self.disputed {
             let Some(known) = source.values.get(key) else { continue };
-            // Equal stamps are won by the source.
+            // The source wins ties.
             if dest.values.get(key).is_none_or(|present| present.time_stamp <= known.time_stamp) {
                 dest.values.insert(key.clone(), known.clone());
             }
@@ -70,7 +70,7 @@ impl Store for LwwKv {
         let replica = &mut self.replicas[place];
         let current = replica.values.get(&operation.key).map(|stamped| &stamped.value);
         let afterwards = match (&operation.action, current) {
-            // This store creates no key for a compare-and-set, whatever that asks for.
+            // This store never creates a key on compare-and-set, even with `create_if_not_exists`.
             (Action::CompareAndSet { .. }, None) => return Err(operation.missing_key()),
             (_, current) => operation.act_on(current)?,
         };
@@ -131,7 +131,7 @@ mod tests {
         assert!(answers.contains(&Err(22)), "{answers:?}");
     }
 
-    /// The store with a merge of all keys before every operation.
+    /// Compares with a store that merges all keys before every operation.
     #[test]
     fn merging_the_disputed_keys_alone_is_merging_all() {
         let mut random = Random::derive(3, "operations");

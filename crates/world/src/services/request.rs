@@ -1,9 +1,10 @@
-//! Requests as services accept them: with a `msg_id` of any kind, which the reply repeats exactly, or with none.
+//! Lets services accept requests with any kind of `msg_id`, which the reply repeats exactly, or with none.
 //!
-//! Maelstrom's services repeat whatever they were sent, and null where there was nothing. A [`NodeCore`](glomers_node::NodeCore) refuses
-//! an id that is a fraction, a list or an object, does not answer a message without an id, and takes one with `in_reply_to` for a reply.
-//! All of that is right for a node. So an unusual request is handed to the core under a number of its own, and its reply is given the id that
-//! was sent. In the same way a request that names a key twice counts by its last value, as with most JSON parsers.
+//! Maelstrom's services echo whatever id they were sent, and null if there was none. A
+//! [`NodeCore`](glomers_node::NodeCore) is stricter, which is right for a node: it refuses an id that is a fraction, a
+//! list or an object, does not answer a message without an id, and treats one with `in_reply_to` as a reply. So an
+//! unusual request reaches the core with a stand-in id, and the original id is restored in the reply. Likewise, if a
+//! request has a key twice, the last value counts, as with most JSON parsers.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,17 +14,17 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::to_raw_value;
 
-/// No usual request has this id or a greater one, so that a reply to it cannot be mistaken.
+/// Usual requests have smaller ids, so a reply to this one is unambiguous.
 const STAND_IN_ID: u64 = 1 << 63;
 
 /// How a message to a service is handled.
 #[derive(Debug)]
 pub(crate) enum Request {
-    /// As it came.
+    /// Handled as it is.
     Usual,
-    /// With another id.
+    /// Handled with a stand-in id.
     Unusual(UnusualRequest),
-    /// Not at all, for this reason.
+    /// Not handled, for this reason.
     Unanswerable(&'static str),
 }
 
@@ -32,12 +33,12 @@ pub(crate) enum Request {
 pub(crate) struct UnusualRequest {
     /// The body to handle.
     pub(crate) body: Box<RawValue>,
-    /// What the reply repeats, as JSON.
+    /// The original id, as JSON, for the reply.
     msg_id: Box<str>,
 }
 
 impl Request {
-    /// Looks at the body of a message to a service. Costs one pass over it, and a copy where it is unusual.
+    /// Classifies the body of a message to a service. Costs one pass over it, plus a copy if it is unusual.
     pub(crate) fn read(body: &RawValue) -> Self {
         #[derive(Deserialize)]
         struct UsualKeys<'a> {
@@ -52,7 +53,7 @@ impl Request {
         {
             return Self::Usual;
         }
-        // Of several members with one key, the last.
+        // If a key occurs twice, the last value counts.
         let Ok(mut members) = serde_json::from_str::<BTreeMap<String, &RawValue>>(body.get()) else {
             return Self::Unanswerable("its body is not an object with text as keys");
         };
@@ -71,9 +72,9 @@ impl Request {
 }
 
 impl UnusualRequest {
-    /// A body that the service put out, with the id of the request that it answers.
+    /// Restores the request's original id in the service's reply.
     pub(crate) fn restore(&self, reply: &str) -> String {
-        // The reserved keys stand first, so nothing of the payload can come before.
+        // The reserved keys come first, so the first match can't be in the payload.
         reply.replacen(
             &format!("\"in_reply_to\":{STAND_IN_ID}"),
             &format!("\"in_reply_to\":{}", self.msg_id),

@@ -1,8 +1,8 @@
 //! `seq-kv`: sequentially consistent registers.
 //!
-//! There is one order of states, and no client sees it run backwards; but a client may be shown a state of the past, on every key at
-//! once. Only an operation that changes the state it is shown must act on the newest one. So a write may act in the past too, where
-//! it writes what was there.
+//! All states form one sequence, and no client sees it run backwards. But a client may be shown a past state of the
+//! whole store. Only an operation that would change the state it is shown must act on the newest one. So even a write
+//! may act in the past, if it writes the value that was there.
 
 use std::collections::VecDeque;
 
@@ -20,12 +20,14 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 /// How many states can be shown: the newest, and those before it.
 const STATE_COUNT: usize = 32;
-/// How much the values of the past may take. Beyond that fewer states can be shown, which breaks no promise.
+/// The memory limit for past values. Beyond it fewer states can be shown, which is still sequentially consistent.
 const PAST_LIMIT_BYTES: usize = LIMIT_BYTES / 4;
-/// So many clients are remembered. When more come while nothing changes, everybody is shown the newest state from then on.
+/// The most clients that are remembered. If more appear while nothing changes, all clients see the newest state from
+/// then on.
 const CLIENT_LIMIT: usize = 1 << 14;
 
-/// The newest state, and what leads from it back to those before: the past costs one entry a state, however many keys there are.
+/// The newest state, and an undo log that leads to earlier ones. The past costs one entry per state, however many keys
+/// there are.
 ///
 /// States are numbered by the changes that led to them, from 0.
 #[derive(Default)]
@@ -33,10 +35,11 @@ struct SeqKv {
     values: Values<Json>,
     /// The last changes, oldest first; each leads from one state to the next.
     changes: VecDeque<Change>,
-    /// What the changes take in memory.
+    /// The memory that the changes take.
     change_bytes: usize,
     newest: u64,
-    /// The last state that each client was shown. Clients that were shown none younger than the oldest state may be missing.
+    /// The last state that each client was shown. A client may be missing if it has seen nothing newer than the oldest
+    /// state.
     shown: FxHashMap<NodeId, u64>,
 }
 
@@ -79,7 +82,7 @@ impl SeqKv {
             self.forget_oldest();
         }
         if self.newest.is_multiple_of(STATE_COUNT as u64) {
-            // Whoever has seen no more than the oldest state can be shown any.
+            // A client that has seen nothing newer than the oldest state can be shown any state.
             let oldest = self.oldest();
             self.shown.retain(|_, shown| *shown > oldest);
         }

@@ -1,7 +1,7 @@
-//! Nodes that answer each other without end, under virtual time.
+//! Detects nodes that answer each other forever under virtual time.
 //!
-//! In real time such nodes are as slow as their machine, and the run ends all the same. Virtual time waits until every message of a moment
-//! has been handled, so the run would take for ever.
+//! In real time the machine's speed limits such nodes, and the run still ends. Virtual time waits until every message
+//! of a moment has been handled, so the run would never end.
 
 use std::time::Duration;
 
@@ -14,19 +14,19 @@ use crate::world::World;
 
 /// No cluster of processes on one machine exchanges more messages than this in a second of real time.
 const MESSAGES_PER_S: u64 = 300_000;
-/// So many more are allowed for each message from or to a client.
+/// The extra allowance for each message from or to a client.
 const MESSAGES_PER_CLIENT_MESSAGE: u64 = 1_000;
 
-/// The present second of virtual time.
+/// The current second of virtual time.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PresentSecond {
     start: Time,
-    /// How many messages there had been at its start.
+    /// The message counts at its start.
     before: NetworkStatistics,
 }
 
 impl World {
-    /// Kills all nodes if they send each other so many messages that virtual time hardly moves on.
+    /// Kills all nodes if they send each other so many messages that virtual time hardly advances.
     pub(crate) fn end_endless_exchange(&mut self) {
         let (now, sent) = (self.clock.now(), self.network.statistics());
         let PresentSecond { start, before } = self.present_second;

@@ -1,4 +1,4 @@
-//! What stands in for `real_time` on platforms without processes, such as WebAssembly.
+//! Replaces `real_time` on platforms without processes, such as WebAssembly.
 
 use glomers_node::Time;
 
@@ -6,7 +6,7 @@ use crate::ids::HostIndex;
 use crate::world::World;
 use crate::world::turn::TurnOutcome;
 
-/// A world in real time waits for processes, and there are none.
+/// Empty: there are no processes to wait for.
 #[derive(Debug, Default)]
 pub(crate) struct RealTime;
 
@@ -18,7 +18,7 @@ impl World {
     /// Does nothing: there are no processes.
     pub fn read_assertions(&mut self) {}
 
-    /// None: there are no processes.
+    /// Always `None`: there are no processes.
     pub fn load_per_cpu(&self) -> Option<f64> {
         None
     }

@@ -1,4 +1,4 @@
-//! What programs print: lines, which are messages.
+//! Turns the output of programs into messages, line by line.
 
 use std::time::Duration;
 
@@ -11,18 +11,17 @@ use crate::world::World;
 use crate::world::delivery::{BodyText, UnknownDestination};
 use crate::world::turn::Timer;
 
-/// A name under which a node sends, if not its own, is at most this long: services remember their clients.
+/// The longest `src` that a node may claim other than its own name. Bounded because services remember their clients.
 const MAX_NAME_BYTES: usize = 1 << 10;
-/// A process that prints the beginning of a line prints the rest at once. It has forgotten the newline if the line has not grown
-/// after this.
+/// A process normally completes a line at once. If the line has not grown after this long, the newline was forgotten.
 const UNFINISHED_LINE_GRACE: Duration = Duration::from_secs(1);
 
 impl World {
-    /// Routes every line that is complete with this piece of a program's output.
+    /// Routes every line that this chunk of a program's output completes.
     pub(crate) fn route_chunk(&mut self, host: HostIndex, chunk: &[u8]) {
         let Some(printed) = self.hosts[host.slot()].printed_mut() else { return };
         printed.tail.push(chunk);
-        // Routing needs the whole world, this process included: its half of a line waits outside.
+        // Routing borrows the whole world, including this program, so take its line splitter out meanwhile.
         let mut lines = std::mem::take(&mut printed.lines);
         lines.split(chunk, |number, line| self.route_line(host, number, &line));
         let is_unfinished = !lines.unfinished().is_empty();
@@ -32,7 +31,7 @@ impl World {
         }
     }
 
-    /// Plans another look at a line that has begun.
+    /// Schedules a check of an incomplete line.
     fn watch_unfinished_line(&mut self, host: HostIndex) {
         let Some(printed) = self.hosts[host.slot()].printed_mut() else { return };
         if printed.watched_line.is_none() {
@@ -56,7 +55,7 @@ impl World {
         if !holds_whole_message(line) {
             return;
         }
-        // Once is enough: the line counts as watched, but no further look is planned.
+        // Report only once: the line still counts as watched, but no further check is scheduled.
         printed.watched_line = before;
         let number = printed.lines.progress().0 + 1;
         let endpoint = self.network.endpoint(host);
@@ -114,7 +113,7 @@ impl World {
     }
 }
 
-/// Whether the text begins with a whole JSON object: no further text could make it the beginning of one message.
+/// Whether the text begins with a complete JSON object, so that it can't be just the start of a message.
 fn holds_whole_message(text: &[u8]) -> bool {
     let mut values = serde_json::Deserializer::from_slice(text).into_iter::<&serde_json::value::RawValue>();
     matches!(values.next(), Some(Ok(value)) if value.get().starts_with('{'))

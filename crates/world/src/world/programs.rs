@@ -1,4 +1,4 @@
-//! Nodes that are programs: what they are given to read, when the world steps them, and how they end.
+//! Nodes that are programs: their input, when the world steps them, and how they end.
 
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
@@ -18,23 +18,23 @@ use crate::violation::ViolationKind;
 use crate::world::World;
 use crate::world::turn::Timer;
 
-/// A program that closes a stream is about to exit, most often. It is at fault if it still lives after this.
+/// A program that closes a stream is usually about to exit. If it is still alive after this long, that is a violation.
 const CLOSED_STREAM_GRACE: Duration = Duration::from_millis(200);
-/// How long programs under virtual time take to notice what others send them by the machine's own network, past the world's.
+/// How long programs under virtual time take to notice data sent over the machine's own network, bypassing the world's.
 const LOCAL_NETWORK_LATENCY: Duration = Duration::from_micros(50);
 
-/// What a world keeps about all its programs.
+/// The state that a world keeps about all its programs.
 #[derive(Debug, Default)]
 pub(crate) struct Programs {
-    /// Those with something to do: input to read, or a deadline that has come.
+    /// Programs with pending work: input to read, or an expired deadline.
     pub(crate) ready: Vec<HostIndex>,
     /// Those that ended by themselves since the last turn.
     pub(crate) exits: Vec<ExitReport>,
-    /// Memory for what one program prints.
+    /// A reusable buffer for one program's output.
     pub(crate) output: Vec<u8>,
     /// Whether a program that uses the machine's own network has been stepped, or killed, since the others were last asked for news.
     has_used_network: bool,
-    /// Ends the steps of programs early when it is no longer 0.
+    /// When nonzero, ends the steps of programs early.
     interrupt: Option<&'static AtomicUsize>,
 }
 
@@ -42,7 +42,7 @@ impl World {
     /// Starts a process and adds it as a node.
     ///
     /// # Errors
-    /// Where the process cannot be started; the error says what to do about it.
+    /// If the process cannot be started; the error says what to do about it.
     pub fn add_process(&mut self, id: NodeId, spec: &ProcessSpec) -> Result<HostIndex, SpawnError> {
         self.check_start(&id, ClockKind::Real)?;
         let process = RealProcess::spawn(&id, spec, self.seed_of_process(&id), self.options.limits)?;
@@ -51,12 +51,14 @@ impl World {
         Ok(host)
     }
 
-    /// Starts a program and adds it as a node that runs in lock step with the virtual clock. It begins to run with the next turn.
+    /// Starts a program and adds it as a node that runs in lock step with the virtual clock. It begins to run in the
+    /// next turn.
     ///
-    /// `kill_loss` is what a kill takes of the files in its directory. The caller starts the node in another directory where that is everything.
+    /// `kill_loss` says what the files in its directory lose on a kill. If they lose everything, the caller restarts
+    /// the node in another directory.
     ///
     /// # Errors
-    /// Where the program can't be started, or can't be run under virtual time here; the error says what to do about it.
+    /// If the program can't be started, or can't be run under virtual time here; the error says what to do about it.
     pub fn add_lockstep(
         &mut self,
         id: NodeId,
@@ -72,8 +74,8 @@ impl World {
         self.add_stepped(id, program)
     }
 
-    /// Ends a turn soon when this number is no longer 0, even if a program in lock step computes. Without it, such a program may keep the
-    /// world for ten seconds. Concerns the programs that are started from now on.
+    /// Makes a turn end soon once `interrupt` is nonzero, even if a lock-step program is computing. Without it, such a
+    /// program can block the world for ten seconds. Applies to programs started after this call.
     pub fn set_interrupt(&mut self, interrupt: &'static AtomicUsize) {
         self.programs.interrupt = Some(interrupt);
     }
@@ -81,7 +83,7 @@ impl World {
     /// Adds a program as a node that the world steps under its virtual clock. It begins to run with the next turn.
     ///
     /// # Errors
-    /// If a host of that name lives, or the clock is real.
+    /// If a host with that name is alive, or the clock is real.
     pub fn add_stepped(
         &mut self,
         id: NodeId,
@@ -103,8 +105,8 @@ impl World {
         }
     }
 
-    /// The first process of a name has the world's seed. One that is started in its place must not draw what it drew before: identifiers
-    /// that are drawn at random would come a second time.
+    /// The first process with a name gets the world's seed. A restarted one gets another, or it would repeat its random
+    /// identifiers.
     fn seed_of_process(&self, id: &NodeId) -> u64 {
         node_seed(self.options.seed, id, self.network.count_named(id) as u64)
     }
@@ -143,7 +145,7 @@ impl World {
         }
     }
 
-    /// Lists a program among those with something to do.
+    /// Adds a program to the list of those with pending work.
     pub(crate) fn list(&mut self, host: HostIndex) {
         if let Some(program) = self.hosts[host.slot()].program_mut()
             && !std::mem::replace(&mut program.is_listed, true)
@@ -152,7 +154,7 @@ impl World {
         }
     }
 
-    /// Steps every program that has something to do now, in the order of the hosts. False where none has.
+    /// Steps every program with pending work, in host order. Returns false if there is none.
     pub(crate) fn step_programs(&mut self) -> bool {
         if self.programs.ready.is_empty() {
             return false;
@@ -166,7 +168,7 @@ impl World {
         true
     }
 
-    /// Plans a step of each program that has got something by the machine's own network.
+    /// Schedules a step of each program that has received data over the machine's own network.
     pub(crate) fn spread_network_news(&mut self) {
         if !std::mem::take(&mut self.programs.has_used_network) {
             return;
@@ -205,7 +207,7 @@ impl World {
         (program.deadline, program.unread_input_bytes) = (rest.deadline, rest.unread_input_bytes);
         let is_restless = rest.restless.is_some();
         if let Some(reason) = rest.restless {
-            // Before what it printed, which may break more rules than are kept.
+            // Report this before routing its output, which may cause more violations than are kept.
             self.violation(host, ViolationKind::Restless { reason });
         }
         self.take_in(host, rest.assertions);
@@ -218,7 +220,7 @@ impl World {
         rest.violations.into_iter().for_each(|violation| self.violation(host, violation));
         rest.notes.into_iter().for_each(|note| self.add_note(host, note));
         if is_restless {
-            // It can't be brought to rest: the run goes on without it.
+            // It never becomes idle, so the run continues without it.
             return self.kill(host);
         }
         if let Some(status) = rest.exit {
@@ -234,7 +236,8 @@ impl World {
         self.arm(host);
     }
 
-    /// The program has closed its standard input, or is about to exit. What it has not read is dropped when it is known which.
+    /// The program has closed its standard input, or is about to exit. Its unread input is dropped once it is clear
+    /// which.
     pub(crate) fn end_input(&mut self, host: HostIndex) {
         if let Some(program) = self.hosts[host.slot()].program_mut()
             && !std::mem::replace(&mut program.is_input_closed, true)
@@ -253,7 +256,7 @@ impl World {
         }
     }
 
-    /// Reports a stream that a program closed some time ago, if the program still lives.
+    /// Reports a stream that a program closed some time ago, if the program is still alive.
     pub(crate) fn report_closed_stream(&mut self, host: HostIndex, kind: ViolationKind) {
         if self.is_alive(host) {
             self.violation(host, kind);
@@ -286,7 +289,7 @@ impl World {
         }
     }
 
-    /// Takes a program out of the world that has ended by itself, and reports it.
+    /// Removes a program that has ended by itself, and reports its exit.
     pub(crate) fn bury(&mut self, host: HostIndex, status: ExitStatus) {
         self.hear(host);
         let now = self.clock.now();

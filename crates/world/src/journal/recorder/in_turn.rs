@@ -1,4 +1,4 @@
-//! What stands in for `thread` on platforms without threads, such as WebAssembly: the world waits while a frame is written.
+//! Replaces `thread` on platforms without threads, such as WebAssembly. The world blocks while a frame is written.
 
 use std::io;
 use std::path::PathBuf;

@@ -51,7 +51,7 @@ impl Recorder {
 fn write_frames(mut file: FrameFile, waiting: &Receiver<Frame>, used: &Sender<Vec<u8>>) -> io::Result<()> {
     for frame in waiting {
         if let Some(buffer) = file.write(frame)? {
-            // Nobody takes it back once the world is gone.
+            // Fails only if the world is gone, and then the buffer is not needed.
             let _ = used.send(buffer);
         }
     }

@@ -1,24 +1,24 @@
-//! Delays that are given one by one.
+//! Delays given as a list.
 
 use std::time::Duration;
 
 use glomers_node::NodeId;
 use rustc_hash::FxHashMap;
 
-/// How long messages of a link are under way from some moment on.
+/// The delay of a link's messages from a given time on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LinkDelay {
-    /// The moment, counted from when the order began.
+    /// When the entry takes effect, counted from when the order was set.
     pub at: Duration,
     /// The sender.
     pub src: NodeId,
     /// The receiver.
     pub dest: NodeId,
-    /// How long they are under way.
+    /// The delay of each message.
     pub delay: Duration,
 }
 
-/// The entries of each link that are still to come, the last first, and the one that holds.
+/// For each link: the current delay, and the remaining entries in reverse order.
 #[derive(Debug)]
 pub(super) struct GivenDelays {
     links: FxHashMap<(NodeId, NodeId), Link>,
@@ -32,7 +32,7 @@ struct Link {
 
 impl GivenDelays {
     pub(super) fn new(mut delays: Vec<LinkDelay>) -> Self {
-        // Stable: of several entries for one moment, the first message that is sent then takes the first.
+        // A stable sort: if several entries have the same time, the first message sent then gets the first.
         delays.sort_by_key(|entry| entry.at);
         let mut links = FxHashMap::<(NodeId, NodeId), Link>::default();
         for LinkDelay { at, src, dest, delay } in delays.into_iter().rev() {
@@ -41,7 +41,7 @@ impl GivenDelays {
         Self { links }
     }
 
-    /// How long the next message of a link takes, if an entry says so.
+    /// The delay of a link's next message, if an entry gives one.
     pub(super) fn next(&mut self, now: Duration, src: &NodeId, dest: &NodeId) -> Option<Duration> {
         let link = self.links.get_mut(&(src.clone(), dest.clone()))?;
         while let Some((at, delay)) = link.to_come.pop_if(|(at, _)| *at <= now) {

@@ -12,23 +12,23 @@ use crate::schedule::{Due, PlanningOrder};
 pub(super) struct OpenOrder {
     scheduler: Box<dyn Scheduler>,
     patience: Patience,
-    /// In the order in which they were sent, each with what the network needs to know of it.
+    /// In sending order. `open` holds the network's data for each.
     waiting: Vec<Waiting>,
     open: Vec<Open>,
-    /// Which is next, and when; none before the scheduler was asked.
+    /// The due time and index of the next message; `None` until the scheduler has been asked.
     next: Option<(Due, usize)>,
     order: PlanningOrder,
 }
 
-/// What the network needs to know of a message under way.
+/// The network's data about a waiting message.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Open {
-    /// Where the message lies.
+    /// The slot that holds the message.
     pub(super) slot: u32,
     pub(super) sent_at: Time,
-    /// Where its delay is written down.
+    /// The index of its recorded delay.
     pub(super) record: usize,
-    /// Whether it must not overtake what was sent before it on its link.
+    /// Whether it must not overtake earlier messages on its link.
     pub(super) keeps_order: bool,
 }
 
@@ -47,7 +47,7 @@ impl OpenOrder {
         self.next = None;
     }
 
-    /// Has the scheduler decide, if something has changed since it last did.
+    /// Asks the scheduler, if anything has changed since it was last asked.
     pub(super) fn settle(&mut self, now: Time) {
         let Some(oldest) = self.open.first().filter(|_| self.next.is_none()) else { return };
         let latest = oldest.sent_at + self.patience.most;
@@ -57,7 +57,7 @@ impl OpenOrder {
         self.next = Some((self.order.due(time), place));
     }
 
-    /// Asks the scheduler, which is not shown what may not arrive yet.
+    /// Asks the scheduler, showing it only the messages that may arrive now.
     fn pick(&mut self) -> Option<usize> {
         if !self.open.iter().any(|open| open.keeps_order) {
             return self.scheduler.next(&self.waiting);
@@ -73,7 +73,7 @@ impl OpenOrder {
         self.scheduler.next(&shown).map(|place| places[place])
     }
 
-    /// A message that is planned to arrive after this comes after all that wait now.
+    /// A delay long enough for a message to arrive after all that are waiting now.
     pub(super) fn longest(&self) -> Duration {
         self.patience.most + Duration::from_nanos(1)
     }

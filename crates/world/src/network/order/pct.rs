@@ -6,23 +6,23 @@ use rustc_hash::FxHashMap;
 use super::{Scheduler, Waiting};
 use crate::ids::HostIndex;
 
-/// Each link has a priority, and so has the clock. The message on the link with the highest one arrives next; if that is lower than the clock's,
-/// time passes. At a few points the link that is next falls below all others.
+/// Each link has a priority, and so does the clock. The message on the link with the highest priority arrives next; if
+/// the clock's priority is higher still, time passes. At a few change points the top link drops below all others.
 ///
-/// The paper's bound, 1 / (n k^(d-1)) for a bug of depth d among n threads in k steps, is about short programs. A long run is cut into parts of k
-/// arrivals, each with priorities and change points of its own.
+/// The paper's bound, 1 / (n k^(d-1)) for a bug of depth d among n threads in k steps, is meant for short programs. So
+/// a long run is cut into parts of k arrivals, each with its own priorities and change points.
 #[derive(Debug)]
 pub(super) struct Pct {
     random: Random,
     clock: f64,
     priorities: FxHashMap<(HostIndex, HostIndex), f64>,
-    /// How many arrivals the part has left, and before which of them a link falls.
+    /// The arrivals left in this part, and the values of that count at which a link's priority drops.
     left: u64,
     changes: [u64; CHANGES],
     lowest: f64,
 }
 
-/// Bugs of this depth less one are aimed at: two orderings besides the first.
+/// Change points per part: the targeted bug depth minus one, so two orderings besides the first.
 const CHANGES: usize = 2;
 
 impl Pct {
@@ -37,7 +37,7 @@ impl Pct {
         }
     }
 
-    /// Draws how long the next part is, and everything in it anew.
+    /// Draws the next part's length, change points and priorities.
     fn begin_part(&mut self) {
         self.left = 8 << self.random.below(7);
         self.changes = [(); CHANGES].map(|()| 1 + self.random.below(self.left));
@@ -51,7 +51,7 @@ impl Pct {
         for (place, message) in waiting.iter().enumerate() {
             let link = (message.src, message.dest);
             let priority = *self.priorities.entry(link).or_insert_with(|| self.random.f64());
-            // Of one link, the oldest message comes first.
+            // Within a link, the oldest message comes first.
             if priority > highest.0 {
                 highest = (priority, place);
             }

@@ -4,12 +4,13 @@ use glomers_node::Random;
 
 use super::{Scheduler, Waiting};
 
-/// Each message has a random priority, and so has the next moment in which none arrives. What was overtaken on the way to one host gets a new one:
-/// otherwise a message that lost against one would most likely lose against the next, too, and some orders would hardly ever come.
+/// Each message has a random priority, and so does the choice to let time pass. A message gets a new priority when
+/// another overtakes it to the same host. Otherwise a message that lost once would probably lose again, and some orders
+/// would hardly ever occur.
 #[derive(Debug)]
 pub(super) struct Pos {
     random: Random,
-    /// The priorities by the numbers of the messages, in order.
+    /// Message numbers with their priorities, sorted by number.
     priorities: Vec<(u64, f64)>,
 }
 

@@ -4,7 +4,7 @@ use super::{Latency, *};
 use crate::network::{EndpointKind, LinkOrder, NetworkOptions, Outgoing, Sent};
 use crate::schedule::PlanningOrder;
 
-/// Hears nothing.
+/// A trace that ignores all events.
 struct Deaf;
 
 impl Trace for Deaf {
@@ -14,7 +14,8 @@ impl Trace for Deaf {
     fn overflowed(&mut self, _: Time, _: &crate::network::Endpoint, _: &crate::network::Endpoint) {}
 }
 
-/// Four servers that each send to another now and then, and pass on half of what they get. Returns which message arrived when, and all delays.
+/// Four servers that each send to another now and then, and pass on half of what they get. Returns the arrival time of
+/// each message, and all delays.
 fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, Vec<LinkDelay>) {
     let options = NetworkOptions {
         seed,
@@ -88,7 +89,7 @@ fn nothing_is_held_back_for_more_than_twice_the_mean_latency() {
         for order in orders(seed).into_iter().skip(1) {
             let (_, delays) = run(seed, LinkOrder::Unordered, order);
             let longest = delays.iter().map(|entry| entry.delay).max().expect("messages were sent");
-            // Of several that must arrive at the same time, one comes after the other.
+            // Messages that reach their maximum delay together arrive one after the other.
             assert!(longest <= Duration::from_millis(7), "seed {seed}: {longest:?}");
             assert!(longest > Duration::from_millis(1), "seed {seed}: nothing was ever late");
         }

@@ -9,9 +9,9 @@ use super::{Packet, Rule, Verdict};
 /// Delivers messages between nodes twice, at random.
 #[derive(Debug, Clone, Copy)]
 pub struct Duplication {
-    /// How likely a message arrives a second time, from 0 to 1.
+    /// The probability that a message arrives twice, from 0 to 1.
     pub probability: f64,
-    /// The copy is late by up to this much, each lag as likely.
+    /// The maximum lag of the copy. The lag is drawn uniformly.
     pub lag: Duration,
 }
 

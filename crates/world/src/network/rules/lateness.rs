@@ -6,12 +6,12 @@ use glomers_node::Random;
 
 use super::{Links, Packet, Rule, Verdict};
 
-/// Holds some messages between nodes up, so that later ones overtake them.
+/// Delays some messages between nodes, so that later ones overtake them.
 #[derive(Debug, Clone, Copy)]
 pub struct Reordering {
-    /// How likely a message is held up, from 0 to 1.
+    /// The probability that a message is delayed, from 0 to 1.
     pub probability: f64,
-    /// The longest hold-up; every shorter one is as likely.
+    /// The maximum delay. The delay is drawn uniformly.
     pub delay: Duration,
 }
 
@@ -37,7 +37,7 @@ impl Rule for Reordering {
     }
 }
 
-/// Makes some links slow. All messages on them are late by the same, so that they keep their order.
+/// Makes some links slow. All messages on them get the same delay, so that they keep their order.
 #[derive(Debug, Clone)]
 pub struct Slowness {
     /// The links that are slow.

@@ -1,4 +1,4 @@
-//! Which links a rule strikes.
+//! The links that a rule affects.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -9,7 +9,7 @@ use super::Packet;
 
 /// Links between nodes, each in one direction. Links with clients and services are never among them.
 ///
-/// Printed, links in both directions come first, gathered by what they connect, and then the others, gathered by sender:
+/// When displayed, two-way links come first, grouped by the nodes they connect, then one-way links, grouped by sender:
 /// `between n0 and n1, n2; from n1 to n2, n3`.
 #[derive(Debug, Clone, Default)]
 pub struct Links {
@@ -18,7 +18,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// The links with these pairs of sender and receiver. A link that is cut both ways stands twice.
+    /// The links with these pairs of sender and receiver. A link that is cut both ways is listed twice.
     pub fn directed(pairs: impl IntoIterator<Item = (NodeId, NodeId)>) -> Self {
         let mut ordered: Vec<(NodeId, NodeId)> = pairs.into_iter().collect();
         ordered.sort();
@@ -57,7 +57,7 @@ impl fmt::Display for Links {
     }
 }
 
-/// What sorted pairs are called.
+/// Describes sorted pairs in words.
 fn describe(pairs: &[(NodeId, NodeId)]) -> String {
     let is_mutual =
         |(src, dest): &(NodeId, NodeId)| pairs.binary_search(&(dest.clone(), src.clone())).is_ok();

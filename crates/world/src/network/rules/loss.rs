@@ -1,4 +1,4 @@
-//! Messages that get lost by chance.
+//! Random message loss.
 
 use glomers_node::Random;
 
@@ -8,7 +8,7 @@ use crate::network::DropReason;
 /// Loses messages between nodes at random.
 #[derive(Debug, Clone, Copy)]
 pub struct Loss {
-    /// How likely a message is lost, from 0 to 1.
+    /// The probability that a message is lost, from 0 to 1.
     pub probability: f64,
 }
 
@@ -31,7 +31,7 @@ impl Rule for Loss {
 pub struct Flakiness {
     /// The links that are flaky.
     pub links: Links,
-    /// How likely a message on them is lost, from 0 to 1.
+    /// The probability that a message on them is lost, from 0 to 1.
     pub probability: f64,
 }
 

@@ -1,11 +1,11 @@
-//! Cuts.
+//! Network partitions.
 
 use glomers_node::{NodeId, Random};
 
 use super::{Links, Packet, Rule, Verdict};
 use crate::network::DropReason;
 
-/// Cuts links: a message on one of them is lost if the cut stands when the message is due.
+/// Cuts links: a message on one of them is lost if the cut is in effect when the message is due.
 #[derive(Debug, Clone, Default)]
 pub struct Partition {
     links: Links,

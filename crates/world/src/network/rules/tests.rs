@@ -1,4 +1,4 @@
-//! What each rule strikes, and that rules neither shift nor hide each other.
+//! Which messages each rule affects, and that rules neither shift nor hide each other.
 
 use super::*;
 
@@ -15,7 +15,7 @@ fn one_way() -> Links {
     Links::directed([("n0".into(), "n1".into())])
 }
 
-/// What a rule says of a message from n0 to n1, of one back, and of one from n0 to a service called n1.
+/// A rule's verdicts on a message from n0 to n1, one from n1 to n0, and one from n0 to a service called n1.
 fn verdicts(rule: &mut dyn Rule) -> [Verdict; 3] {
     let (left, right) = (NodeId::from("n0"), NodeId::from("n1"));
     let mut random = Random::derive(0, "rule");

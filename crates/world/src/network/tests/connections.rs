@@ -1,4 +1,4 @@
-//! Links that keep their order: what gets through is a beginning of what was sent, however the connection ends.
+//! Ordered links: a prefix of the sent messages gets through, however the connection ends.
 
 use std::collections::BTreeMap;
 
@@ -85,7 +85,7 @@ fn a_node_that_dies_takes_its_connections_along() {
     );
 }
 
-/// Holds messages up at their very end.
+/// Delays messages at delivery.
 struct HoldUp;
 
 impl Rule for HoldUp {
@@ -102,12 +102,12 @@ impl Rule for HoldUp {
     }
 }
 
-/// Checks what every node gets, as it gets it. The nodes send numbers: 1, 2, 3, … to each peer.
+/// Checks each message as a node receives it. The nodes send numbers: 1, 2, 3, … to each peer.
 #[derive(Default)]
 struct Witness {
-    /// By receiving host and sender: the last number that came, and whether the receiver was told of a break since.
+    /// By receiving host and sender: the last number received, and whether the receiver was notified of a break since.
     received: BTreeMap<(HostIndex, NodeId), (u64, bool)>,
-    /// By sending host and receiver: the numbers that have not arrived, up to the last break that the sender was told of.
+    /// By sending host and receiver: the numbers that have not arrived, since the sender was last notified of a break.
     missing: BTreeMap<(HostIndex, NodeId), Vec<u64>>,
     delivered_count: usize,
     break_count: usize,
@@ -157,7 +157,7 @@ fn drive(network: &mut Network, until: Time, witness: &mut Witness) {
     }
 }
 
-/// Sends numbers between three nodes while everything goes wrong that can.
+/// Sends numbers between three nodes under every kind of fault.
 fn run_into_trouble(seed: u64) -> Witness {
     let mut random = Random::derive(seed, "trouble");
     let Driver { mut network, .. } = with_connections();
@@ -192,7 +192,7 @@ fn run_into_trouble(seed: u64) -> Witness {
             }
             9 if is_alive => {
                 network.end(now, host, Presence::Dead, &mut witness);
-                // Nobody is left to be told.
+                // A dead sender can't be notified.
                 witness.missing.retain(|(sender, _), _| *sender != host);
             }
             10..13 if !is_alive => {

@@ -1,4 +1,4 @@
-//! That the past is shown, that it is never shown backwards, and that there is one order behind it all.
+//! Tests that the store shows past states, never goes backwards, and has one total order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,11 +11,11 @@ use super::*;
 
 const CLIENTS: [&str; 3] = ["n0", "n1", "n2"];
 
-/// What a client did, and what it was told.
+/// A client, its operation, and the answer.
 type Step = (usize, Operation, Answer);
 
-/// Whether some order of all operations explains all answers: one that keeps the order of each client's own, or, where
-/// `keeps_time`, the order in which they were all made, one after the other.
+/// Whether some order of all operations explains all answers. The order must respect each client's own order or, if
+/// `keeps_time`, the order in which all operations were issued.
 fn is_explained(steps: &[Step], keeps_time: bool) -> bool {
     let tracks: Vec<Vec<&Step>> = if keeps_time {
         vec![steps.iter().collect()]
@@ -82,7 +82,7 @@ fn any_operation() -> impl Strategy<Value = (usize, Operation)> {
     })
 }
 
-/// The store as its promise is told: all states whole, in a list.
+/// A reference model of the store, which keeps a full copy of every state.
 #[derive(Default)]
 struct WholeStates {
     states: Vec<FxHashMap<Key, Json>>,
@@ -190,7 +190,7 @@ fn a_client_sees_time_run_forwards_and_at_most_31_changes_behind() {
     let mut greatest_lag = 0;
     for value in 1..=5_000 {
         store.apply("n0", &write("x", value)).expect("a write always succeeds");
-        // Now and then a client comes that has been away for long.
+        // Now and then a client returns after a long absence.
         if value % 7 == 0 || value > 4_900 {
             let seen = store.apply("n1", &read("x")).unwrap_or(0);
             assert!(seen >= last_seen, "{seen} after {last_seen}");
@@ -260,7 +260,7 @@ fn check_that_it_fills_up(mut store: impl Store) {
     assert_eq!(error.code.0, 11, "a definite error: nothing was written");
     let text = "the store is full: Glomers keeps at most 64 MiB in it, and this would add 8193 KiB under key \"100\"";
     assert_eq!(error.text, text);
-    // Both replicas of a store that has two must hear of it.
+    // Repeat each write, so that it reaches both replicas of a store that has two.
     for key in (0..taken).flat_map(|key| std::iter::repeat_n(key, 10)) {
         write(&key.to_string(), 10).expect("a smaller value in place of a large one is welcome");
     }
