@@ -1,4 +1,4 @@
-//! What can go wrong, in sentences for the person who started the program.
+//! Errors, worded for the person who started the program.
 
 use std::io;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// This build is for a system on which supervision has not been written.
+    /// Supervision is not implemented for this system.
     #[error(
         "programs run under virtual time on x86-64 Linux only, and this is {os} on {architecture}; \
          run it in real time, or on an x86-64 machine with Linux (in a container there, too)"
@@ -21,7 +21,7 @@ pub enum StartError {
         /// The processor.
         architecture: &'static str,
     },
-    /// The system has what is needed, and does not permit it.
+    /// The system supports supervision, but does not permit it.
     #[error(
         "this system does not permit {request}, which virtual time needs ({error}); {}",
         advice(request, error)
@@ -43,16 +43,16 @@ pub enum StartError {
     Exec {
         /// The file.
         path: PathBuf,
-        /// What the kernel said.
+        /// The kernel's error.
         error: io::Error,
     },
     /// The program's directory cannot be entered.
     #[error("the directory of the program cannot be entered: {error}")]
     Directory {
-        /// What the kernel said.
+        /// The kernel's error.
         error: io::Error,
     },
-    /// A path, argument or variable holds a zero byte, which the kernel takes for its end.
+    /// A path, argument or variable contains a zero byte, which the kernel would treat as its end.
     #[error("{string:?} holds a zero byte, which no argument, path or variable can")]
     NulByte {
         /// The string.
@@ -75,7 +75,7 @@ pub enum StartError {
     Io(#[from] io::Error),
 }
 
-/// A step cannot be brought to its end. The program is stopped where it is; it can be stepped again, or killed.
+/// A step could not finish. The program is stopped where it is; it can be stepped again, or killed.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum StepError {
@@ -89,7 +89,7 @@ pub enum StepError {
         /// How long the program has computed in this step.
         cpu_time: Duration,
     },
-    /// The program hardly computes, and does not come to rest either.
+    /// The program uses little CPU time, but does not become idle.
     #[error(
         "{thread} has not come to rest for {} s, in which the program had {:.1} s of CPU time: \
          the machine is overloaded, or the program waits for a disk that does not answer",
@@ -104,19 +104,19 @@ pub enum StepError {
         /// How long the step has taken in real time.
         elapsed: Duration,
     },
-    /// The [interrupt](crate::Program::interrupt) was set before the program came to rest.
+    /// The [interrupt](crate::Program::interrupt) was set before the program became idle.
     #[error("the step was interrupted")]
     Interrupted,
-    /// The budget of a program that is interpreted is used up.
+    /// An interpreted program has used up its budget.
     #[error("it has been computing without waiting for anything until its budget was used up")]
     Endless,
-    /// More was printed in one step than the program may print.
+    /// The program exceeded its output limit in one step.
     #[error("the program printed more than {limit} bytes without waiting for anything")]
     OutputLimit {
         /// The limit, in bytes.
         limit: usize,
     },
-    /// The program executed one that is not 64-bit.
+    /// The program executed another program that is not 64-bit.
     #[error("{process} executed a 32-bit program; build it for 64 bits to run it under virtual time")]
     Not64Bit {
         /// The process, with its id.

@@ -1,6 +1,7 @@
 //! Programs of a WebAssembly module, run by the host of the module: a web page, for example, with an interpreter for each.
 //!
-//! The module imports four functions from `glomers_programs`. Times are nanoseconds since the start, as numbers that JavaScript has.
+//! The module imports four functions from `glomers_programs`. Times are nanoseconds since the start, as JavaScript
+//! numbers.
 
 #![expect(unsafe_code, reason = "functions that a WebAssembly module imports have no other form")]
 
@@ -14,22 +15,22 @@ use crate::program::Program;
 
 #[link(wasm_import_module = "glomers_programs")]
 unsafe extern "C" {
-    /// Loads a program. The text is its variables as `NAME=value`, its directory, which begins with a slash, its path and its arguments, with a
-    /// zero byte between them. Returns its number, or -1 if it can't be run.
+    /// Loads a program. `text` holds its variables as `NAME=value`, its directory (which begins with a slash), its path
+    /// and its arguments, separated by zero bytes. Returns its number, or -1 if it can't be run.
     fn start(text: *const u8, length: usize, seed: i64, unix_start_ns: f64) -> i32;
     /// Gives a program input, and runs it until it waits.
     fn step(program: i32, now_ns: f64, input: *const u8, length: usize, rest: *mut Rest);
-    /// Copies what the last step printed, as much as it said.
+    /// Copies the output of the last step, with the lengths that the step reported.
     fn take(program: i32, stdout: *mut u8, stderr: *mut u8);
     /// Kills a program, and forgets it.
     fn end(program: i32);
 }
 
-/// How a step left a program.
+/// The state of a program after a step.
 #[derive(Debug, Clone, Copy, Default)]
 #[repr(C)]
 struct Rest {
-    /// When it wants to continue by itself; negative if only input wakes it.
+    /// When to step it next; negative if only input wakes it.
     deadline_ns: f64,
     /// Its exit status; negative while it runs.
     exit: i32,
@@ -38,9 +39,9 @@ struct Rest {
     flags: u32,
 }
 
-/// Among the flags: it did not come to rest within its budget.
+/// A flag: it did not become idle within its budget.
 const IS_RESTLESS: u32 = 1;
-/// It changed no file.
+/// A flag: it changed no file.
 const KEPT_FILES: u32 = 2;
 
 /// How a program ended.
@@ -62,11 +63,11 @@ impl ExitStatus {
 /// A program, by its number.
 #[derive(Debug)]
 pub(crate) struct Tree {
-    /// None once it was killed.
+    /// `None` once it has been killed.
     number: Option<i32>,
     output_limit: usize,
     deadline_ns: Option<u64>,
-    /// What it was given while it was paused.
+    /// Input that it was given while paused.
     unread: Vec<u8>,
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) is_paused: bool,
@@ -126,7 +127,7 @@ impl Tree {
         let [stdout_end, stderr_end] = [output.stdout.len(), output.stderr.len()];
         output.stdout.resize(stdout_end + lengths[0], 0);
         output.stderr.resize(stderr_end + lengths[1], 0);
-        // SAFETY: both buffers have room for as much as the step has announced, behind what they held.
+        // SAFETY: both buffers have room after their old contents for as many bytes as the step reported.
         unsafe {
             take(number, output.stdout[stdout_end..].as_mut_ptr(), output.stderr[stderr_end..].as_mut_ptr());
         }
@@ -147,7 +148,7 @@ impl Tree {
     /// Its input never ends.
     pub(crate) fn close_input(&mut self) {}
 
-    /// It has neither files nor sockets that anybody else writes to.
+    /// Nothing else writes to its files or sockets.
     pub(crate) fn has_news(&self) -> bool {
         false
     }

@@ -1,4 +1,5 @@
-//! Supervision on Linux. All that depends on the processor is in its files under `arch`. `unsafe` code is there, in `sys` and in `launch` alone.
+//! Supervision on Linux. All processor-specific code is under `arch`. Only `arch`, `sys` and `launch` contain `unsafe`
+//! code.
 
 mod addresses;
 mod affinity;

@@ -1,4 +1,4 @@
-//! What comes of a step, and what is worth knowing about a program's behaviour.
+//! The output of a step, and statistics and notices about a program's behaviour.
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ pub struct Output {
 }
 
 impl Output {
-    /// Forgets the bytes and keeps the memory.
+    /// Clears both buffers and keeps their capacity.
     pub fn clear(&mut self) {
         self.stdout.clear();
         self.stderr.clear();
@@ -28,7 +28,7 @@ impl Output {
     }
 }
 
-/// How much of each thing a process has done since it was started.
+/// Counts of what a process has done since it was started.
 ///
 /// All but `kernel_waits` are equal in equal runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -40,12 +40,12 @@ pub struct Counters {
     pub turns: u64,
     /// System calls that stopped a thread. Each costs a few microseconds.
     pub traps: u64,
-    /// Threads that were woken because the time of a sleep or time-out had come, and timers that went off. Thousands of these in a virtual
-    /// second are a program that polls.
+    /// Threads woken at the end of a sleep or timeout, and timers that fired. Thousands per virtual second indicate a
+    /// program that polls.
     pub wakeups: u64,
     /// Pauses of threads that kept looking at the clock, or yielding, without waiting.
     pub pauses: u64,
-    /// Waits in the kernel that the supervisor did not see through; see [`Notice::WaitedInKernel`].
+    /// Waits in the kernel that the supervisor did not intercept; see [`Notice::WaitedInKernel`].
     pub kernel_waits: u64,
     /// Threads and processes that were created.
     pub threads: u64,
@@ -55,32 +55,34 @@ pub struct Counters {
     pub stderr_bytes: u64,
 }
 
-/// Something that a program did which virtual time cannot fully answer for. Each is reported once for a process.
+/// Something that a program did which virtual time does not fully control. Each is reported once for a process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Notice {
-    /// A thread waited in a system call that the supervisor does not look into, such as the opening of a named pipe.
+    /// A thread blocked in a system call that the supervisor does not intercept, such as opening a named pipe.
     ///
-    /// The others went on meanwhile. When such a wait ends is up to the machine, so the run may not repeat.
+    /// The other threads continued meanwhile. The machine decides when such a wait ends, so the run may not be
+    /// reproducible.
     WaitedInKernel {
         /// The number of the call on this processor.
         call_number: i64,
     },
-    /// It opened a network socket. What comes through it from other machines, or from programs that run by themselves, comes in real time, which
-    /// virtual time does not wait for.
+    /// It opened a network socket. Data from other machines, or from unsupervised programs, arrives in real time, and
+    /// virtual time does not wait for it.
     OpenedNetworkSocket,
-    /// It looked at the clock, or yielded, again and again instead of waiting. It was given some time to pass.
+    /// It kept reading the clock or yielding instead of waiting, so some time was allowed to pass.
     LookedAtClockWithoutWaiting,
     /// It, or job control, stopped a process by a signal such as SIGSTOP. The signal was ignored.
     IgnoredStopSignal,
     /// One of its processes died of SIGSYS: it made a system call of another instruction set, such as `int 0x80`, or one that its own
     /// filter forbids.
     ForeignCall,
-    /// It has more processes than this process may have descriptors, of which each needs one. New ones are killed as they start.
+    /// It has too many processes: each needs a descriptor in this process, and none is left. New ones are killed as
+    /// they start.
     TooManyProcesses,
-    /// The kernel loads it at addresses of its own choice, and they could not be changed.
+    /// The kernel loaded it at random addresses, which could not be changed.
     DrawnAddresses,
-    /// What a loss of power would leave of its files can't be known any more, because one of them could not be copied.
+    /// The durable state of its files is no longer known, because one of them could not be copied.
     UnknownDisk {
         /// Why.
         reason: String,

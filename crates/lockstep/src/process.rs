@@ -1,4 +1,4 @@
-//! A program in lock step, as its caller holds it.
+//! The caller's handle on a program in lock step.
 
 use std::io;
 use std::marker::PhantomData;
@@ -8,10 +8,10 @@ use crate::imp::{self, ExitStatus, Tree};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
-/// A running program with all its threads and child processes, which moves only inside [`step`](Process::step).
+/// A running program with all its threads and child processes. It runs only inside [`step`](Process::step).
 ///
-/// It belongs to the thread that started it (the kernel lets no other one control it), and one thread can hold many. Dropping it, or the
-/// end of the thread or of this process, however it comes, kills the whole tree.
+/// It belongs to the thread that started it (the kernel lets no other thread control it), and one thread can hold many.
+/// The whole tree is killed when this value is dropped, or when that thread or this process ends for any reason.
 #[derive(Debug)]
 pub struct Process {
     tree: Tree,
@@ -26,24 +26,25 @@ impl Process {
     ///
     /// # Errors
     ///
-    /// If there is no such program, if it cannot be executed, or if this system has no supervision or forbids it: each error says what to do.
+    /// If there is no such program, if it cannot be executed, or if this system doesn't support or permit supervision.
+    /// Each error says what to do.
     pub fn start(program: &Program) -> Result<Process, StartError> {
         Ok(Process { tree: Tree::start(program)?, belongs_to_thread: PhantomData })
     }
 
     /// Gives the program input at a point in virtual time, lets it run until all its threads wait, and appends what it printed.
     ///
-    /// `now_ns` is the time since the start, in nanoseconds, and is all the time that the program sees. It stands still during the step. Sleeps
-    /// and time-outs that end at or before it are over. Call it no later than at the [deadline](Process::deadline_ns); called later, the
-    /// program finds that it overslept. The cost is what the program computes, and a few microseconds for each of its system calls that
-    /// has to do with time, waiting or chance.
+    /// `now_ns` is the time since the start, in nanoseconds, and the only time that the program sees. It stands still
+    /// during the step. Sleeps and time-outs that end at or before it are over. Call it no later than at the
+    /// [deadline](Process::deadline_ns); called later, the program finds that it overslept. The cost is the program's
+    /// own computation, plus a few microseconds for each system call that involves time, waiting or randomness.
     ///
     /// A step of a program that has ended or is paused takes the input and does nothing.
     ///
     /// # Errors
     ///
-    /// If the program does not come to rest within its [budget](Program::budget), or prints without end. What it printed so far is kept in
-    /// `output`, and the program is left stopped: it can be stepped further, or killed.
+    /// If the program does not become idle within its [budget](Program::budget), or prints without end. What it printed
+    /// so far is kept in `output`, and the program is left stopped: it can be stepped further, or killed.
     ///
     /// # Panics
     ///
@@ -52,8 +53,8 @@ impl Process {
         self.tree.step(now_ns, input, output)
     }
 
-    /// The time at which the program wants to continue by itself: the earliest end of a sleep, time-out or timer. `None` if it waits for input
-    /// alone, is paused, or has ended.
+    /// When to step the program next: the earliest end of a sleep, timeout or timer. `None` if it waits only for input,
+    /// is paused, or has ended.
     pub fn deadline_ns(&self) -> Option<u64> {
         self.tree.deadline_ns()
     }
@@ -76,12 +77,12 @@ impl Process {
         self.tree.unread_input_bytes()
     }
 
-    /// Whether the program can print no more: all its processes have closed their standard output. As of the last step.
+    /// Whether all the program's processes had closed their standard output, as of the last step.
     pub fn is_stdout_closed(&self) -> bool {
         self.tree.is_stdout_closed()
     }
 
-    /// Whether the program can read no more, because all its processes have closed their standard input. Costs a system call.
+    /// Whether all the program's processes have closed their standard input. Costs a system call.
     pub fn is_stdin_closed(&self) -> bool {
         self.tree.is_stdin_closed()
     }
@@ -91,7 +92,8 @@ impl Process {
         self.tree.notices.contains(&Notice::OpenedNetworkSocket)
     }
 
-    /// Whether a file or socket that the program waits for has had news since its last step. Costs some system calls for each waiting thread.
+    /// Whether a file or socket that the program waits for has become ready since its last step. Costs some system
+    /// calls for each waiting thread.
     pub fn has_news(&self) -> bool {
         self.tree.has_news()
     }
@@ -106,15 +108,15 @@ impl Process {
         self.tree.kill();
     }
 
-    /// Kills the program as a loss of power does: in its directory remains what a disk would hold. That is what the program synced, and, if
-    /// `may_tear`, a part of the rest, which may end within a write.
+    /// Kills the program as a power loss would. Its directory keeps only the synced data and, if `may_tear`, a part of
+    /// the rest, which may end in the middle of a write.
     ///
-    /// The content of a file lasts as of its last sync, and so does its name. Other changes of names, such as that a file is gone, last once
+    /// A file's content and name survive as of its last sync. Other changes of names, such as removals, survive once
     /// their directory is synced. Needs [`Program::keep_synced`]: without it, all files stay as they are.
     ///
     /// # Errors
     ///
-    /// If the files can't be read or written. What is left in the directory is then anybody's guess.
+    /// If the files can't be read or written. The directory's contents are then undefined.
     pub fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         self.tree.lose_power(may_tear)
     }
@@ -139,7 +141,7 @@ impl Process {
         &self.tree.counters
     }
 
-    /// What the program did that virtual time cannot fully answer for, in the order in which it was noticed.
+    /// What the program did that virtual time does not fully control, in the order in which it was noticed.
     pub fn notices(&self) -> &[Notice] {
         &self.tree.notices
     }
@@ -147,7 +149,7 @@ impl Process {
 
 /// Binds the calling thread to one CPU, for programs that are bound to the same one by [`Program::cpu`].
 ///
-/// [`Program::share_cpu`] does both, and releases the thread in the end.
+/// [`Program::share_cpu`] does both, and releases the thread afterwards.
 ///
 /// # Errors
 ///
@@ -156,10 +158,10 @@ pub fn bind_this_thread(cpu: usize) -> io::Result<()> {
     imp::bind_this_thread(cpu)
 }
 
-/// Binds the calling thread to one of the CPUs that it may use: `number` counts them, and begins anew after the last.
+/// Binds the calling thread to one of the CPUs that it may use: `number` is an index into them, and wraps around.
 ///
-/// Several threads that each supervise programs should be on different CPUs. Call it before the thread starts its first program. Does nothing
-/// where programs can't be supervised, and where the system refuses.
+/// Several threads that each supervise programs should be on different CPUs. Call it before the thread starts its first
+/// program. Does nothing if programs can't be supervised here, or if the system refuses.
 pub fn bind_worker_thread(number: usize) {
     imp::bind_worker_thread(number);
 }

@@ -1,11 +1,11 @@
-//! What to run, and what it is to believe about the machine.
+//! The program to run, and the machine that it should see.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-/// A program to run in lock step, with everything that decides what it sees of time and chance.
+/// A program to run in lock step, with everything that decides what it sees of time and randomness.
 ///
 /// Two processes started from equal values, in equal directories with equal files, and stepped alike, see the same.
 #[derive(Debug, Clone)]
@@ -33,7 +33,8 @@ pub struct Program {
 }
 
 impl Program {
-    /// A program by its path. A path with a slash is taken from the present directory; a bare name is looked up in `PATH`.
+    /// A program by its path. A path with a slash is relative to the current directory; a bare name is looked up in
+    /// `PATH`.
     pub fn new(path: impl Into<PathBuf>) -> Program {
         Program {
             path: path.into(),
@@ -70,7 +71,7 @@ impl Program {
         self
     }
 
-    /// The directory in which it runs; by default the present one.
+    /// The directory in which it runs; by default the current one.
     #[must_use]
     pub fn directory(mut self, directory: impl Into<PathBuf>) -> Program {
         self.directory = Some(directory.into());
@@ -91,7 +92,7 @@ impl Program {
         self
     }
 
-    /// Where its random numbers, its process ids and the order of its threads come from. 0 by default.
+    /// The seed of its random numbers, its process ids and its thread schedule. 0 by default.
     ///
     /// Programs that stand for different machines should have different seeds, or they will draw equal random numbers.
     #[must_use]
@@ -121,7 +122,8 @@ impl Program {
         self
     }
 
-    /// Runs the program on the CPU of the thread that starts it, and keeps the thread there while any such program of it lives.
+    /// Runs the program on the CPU of the thread that starts it, and keeps the thread there while any such program of
+    /// that thread is alive.
     ///
     /// Supervisor and program take turns and never run at once, so on one CPU they hand over without waking another. On a virtual machine
     /// that may halve the cost of a trap. Off by default. The program cannot tell.
@@ -138,19 +140,19 @@ impl Program {
         self
     }
 
-    /// Has the processor's time-stamp counter (the instruction RDTSC) follow virtual time too. Off by default.
+    /// Makes the processor's time-stamp counter (the instruction RDTSC) follow virtual time too. Off by default.
     ///
-    /// Hardly a program reads it, since the system's clocks are as good. Those that do see the real counter unless this is on. It is not on by
-    /// default because it makes each switch between program and supervisor dearer: little on bare metal, but twice as dear on virtual
-    /// machines where the hypervisor is asked each time.
+    /// Few programs read the counter, since the system's clocks are as good. Those that do see the real counter unless
+    /// this is on. It is off by default because it makes each switch between program and supervisor more expensive:
+    /// slightly on bare metal, but twice as expensive on virtual machines where each switch involves the hypervisor.
     #[must_use]
     pub fn virtual_counter(mut self, is_virtual: bool) -> Program {
         self.hides_counter = is_virtual;
         self
     }
 
-    /// Has the program read its clocks from a page of memory, as in real time, and not by system calls, each of which stops it. On by default, where
-    /// the system permits it. The program sees the same times either way.
+    /// Makes the program read its clocks from a page of memory, as in real time, instead of by system calls that each
+    /// stop it. On by default, if the system permits it. The program sees the same times either way.
     #[must_use]
     pub fn clock_page(mut self, has_clock_page: bool) -> Program {
         self.has_clock_page = has_clock_page;
@@ -165,8 +167,9 @@ impl Program {
         self
     }
 
-    /// Ends a step early, with [`StepError::Interrupted`](crate::StepError::Interrupted), when this number is no longer 0. A signal handler may
-    /// set it: without it a program that computes would keep its caller until its budget is used up.
+    /// Ends a step early, with [`StepError::Interrupted`](crate::StepError::Interrupted), once this number is nonzero.
+    /// A signal handler may set it. Without it, a program that keeps computing blocks its caller until its budget is
+    /// used up.
     #[must_use]
     pub fn interrupt(mut self, interrupt: &'static AtomicUsize) -> Program {
         self.interrupt = Some(interrupt);
@@ -180,9 +183,10 @@ impl Program {
         self
     }
 
-    /// Keeps copies of what the program syncs below its [directory](Program::directory), so that [`Process::lose_power`](crate::Process::lose_power)
-    /// can leave what a disk would hold. `copies` is a directory for them alone, outside of that one and on the same file system; what it held
-    /// before is removed. Each sync costs a copy of the file.
+    /// Keeps copies of what the program syncs below its [directory](Program::directory), so that
+    /// [`Process::lose_power`](crate::Process::lose_power) can restore the durable state. `copies` is a directory used
+    /// only for them, outside the program's directory and on the same file system; its previous contents are removed.
+    /// Each sync costs a copy of the file.
     #[must_use]
     pub fn keep_synced(mut self, copies: impl Into<PathBuf>) -> Program {
         self.synced_copies = Some(copies.into());

@@ -7,7 +7,7 @@ use crate::error::{StartError, StepError};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
-/// There is none, so its methods are never called.
+/// Uninhabited, so its methods are never called.
 #[derive(Debug)]
 pub(crate) struct Tree {
     never: std::convert::Infallible,

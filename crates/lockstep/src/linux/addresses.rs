@@ -1,9 +1,10 @@
-//! Fixed addresses for programs that the kernel scatters.
+//! Gives a program fixed addresses despite address space randomisation.
 //!
-//! The kernel draws the addresses at which it loads a program, unless `personality` tells it not to, and containers forbid that by default. Many
-//! programs keep things in the order of their addresses, so they would not repeat. What has been loaded is therefore moved before the program runs:
-//! its image, its loader, its stack and the vDSO. All memory above them is taken, so whatever the program maps follows below. The addresses are the same each
-//! time, in a container and outside. `personality` is asked all the same, for the programs that can't be moved.
+//! The kernel loads a program at random addresses unless `personality` turns that off, which containers forbid by
+//! default. Many programs order things by address, so their runs would not be reproducible. The image, loader, stack
+//! and vDSO are therefore moved before the program runs. All memory above them is reserved, so later mappings go below.
+//! The addresses are the same in every run, inside a container or not. `personality` is still tried, for programs that
+//! can't be moved.
 
 use std::fs;
 use std::ops::{Range, RangeInclusive};
@@ -23,23 +24,23 @@ const LOADER: u64 = 0x65ff_0000_0000;
 const STACK_END: u64 = 0x6600_0000_0000;
 /// Near the libraries, which the kernel loads below the stack: a jump from them to the vDSO spans 2 GiB at most.
 const VDSO: u64 = STACK_END;
-/// An image that begins below may be at no other address, and one above is the loader's.
+/// An image below this range may need its exact address; a mapping above it belongs to the loader.
 const MOVABLE_IMAGES: Range<u64> = 0x5000_0000_0000..0x6800_0000_0000;
-/// What a program may use of its stack where the user's limit is lower or higher.
+/// The range to which the user's stack limit is clamped.
 const STACK_BYTES: RangeInclusive<u64> = 8 << 20..=1 << 30;
-/// Below a stack, so that a program without room faults instead of writing elsewhere.
+/// A guard area below a stack, so that an overflow faults instead of writing elsewhere.
 const GUARD_BYTES: u64 = 1 << 20;
 /// Room for the random bytes and the name of the processor that the kernel gives a program.
 const GIFT_BYTES: u64 = 64;
 const PAGE_BYTES: u64 = 4096;
 
-/// Whether the kernel has drawn the addresses of a program.
+/// Whether the kernel has randomised a program's addresses.
 pub(crate) fn are_drawn(tid: Tid) -> bool {
     let personality = fs::read_to_string(format!("/proc/{tid}/personality")).unwrap_or_default();
     u32::from_str_radix(personality.trim(), 16).is_ok_and(|flags| flags & libc::ADDR_NO_RANDOMIZE as u32 == 0)
 }
 
-/// Moves what the kernel has loaded of a program that has not run yet, and is outside of a call.
+/// Moves the mappings of a freshly loaded program. It must not have run yet, and must be outside a system call.
 pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     let mappings = mappings(tid)?;
     let named = |name: &str| mappings.iter().find(|mapping| mapping.name == name);
@@ -48,11 +49,11 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     let is_image = |mapping: &&Mapping| mapping.name == "[heap]" || !mapping.name.starts_with('[');
     let (image, loader) =
         mappings.iter().filter(is_image).partition::<Vec<_>, _>(|mapping| mapping.start < MOVABLE_IMAGES.end);
-    // With the pages that its functions read.
+    // Includes the pages that the vDSO's functions read.
     let is_vdso = |mapping: &&Mapping| mapping.name == "[vdso]" || mapping.name.starts_with("[vvar");
     let vdso = mappings.iter().filter(is_vdso).collect::<Vec<_>>();
     let moves = [
-        // Some kernels hold it in its place.
+        // Some kernels don't allow moving it.
         Move::new(&vdso, VDSO).filter(|part| caller.relocate(&vdso, part).is_ok()),
         Move::new(&image, IMAGE).filter(|image| image.from.start >= MOVABLE_IMAGES.start),
         Move::new(&loader, LOADER),
@@ -74,7 +75,7 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
             caller.relocate(mappings, part)?;
         }
     }
-    // An end belongs to what stands before it.
+    // An end address moves with the mapping that it ends.
     let moved_end = |end: u64| moved(end.wrapping_sub(1)).wrapping_add(1);
     let heap = image.last().map_or(IMAGE, |last| moved_end(last.end));
     // From here on an error leaves a program that works, at addresses that may differ.
@@ -90,7 +91,7 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     result
 }
 
-/// A part of a program that keeps its shape.
+/// A range of a program's memory that is moved as a whole.
 struct Move {
     from: Range<u64>,
     distance: u64,
@@ -148,14 +149,15 @@ impl Caller {
         Ok(())
     }
 
-    /// Takes memory at an address where there is none.
+    /// Maps memory at an unmapped address.
     fn map(&self, start: u64, length: u64, protection: i32) -> Result<(), CallError> {
         let how = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE | libc::MAP_FIXED_NOREPLACE;
         let arguments = [start, length, protection as u64, how as u64, u64::MAX, 0];
         self.call(libc::SYS_mmap, arguments).map(drop)
     }
 
-    /// Takes all memory from here to the old stack, so that the kernel maps nothing there. What is still in between stays.
+    /// Reserves all memory from `start` to the old stack, so that the kernel maps nothing there. Existing mappings
+    /// stay.
     fn fill<'a>(&self, mut start: u64, above: impl Iterator<Item = &'a Mapping>) -> Result<(), CallError> {
         for mapping in above {
             let guard = if mapping.name == "[stack]" { GUARD_BYTES } else { 0 };
@@ -210,7 +212,7 @@ impl Caller {
     }
 }
 
-/// What a program finds on its stack: the arguments, the environment, and what else the kernel says (the auxiliary vector).
+/// A program's initial stack: the arguments, the environment and the auxiliary vector.
 struct Stack {
     /// Where it begins, with the number of arguments.
     top: u64,
@@ -241,7 +243,7 @@ impl Stack {
         let end = end.unwrap_or(auxiliary) + 2;
         let mut words = (0..end).map(word).collect::<Option<Vec<_>>>().ok_or(broken)?;
 
-        // The first string is that of the first argument, or of the environment where there is none.
+        // The first string is that of the first argument, or of the environment if there are no arguments.
         let first = words[1..auxiliary].iter().copied().find(|&pointer| pointer != 0).ok_or(broken)?;
         let after = |address: u64| bytes.get(address.checked_sub(top)? as usize..);
         let strings = after(first).ok_or(broken)?.to_vec();

@@ -7,7 +7,7 @@ use std::rc::{Rc, Weak};
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
 
-/// What the kernel takes for the calling thread.
+/// The id by which the kernel denotes the calling thread.
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
 /// Binds the calling thread to one CPU.
@@ -17,7 +17,8 @@ pub(crate) fn bind_this_thread(cpu: usize) -> io::Result<()> {
     Ok(sched_setaffinity(THIS_THREAD, &set)?)
 }
 
-/// Binds the calling thread to one of the CPUs that it may use. Where the system does not say which, or refuses, it stays unbound.
+/// Binds the calling thread to one of the CPUs that it may use. If the system does not list them, or refuses, the
+/// thread stays unbound.
 pub(crate) fn bind_worker_thread(number: usize) {
     let Ok(allowed) = sched_getaffinity(THIS_THREAD) else { return };
     let cpus: Vec<usize> = (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu).unwrap_or(false)).collect();
@@ -34,7 +35,8 @@ pub(crate) struct SharedCpu {
 }
 
 impl SharedCpu {
-    /// The one that programs of this thread share already, or else the one on which the thread is now. `None` where the system refuses.
+    /// The CPU that this thread's programs already share, or else the thread's current one. `None` if the system
+    /// refuses.
     pub(crate) fn of_this_thread() -> Option<Rc<SharedCpu>> {
         thread_local! {
             static SHARED: RefCell<Weak<SharedCpu>> = const { RefCell::new(Weak::new()) };

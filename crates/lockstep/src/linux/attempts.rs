@@ -1,6 +1,7 @@
-//! Calls that wait for a lock of a file, a System V semaphore or a message, and that the kernel can be asked to make without waiting.
+//! Calls that wait for a file lock, a System V semaphore or a message, and that have a non-blocking form.
 //!
-//! Each is made that way. If it would have waited, the thread stays stopped, and the call is made again when another thread has had a turn.
+//! Each is made in that form. If it would have blocked, the thread stays stopped, and the call is retried after another
+//! thread has had a turn.
 
 use nix::libc;
 
@@ -22,7 +23,8 @@ impl Tree {
         self.try_with_flag(id, registers, 1, libc::LOCK_NB)
     }
 
-    /// A lock of a part of a file, of which only calls that wait are seen. A deadlock is not found: its threads wait for ever.
+    /// A lock on part of a file; only the blocking calls are trapped. Deadlocks are not detected: their threads wait
+    /// forever.
     pub(crate) fn lock_range(&mut self, id: Id, registers: &mut Registers) -> Result<Verdict, CallError> {
         let command = match registers.argument(1) as i32 {
             libc::F_OFD_SETLKW => libc::F_OFD_SETLK,
@@ -40,7 +42,7 @@ impl Tree {
         self.try_with_flag(id, registers, flags, libc::IPC_NOWAIT)
     }
 
-    /// The operations are in the program's memory, which it may be unable to write, so changed ones go below its stack.
+    /// The operations may be in read-only memory, so a modified copy goes below the program's stack.
     pub(crate) fn use_semaphores(
         &mut self,
         id: Id,
@@ -64,7 +66,7 @@ impl Tree {
         for operation in operations.chunks_exact_mut(OPERATION_BYTES) {
             let flags = i16::from_ne_bytes([operation[4], operation[5]]);
             if flags & libc::IPC_NOWAIT as i16 != 0 {
-                // Which of the operations was refused would not be known.
+                // We couldn't tell which of the operations was refused.
                 return Ok(Verdict::Execute);
             }
             operation[4..].copy_from_slice(&(flags | libc::IPC_NOWAIT as i16).to_ne_bytes());
@@ -87,7 +89,7 @@ impl Tree {
         self.try_with(id, registers, argument, flags | flag as u64, None)
     }
 
-    /// Makes the call with another argument, with which it does not wait.
+    /// Makes the call with one argument replaced, so that it does not block.
     fn try_with(
         &mut self,
         id: Id,
@@ -102,7 +104,7 @@ impl Tree {
         Ok(Verdict::ExecuteThen(After::Tried { original, deadline_ns }))
     }
 
-    /// Makes the calls again that were refused, where anything may have changed since, until one is not.
+    /// Retries the refused calls for which something may have changed, until one succeeds.
     pub(crate) fn try_refused(&mut self) -> Result<bool, StepError> {
         let turn = self.turn;
         let refused = self.threads.iter().filter_map(|(&id, thread)| match &thread.state {
@@ -127,12 +129,12 @@ impl Tree {
     }
 }
 
-/// Whether a call that was not to wait says that it would have.
+/// Whether the result of a non-blocking call says that it would have blocked.
 pub(crate) fn is_refused(result: i64) -> bool {
     [libc::EAGAIN, libc::ENOMSG].map(|error| -i64::from(error)).contains(&result)
 }
 
-/// Whether a call begins again after a signal that the program handles, if its handler wants that. Those of System V never do.
+/// Whether a call restarts after a handled signal, if the handler asks for that. System V calls never do.
 pub(crate) fn is_restarted(registers: &Registers) -> bool {
     !matches!(
         arch::call(registers.call_number()),

@@ -1,4 +1,4 @@
-//! The system calls that stop a thread, by what they mean; their numbers are the processor's affair.
+//! The system calls that stop a thread, by meaning. Their numbers depend on the processor.
 
 /// A call that the supervisor looks at before the kernel does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,8 @@ pub(crate) enum Call {
     /// Makes all files durable.
     SyncAll,
     SyncMemory,
-    /// Opens the file with the path in this argument; flags follow. Seen where it is to be read alone, or each write is to be durable.
+    /// Opens the file whose path is in this argument; the flags follow. Trapped only for read-only opens and for those
+    /// that make each write durable.
     Open {
         path: usize,
     },
@@ -81,11 +82,11 @@ pub(crate) enum Call {
     GetAffinity,
     SetAffinity,
     Socket,
-    /// Sets how long a socket waits for something to receive.
+    /// Sets a socket's receive timeout.
     SetSocketOption,
     /// Makes a file from which signals are read.
     SignalFile,
-    /// Answered as if the kernel were too old to know the call: every runtime has another way.
+    /// Answered as if the kernel were too old to know the call: every runtime has a fallback.
     Unsupported,
 
     Clone,

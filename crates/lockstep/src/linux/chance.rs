@@ -1,9 +1,9 @@
-//! Numbers from a seed, in place of the machine's chance.
+//! Seeded random numbers, in place of the machine's randomness.
 
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 
-/// A stream of random numbers. Streams of one seed are independent, so that what one is used for shifts no other.
+/// A stream of random numbers. Streams of one seed are independent, so drawing from one doesn't shift another.
 #[derive(Debug)]
 pub(crate) struct Chance(ChaCha8Rng);
 
@@ -13,11 +13,11 @@ pub(crate) struct Chance(ChaCha8Rng);
 pub(crate) enum Stream {
     /// Which thread gets the turn.
     Schedule,
-    /// What the program draws: `getrandom`, the random devices, `AT_RANDOM`.
+    /// The program's own randomness: `getrandom`, the random devices, `AT_RANDOM`.
     Program,
     /// The ids of its processes.
     Ids,
-    /// What a disk has written before the power failed.
+    /// Which unsynced data reached the disk before the power failed.
     Disk,
 }
 
@@ -30,7 +30,7 @@ impl Chance {
 
     /// A number below `bound`, which is not 0.
     pub(crate) fn below(&mut self, bound: usize) -> usize {
-        // The high half of a product is as even as 64 bits make it.
+        // The high half of the product is as uniform as 64 bits allow.
         ((u128::from(self.0.next_u64()) * bound as u128) >> 64) as usize
     }
 

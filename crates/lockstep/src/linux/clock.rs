@@ -12,10 +12,10 @@ use crate::outcome::Notice;
 
 /// What the monotonic clocks show when virtual time is 0. Some runtimes take 0 for "not set".
 const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;
-/// Ticks of `times` in a second, as `sysconf(_SC_CLK_TCK)` says on every Linux.
+/// The length of a tick of `times`, matching `sysconf(_SC_CLK_TCK)` on every Linux.
 const NS_PER_TICK: u64 = 10_000_000;
 
-/// How long a wait lasts whose deadline has passed, if the thread has made one at this instant before.
+/// The length of a wait whose deadline has passed, if the thread has already made such a wait at this instant.
 pub(crate) const SHORTEST_WAIT_NS: u64 = 1000;
 impl Tree {
     pub(crate) fn monotonic_ns(&self) -> u64 {
@@ -26,7 +26,7 @@ impl Tree {
         self.program.unix_time_ns.saturating_add(self.now_ns)
     }
 
-    /// What a clock shows. The clocks of CPU time show how long the program has been running.
+    /// A clock's reading. CPU-time clocks show how long the program has been running.
     fn clock_ns(&self, clock: u64) -> Result<u64, CallError> {
         match clock as i32 {
             libc::CLOCK_REALTIME
@@ -55,14 +55,14 @@ impl Tree {
         })
     }
 
-    /// Tells the time to programs that read it from the page.
+    /// Writes the current time to the clock page.
     pub(crate) fn show_time(&self) {
         if let Some(page) = &self.clock_page {
             page.set(|clock| self.clock_ns(clock).ok());
         }
     }
 
-    /// Lets the thread that has the turn look at the page for as long as that can't lead to a pause.
+    /// Grants the running thread as many reads of the clock page as can't trigger a pause.
     pub(crate) fn grant_looks(&mut self, id: Id) {
         self.count_looks();
         let patience = self.patience();
@@ -75,7 +75,7 @@ impl Tree {
         if self.has_read_input { PATIENCE } else { PATIENCE_AT_START }
     }
 
-    /// Adds the looks at the page to those that the supervisor has seen.
+    /// Adds the reads of the clock page to those that the supervisor has trapped.
     fn count_looks(&mut self) {
         let patience = self.patience();
         if let Some(page) = &mut self.clock_page
@@ -85,15 +85,15 @@ impl Tree {
         }
     }
 
-    /// The thread waits, or begins anew.
+    /// Resets a thread's count of clock reads, when it waits or executes a new program.
     pub(crate) fn forget_looks(&mut self, id: Id) {
         self.count_looks();
         self.thread_mut(id).looks = Looks::default();
         self.grant_looks(id);
     }
 
-    /// Counts a look at the clock, or a yield. A thread that only looks, and never waits, waits a moment, since nothing else would let time
-    /// pass.
+    /// Counts a clock read or a yield. A thread that keeps doing these without ever waiting is paused briefly, since
+    /// time would not pass otherwise.
     pub(crate) fn look(&mut self, id: Id, registers: &Registers) -> Option<Verdict> {
         let now_ns = self.now_ns;
         self.count_looks();
@@ -154,7 +154,8 @@ impl Tree {
         Ok(Verdict::Return((self.monotonic_ns() / NS_PER_TICK) as i64))
     }
 
-    /// Overwrites what the kernel said about CPU time, page faults and switches, which differ from run to run. What is left is the memory.
+    /// Overwrites the kernel's figures for CPU time, page faults and context switches, which differ from run to run.
+    /// The memory figures stay.
     pub(crate) fn hide_usage(&self, id: Id, address: u64) {
         let tid = self.thread(id).tid;
         let [seconds, microseconds] = [self.now_ns / 1_000_000_000, self.now_ns % 1_000_000_000 / 1000];
@@ -187,9 +188,9 @@ impl Tree {
         Verdict::park(Wait::Sleep, Some(self.until(id, deadline_ns)))
     }
 
-    /// When to resume a thread that wants to wait until `deadline_ns`. After a wait of no length, the others have their turns first.
-    /// A second one at the same instant lasts a moment: many programs wait until the clock is past their deadline, not at it, and in real
-    /// time it always is.
+    /// When to resume a thread that wants to wait until `deadline_ns`. A zero-length wait only lets the other threads
+    /// run first. A second one at the same instant lasts a moment, because many programs wait until the clock is past
+    /// their deadline, which in real time it always is.
     pub(crate) fn until(&mut self, id: Id, deadline_ns: u64) -> u64 {
         let now_ns = self.now_ns;
         if deadline_ns > now_ns {

@@ -1,11 +1,12 @@
 //! The clock that a program reads without a system call.
 //!
-//! Time stands still during a step, so a program need not ask for it. The kernel gives each program a small library, the vDSO, whose functions
-//! every runtime asks for the time. They are replaced by functions that read a page, which the supervisor shares with all processes of the tree
-//! and writes once a step. Where that can't be done, the vDSO is hidden, and the program makes system calls. It sees the same either way.
+//! Time stands still during a step, so a program need not ask the supervisor for it. Every runtime reads the time
+//! through the vDSO, a small library that the kernel gives each program. Its functions are replaced by ones that read a
+//! page, which the supervisor shares with all processes of the tree and writes once per step. If that isn't possible,
+//! the vDSO is hidden, and the program makes system calls. It sees the same times either way.
 //!
-//! A thread that spins until the clock moves must be noticed all the same. So each look leaves its place in the page, and only so many looks
-//! are granted as can't lead to a pause.
+//! A thread that spins until the clock moves must still be noticed. So each clock read (a "look") records its call site
+//! in the page, and a thread is granted only as many reads as can't trigger a pause.
 
 mod own_id;
 mod vdso;
@@ -22,7 +23,7 @@ use super::thread::Id;
 
 pub(crate) use own_id::answer_from_page;
 
-/// How many looks the page has room for.
+/// How many clock reads the page can record.
 const MAX_LOOKS: u64 = ((PAGE_WORDS - PLACES) / 2) as u64;
 const NS_PER_S: u64 = 1_000_000_000;
 
@@ -31,7 +32,7 @@ pub(crate) struct ClockPage {
     page: SharedPage,
     /// The thread that had the last turn.
     pub(crate) reader: Id,
-    /// How many looks it was granted, beyond those that have been counted.
+    /// How many clock reads it was granted, beyond those already counted.
     granted: u64,
 }
 
@@ -40,7 +41,7 @@ impl ClockPage {
         Ok(ClockPage { page: SharedPage::new()?, reader: 0, granted: 0 })
     }
 
-    /// Sets the clocks. `ns_of` says what the clock with this number shows, if there is one.
+    /// Sets the clocks. `ns_of` returns the reading of the clock with a given number, if it exists.
     pub(crate) fn set(&self, ns_of: impl Fn(u64) -> Option<u64>) {
         for clock in 0..CLOCKS {
             let (seconds, nanoseconds) =
@@ -52,7 +53,7 @@ impl ClockPage {
         self.page[MICROSECONDS].store(time_of_day_ns / 1000, Relaxed);
     }
 
-    /// Lets the thread that has the turn look at the clock for as long as that can't lead to a pause.
+    /// Grants the running thread as many clock reads as can't trigger a pause.
     pub(crate) fn grant(&mut self, reader: Id, looks: &Looks, patience: Patience) {
         self.reader = reader;
         self.page[TURN].store(reader as u64, Relaxed);
@@ -60,7 +61,7 @@ impl ClockPage {
         self.page[LOOKS_LEFT].store(self.granted, Relaxed);
     }
 
-    /// Adds to `looks` those that have been made since they were granted.
+    /// Adds to `looks` the clock reads made since the last grant.
     pub(crate) fn count(&mut self, looks: &mut Looks, patience: Patience) {
         // A program may write to the page, and then only harms itself.
         let left = self.page[LOOKS_LEFT].load(Relaxed).min(self.granted);
@@ -72,8 +73,8 @@ impl ClockPage {
         self.granted = left;
     }
 
-    /// Gives the page to a program that has been loaded and has not run yet, and whose vDSO lies at this address. False if that can't be done:
-    /// the vDSO is of no use then.
+    /// Maps the page into a freshly loaded program whose vDSO is at `vdso`. Returns false if that fails; the vDSO is
+    /// then unusable.
     pub(crate) fn give(&self, tid: Tid, vdso: u64) -> Result<bool, Gone> {
         let Ok(system_call) = vdso::replace(tid, vdso) else { return Ok(false) };
         let registers = Registers::of(tid)?;
@@ -97,12 +98,12 @@ pub(crate) fn run_to_call_boundary(tid: Tid) -> Result<(), Gone> {
         sys::resume(tid, Until::CallBoundary, signal)?;
         signal = match sys::wait(tid) {
             Status::CallBoundary => return Ok(()),
-            // The call is one that stops programs.
+            // The call matched the seccomp filter.
             Status::Trap => 0,
-            // A nudge that comes late, or one that would be ignored (see `turn`).
+            // A late nudge from the watchdog, or a stop signal that would be ignored anyway (see `turn`).
             Status::Signal(libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU) => 0,
             Status::Signal(signal) => signal,
-            // Waiting for it once more says how it ended.
+            // The caller's next wait reports how it ended.
             _ => return Err(Gone),
         };
     }

@@ -7,9 +7,9 @@ use std::os::fd::AsRawFd;
 
 use nix::sys::memfd::{MFdFlags, memfd_create};
 
-/// How many CPUs there are: the C library reads the first.
+/// The files that list the CPUs. The C library reads the first.
 const LISTS: [&[u8]; 2] = [b"/sys/devices/system/cpu/online", b"/sys/devices/system/cpu/possible"];
-/// What each CPU has done. Node.js counts them here.
+/// Statistics for each CPU. Node.js counts the CPUs here.
 const TIMES: &[u8] = b"/proc/stat";
 
 /// Made when the program first asks for one of them.
@@ -45,7 +45,7 @@ impl Files {
             file.write_all(text.as_bytes())?;
             Ok(file)
         };
-        // None of them has ever done anything.
+        // All counters are zero.
         let times = " 0 0 0 0 0 0 0 0 0 0\n";
         let mut all_times = format!("cpu {times}");
         for cpu in 0..cpu_count {

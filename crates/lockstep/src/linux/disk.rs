@@ -1,8 +1,8 @@
-//! What a disk would still hold of a program's files if the machine lost its power.
+//! Models which of a program's files would survive a power loss.
 //!
-//! A file system keeps the content of a file and its name apart. A sync of a file makes both durable, as it does on ext4, XFS and Btrfs. A
-//! sync of a directory makes durable which names it has: new ones, other ones, and that some are gone. So a file whose name was synced and
-//! whose content was not is found empty. Each file that is synced is copied as it is then.
+//! A file system stores a file's content and its name separately. Syncing a file makes both durable, as on ext4, XFS
+//! and Btrfs. Syncing a directory makes its entries durable: creations, renames and removals. So a file whose name was
+//! synced but whose content was not comes back empty. Each sync of a file takes a copy of it.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -29,7 +29,7 @@ pub(crate) struct Disk {
     written_through: Vec<FileId>,
 }
 
-/// The same for as long as a file exists, whatever its name. Inodes are used again, hence the time.
+/// Identifies a file for its lifetime, whatever its name. Inodes are reused, hence the creation time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct FileId {
     inode: u64,
@@ -54,7 +54,7 @@ impl Disk {
         Ok(disk)
     }
 
-    /// An open file or directory has been synced. One that is elsewhere, or has no name any more, is no part of this.
+    /// Records the sync of an open file or directory. Ignores one that is outside the root, or no longer has a name.
     pub(crate) fn sync(&mut self, file: &File) -> io::Result<()> {
         let Some(path) = self.path_of(file) else { return Ok(()) };
         self.sync_path(&path)
@@ -95,8 +95,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Leaves in the directory what the disk holds. With `chance`, a part of what was not synced has been written as well: the end of that may
-    /// lie within a write.
+    /// Replaces the directory's contents with what is durable. With `chance`, a random part of the unsynced data
+    /// survives too, and may end in the middle of a write.
     pub(crate) fn lose_power(&mut self, mut chance: Option<&mut Chance>) -> io::Result<()> {
         let mut present = BTreeMap::new();
         for (path, metadata) in files_below(&self.root)? {
@@ -138,7 +138,8 @@ impl Disk {
                 }
             }
         }
-        // Some programs refuse a directory that others may read. One that is not writable is filled before.
+        // Some programs refuse a directory that others may read. Permissions are set last, since a directory may not be
+        // writable.
         for (directory, permissions) in permissions.into_iter().rev() {
             fs::set_permissions(directory, permissions)?;
         }
@@ -146,7 +147,7 @@ impl Disk {
         fs::rename(held, &self.root)
     }
 
-    /// Where an open file is below the directory.
+    /// The path of an open file, if it is below the directory.
     fn path_of(&self, file: &File) -> Option<PathBuf> {
         use std::os::fd::AsRawFd;
         let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()?;
@@ -162,7 +163,7 @@ impl Disk {
         if metadata.is_file() { copy_file(path, &self.copy_of(FileId::of(metadata))) } else { Ok(()) }
     }
 
-    /// Makes a name durable, with those of the directories that lead to it. Where the file was renamed, it has lost its old name.
+    /// Makes a name durable, with those of the directories that lead to it. A renamed file loses its old name.
     fn sync_name(&mut self, path: &Path, metadata: &Metadata) -> io::Result<()> {
         let (mut path, mut metadata) = (path, metadata.clone());
         while path != self.root {
@@ -263,7 +264,7 @@ fn files_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
             files.push((entry.path(), metadata));
         }
     }
-    // In the same order on every machine: chance is drawn for one after the other.
+    // The order must be the same on every machine, because random draws follow it.
     files.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(files)
 }
@@ -291,7 +292,7 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     copy.set_permissions(metadata.permissions())
 }
 
-/// Copies a part of the difference between two files, up to a byte that is drawn.
+/// Copies a part of the difference between two files, up to a random byte.
 fn write_part(from: &Path, to: &Path, chance: &mut Chance) -> io::Result<()> {
     let (source, target) = (File::open(from)?, File::options().read(true).write(true).open(to)?);
     let lengths = [source.metadata()?.len(), target.metadata()?.len()];

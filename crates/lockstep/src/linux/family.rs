@@ -66,7 +66,7 @@ impl Tree {
         self.threads.insert(child, Thread::new(new_tid, process, clear_tid));
         self.ready.push(child);
         self.has_woken = true;
-        // The kernel has written its own id to both places. Like the kernel, this ignores a bad address.
+        // The kernel has written its own id to both places; overwrite it. Like the kernel, ignore a bad address.
         if has(libc::CLONE_PARENT_SETTID) {
             let _fault = write_i32(tid, arguments.parent_tid, child);
         }
@@ -98,7 +98,7 @@ impl Tree {
             return Ok(id);
         }
         sys::resume(tid, Until::CallBoundary, 0)?;
-        // It is reported under the id of the first thread, which passes to the one that executes.
+        // The exec is reported under the id of the first thread, which the executing thread takes over.
         'exec: loop {
             for &other in &others {
                 let Some(other_tid) = self.threads.get(&other).map(|thread| thread.tid) else { continue };
@@ -117,7 +117,7 @@ impl Tree {
                 }
             }
             match sys::try_wait(tid) {
-                // It failed, and no thread was harmed.
+                // The exec failed, and all threads are still there.
                 Some(Status::CallBoundary) => {
                     sys::resume(tid, Until::Trap, 0)?;
                     return Ok(id);
@@ -158,7 +158,7 @@ impl Tree {
             return Err(StepError::Not64Bit { process: self.describe(id) });
         }
         self.after_exec(self.thread(id).process);
-        // If it was killed meanwhile, waiting for it says so.
+        // If it was killed meanwhile, the next wait reports that.
         let _gone = sys::resume(tid, Until::Trap, 0);
         Ok(id)
     }
@@ -178,8 +178,8 @@ impl Tree {
         self.release_vfork(process);
     }
 
-    /// Makes a program that has just been loaded deterministic: its addresses, the clocks of its vDSO, and the random bytes that the kernel gave
-    /// it. False for a program that is not 64-bit.
+    /// Makes a program that has just been loaded deterministic: its addresses, the clocks of its vDSO, and the random
+    /// bytes that the kernel gave it. Returns false for a program that is not 64-bit.
     pub(crate) fn prepare_program(&mut self, tid: Tid) -> Result<bool, Gone> {
         if Registers::of(tid)?.is_32_bit() {
             return Ok(false);
@@ -209,7 +209,7 @@ impl Tree {
         Ok(true)
     }
 
-    /// A thread ends itself. Returns it if that is still to be waited for.
+    /// Handles a thread's `exit`. Returns the thread if it must still be waited for.
     pub(crate) fn exit_thread(&mut self, id: Id) -> Result<Option<Id>, Gone> {
         let (leader_tid, tid) = self.tids(id);
         let process = self.thread(id).process;
@@ -244,8 +244,8 @@ impl Tree {
         Ok(())
     }
 
-    /// A thread is about to end. That of a first thread is reported only when all others have been reaped, so if its process ends with it,
-    /// the others come first.
+    /// A thread is about to end. The end of a first thread is reported only after all others have been reaped, so if
+    /// its process is ending too, reap the others first.
     pub(crate) fn on_ending(&mut self, id: Id) -> Result<Flow, Gone> {
         let (leader_tid, tid) = self.tids(id);
         sys::resume(tid, Until::Trap, 0)?;
@@ -286,7 +286,7 @@ impl Tree {
         }
     }
 
-    /// Kills a process, if it is not on its way to its end, and reaps it.
+    /// Kills a process, unless it is already ending, and reaps it.
     pub(crate) fn end_process(&mut self, process: Id) {
         self.send_sigkill(process);
         self.reap_process(process);
@@ -295,7 +295,8 @@ impl Tree {
     fn send_sigkill(&self, process: Id) {
         let Some(traced) = self.processes.get(&process) else { return };
         sys::kill(traced.tid, libc::SIGKILL);
-        // A thread that has already reported that it is about to end stays in that stop, signal or not. Any other dies wherever it goes.
+        // A thread that has already reported that it is about to end stays in that stop, signal or not. Any other
+        // thread dies as soon as it resumes.
         for id in self.threads_of(process) {
             let _gone = sys::resume(self.thread(id).tid, Until::Trap, 0);
         }
@@ -326,7 +327,7 @@ impl Tree {
         for orphan in self.processes.values_mut().filter(|other| other.parent == process) {
             orphan.parent = 1;
         }
-        // What it has not collected becomes a child of this process (see `launch`), which collects it here.
+        // Its unreaped children become children of this process (see `launch`), which reaps them here.
         self.forget_collected();
         if libc::WIFSIGNALED(raw_status) && libc::WTERMSIG(raw_status) == libc::SIGSYS {
             self.notice(Notice::ForeignCall);
@@ -419,7 +420,7 @@ fn wait_for_end(tid: Tid) -> i32 {
             Status::Ended { raw_status } => return raw_status,
             Status::Unknown => return libc::SIGKILL,
             _ => {
-                // If it was killed between, the next wait says so.
+                // If it was killed meanwhile, the next wait reports that.
                 let _gone = sys::resume(tid, Until::Trap, 0);
             }
         }
@@ -440,7 +441,8 @@ fn clone_arguments(tid: Tid, registers: &Registers) -> CloneArguments {
     }
 }
 
-/// Replaces the random bytes of a program that has just been loaded. Returns the entry of the vDSO in its auxiliary vector, and the vDSO's address.
+/// Replaces the random bytes of a freshly loaded program. Returns the address of the vDSO's entry in the auxiliary
+/// vector, and the vDSO's address.
 fn prepare_stack(tid: Tid, stack: u64, random: [u8; 16]) -> Result<Option<[u64; 2]>, sys::Fault> {
     let argument_count = read_u64(tid, stack)?;
     let mut address = stack + 8 * (argument_count + 2);

@@ -1,7 +1,8 @@
-//! Calls that wait until a file has something to offer.
+//! Calls that wait until a file is ready.
 //!
-//! The supervisor asks about a copy of the descriptor, without waiting. If there is nothing, the thread stays stopped before its call, and
-//! the supervisor asks again when another thread has had a turn, or when there is new input. So these calls never wait in the kernel.
+//! The supervisor polls a copy of the descriptor without blocking. If it isn't ready, the thread stays stopped before
+//! its call, and the supervisor polls again after another thread has had a turn or new input has arrived. So these
+//! calls never block in the kernel.
 
 use std::fs;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
@@ -22,9 +23,9 @@ use super::thread::{Awaited, CallError, Id, KeptDeadline, Park, Resume, State, V
 use super::tree::Tree;
 use super::watchdog::is_asleep;
 
-/// How much of the random devices, and of `getrandom`, is given at a time. A caller that wants more asks again.
+/// The most bytes returned by one read of a random device or by `getrandom`. A caller that wants more asks again.
 const MAX_RANDOM: u64 = 1 << 20;
-/// The most descriptors in one `poll` or `select` that are looked at: what the kernel's own limit on descriptors allows by default.
+/// The most descriptors handled in one `poll` or `select`: the kernel's default limit on descriptors.
 const MAX_POLLED: u64 = 1 << 20;
 /// The major number of the memory devices, and the minor numbers of `/dev/random` and `/dev/urandom`.
 const MEMORY_DEVICES: u64 = 1;
@@ -69,7 +70,7 @@ impl Tree {
         }
     }
 
-    /// A positioned read waits on no file; it may be one of a random device.
+    /// A positioned read never blocks, but it may be of a random device.
     pub(crate) fn pread(&mut self, id: Id, registers: &Registers) -> Result<Verdict, CallError> {
         match self.readiness(id, registers, true) {
             Readiness::Random => self.give_random(id, &[[registers.argument(1), registers.argument(2)]]),
@@ -92,7 +93,7 @@ impl Tree {
     fn wait_to_read(&mut self, id: Id, registers: &Registers, readiness: Readiness) -> Verdict {
         match readiness {
             Readiness::Ready | Readiness::Random => Verdict::Execute,
-            // A thread that keeps asking waits for something that only time can bring.
+            // A thread that keeps polling needs time to pass.
             Readiness::Empty => self.look(id, registers).unwrap_or(Verdict::Execute),
             Readiness::Waits { timeout_ns, is_stdin } => {
                 let deadline_ns = timeout_ns.map(|timeout_ns| self.now_ns.saturating_add(timeout_ns));
@@ -151,7 +152,7 @@ impl Tree {
         self.give_random(id, &[[registers.argument(0), registers.argument(1)]])
     }
 
-    /// Fills buffers, each an address and a length, from the program's stream of chance.
+    /// Fills buffers, each an address and a length, from the program's random stream.
     fn give_random(&mut self, id: Id, buffers: &[[u64; 2]]) -> Result<Verdict, CallError> {
         let tid = self.thread(id).tid;
         let mut given = 0;
@@ -166,7 +167,7 @@ impl Tree {
         Ok(Verdict::Return(given as i64))
     }
 
-    /// What a read does. One that is immediate does not wait, whatever the file.
+    /// What a read would do. An immediate read never waits, whatever the file.
     fn readiness(&self, id: Id, registers: &Registers, is_immediate: bool) -> Readiness {
         let Ok(file) = self.copy_descriptor(id, registers.argument(0) as i32) else {
             return Readiness::Ready;
@@ -294,7 +295,7 @@ impl Tree {
     ) -> Verdict {
         match self.copy_descriptor(id, registers.argument(0) as i32) {
             Ok(epoll) => self.wait_for_files(id, registers, vec![Awaited::Epoll(epoll)], timeout_ns, mask),
-            // The kernel says why.
+            // Let the kernel report the error.
             Err(_) => Verdict::Execute,
         }
     }
@@ -312,8 +313,8 @@ impl Tree {
             return Verdict::Execute;
         }
         if timeout_ns == Some(0) {
-            // A thread whose wait has just ended at its deadline asks again without waiting: its program waits until the clock is past the
-            // deadline, not at it, and would ask until then.
+            // A thread whose wait has just timed out is polling again. Its program waits until the clock is past the
+            // deadline, not at it, and would spin until then.
             if self.thread(id).expired_at_ns == Some(self.now_ns) {
                 let deadline_ns = Some(self.now_ns + SHORTEST_WAIT_NS);
                 return Verdict::Park { wait: Wait::Files(files), deadline_ns, mask };
@@ -324,7 +325,7 @@ impl Tree {
         Verdict::Park { wait: Wait::Files(files), deadline_ns, mask }
     }
 
-    /// Its writes are not followed.
+    /// Always true, because writes are not trapped.
     pub(crate) fn may_have_written(&self) -> bool {
         true
     }
@@ -364,8 +365,8 @@ impl Tree {
         poll_now(&mut polled).map_or(true, |count| count > 0)
     }
 
-    /// Whether a file from which signals are read, or an `epoll` that watches one, has a signal for a thread. `None` for any other file, and for
-    /// an `epoll` without one. The kernel would answer for the signals of the supervisor, which asks.
+    /// Whether a signalfd, or an `epoll` that watches one, has a signal for a thread. `None` for any other file, and
+    /// for an `epoll` without one. Polling would not work: the kernel would answer for the supervisor's own signals.
     fn has_signal(&self, id: Id, file: &OwnedFd) -> Option<bool> {
         let about = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).ok()?;
         if let Some(mask) = about.lines().find_map(|line| line.strip_prefix("sigmask:")) {
@@ -409,7 +410,8 @@ impl Tree {
         result.map_or(-i64::from(libc::EFAULT), |()| 0)
     }
 
-    /// Polls the files that threads wait for, where anything may have changed since the last poll. False if none is ready.
+    /// Polls the files that threads wait for, if anything may have changed since the last poll. Returns false if none
+    /// is ready.
     pub(crate) fn look_at_files(&mut self) -> bool {
         let turn = self.turn;
         let waiting = self.threads.iter().filter_map(|(&id, thread)| match &thread.state {
@@ -428,7 +430,7 @@ impl Tree {
                 park.checked_at_turn = turn;
             }
         }
-        // One thread alone finds what was there when it was looked for. Of several, another may take it first.
+        // A single thread is sure to find the data that the poll saw. With several, another may take it first.
         if let [(id, _)] = with_news[..] {
             self.make_ready(id, Resume::Go);
             return true;
@@ -448,7 +450,7 @@ impl Tree {
             .map(|registers| KeptDeadline { number: registers.call_number(), deadline_ns });
     }
 
-    /// A copy of a descriptor of the thread's process. It must not be kept: while it is, the file is open.
+    /// A copy of a descriptor of the thread's process. Don't keep it, since it holds the file open.
     pub(crate) fn copy_descriptor(&self, id: Id, descriptor: i32) -> std::io::Result<OwnedFd> {
         let thread = self.thread(id);
         match &self.inbox {

@@ -8,10 +8,10 @@ use seccompiler::{
 
 use super::arch::{self, Bits};
 
-/// The filter as a program of the kernel's, to be installed between fork and exec.
+/// The filter as a BPF program, to be installed between fork and exec.
 ///
-/// A call of another instruction set (`int 0x80`, a 32-bit program) kills the process with SIGSYS, which is then reported in words:
-/// its numbers mean other calls, so the filter could be passed by.
+/// A call of another instruction set (`int 0x80`, a 32-bit program) kills the process with SIGSYS, which is then
+/// reported. Such calls have other numbers, so they could bypass the filter.
 pub(crate) fn compile() -> BpfProgram {
     let mut rules = arch::TRAPPED.iter().map(|&(number, _)| (number, Vec::new())).collect::<BTreeMap<_, _>>();
     for &(number, _, Bits { argument, mask, value }) in arch::TRAPPED_WHERE {

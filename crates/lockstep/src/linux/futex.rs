@@ -1,6 +1,6 @@
 //! Futexes: the supervisor keeps the queues, so no thread ever waits for another one in the kernel.
 //!
-//! Since one thread runs at a time, the word cannot change between looking at it and parking.
+//! Since one thread runs at a time, the word cannot change between reading it and parking.
 
 use std::fs;
 
@@ -43,8 +43,8 @@ impl Tree {
                 Ok(Verdict::Return(if is_compared { woken + moved } else { woken }))
             }
             libc::FUTEX_WAKE_OP => self.futex_wake_op(id, registers, is_private),
-            // Priority inheritance compares words with the kernel's thread ids, which the program does not know. Every user of it asks
-            // whether it is there.
+            // Priority inheritance compares words with the kernel's thread ids, which the program does not know. All
+            // its users check whether it is supported.
             _ => Err(CallError::Errno(libc::ENOSYS)),
         }
     }
@@ -76,7 +76,7 @@ impl Tree {
         Ok(Verdict::park(Wait::Futex { key, mask }, deadline_ns))
     }
 
-    /// Wakes up to `limit` threads, those first that have waited longest, and returns how many.
+    /// Wakes up to `limit` threads, longest waiting first, and returns how many.
     pub(crate) fn wake(&mut self, key: FutexKey, limit: i32, mask: u32) -> i64 {
         let waiting = self.waiting(key, mask, limit);
         self.has_woken |= !waiting.is_empty();
@@ -161,7 +161,7 @@ impl Tree {
         Ok(Verdict::Return(woken))
     }
 
-    /// What threads that wait on a word agree on. Only where several processes may share it is the mapping looked up.
+    /// The key that identifies a futex word. The mapping is looked up only if several processes may share the word.
     pub(crate) fn futex_key(&self, id: Id, address: u64, is_private: bool) -> Result<FutexKey, CallError> {
         if !address.is_multiple_of(4) {
             return Err(CallError::Errno(libc::EINVAL));

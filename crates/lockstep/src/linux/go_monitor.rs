@@ -1,13 +1,15 @@
-//! The monitor, a thread that every Go program has.
+//! Skips needless wake-ups of the monitor thread that every Go program has.
 //!
-//! It looks for processors to take away from blocked threads, sleeps for 20 µs, and looks again, until the program has been idle for 10 ms. In
-//! real time that costs little, but here each of these ticks would be a step: some 60 for every message.
+//! The monitor looks for processors to take away from blocked threads, sleeps for 20 µs, and repeats until the program
+//! has been idle for 10 ms. In real time that costs little, but here each tick would be a step: about 60 for every
+//! message.
 //!
-//! While no other thread runs, one tick is like the last. So the monitor is left asleep for 10 ms at once. If another thread has had a turn by
-//! then, the monitor wakes at its next tick, as if it had never missed one.
+//! While no other thread runs, all ticks are alike, so the monitor is left asleep for 10 ms at a time. If another
+//! thread has a turn meanwhile, the monitor wakes at its next tick, as if it had never missed one.
 //!
-//! Most programs do without it, since a thread without work takes that of a blocked one. A monitor that has not woken another thread for some
-//! ticks therefore rests for longer, whatever the others do. The runtime lets it sleep longer for the same reason.
+//! Most programs don't need the monitor, since an idle thread takes over the work of a blocked one. So a monitor that
+//! has not woken another thread for some ticks rests for longer, whatever the others do. The Go runtime backs off for
+//! the same reason.
 
 use std::ops::RangeInclusive;
 
@@ -19,15 +21,17 @@ use super::tree::Tree;
 
 /// The shortest tick and the longest.
 const TICK_NS: RangeInclusive<u64> = 20_000..=10_000_000;
-/// How many ticks pass in which nothing else happens before some are left out. The first notes which threads are blocked, the second acts on it.
+/// The number of idle ticks that run before ticks are skipped. The first notes which threads are blocked, the second
+/// acts on that.
 const IDLE_TICKS: u32 = 2;
-/// After how many ticks in vain the monitor rests. A program that needs it has one tick in vain for each that is not, and a few when it falls idle.
+/// The number of useless ticks after which the monitor rests. A program that needs the monitor has one useless tick for
+/// each useful one, and a few when it becomes idle.
 const VAIN_TICKS: u32 = 20;
 /// How long it rests. The odd part keeps it from waking together with a timer of the program.
 const REST_NS: u64 = 100_010_000;
 
 impl Tree {
-    /// What a sleep of this length is to the monitor of a Go program; `None` for all other threads.
+    /// The tick that this sleep represents, if the thread is a Go monitor; otherwise `None`.
     pub(crate) fn tick(&self, id: Id, registers: &Registers, length_ns: u64) -> Option<Tick> {
         if !is_monitor(registers) || !TICK_NS.contains(&length_ns) {
             return None;
@@ -46,7 +50,7 @@ impl Tree {
         Some(tick)
     }
 
-    /// Has monitors wake at their next tick if another thread has had a turn since they fell asleep.
+    /// Makes monitors wake at their next tick if another thread has had a turn since they fell asleep.
     pub(crate) fn resume_ticks(&mut self) {
         let (now_ns, turns) = (self.now_ns, self.counters.turns);
         for thread in self.threads.values_mut() {
@@ -73,14 +77,14 @@ impl Tick {
         self.began_ns + length_ns
     }
 
-    /// Whether the monitor sleeps on when another thread runs.
+    /// Whether the monitor keeps sleeping when another thread runs.
     fn is_rest(&self) -> bool {
         self.vain >= VAIN_TICKS
     }
 }
 
-/// Whether a call of `nanosleep` comes from `runtime.usleep`. It has the time at the top of the stack, where a function that C or Go code calls has
-/// its return address. So programs that sleep for themselves keep their times.
+/// Whether a `nanosleep` comes from `runtime.usleep`. That function keeps the duration at the top of the stack, where a
+/// function called from C or Go code has its return address. So a program's own sleeps are unaffected.
 fn is_monitor(registers: &Registers) -> bool {
     registers.call_number() == libc::SYS_nanosleep
         && registers.argument(0) == registers.stack()

@@ -1,4 +1,4 @@
-//! Ids of threads and processes. The kernel gives them out as it likes; the program sees ids that are the same in every run.
+//! Thread and process ids. The kernel's are arbitrary; the program sees ids that are the same in every run.
 
 use std::os::fd::AsFd;
 
@@ -11,11 +11,11 @@ use super::sys::{self, Tid};
 use super::thread::{After, CallError, Id, Saved, Verdict};
 use super::tree::{PARENT_ID, Tree};
 
-/// After how many questions for its own id a thread is given a quicker way. Most ask once.
+/// The number of `gettid` calls after which a thread gets the fast path. Most threads call it once.
 const FEW_ID_QUESTIONS: u64 = 100;
 
 impl Tree {
-    /// The id that the program knows a thread or process of its own by. Errors, groups and strangers stay as they are.
+    /// Translates a kernel id to the id that the program sees. Errors, groups and ids outside the tree are unchanged.
     pub(crate) fn id_of(&self, tid: i64) -> i64 {
         if tid <= 0 {
             return tid;
@@ -38,7 +38,7 @@ impl Tree {
         found.map_or(id, |tid| if id < 0 { -tid } else { tid }) as u32 as u64
     }
 
-    /// Puts the kernel's ids into these arguments.
+    /// Replaces the ids in these arguments with the kernel's.
     pub(crate) fn translate(&self, registers: &mut Registers, arguments: &[usize]) {
         for &argument in arguments {
             let id = registers.argument(argument);
@@ -101,7 +101,7 @@ impl Tree {
             self.translate(registers, &[1]);
         }
         if registers.argument(2) == 0 {
-            // Without a place for the answer there is no telling whether a child was found: the kernel waits.
+            // Without a result buffer we can't tell whether a child was found, so let the kernel wait.
             registers.store(self.thread(id).tid)?;
             return Ok(Verdict::ExecuteThen(After::Restore { original }));
         }
@@ -110,12 +110,13 @@ impl Tree {
         Ok(Verdict::ExecuteThen(After::Waitid { original }))
     }
 
-    /// A wait has reported this process: the program may have collected it.
+    /// Forgets the ended processes that have been reaped, as may have happened after a wait.
     pub(crate) fn forget_collected(&mut self) {
         self.ended.retain(|ended| !sys::reap(ended.pidfd.as_fd()));
     }
 
-    /// `waitid` without waiting says "no child" by leaving the id in its answer 0. True if it must wait.
+    /// Completes a non-blocking `waitid`, which reports "no child" by leaving the id in its result 0. Returns true if
+    /// the thread must wait.
     pub(crate) fn finish_waitid(&mut self, id: Id, original: &Saved, result: i64) -> bool {
         const OFFSET_OF_PID: u64 = 16;
         let info = original.argument(2);

@@ -1,7 +1,8 @@
-//! Copies of a program's descriptors, where the supervisor may not take them.
+//! Copies a program's descriptors when the supervisor isn't permitted to take them directly.
 //!
-//! `pidfd_getfd` needs a capability in a container. Without it, the stopped thread makes three calls for the supervisor: it opens a socket, sends
-//! the descriptor through it, and closes it. That costs ten times as much, and the program can't tell.
+//! In a container, `pidfd_getfd` needs a capability. Without it, the stopped thread makes three calls for the
+//! supervisor: it opens a socket, sends the descriptor through it, and closes it. That costs ten times as much. The
+//! program can't tell.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -14,9 +15,10 @@ use super::arch::Registers;
 use super::clock_page::run_to_call_boundary;
 use super::sys::{self, Gone, Status, Tid, Until};
 
-/// Below the stack pointer: what a function may use without moving it, and room for the message.
+/// Space below the stack pointer: the red zone, and room for the message.
 const SCRATCH_BYTES: u64 = 128 + 160;
-/// The sizes of `struct msghdr`, of `struct iovec`, and of a control message with one descriptor, and where that has the descriptor.
+/// The sizes of `struct msghdr`, of `struct iovec`, and of a control message with one descriptor, with and without
+/// padding.
 const HEADER_BYTES: u64 = 56;
 const PART_BYTES: u64 = 16;
 const CONTROL_BYTES: u64 = 24;
@@ -26,7 +28,7 @@ const CONTROL_LENGTH: u64 = 20;
 #[derive(Debug)]
 pub(crate) struct Inbox {
     socket: UnixDatagram,
-    /// Its address, as the kernel has it.
+    /// Its address, in the kernel's format.
     address: Vec<u8>,
 }
 
@@ -42,7 +44,7 @@ impl Inbox {
 
     /// A copy of a descriptor of the process of a stopped thread.
     pub(crate) fn ask(&self, tid: Tid, descriptor: i32) -> io::Result<OwnedFd> {
-        // What an earlier program of this name left behind is not ours.
+        // Discard anything left by an earlier program with this name.
         while sys::receive_descriptor(&self.socket).is_ok() {}
         let sent =
             self.have_sent(tid, descriptor).map_err(|Gone| io::Error::from(io::ErrorKind::BrokenPipe))?;
@@ -53,7 +55,7 @@ impl Inbox {
         }
     }
 
-    /// Returns what `sendmsg` did.
+    /// Makes the thread send the descriptor. Returns the result of `sendmsg`.
     fn have_sent(&self, tid: Tid, descriptor: i32) -> Result<i64, Gone> {
         let blocked = sys::blocked_signals(tid)?;
         sys::block_signals(tid, u64::MAX)?;
@@ -100,7 +102,8 @@ impl Inbox {
         Ok(result)
     }
 
-    /// The arguments of `sendmsg` as they lie in memory from `place` on: the header, one part with one byte, the descriptor, and the address.
+    /// The arguments of `sendmsg` as laid out in memory from `place` on: the header, one part with one byte, the
+    /// descriptor, and the address.
     fn message(&self, place: u64, descriptor: i32) -> Vec<u8> {
         let part = place + HEADER_BYTES;
         let control = part + PART_BYTES;

@@ -1,4 +1,4 @@
-//! What becomes of each trapped call: one table from calls to the functions that decide.
+//! Dispatches each trapped call to the function that decides how to handle it.
 
 use nix::libc;
 
@@ -9,7 +9,7 @@ use super::tree::Tree;
 use crate::outcome::Notice;
 
 impl Tree {
-    /// What is to become of a call that has not been made.
+    /// Decides how to handle a trapped call that has not run yet.
     pub(crate) fn judge(&mut self, id: Id, registers: &mut Registers) -> Result<Verdict, CallError> {
         let mut number = registers.call_number();
         let kept = self.thread_mut(id).kept.take();

@@ -36,10 +36,11 @@ use crate::program::Program;
 /// How much the pipes of standard output and error hold.
 const OUTPUT_PIPE_BYTES: i32 = 256 << 10;
 
-/// Held while a child has copies of this process's descriptors: from fork until exec.
+/// A lock held while a child has copies of this process's descriptors: from fork until exec.
 ///
-/// A pipe of a program ends only when no such copy of it is left. Whoever closes one so that the program sees its end takes the lock as
-/// well; else the program would see it sooner or later, depending on what other threads start. (A child that other code of this process forks has copies too, for the moment until its exec.)
+/// A program sees the end of a pipe only when no such copy is left. So code that closes a pipe to signal its end takes
+/// this lock too. Otherwise the timing would depend on what other threads start. (A child forked by other code in this
+/// process also has copies, until its exec.)
 pub(crate) fn forking() -> MutexGuard<'static, ()> {
     static FORKING: Mutex<()> = Mutex::new(());
     // It guards nothing that a panic could leave half done.
@@ -62,8 +63,8 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
     let (stdin_read, stdin) = pipe()?;
     let (stdout, stdout_write) = pipe()?;
     let (stderr, stderr_write) = pipe()?;
-    // Orphans of the program become children of this process rather than of the machine's first, which may be slow to collect them.
-    // If that fails, they are collected later.
+    // Orphans of the program become children of this process instead of init, which may be slow to reap them. If this
+    // call fails, they are just reaped later.
     let _result = nix::sys::prctl::set_child_subreaper(true);
     for descriptor in [&stdin, &stdout, &stderr] {
         fcntl(descriptor, FcntlArg::F_SETFL(OFlag::O_NONBLOCK)).map_err(io::Error::from)?;
@@ -93,13 +94,13 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
         filter: filter::compile(),
         streams: [stdin_read.as_raw_fd(), stdout_write.as_raw_fd(), stderr_write.as_raw_fd()],
         theirs: theirs.as_raw_fd(),
-        // Beyond this no mask has a bit for it.
+        // A CPU mask has no bit for a higher number.
         cpu: program.cpu.filter(|&cpu| cpu < libc::CPU_SETSIZE as usize),
         hides_counter: program.hides_counter,
     };
     let _guard = forking();
-    // SAFETY: the child calls `become_program` alone, which is async-signal-safe (see there) and never returns, so no lock that another
-    // thread held at the fork is ever taken, and no destructor of this process runs twice.
+    // SAFETY: the child calls only `become_program`, which is async-signal-safe (see there) and never returns, so no
+    // lock that another thread held at the fork is ever taken, and no destructor of this process runs twice.
     let tid = match unsafe { libc::fork() } {
         -1 => return Err(StartError::Io(io::Error::last_os_error())),
         0 => unsafe { become_program(&prepared) },
@@ -119,7 +120,7 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
         Err(error) => {
             sys::kill(tid, libc::SIGKILL);
             while !matches!(sys::wait(tid), Status::Ended { .. } | Status::Unknown) {
-                // A thread that was stopped on its way to its death.
+                // A dying thread may still be in a stop.
                 let _gone = sys::resume(tid, Until::Trap, 0);
             }
             Err(error)
@@ -144,10 +145,10 @@ fn start_attached(tid: Tid, ours: &mut UnixStream, file: &Path) -> Result<(Owned
             Status::Signal(signal) => signal,
             _ => 0,
         };
-        // If it was killed meanwhile, waiting for it says so.
+        // If it was killed meanwhile, the next wait reports that.
         let _gone = sys::resume(tid, Until::Trap, signal);
     }
-    // It ended before it ran anything: the step that failed and the error number lie in the socket.
+    // It ended before it ran anything: the step that failed and the error number are in the socket.
     let mut report = [0; 5];
     let step = match ours.read_exact(&mut report) {
         Ok(()) => report[0],
@@ -168,7 +169,7 @@ const STEP_DIRECTORY: u8 = 1;
 const STEP_FILTER: u8 = 2;
 const STEP_EXEC: u8 = 3;
 
-/// What runs a file that is no program.
+/// The shell that runs a file which the kernel can't execute.
 const SHELL: &std::ffi::CStr = c"/bin/sh";
 
 /// The child's end of the socket, once everything else is closed.
@@ -178,7 +179,7 @@ const SOCKET: RawFd = 3;
 struct Prepared {
     file: CString,
     arguments: Strings,
-    /// Those of the shell that runs the file if the kernel can't.
+    /// The arguments of the shell that runs the file if the kernel can't.
     shell_arguments: Strings,
     environment: Strings,
     directory: Option<CString>,
@@ -206,7 +207,7 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
                 fail(prepared, STEP_SET_UP);
             }
         }
-        // Nothing else that the supervisor has open may be held open here, the other ends of these pipes least of all.
+        // Nothing else that the supervisor has open may be held open here, least of all the other ends of these pipes.
         if libc::dup2(prepared.theirs, SOCKET) < 0
             || libc::syscall(libc::SYS_close_range, SOCKET + 1, u32::MAX, 0) < 0
         {
@@ -217,28 +218,29 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
         if libc::read(SOCKET, (&raw mut byte).cast(), 1) != 1 {
             libc::_exit(127);
         }
-        // From here on the supervisor is attached, and hears of every failure.
+        // From here on the supervisor is attached, and sees every failure.
         if let Some(directory) = &prepared.directory
             && libc::chdir(directory.as_ptr()) < 0
         {
             fail(prepared, STEP_DIRECTORY);
         }
-        // What this process ignores or blocks is no affair of the program's; Rust's runtime ignores SIGPIPE.
+        // The program must not inherit this process's ignored or blocked signals; Rust's runtime ignores SIGPIPE.
         for signal in 1..=64 {
             libc::signal(signal, libc::SIG_DFL);
         }
         let mut no_signals = std::mem::zeroed::<libc::sigset_t>();
         libc::sigemptyset(&raw mut no_signals);
         libc::sigprocmask(libc::SIG_SETMASK, &raw const no_signals, ptr::null_mut());
-        // Addresses must not depend on the kernel's chance. Where this is forbidden, they are changed after the program has been loaded.
+        // Turn off address randomisation. If this is forbidden, the addresses are fixed after the program has been
+        // loaded.
         libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
         if let Some(cpu) = prepared.cpu {
             let mut set = std::mem::zeroed::<libc::cpu_set_t>();
             libc::CPU_SET(cpu, &mut set);
-            // On failure the program is slower, and nothing else.
+            // A failure only makes the program slower.
             libc::sched_setaffinity(0, size_of::<libc::cpu_set_t>(), &raw const set);
         }
-        // From here on the supervisor must answer for the counter.
+        // From here on the supervisor must emulate the time-stamp counter.
         if prepared.hides_counter && arch::trap_counter_reads().is_err() {
             fail(prepared, STEP_SET_UP);
         }
@@ -326,7 +328,7 @@ fn environment(program: &Program) -> Vec<std::ffi::OsString> {
         .collect()
 }
 
-/// The file to run: a path with a slash as it is, from the present directory; a bare name along `PATH`.
+/// The file to run. A path with a slash is relative to the current directory; a bare name is looked up in `PATH`.
 fn find(program: &Program) -> Result<PathBuf, StartError> {
     let path = &program.path;
     if path.as_os_str().as_bytes().contains(&b'/') {

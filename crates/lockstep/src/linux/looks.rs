@@ -1,27 +1,28 @@
 //! Finds threads that spin until the clock moves, which it never would.
 //!
-//! Time stands still while a program computes. A loop such as `while now() < deadline {}` must be given time all the same, and a program
-//! that looks at the clock often, because it logs a lot, should not be. What tells them apart is that a loop looks from the same few places.
+//! Time stands still while a program computes. A loop such as `while now() < deadline {}` must still be given time, but
+//! a program that reads the clock often because it logs a lot should not. The difference is that a loop reads from the
+//! same few places. In this module a "look" is a clock read or a yield.
 
-/// From how many places a loop may look.
+/// The most places from which a loop is assumed to look.
 const PLACES: usize = 4;
 /// How often a thread may look at the clock before it pauses.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Patience {
-    /// After how many looks from so few places in a row it pauses.
+    /// The number of consecutive looks from the same few places before a pause.
     looks: u32,
-    /// The same for a thread that has just paused, and looks from there again. It is odd, so that a loop which looks twice in each round does not
-    /// always pause between two rounds, where it sees no time pass.
+    /// Like `looks`, for a thread that has just paused and looks from the same places again. The number is odd, so that
+    /// a loop which looks twice per round does not always pause between rounds, where it sees no time pass.
     looks_after_pause: u32,
     /// With this many pauses in a row, without a wait in between, the program does nothing but look at the clock.
     notable_pauses: u32,
 }
 pub(crate) const PATIENCE: Patience = Patience { looks: 500, looks_after_pause: 51, notable_pauses: 8 };
-/// With a program that has not read its input yet. Runtimes measure loops at their start (.NET does so ten times): they double them until the clock
-/// has moved, so each further look may take twice as long as the last.
+/// The limits for a program that has not read its input yet. Runtimes calibrate loops at startup (.NET does so ten
+/// times) by doubling them until the clock has moved, so each further look may take twice as long as the last.
 pub(crate) const PATIENCE_AT_START: Patience =
     Patience { looks: 45, looks_after_pause: 11, notable_pauses: 100 };
-/// After how many looks from anywhere: a loop may be larger.
+/// The number of looks from any places before a pause, since a loop may be larger.
 const LOOKS_FROM_ANYWHERE: u32 = 10_000;
 /// The first pause and the longest, in nanoseconds. Each is twice the one before, so that a loop that spins for seconds ends soon.
 const FIRST_PAUSE_NS: u64 = 10_000;
@@ -34,11 +35,11 @@ pub(crate) type Place = (u64, u64);
 #[derive(Debug, Default)]
 pub(crate) struct Looks {
     count: u32,
-    /// The last places that differed, in the order in which they came up.
+    /// The most recent distinct places, oldest first.
     places: [Place; PLACES],
     /// How many looks there have been since the last new place.
     count_of_loop: u32,
-    /// How many pauses it has led to.
+    /// How many pauses this loop has caused.
     pauses: u32,
 }
 
@@ -46,7 +47,7 @@ pub(crate) struct Looks {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Pause {
     pub(crate) length_ns: u64,
-    /// It does nothing but look.
+    /// Whether the thread does nothing but look at the clock.
     pub(crate) is_notable: bool,
 }
 
@@ -69,7 +70,7 @@ impl Looks {
         Some(Pause { length_ns, is_notable: self.pauses >= patience.notable_pauses })
     }
 
-    /// How many looks from anywhere can't lead to a pause.
+    /// How many more looks, from any places, are sure not to cause a pause.
     pub(crate) fn harmless(&self, patience: Patience) -> u32 {
         let left_of_loop = self.limit(patience).saturating_sub(self.count_of_loop);
         left_of_loop.min(LOOKS_FROM_ANYWHERE - self.count)

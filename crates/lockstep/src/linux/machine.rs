@@ -1,4 +1,4 @@
-//! What a program asks about the machine: how many CPUs there are, how much of them it may use, on which one it is, and what else runs there.
+//! A program's queries about the machine: the number of CPUs, its CPU quota, its current CPU, and what else runs there.
 
 use nix::libc;
 
@@ -12,11 +12,11 @@ use super::tree::Tree;
 const CONTROL_GROUPS: &[u8] = b"/sys/fs/cgroup/";
 const CPU_LIMITS: [&[u8]; 5] =
     [b"cpu.max", b"cpu.weight", b"cpu.cfs_quota_us", b"cpu.cfs_period_us", b"cpu.shares"];
-/// The beginning of the directory in which Java programs leave figures about themselves for tools such as `jstat`.
+/// The prefix of the directory in which Java programs publish statistics for tools such as `jstat`.
 const JAVA_FIGURES: &[u8] = b"/tmp/hsperfdata_";
 
 impl Tree {
-    /// The thread is on the first CPU, of the first node of memory. .NET asks in a loop, to see how long that takes.
+    /// Always answers CPU 0 and memory node 0. .NET calls this in a loop, to measure how long it takes.
     pub(crate) fn getcpu(&mut self, id: Id, registers: &Registers) -> Result<Verdict, CallError> {
         if let Some(pause) = self.look(id, registers) {
             return Ok(pause);
@@ -46,10 +46,10 @@ impl Tree {
         Ok(Verdict::Return(needed as i64))
     }
 
-    /// `open`, of which only some calls are seen. A container's limit on CPU time does not concern a program under virtual time, but the
-    /// runtimes of Go, Java, Rust and others have as many threads as it allows. They find no limit. Nor does a Java program find those that run
-    /// beside it, whose files it would look through at its start. Files about the machine's CPUs are replaced by others, with the number that
-    /// every program sees.
+    /// Handles the trapped calls of `open`. Hides a container's CPU limit, which is irrelevant under virtual time,
+    /// because the runtimes of Go, Java, Rust and others would size their thread pools by it. Hides the files of other
+    /// Java programs, which a Java program would scan at startup. Replaces files about the machine's CPUs with ones
+    /// that show the configured number.
     pub(crate) fn open(
         &mut self,
         id: Id,
@@ -60,7 +60,7 @@ impl Tree {
             return Ok(self.open_written_through());
         }
         let tid = self.thread(id).tid;
-        // A bad address is the kernel's to refuse.
+        // Let the kernel reject a bad address.
         let path = read_path(tid, registers.argument(argument)).unwrap_or_default();
         if is_cpu_limit(&path) || path.starts_with(JAVA_FIGURES) {
             return Err(CallError::Errno(libc::ENOENT));

@@ -1,4 +1,4 @@
-//! Values in the memory of a traced program, as its system calls lay them out on 64-bit Linux, and what lies where.
+//! Reads and writes values in a traced program's memory, in the layouts of 64-bit Linux, and lists its mappings.
 
 use std::fs;
 
@@ -45,7 +45,7 @@ pub(crate) fn read_u64(tid: Tid, address: u64) -> Result<u64, Fault> {
     read_bytes(tid, address).map(u64::from_ne_bytes)
 }
 
-/// A path, without the zero byte at its end. What is longer than any path is cut off.
+/// A path, without the zero byte at its end. Reading stops at `PATH_MAX`.
 pub(crate) fn read_path(tid: Tid, address: u64) -> Result<Vec<u8>, Fault> {
     const PAGE: u64 = 4096;
     let mut path = Vec::new();
@@ -70,7 +70,8 @@ pub(crate) fn read_words<const N: usize>(tid: Tid, address: u64) -> Result<[u64;
     Ok(words.map(u64::from_ne_bytes))
 }
 
-/// Puts what a call is to read below the stack of its thread, and returns where. A call's own arguments may be where the program can't write.
+/// Writes data for a call below the thread's stack, and returns the address. The call's own arguments may be in
+/// read-only memory.
 pub(crate) fn write_below_stack(tid: Tid, registers: &Registers, bytes: &[u8]) -> Result<u64, Fault> {
     let address = (registers.stack() - RED_ZONE_BYTES - bytes.len() as u64) & !15;
     sys::write_memory(tid, address, bytes)?;
@@ -107,7 +108,7 @@ pub(crate) fn write_timeval(tid: Tid, address: u64, ns: u64) -> Result<(), Fault
 
 fn to_ns(seconds: u64, fraction: u64, ns_per_fraction: u64) -> Result<u64, CallError> {
     let is_valid = (seconds as i64) >= 0 && fraction < NS_PER_S / ns_per_fraction;
-    // What is longer than 584 years lasts for ever.
+    // Saturates: anything longer than 584 years lasts forever.
     let ns = seconds.saturating_mul(NS_PER_S).saturating_add(fraction.saturating_mul(ns_per_fraction));
     if is_valid { Ok(ns) } else { Err(CallError::Errno(libc::EINVAL)) }
 }

@@ -1,4 +1,4 @@
-//! Signals: who of the parked threads is interrupted by one, and the calls that wait for one.
+//! Signals: which parked thread a signal interrupts, and the calls that wait for one.
 
 use std::fs;
 
@@ -87,12 +87,12 @@ impl Tree {
         }
     }
 
-    /// Whether a process is on its way to its end, although none of its threads has the turn.
+    /// Whether a process is dying, although none of its threads has the turn.
     fn is_killed(&mut self, process: Id) -> bool {
         let tid = self.processes[&process].tid;
         let is_in_kernel =
             self.threads.get(&process).is_some_and(|first| matches!(first.state, State::InKernel));
-        // It may get from one sign of its end to the next between two looks, so the first sign is looked for twice.
+        // It may move from one stage of dying to the next between two checks, so check for the first stage twice.
         for _ in 0..2 {
             match sys::try_wait(tid) {
                 Some(Status::Ended { .. } | Status::Unknown) => return true,
@@ -139,7 +139,7 @@ pub(crate) struct Signals {
 }
 
 impl Signals {
-    /// The signals that a thread would be given, if it did not block them.
+    /// The signals pending for a thread, blocked or not.
     pub(crate) fn pending(&self) -> u64 {
         self.thread | self.process
     }

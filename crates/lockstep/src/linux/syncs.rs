@@ -1,5 +1,5 @@
-//! Calls that make files durable. No program under virtual time needs to wait for a real disk, so they are answered here, and what they would
-//! have made durable is remembered.
+//! Calls that make files durable. A program under virtual time need not wait for a real disk, so the supervisor answers
+//! these calls and records what they would have made durable.
 
 use std::fs::{self, File};
 use std::io;
@@ -28,7 +28,7 @@ impl Tree {
         Ok(Verdict::Return(0))
     }
 
-    /// `sync`, and `syncfs`, whose argument is passed over.
+    /// `sync`, and `syncfs`, whose argument is ignored.
     pub(crate) fn sync_all(&mut self) -> Result<Verdict, CallError> {
         self.on_disk(Disk::sync_all);
         Ok(Verdict::Return(0))
@@ -61,7 +61,7 @@ impl Tree {
         }
     }
 
-    /// Kills the program, and leaves of its files what a disk would hold.
+    /// Kills the program, and keeps only the durable state of its files.
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         self.kill();
         let mut chance = Chance::new(self.program.seed, Stream::Disk);
@@ -71,7 +71,7 @@ impl Tree {
         }
     }
 
-    /// Once the disk can't be followed, nothing is known of it, and the program's files stay as they are.
+    /// Updates the disk model. After an error the model is dropped, and the program's files stay as they are.
     fn on_disk(&mut self, act: impl FnOnce(&mut Disk) -> io::Result<()>) {
         if let Some(disk) = &mut self.disk
             && let Err(error) = act(disk)
@@ -82,7 +82,7 @@ impl Tree {
     }
 }
 
-/// The file that a line of `/proc/PID/maps` is about, where it is mapped in this range.
+/// The file named in a line of `/proc/PID/maps`, if it is mapped in this range.
 fn mapped_file(line: &str, from: u64, to: u64) -> Option<&str> {
     let (range, rest) = line.split_once(' ')?;
     let (start, end) = range.split_once('-')?;

@@ -30,7 +30,7 @@ pub(crate) type Tid = libc::pid_t;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Gone;
 
-/// What `waitpid` said about a thread.
+/// The status that `waitpid` reported for a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Status {
     /// It ended; the raw status is that of `waitpid`.
@@ -53,7 +53,7 @@ pub(crate) enum Status {
     Unknown,
 }
 
-/// How far a stopped thread may go.
+/// How far a resumed thread may run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Until {
     /// Until the next trapped call, signal or event.
@@ -112,7 +112,7 @@ pub(crate) fn set_registers(tid: Tid, registers: &libc::user_regs_struct) -> Res
     if result < 0 { Err(Gone) } else { Ok(()) }
 }
 
-/// What the present stop says beside its kind: the id of a new thread, or the former id of one that executed a program.
+/// The extra value of the current stop: the id of a new thread, or the former id of one that executed a program.
 pub(crate) fn event_message(tid: Tid) -> Result<Tid, Gone> {
     let mut message: libc::c_ulong = 0;
     // SAFETY: the kernel writes one unsigned long to the pointer, which has room for it.
@@ -147,7 +147,7 @@ pub(crate) fn blocked_signals(tid: Tid) -> Result<u64, Gone> {
     if result < 0 { Err(Gone) } else { Ok(set) }
 }
 
-/// Has a stopped thread block these signals and no others.
+/// Sets the signal mask of a stopped thread.
 pub(crate) fn block_signals(tid: Tid, set: u64) -> Result<(), Gone> {
     // SAFETY: the kernel reads a set of the given size from the pointer, which is a valid reference.
     let result =
@@ -161,8 +161,8 @@ pub(crate) fn receive_descriptor(socket: &UnixDatagram) -> io::Result<OwnedFd> {
     let mut part = libc::iovec { iov_base: (&raw mut byte).cast(), iov_len: 1 };
     // A header of two words, and the descriptor.
     let mut control = [0_u64; 3];
-    // SAFETY: every field of msghdr is a number or a pointer, for which zero is a value. The kernel writes to the places that are set below, which
-    // live until the end, and no more than fits. A descriptor that has been received belongs to nobody else.
+    // SAFETY: every field of msghdr is a number or a pointer, for which zero is valid. The kernel writes only to the
+    // buffers set below, which outlive the call, and no more than fits. A received descriptor has no other owner.
     unsafe {
         let mut message = MaybeUninit::<libc::msghdr>::zeroed().assume_init();
         (message.msg_iov, message.msg_iovlen) = (&raw mut part, 1);
@@ -179,7 +179,7 @@ pub(crate) fn receive_descriptor(socket: &UnixDatagram) -> io::Result<OwnedFd> {
     }
 }
 
-/// Who sent the signal that a thread is stopped for.
+/// Information about the signal that a thread is stopped for, such as its sender.
 #[derive(Clone, Copy)]
 pub(crate) struct SignalInfo(libc::siginfo_t);
 
@@ -194,7 +194,7 @@ impl SignalInfo {
         if result < 0 { Err(Gone) } else { Ok(SignalInfo(unsafe { info.assume_init() })) }
     }
 
-    /// The process that sent it; `None` where it comes from the kernel or from a timer.
+    /// The process that sent it; `None` if it comes from the kernel or from a timer.
     pub(crate) fn sender(&self) -> Option<Tid> {
         let is_from_child = self.0.si_signo == libc::SIGCHLD && self.0.si_code > 0;
         let is_from_process = matches!(self.0.si_code, libc::SI_USER | libc::SI_TKILL | libc::SI_QUEUE);
@@ -234,7 +234,8 @@ impl SignalInfo {
     pub(crate) fn send(&self, process: Tid, thread: Option<Tid>) {
         let signal = self.0.si_signo;
         let info = ptr::from_ref(&self.0);
-        // SAFETY: both calls read one siginfo_t from the pointer, which is a valid reference. That the receiver may be gone is no error.
+        // SAFETY: both calls read one siginfo_t from the pointer, which is a valid reference. It is not an error if the
+        // receiver is gone.
         unsafe {
             match thread {
                 Some(thread) => libc::syscall(libc::SYS_rt_tgsigqueueinfo, process, thread, signal, info),
@@ -294,7 +295,7 @@ fn decode(raw_status: i32) -> Status {
     }
 }
 
-/// Reads memory of another process. All of it, or nothing counts.
+/// Reads memory of another process. A partial read is an error.
 pub(crate) fn read_memory(tid: Tid, address: u64, into: &mut [u8]) -> Result<(), Fault> {
     let length = into.len();
     let remote = [RemoteIoVec { base: address as usize, len: length }];
@@ -304,7 +305,7 @@ pub(crate) fn read_memory(tid: Tid, address: u64, into: &mut [u8]) -> Result<(),
     }
 }
 
-/// Writes memory of another process. What lies in memory that the process itself may not write stays as it is.
+/// Writes memory of another process. Memory that the process itself may not write is left unchanged.
 pub(crate) fn write_memory(tid: Tid, address: u64, from: &[u8]) -> Result<(), Fault> {
     let remote = [RemoteIoVec { base: address as usize, len: from.len() }];
     match process_vm_writev(Pid::from_raw(tid), &[IoSlice::new(from)], &remote) {
@@ -317,7 +318,7 @@ pub(crate) fn write_memory(tid: Tid, address: u64, from: &[u8]) -> Result<(), Fa
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Fault;
 
-/// A descriptor for a process, which stays its own when the id is used again.
+/// A descriptor for a process, which keeps referring to it even if its id is reused.
 pub(crate) fn open_pidfd(process: Tid) -> io::Result<OwnedFd> {
     // SAFETY: pidfd_open takes two numbers and returns a new descriptor or -1.
     let descriptor = unsafe { libc::syscall(libc::SYS_pidfd_open, process, 0) };
@@ -341,7 +342,7 @@ pub(crate) fn duplicate_from(pidfd: BorrowedFd<'_>, descriptor: i32) -> io::Resu
 
 /// Reaps a process that has ended, if this process is its parent. Returns whether it is gone.
 pub(crate) fn reap(pidfd: BorrowedFd<'_>) -> bool {
-    // SAFETY: waitid may be given no place for its answer, and then takes numbers alone; the same holds for pidfd_send_signal.
+    // SAFETY: waitid accepts a null result pointer, and then takes only numbers; the same holds for pidfd_send_signal.
     unsafe {
         let options = libc::WEXITED | libc::WNOHANG | libc::__WALL;
         libc::waitid(libc::P_PIDFD, pidfd.as_raw_fd() as libc::id_t, ptr::null_mut(), options);
@@ -358,7 +359,7 @@ pub(crate) fn is_same_file(ours: BorrowedFd<'_>, process: Tid, theirs: i32) -> b
     let result =
         unsafe { libc::syscall(libc::SYS_kcmp, own_pid, process, KCMP_FILE, ours.as_raw_fd(), theirs) };
     if result < 0 && io::Error::last_os_error().raw_os_error() == Some(libc::EPERM) {
-        // In a container without the capability, a file of the same kind has to do.
+        // In a container without the capability, settle for a file of the same kind.
         let name = |path: String| std::fs::read_link(path).ok();
         let own_name = name(format!("/proc/self/fd/{}", ours.as_raw_fd()));
         return own_name.is_some() && own_name == name(format!("/proc/{process}/fd/{theirs}"));
@@ -366,7 +367,7 @@ pub(crate) fn is_same_file(ours: BorrowedFd<'_>, process: Tid, theirs: i32) -> b
     result == 0
 }
 
-/// How long a socket waits for something to receive; `None` if it waits for ever.
+/// A socket's receive timeout; `None` if it waits forever.
 pub(crate) fn receive_timeout_ns(socket: &OwnedFd) -> Option<u64> {
     let mut timeout = libc::timeval { tv_sec: 0, tv_usec: 0 };
     let mut length = size_of::<libc::timeval>() as libc::socklen_t;
@@ -379,7 +380,7 @@ pub(crate) fn receive_timeout_ns(socket: &OwnedFd) -> Option<u64> {
     (ns > 0).then_some(ns)
 }
 
-/// Has a TCP socket send what is written at once. By default it may wait for an answer to what it sent before, and that in real time.
+/// Makes a TCP socket send data at once. By default it may wait, in real time, for earlier data to be acknowledged.
 pub(crate) fn send_at_once(socket: &OwnedFd) {
     let yes: libc::c_int = 1;
     // SAFETY: the kernel reads one int from the pointer. A socket of another kind refuses, and needs nothing.
@@ -389,7 +390,7 @@ pub(crate) fn send_at_once(socket: &OwnedFd) {
     }
 }
 
-/// How much lies in a pipe, seen from either end.
+/// The number of unread bytes in a pipe, from either end.
 pub(crate) fn unread_bytes(pipe: &OwnedFd) -> usize {
     let mut count: libc::c_int = 0;
     // SAFETY: the kernel writes one int to the pointer, which has room for it. On failure it stays 0.
@@ -399,7 +400,7 @@ pub(crate) fn unread_bytes(pipe: &OwnedFd) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-/// Sends a signal to a process. That it is gone already is no error.
+/// Sends a signal to a process. It is not an error if the process is gone.
 pub(crate) fn kill(process: Tid, signal: i32) {
     // SAFETY: kill takes two numbers.
     unsafe {
@@ -407,7 +408,7 @@ pub(crate) fn kill(process: Tid, signal: i32) {
     }
 }
 
-/// Sends a signal to a thread of a process. That it is gone already is no error.
+/// Sends a signal to a thread of a process. It is not an error if the thread is gone.
 pub(crate) fn kill_thread(process: Tid, thread: Tid, signal: i32) {
     // SAFETY: tgkill takes three numbers.
     unsafe {

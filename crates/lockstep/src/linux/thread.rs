@@ -15,11 +15,11 @@ pub(crate) struct Thread {
     pub(crate) tid: Tid,
     pub(crate) process: Id,
     pub(crate) state: State,
-    /// Those with which it stopped before the call that it waits in.
+    /// Its registers at the stop before the call that it waits in.
     pub(crate) registers: Option<Registers>,
-    /// Where the kernel writes 0 and wakes one waiter when the thread ends; 0 is nowhere.
+    /// Where the kernel writes 0 and wakes one waiter when the thread ends; 0 if unset.
     pub(crate) clear_tid: u64,
-    /// What is to be done when the call that it is in returns.
+    /// What to do when its current call returns.
     pub(crate) after: Option<After>,
     /// When the wait that it has just left would have ended, in case the same wait begins again.
     pub(crate) kept: Option<KeptDeadline>,
@@ -30,7 +30,7 @@ pub(crate) struct Thread {
     pub(crate) id_questions: u64,
     /// When it last waited with a deadline that had passed.
     pub(crate) expired_at_ns: Option<u64>,
-    /// It has called `exit`, which ends it alone; otherwise its end is that of its process.
+    /// Whether it has called `exit`, which ends only this thread. Otherwise it ends with its process.
     pub(crate) is_exiting: bool,
 }
 
@@ -86,7 +86,7 @@ pub(crate) enum State {
     Running,
     /// Stopped inside a call that waits for something.
     Parked(Park),
-    /// Blocked in the kernel, in a call that the supervisor does not see through.
+    /// Blocked in the kernel, in a call that the supervisor does not intercept.
     InKernel,
     /// A first thread that ended before the others of its process: the kernel keeps it until they have.
     Ended,
@@ -103,9 +103,9 @@ pub(crate) enum Resume {
     CallMade,
     /// The call returns this, without being made.
     Return(i64),
-    /// The wait of its call for files is over, since time is up.
+    /// Its wait for files has timed out.
     TimedOut,
-    /// The call is looked at afresh; it has not been made.
+    /// The call, which has not been made, is judged again.
     Again,
     /// The call has been made and is made again.
     Repeat,
@@ -122,24 +122,24 @@ pub(crate) struct Park {
     pub(crate) wait: Wait,
     /// When the wait ends by itself, in virtual nanoseconds.
     pub(crate) deadline_ns: Option<u64>,
-    /// The signals that are blocked during the wait, where the call says so.
+    /// The signals that are blocked during the wait, if the call specifies them.
     pub(crate) mask: Option<u64>,
-    /// Counts parks: those who wait for the same thing are woken in the order in which they came.
+    /// A sequence number, so that threads waiting for the same thing are woken in order of arrival.
     pub(crate) sequence: u64,
-    /// When the wait was last found to be in vain, in turns of the program.
+    /// The program's turn count when the wait was last checked and found not to be over.
     pub(crate) checked_at_turn: u64,
 }
 
 /// What a parked thread waits for, beside its deadline.
 #[derive(Debug)]
 pub(crate) enum Wait {
-    /// Nothing.
+    /// Only the deadline.
     Sleep,
-    /// Nothing: it looked at the clock too often.
+    /// Only the deadline; the thread read the clock too often.
     Pause,
-    /// A wake-up on this word by a mask that has a bit in common.
+    /// A wake-up on this word, with a mask that shares a bit with this one.
     Futex { key: FutexKey, mask: u32 },
-    /// One of these files to have news.
+    /// One of these files to become ready.
     Files(Vec<Awaited>),
     /// A child to end. The call has been made and found none.
     Child,
@@ -147,29 +147,30 @@ pub(crate) enum Wait {
     Signal { set: u64 },
     /// This process, which shares the memory, to execute a program or end.
     Vfork(Id),
-    /// What the kernel refused its call for to change. The call has been made without waiting.
+    /// A change that may let its call succeed. The call was made without blocking, and refused.
     Refusal,
 }
 
 /// A file that a thread waits for.
 #[derive(Debug)]
 pub(crate) enum Awaited {
-    /// A descriptor to have one of these events. A copy is made for each question: while there is one, the file is open.
+    /// A descriptor to have one of these events. It is copied for each poll, since a kept copy would hold the file
+    /// open.
     Descriptor(i32, i16),
-    /// An `epoll` to have an event. A copy of it keeps none of the files open that it watches.
+    /// An `epoll` to have an event. Keeping a copy doesn't hold the watched files open.
     Epoll(OwnedFd),
-    /// The program's own input, which comes from the supervisor alone.
+    /// The program's own input, which comes only from the supervisor.
     Input,
 }
 
-/// A word that threads wait on: by its address, or by the file where processes map it at different ones.
+/// Identifies a futex word: by address, or by file if processes may map it at different addresses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FutexKey {
     Private { memory: u32, address: u64 },
     Shared { device: u64, inode: u64, offset: u64 },
 }
 
-/// The end of a wait that was left because a signal came or a file had news, and may turn out not to be over.
+/// The deadline of a wait that was left for a signal or a ready file, and may have to continue.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct KeptDeadline {
     pub(crate) number: i64,
@@ -183,40 +184,41 @@ pub(crate) struct Tick {
     pub(crate) length_ns: u64,
     /// How many turns the threads of the program had had by then.
     pub(crate) turns: u64,
-    /// In how many ticks before this one no other thread had a turn.
+    /// The number of preceding ticks in which no other thread had a turn.
     pub(crate) idle: u32,
-    /// After how many ticks in a row the monitor had nothing to do for another thread.
+    /// The number of consecutive ticks in which the monitor did nothing for another thread.
     pub(crate) vain: u32,
 }
 
-/// What is to be done when a call returns to the program.
+/// What to do when a call returns to the program.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum After {
-    /// The arguments are to be as they were; they were changed for the kernel.
+    /// Restore the arguments, which were changed for the kernel.
     Restore { original: Saved },
-    /// The same, and the result is the id of a thread or process.
+    /// Restore the arguments, and translate the result, which is a thread or process id.
     RestoreAndTranslate { original: Saved },
-    /// The same, for `wait4`.
+    /// Restore the arguments, and finish a `wait4`.
     Wait4 { original: Saved },
-    /// The same, for `waitid`.
+    /// Restore the arguments, and finish a `waitid`.
     Waitid { original: Saved },
-    /// The same, for a call that was to return at once. If it would have waited, the thread does.
+    /// Restore the arguments of a call that was made non-blocking. If it would have blocked, park the thread.
     Tried { original: Saved, deadline_ns: Option<u64> },
-    /// The same, and parked threads may have signals now; the flag says that some may have been killed.
+    /// Restore the arguments, and check parked threads for signals. `is_kill` means that some may have been killed.
     SignalSent { original: Saved, is_kill: bool },
     /// The result is the id of the new thread.
     Cloned { child: Id },
-    /// The resource usage at this address is to say nothing about the machine.
+    /// Remove machine-dependent figures from the resource usage at this address.
     Usage { address: u64 },
     /// A write that was cut short. The result is the number of bytes of all its parts.
     Written(Written),
-    /// The same, and the result is a timer descriptor.
+    /// Restore the arguments. The result is a timer descriptor.
     TimerDescriptor { original: Saved },
     /// The result is a descriptor of a network socket.
     OpenedNetworkSocket,
-    /// The result is a descriptor of a file of which each write is to be durable.
+    /// The result is the descriptor of a file whose writes are all durable.
     OpenedWrittenThrough,
-    /// The call is about to be made once more. It may be one that waits in the kernel, and one that has written something before.
+    /// The call is about to be repeated. It may be one that blocks in the kernel, and it may already have written
+    /// something.
     MakeAgain { is_waiting: bool, written: Option<Written> },
 }
 
@@ -250,7 +252,7 @@ impl Saved {
     }
 }
 
-/// What becomes of a trapped call.
+/// How to handle a trapped call.
 #[derive(Debug)]
 pub(crate) enum Verdict {
     /// The kernel makes it.
@@ -277,7 +279,7 @@ impl Verdict {
     }
 }
 
-/// Why a call cannot be looked at.
+/// Why a call cannot be judged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CallError {
     /// The thread died.

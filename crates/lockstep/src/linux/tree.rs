@@ -1,7 +1,7 @@
 //! A program with all its threads and child processes: the state, and the loop that gives the threads their turns.
 //!
-//! At any time every thread is stopped except one, or except those that the kernel itself keeps waiting. The program is quiet when no
-//! thread is ready; then, and only then, time may move.
+//! At any time all threads are stopped, except the running one and those blocked in the kernel. The program is quiet
+//! (idle) when no thread is ready. Only then may time advance.
 
 mod budget;
 mod streams;
@@ -33,7 +33,8 @@ use crate::error::{StartError, StepError};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
-/// No kernel gives out ids this high (the limit is 2^22), so an id that the program sees cannot be mistaken for a stranger's.
+/// No kernel gives out ids this high (the limit is 2^22), so an id that the program sees cannot be mistaken for that of
+/// another process.
 const FIRST_ID: Id = 5_000_000;
 /// The id that the first process sees as its parent.
 pub(crate) const PARENT_ID: Id = FIRST_ID - 1;
@@ -51,17 +52,17 @@ pub(crate) struct Tree {
     pub(crate) next_id: Id,
     pub(crate) next_memory: u32,
     pub(crate) next_park: u64,
-    /// Counts turns, and whatever else may change what a file has to offer.
+    /// Counts turns, and other events that may change whether a file is ready.
     pub(crate) turn: u64,
     pub(crate) schedule: Chance,
     pub(crate) chance: Chance,
     pub(crate) timers: Timers,
-    /// `None` where programs make system calls to read their clocks.
+    /// `None` if programs make system calls to read their clocks.
     pub(crate) clock_page: Option<ClockPage>,
-    /// What a loss of power would leave, if the caller wants to know.
+    /// The durable state of its files, if the caller asked to track it.
     pub(crate) disk: Option<Disk>,
     pub(crate) cpu_files: CpuFiles,
-    /// `None` where the program's descriptors may be copied.
+    /// `None` if the program's descriptors may be copied directly.
     pub(crate) inbox: Option<Inbox>,
     /// A parked thread may have a signal waiting for it.
     pub(crate) has_new_signals: bool,
@@ -69,7 +70,7 @@ pub(crate) struct Tree {
     pub(crate) has_woken: bool,
     /// It has made a file from which signals are read.
     pub(crate) reads_signals: bool,
-    /// How long sockets wait for something to receive, by their inodes, where the kernel would round it.
+    /// The receive timeouts of sockets, by inode, for those that the kernel would round.
     pub(crate) receive_timeouts: BTreeMap<u64, u64>,
     pub(crate) streams: Streams,
     /// Whether a process has begun to read standard input.
@@ -160,12 +161,12 @@ impl Tree {
         self.streams.close_input();
     }
 
-    /// Whether no process of the program can print any more.
+    /// Whether all processes of the program have closed stdout.
     pub(crate) fn is_stdout_closed(&self) -> bool {
         self.streams.is_stdout_closed()
     }
 
-    /// Whether no process of the program can read any more.
+    /// Whether all processes of the program have closed stdin.
     pub(crate) fn is_stdin_closed(&self) -> bool {
         !self.threads.values().any(Thread::awaits_input) && self.streams.is_stdin_closed()
     }
@@ -181,7 +182,7 @@ impl Tree {
             return None;
         }
         if !self.ready.is_empty() {
-            // It was started, or resumed, or a step was not brought to its end.
+            // It was started, or resumed, or a step did not finish.
             return Some(self.now_ns);
         }
         let parked = self.threads.values().filter_map(|thread| match &thread.state {
@@ -193,7 +194,7 @@ impl Tree {
 
     fn run_until_quiet(&mut self) -> Result<(), StepError> {
         if !self.wakes_only() {
-            // Something outside of the program may have news.
+            // Something outside the program may have made a file ready.
             self.turn += 1;
         }
         while self.exit.is_none() {
@@ -217,7 +218,8 @@ impl Tree {
         Ok(())
     }
 
-    /// Whether this step is only for threads that wait for nothing outside of the program. Files are then polled after the turns of these threads.
+    /// Whether this step only wakes threads that wait for nothing outside the program. If so, files are polled only
+    /// after their turns.
     fn wakes_only(&self) -> bool {
         let due = self.threads.values().filter_map(|thread| match &thread.state {
             State::Parked(park) if park.deadline_ns.is_some_and(|deadline_ns| deadline_ns <= self.now_ns) => {
@@ -270,7 +272,7 @@ impl Tree {
         if self.has_new_signals {
             return;
         }
-        // A signal that came while the thread ran and was blocked by it until this call.
+        // The call's mask may unblock a signal that arrived while the thread ran.
         if mask.is_some() {
             self.has_new_signals = true;
         }
@@ -313,7 +315,7 @@ impl Tree {
         !due.is_empty() || has_fired
     }
 
-    /// A thread in words: its name, which programs set or inherit, and its id.
+    /// Describes a thread by its name, which programs set or inherit, and its id.
     pub(crate) fn describe(&self, id: Id) -> String {
         let (process, tid) = self.tids(id);
         let name = std::fs::read(format!("/proc/{process}/task/{tid}/comm")).unwrap_or_default();
@@ -327,7 +329,7 @@ impl Tree {
         }
     }
 
-    /// Whether a thread that the kernel kept waiting has come back. Waits while one may be about to.
+    /// Whether a thread that was blocked in the kernel has returned. Waits while one may be about to.
     fn look_in_kernel(&mut self) -> Result<bool, StepError> {
         let in_kernel = self.threads.iter().filter(|(_, thread)| matches!(thread.state, State::InKernel));
         let in_kernel = in_kernel.map(|(&id, _)| id).collect::<Vec<_>>();
@@ -344,7 +346,7 @@ impl Tree {
                 }
                 let (process, tid) = self.tids(id);
                 match sys::try_wait(tid) {
-                    // The call that it makes again is one that stops it. It has been looked at before.
+                    // The repeated call is trapped again, but it has already been judged.
                     Some(Status::Trap) => {
                         is_busy = true;
                         let _gone = sys::resume(tid, Until::CallBoundary, 0);

@@ -13,7 +13,8 @@ use super::watchdog;
 use crate::error::StepError;
 use crate::outcome::Notice;
 
-/// The kernel's internal results of a call that a signal kept: ERESTARTSYS, ERESTARTNOINTR, ERESTARTNOHAND, ERESTART_RESTARTBLOCK.
+/// The kernel's internal results of a call that a signal interrupted: ERESTARTSYS, ERESTARTNOINTR, ERESTARTNOHAND,
+/// ERESTART_RESTARTBLOCK.
 const RESTART_SYS: i64 = -512;
 const RESTART_NO_HANDLER: i64 = -514;
 const RESTART_RESULTS: [i64; 4] = [RESTART_SYS, -513, RESTART_NO_HANDLER, -516];
@@ -23,7 +24,7 @@ const TRAPS_PER_BUDGET_CHECK: u64 = 256;
 /// Whether the thread that had the turn still has it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Flow {
-    /// It runs; in the case of exec under the id of its process.
+    /// It is running; after an exec, under the id of its process.
     Runs(Id),
     Stopped,
 }
@@ -48,7 +49,7 @@ impl Tree {
         self.grant_looks(id);
         let mut flow = match self.begin_turn(id, resume, registers) {
             Ok(flow) => flow,
-            // It was killed; waiting for it says how it ended.
+            // It was killed; the next wait reports how it ended.
             Err(Gone) => Flow::Runs(id),
         };
         while let Flow::Runs(id) = flow {
@@ -137,7 +138,8 @@ impl Tree {
         Ok(flow.unwrap_or(Flow::Runs(id)))
     }
 
-    /// Checks the budget of a thread that may make calls for ever. If it is over, the thread stays in its trap, to be judged again when it resumes.
+    /// Checks the budget of a thread that may be making calls forever. If the budget is used up, the thread stays in
+    /// its trap, to be judged again when it resumes.
     fn check_budget_in_trap(&mut self, id: Id) -> Result<(), StepError> {
         let result = self.check_budget(Some((id, "making system calls")));
         if result.is_err() {
@@ -146,7 +148,7 @@ impl Tree {
         result
     }
 
-    /// Decides about a call that has not been made, and resumes the thread or not.
+    /// Judges a call that has not been made, and resumes the thread if the verdict allows.
     fn decide(&mut self, id: Id, registers: &mut Registers) -> Result<Flow, Gone> {
         let tid = self.thread(id).tid;
         let verdict = match self.judge(id, registers) {
@@ -204,7 +206,7 @@ impl Tree {
         if let After::Written(_) = after
             && is_cut_short(&registers)
         {
-            // The signal that did it is reported next.
+            // The signal that interrupted it is reported next.
             self.thread_mut(id).after = Some(after);
             sys::resume(tid, Until::Trap, 0)?;
             return Ok(Flow::Runs(id));
@@ -219,7 +221,8 @@ impl Tree {
         Ok(Flow::Runs(id))
     }
 
-    /// What is left to do when a call returns. A call that was made without waiting may have to wait, with a deadline or without.
+    /// Finishes a call that has returned. If a non-blocking call must now wait, returns the wait and its optional
+    /// deadline.
     fn finish_call(
         &mut self,
         id: Id,
@@ -262,7 +265,7 @@ impl Tree {
             }
             After::Written(Written { original, count }) => {
                 original.restore(registers);
-                // An error after part of it was written is not an error yet.
+                // After a partial write, return the count instead of the error.
                 registers.set_result(count as i64 + result.max(0));
             }
             After::TimerDescriptor { original } => {
@@ -298,7 +301,7 @@ impl Tree {
             libc::SIGSEGV => self.on_fault(id),
             _ => self.deliver(id, signal),
         };
-        // If it was killed meanwhile, waiting for it says so.
+        // If it was killed meanwhile, the next wait reports that.
         let (Ok(()) | Err(Gone)) = flow;
         Ok(Flow::Runs(id))
     }
@@ -327,7 +330,7 @@ impl Tree {
         sys::resume(tid, Until::Trap, signal)
     }
 
-    /// Writes how much is left of a sleep that this signal interrupts. The kernel has written it by its own clock.
+    /// Writes how much is left of a sleep that this signal interrupts. The kernel's value is based on the real clock.
     fn leave_remaining_sleep(&mut self, id: Id) -> Result<(), Gone> {
         let thread = self.thread(id);
         let Some(KeptDeadline { number, deadline_ns: Some(deadline_ns) }) = thread.kept else {
@@ -348,7 +351,7 @@ impl Tree {
         Ok(())
     }
 
-    /// A fault of the program's own, or its reading of the time-stamp counter, which the supervisor answers.
+    /// Handles SIGSEGV: either a real fault, or a read of the time-stamp counter, which the supervisor emulates.
     fn on_fault(&mut self, id: Id) -> Result<(), Gone> {
         let tid = self.thread(id).tid;
         let counter = self.monotonic_ns();
@@ -436,7 +439,7 @@ impl Tree {
             Status::Signal(libc::SIGSTOP) if self.is_nudge(id) => self.make_ready(id, Resume::FinishCall),
             Status::Signal(signal) => self.make_ready(id, Resume::Deliver(signal)),
             Status::CallBoundary => self.make_ready(id, Resume::CallMade),
-            // It says so again when it has ended.
+            // It is reported again when it has ended.
             Status::Ending => {
                 let _gone = self.on_ending(id);
             }

@@ -1,7 +1,9 @@
-//! The one place that measures real time and CPU time: it notices a thread that computes for ever, or that waits where the supervisor cannot see it.
+//! The only place that measures real time and CPU time. It notices a thread that computes forever, or that blocks where
+//! the supervisor cannot see it.
 //!
-//! `waitpid` has no time-out, and only the thread that attached may stop a tracee by `ptrace`. But anybody may send it SIGSTOP, which
-//! ends a wait in the kernel and reaches the supervisor as a stop, and which the supervisor then swallows. That is a nudge.
+//! `waitpid` has no timeout, and only the thread that attached may stop a tracee through `ptrace`. But any thread may
+//! send it SIGSTOP. That ends a wait in the kernel and reaches the supervisor as a stop, and the supervisor swallows
+//! the signal. This is called a nudge.
 #![expect(
     clippy::disallowed_methods,
     reason = "a budget of real time is measured in real time, and decides nothing but an error"
@@ -20,9 +22,9 @@ use nix::unistd::Pid;
 
 use super::sys::{self, Tid};
 
-/// How often a running thread is looked at. Most turns are over long before.
+/// How often a running thread is checked. Most turns are over long before.
 const TICK: Duration = Duration::from_millis(10);
-/// After how many looks without a thread to watch the watchdog sleeps until there is one.
+/// The number of checks without a thread to watch, after which the watchdog sleeps until there is one.
 const IDLE_TICKS: u32 = 50;
 
 /// Real time since it was made.
@@ -39,7 +41,7 @@ impl Stopwatch {
     }
 }
 
-/// How long a process has computed, with all its threads; nothing once it is gone.
+/// The CPU time of a process with all its threads; zero once it is gone.
 pub(crate) fn cpu_time(process: Tid) -> Duration {
     let time = ClockId::pid_cpu_clock_id(Pid::from_raw(process)).and_then(clock_gettime);
     time.map_or(Duration::ZERO, Duration::from)
@@ -55,7 +57,7 @@ pub(crate) fn give_way() {
     thread::sleep(Duration::from_micros(50));
 }
 
-/// Has the watchdog of this thread watch a tracee until the next call, or until it is interrupted.
+/// Makes this thread's watchdog watch a tracee until the next call, or until it is interrupted.
 pub(crate) fn watch(process: Tid, thread: Tid, budget: Duration, interrupt: Option<&'static AtomicUsize>) {
     WATCHDOG.with_borrow(|watchdog| watchdog.watch(process, thread, budget, interrupt));
 }
@@ -103,7 +105,8 @@ struct Watchdog {
     thread: Option<JoinHandle<()>>,
 }
 
-/// What is being watched. The turn is written last and read first and last, so that a nudge can be late but not at a thread never watched.
+/// What is being watched. The turn is written last and read first and last, so that a nudge can be late but never hits
+/// a thread that was not watched.
 #[derive(Default)]
 struct Shared {
     turn: AtomicU64,
@@ -121,7 +124,8 @@ impl Watchdog {
         let shared = Arc::new(Shared::default());
         let watched = Arc::clone(&shared);
         let thread = thread::Builder::new().name("watchdog".to_owned()).spawn(move || watched.run());
-        // Without it a program that spins hangs its supervisor; nothing else changes. Only a machine out of threads comes here.
+        // Without it a program that spins hangs its supervisor; nothing else changes. Spawning fails only if the
+        // machine is out of threads.
         Watchdog { shared, thread: thread.ok() }
     }
 
@@ -149,7 +153,7 @@ impl Drop for Watchdog {
         self.shared.is_over.store(true, Ordering::SeqCst);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
-            // It panics nowhere; if it did, there is nothing left to do for it.
+            // The watchdog never panics, and nothing could be done if it did.
             let _result = thread.join();
         }
     }

@@ -1,4 +1,4 @@
-//! What depends on the processor, one file for each.
+//! Processor-specific code, one file per processor.
 
 #[cfg(target_arch = "x86_64")]
 mod x86_64;

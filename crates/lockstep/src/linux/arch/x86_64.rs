@@ -16,7 +16,8 @@ pub(crate) use clock_code::{
     CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, LOOKS_LEFT, MICROSECONDS, PAGE_ADDRESS, PLACES, TURN,
 };
 
-/// What the seccomp filter takes as native; a call of another instruction set kills the program (see `filter`).
+/// The architecture that the seccomp filter accepts; a call of another instruction set kills the program (see
+/// `filter`).
 pub(crate) const SECCOMP_ARCHITECTURE: TargetArch = TargetArch::x86_64;
 
 /// Length in bytes of the `syscall` instruction, and of `int 0x80`.
@@ -65,7 +66,7 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     (libc::SYS_sync, Call::SyncAll),
     (libc::SYS_syncfs, Call::SyncAll),
     (libc::SYS_msync, Call::SyncMemory),
-    // Waiting for a lock, or for room, that the kernel can be asked about.
+    // Waiting for a lock or for room, in calls that have a non-blocking form.
     (libc::SYS_flock, Call::LockFile),
     (libc::SYS_semop, Call::UseSemaphores { has_timeout: false }),
     (libc::SYS_semtimedop, Call::UseSemaphores { has_timeout: true }),
@@ -90,7 +91,7 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     (libc::SYS_timerfd_create, Call::TimerfdCreate),
     (libc::SYS_timerfd_settime, Call::TimerfdSettime),
     (libc::SYS_timerfd_gettime, Call::TimerfdGettime),
-    // Chance, and what differs from machine to machine.
+    // Randomness, and machine-specific values.
     (libc::SYS_getrandom, Call::Getrandom),
     (libc::SYS_getcpu, Call::Getcpu),
     (libc::SYS_rseq, Call::Unsupported),
@@ -109,7 +110,7 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     (libc::SYS_exit, Call::Exit),
     (libc::SYS_exit_group, Call::ExitGroup),
     (libc::SYS_set_tid_address, Call::SetTidAddress),
-    // Ids of threads and processes: what asks for one, what takes one, and what sends a signal.
+    // Thread and process ids: calls that return one, take one, or send a signal.
     (libc::SYS_getpid, Call::Getpid),
     (libc::SYS_gettid, Call::Gettid),
     (libc::SYS_getppid, Call::Getppid),
@@ -141,7 +142,7 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     (libc::SYS_pidfd_send_signal, Call::Kill { arguments: &[] }),
 ];
 
-/// Of these calls only those stop a thread in which some bits of an argument have a certain value.
+/// Calls that stop a thread only if certain bits of an argument have a given value.
 pub(crate) const TRAPPED_WHERE: &[(libc::c_long, Call, Bits)] = &[
     (libc::SYS_open, Call::Open { path: 0 }, Bits::set(1, libc::O_DSYNC)),
     (libc::SYS_open, Call::Open { path: 0 }, Bits::equal(1, libc::O_ACCMODE, libc::O_RDONLY)),
@@ -174,7 +175,8 @@ impl Bits {
 /// The number of `write`, which is not trapped.
 pub(crate) const WRITE: i64 = libc::SYS_write;
 
-/// What a trapped number means. A linear search would cost more than the rest of a trap, so this is a table.
+/// The call with this number, if it is trapped. Uses a table, since a linear search would cost more than the rest of a
+/// trap.
 pub(crate) fn call(number: i64) -> Option<Call> {
     use std::sync::LazyLock;
     static TABLE: LazyLock<Vec<Option<Call>>> = LazyLock::new(|| {
@@ -207,12 +209,12 @@ impl Registers {
         self.0.orig_rax as i64
     }
 
-    /// At a seccomp stop: has the kernel run another call instead. At a signal stop: the call that is to be restarted.
+    /// At a seccomp stop, makes the kernel run another call instead. At a signal stop, sets the call to restart.
     pub(crate) fn set_call_number(&mut self, number: i64) {
         self.0.orig_rax = number as u64;
     }
 
-    /// An argument of the call; they survive the call.
+    /// An argument of the call. The arguments survive the call.
     pub(crate) fn argument(&self, index: usize) -> u64 {
         let arguments = [self.0.rdi, self.0.rsi, self.0.rdx, self.0.r10, self.0.r8, self.0.r9];
         arguments[index]
@@ -240,20 +242,21 @@ impl Registers {
         self.0.rax = result as u64;
     }
 
-    /// At a seccomp stop: the call returns this, and the kernel never sees it. A number of -1 is how the kernel is told to skip a call.
+    /// At a seccomp stop, makes the call return `result` without running. A call number of -1 tells the kernel to skip
+    /// it.
     pub(crate) fn skip_call(&mut self, result: i64) {
         self.0.orig_rax = u64::MAX;
         self.0.rax = result as u64;
     }
 
-    /// After a call: the thread makes the same call once more when it goes on.
+    /// After a call, makes the thread repeat it when resumed.
     pub(crate) fn rewind_call(&mut self, number: i64) {
         self.0.rip -= SYSCALL_LENGTH;
         self.0.rax = number as u64;
         self.0.orig_rax = u64::MAX;
     }
 
-    /// Has a thread outside of a call make one when it goes on, from this instruction.
+    /// Sets up a thread that is outside a call to make one from `instruction` when resumed.
     pub(crate) fn begin_call(&mut self, instruction: u64, number: libc::c_long, arguments: [u64; 6]) {
         self.0.rip = instruction;
         (self.0.orig_rax, self.0.rax) = (u64::MAX, number as u64);
@@ -267,12 +270,12 @@ impl Registers {
         self.0.rip - SYSCALL_LENGTH
     }
 
-    /// Has a thread outside of a call go on from another instruction, with another stack.
+    /// Makes a thread that is outside a call resume at another instruction, with another stack.
     pub(crate) fn go_to(&mut self, instruction: u64, stack: u64) {
         (self.0.rip, self.0.rsp) = (instruction, stack);
     }
 
-    /// Where the thread is.
+    /// The instruction pointer.
     pub(crate) fn instruction(&self) -> u64 {
         self.0.rip
     }
@@ -310,7 +313,7 @@ impl Registers {
             && sys::read_memory(tid, self.0.rip, &mut bytes).is_ok()
             && bytes == RDTSCP
         {
-            // RDTSCP also tells the number of the CPU.
+            // RDTSCP also returns the CPU number.
             self.0.rcx = 0;
             3
         } else {
@@ -324,7 +327,7 @@ impl Registers {
     }
 }
 
-/// What `clone`, `fork` or `vfork` was asked for.
+/// The arguments of `clone`, `fork` or `vfork`.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CloneArguments {
     pub(crate) flags: u64,
@@ -332,13 +335,14 @@ pub(crate) struct CloneArguments {
     pub(crate) child_tid: u64,
 }
 
-/// What the calls that came before `clone` ask for; they exist on this processor alone.
+/// The `clone` arguments equivalent to the older `fork` and `vfork`, which not every processor has.
 pub(crate) fn clone_arguments_of_old_call(number: i64) -> CloneArguments {
     let flags = if number == libc::SYS_vfork { libc::CLONE_VM | libc::CLONE_VFORK } else { 0 };
     CloneArguments { flags: flags as u64, ..CloneArguments::default() }
 }
 
-/// Has the time-stamp counter fault in this thread and its descendants, so that the supervisor can answer for it.
+/// Makes reads of the time-stamp counter fault in this thread and its descendants, so that the supervisor can emulate
+/// them.
 ///
 /// Called between fork and exec: one system call, nothing else.
 pub(crate) fn trap_counter_reads() -> io::Result<()> {

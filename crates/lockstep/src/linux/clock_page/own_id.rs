@@ -1,7 +1,8 @@
 //! `gettid` without a system call.
 //!
-//! The compilers of a Java program ask for the id of their thread before each class that they look up, thousands of times while it starts. They do so
-//! by the C library's function `syscall`. That function is changed where it is first seen, so that it answers this one question from the page.
+//! Java's compilers ask for their thread id before each class lookup, thousands of times during startup. They do so
+//! through the C library's `syscall` function. That function is patched when it is first seen, so that it answers
+//! `gettid` from the page.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -10,7 +11,8 @@ use crate::linux::arch::{ClockCode, LOAD_LAST_ARGUMENT, Registers};
 use crate::linux::memory::{mappings, read_bytes};
 use crate::linux::sys::{self, Tid};
 
-/// Has the function by which a stopped thread asks for its id answer from now on. False if it asks in another way, which stays as it is.
+/// Patches the function through which a stopped thread asks for its id, so that it answers from the page. Returns
+/// false, and changes nothing, if the thread asks in another way.
 pub(crate) fn answer_from_page(tid: Tid, registers: &Registers) -> bool {
     let call = registers.call_instruction();
     let place = call - LOAD_LAST_ARGUMENT.len() as u64;
@@ -30,7 +32,7 @@ fn change(tid: Tid, call: u64, place: u64) -> Option<()> {
     let code = ClockCode::new();
     let start = image.windows(code.bytes.len()).position(|bytes| bytes == code.bytes)?;
     let detour = code.detour(call, vdso.start + start as u64)?;
-    // Unlike other ways to another process's memory, this one may write where the process itself may not.
+    // Unlike other ways to access another process's memory, this one can write to read-only pages.
     let memory = File::options().write(true).open(format!("/proc/{tid}/mem")).ok()?;
     memory.write_all_at(&detour, place).ok()
 }

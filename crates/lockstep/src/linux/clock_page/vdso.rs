@@ -1,4 +1,4 @@
-//! The functions of a program's vDSO: which there are, and how others take their place.
+//! Finds and replaces the functions of a program's vDSO.
 
 use std::fs::File;
 use std::io;
@@ -19,10 +19,10 @@ const DT_STRTAB: u64 = 5;
 const DT_SYMTAB: u64 = 6;
 const STT_FUNC: u8 = 2;
 
-/// Replaces the functions in the vDSO at this address by those that read the clock page. Returns the address of an instruction there that makes
-/// a system call.
+/// Replaces the functions in the vDSO at this address with ones that read the clock page. Returns the address of an
+/// instruction there that makes a system call.
 pub(crate) fn replace(tid: Tid, address: u64) -> io::Result<u64> {
-    // Unlike other ways to another process's memory, this one may write where the process itself may not.
+    // Unlike other ways to access another process's memory, this one can write to read-only pages.
     let memory = File::options().read(true).write(true).open(format!("/proc/{tid}/mem"))?;
     let mut image = read(&memory, address)?;
     let code = ClockCode::new();
@@ -44,13 +44,14 @@ fn read(memory: &File, address: u64) -> io::Result<Vec<u8>> {
 fn loaded_bytes(image: &[u8]) -> Option<u64> {
     let header = program_header(image, PT_LOAD)?;
     let [offset, address] = [word(image, header + 8)?, word(image, header + 16)?];
-    // What follows takes places in the file for addresses.
+    // The code below treats file offsets as addresses.
     (offset == 0 && address == 0).then_some(())?;
     word(image, header + 40)
 }
 
-/// Puts the code where the functions are, and corrects the table of symbols. A function that the code does not have is taken out of the table,
-/// so that programs make a system call. Returns where the code begins, or `None` if the vDSO is not built as expected.
+/// Overwrites the functions with the code, and updates the symbol table. Functions that the code lacks are removed from
+/// the table, so that programs make a system call. Returns where the code begins, or `None` if the vDSO has an
+/// unexpected layout.
 fn replace_in(image: &mut [u8], code: &ClockCode) -> Option<u64> {
     let (symbols, names) = tables(image)?;
     let functions = (symbols..names)
@@ -77,7 +78,7 @@ fn replace_in(image: &mut [u8], code: &ClockCode) -> Option<u64> {
     Some(start)
 }
 
-/// Where the table of symbols begins, and where that of their names does, which follows it in every vDSO.
+/// The offsets of the symbol table and of the string table, which follows it in every vDSO.
 fn tables(image: &[u8]) -> Option<(usize, usize)> {
     let dynamic = word(image, program_header(image, PT_DYNAMIC)? + 8)? as usize;
     let entries = (dynamic..image.len()).step_by(16);

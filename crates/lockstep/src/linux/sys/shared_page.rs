@@ -19,8 +19,8 @@ pub(crate) struct SharedPage {
 
 impl SharedPage {
     pub(crate) fn new() -> io::Result<SharedPage> {
-        // SAFETY: the calls take numbers, and null pointers where they permit one. What `shmat` returns is a whole page of this process, aligned
-        // and zeroed, and nothing but `drop` unmaps it.
+        // SAFETY: the calls take numbers, and null pointers where they permit one. `shmat` returns a whole page of this
+        // process, aligned and zeroed, and nothing but `drop` unmaps it.
         unsafe {
             let id = libc::shmget(libc::IPC_PRIVATE, size_of::<[AtomicU64; PAGE_WORDS]>(), 0o600);
             if id < 0 {
@@ -28,7 +28,7 @@ impl SharedPage {
             }
             let address = libc::shmat(id, ptr::null(), 0);
             let error = io::Error::last_os_error();
-            // Others can still map it. It is gone when no process has it mapped any more, however these end.
+            // Others can still map it. It is freed once no process has it mapped, however they end.
             libc::shmctl(id, libc::IPC_RMID, ptr::null_mut());
             if address.addr() == usize::MAX {
                 return Err(error);
@@ -37,7 +37,7 @@ impl SharedPage {
         }
     }
 
-    /// What `shmat` knows it by.
+    /// The id to pass to `shmat`.
     pub(crate) fn id(&self) -> i32 {
         self.id
     }
@@ -47,7 +47,8 @@ impl Deref for SharedPage {
     type Target = [AtomicU64; PAGE_WORDS];
 
     fn deref(&self) -> &Self::Target {
-        // SAFETY: the page stays mapped for as long as this value lives, and every access to an atomic word is sound, whoever else writes it.
+        // SAFETY: the page stays mapped for as long as this value lives, and every access to an atomic word is sound,
+        // even if another process writes it.
         unsafe { self.words.as_ref() }
     }
 }

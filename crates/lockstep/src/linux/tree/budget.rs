@@ -7,8 +7,8 @@ use crate::error::StepError;
 use crate::linux::thread::Id;
 use crate::linux::watchdog::{Stopwatch, cpu_time, is_set, own_cpu_time};
 
-/// How much longer in real time than its budget of CPU time a step may take. A busy machine slows a program down, which is not the program's
-/// fault.
+/// How far a step's real time may exceed its CPU budget. A busy machine slows a program down, which is not the
+/// program's fault.
 const OVERLOAD: Duration = Duration::from_secs(120);
 
 /// What a step has used so far.
@@ -40,14 +40,14 @@ impl Tree {
         }
     }
 
-    /// Ends a step that uses more CPU time than its budget, does not come to rest for another reason, or is interrupted.
+    /// Ends a step that uses more CPU time than its budget, does not become idle for another reason, or is interrupted.
     pub(crate) fn check_budget(&mut self, running: Option<(Id, &str)>) -> Result<(), StepError> {
         if self.program.interrupt.is_some_and(is_set) {
             return Err(StepError::Interrupted);
         }
         let elapsed = self.usage.step.elapsed();
         if elapsed <= self.program.budget {
-            // One thread runs at a time: none has computed for longer than that.
+            // Only one thread runs at a time, so the CPU time can't exceed the elapsed time.
             return Ok(());
         }
         let cpu_time = self.cpu_time_of_step();
@@ -66,19 +66,19 @@ impl Tree {
         })
     }
 
-    /// What is left of the step's budget, in real time: the program can't have used it up before.
+    /// The real time that must pass before the step's budget can be used up.
     pub(crate) fn remaining_budget(&self) -> Duration {
         let budget = self.program.budget;
         let left = budget.saturating_sub(self.usage.step.elapsed());
         if left.is_zero() { budget.saturating_sub(self.cpu_time_of_step()) } else { left }
     }
 
-    /// How long the program has computed in this step. What a process that has ended had used does not count.
+    /// The program's CPU time in this step, not counting processes that have ended.
     fn cpu_time_of_step(&self) -> Duration {
         self.cpu_time().saturating_sub(self.usage.cpu_time_before)
     }
 
-    /// With the supervisor's own time: a program that makes calls for ever mostly keeps that busy.
+    /// Includes the supervisor's own time, since a program that makes calls forever mostly keeps the supervisor busy.
     fn cpu_time(&self) -> Duration {
         own_cpu_time() + self.processes.values().map(|process| cpu_time(process.tid)).sum::<Duration>()
     }

@@ -33,7 +33,7 @@ pub(crate) struct Streams {
     buffer: Box<[u8]>,
     /// What the program has printed in this step, as far as it has been read.
     pub(super) output: Output,
-    /// How much it may print to either of them in one step, in bytes.
+    /// How much it may print to each output stream in one step, in bytes.
     output_limit: usize,
 }
 
@@ -132,7 +132,7 @@ impl Streams {
         self.stdin_id == (file.st_dev, file.st_ino)
     }
 
-    /// Whether a read of that pipe returns at once. As of when no thread was ready.
+    /// Whether a read of stdin would return at once, as of the last time that no thread was ready.
     pub(crate) fn has_input(&self) -> bool {
         self.stdin.is_none() || self.has_unread_input
     }

@@ -14,8 +14,8 @@ use crate::linux::poll::poll_now;
 use crate::linux::sys::{self, SignalInfo};
 use crate::linux::thread::{CallError, Id, Verdict};
 
-/// The number that a timer descriptor is created by, in place of the kernel's: its behaviour when read and polled is the same, and the
-/// supervisor can make it readable.
+/// The call made in place of `timerfd_create`. An eventfd behaves the same when read and polled, and the supervisor can
+/// make it readable.
 const STAND_IN: libc::c_long = libc::SYS_eventfd2;
 
 #[derive(Debug, Default)]
@@ -30,9 +30,9 @@ struct Timer {
     kind: Kind,
     /// When it goes off, in virtual nanoseconds; `None` if it is not armed.
     next_ns: Option<u64>,
-    /// The time between two times that it goes off; 0 for once.
+    /// The interval between expirations; 0 for a one-shot timer.
     interval_ns: u64,
-    /// How often it went off beyond the first time since the last signal.
+    /// The number of extra expirations since the last signal.
     overrun: u64,
 }
 
@@ -101,14 +101,14 @@ impl Timers {
 }
 
 impl Timer {
-    /// The time until it goes off, and the time from then on, as the calls that read a timer want them.
+    /// The time until it fires, and its interval, as the calls that read a timer return them.
     fn remaining_ns(&self, now_ns: u64) -> (u64, u64) {
         // A timer that is due has not gone off yet, and 0 would say that it is not armed.
         let remaining = self.next_ns.map_or(0, |next_ns| next_ns.saturating_sub(now_ns).max(1));
         (remaining, self.interval_ns)
     }
 
-    /// Goes off, and returns how many times that makes by now.
+    /// Fires the timer, and returns the number of expirations up to now.
     fn go_off(&mut self, now_ns: u64) -> u64 {
         let Some(next_ns) = self.next_ns else { return 0 };
         if self.interval_ns == 0 {
@@ -241,7 +241,7 @@ impl Tree {
                 Kind::Posix { number, clock, signal: Some(libc::SIGALRM), thread: None, value: number as u64 }
             }
             address => {
-                // struct sigevent: the value, the signal, how to notify, and whom.
+                // struct sigevent: the value, the signal, how to notify, and the target thread.
                 let [value, signal_and_notify, target] = read_words(tid, address)?;
                 let signal = signal_and_notify as u32 as i32;
                 let notify = (signal_and_notify >> 32) as i32;
@@ -306,7 +306,7 @@ impl Tree {
         Ok(Verdict::ExecuteThen(crate::linux::thread::After::TimerDescriptor { original }))
     }
 
-    /// A timer descriptor has been created; one that had this number before is closed.
+    /// Records a new timer descriptor. An earlier one with this number must have been closed.
     pub(crate) fn created_timerfd(&mut self, id: Id, clock: u64, number: i32) {
         let owner = self.thread(id).process;
         self.timers.timers.retain(|timer| {
@@ -330,7 +330,7 @@ impl Tree {
             }
         };
         let (next_ns, interval_ns) = self.read_setting(id, registers, clock)?;
-        // What it counted before is forgotten.
+        // Discard earlier expirations.
         drain_events(&copy);
         let now_ns = self.now_ns;
         let timer = self.timers.descriptor(owner, descriptor).ok_or(CallError::Errno(libc::EINVAL))?;
@@ -358,7 +358,7 @@ impl Tree {
     ) -> Result<(Option<u64>, u64), CallError> {
         let tid = self.thread(id).tid;
         let [flags, setting] = [registers.argument(1), registers.argument(2)];
-        // One look at all of it first: a bad address changes nothing.
+        // Check the address first, so that a bad one changes nothing.
         read_u64(tid, setting.wrapping_add(24))?;
         let (interval_ns, value_ns) = (read_timespec(tid, setting)?, read_timespec(tid, setting + 16)?);
         let next_ns = match value_ns {

@@ -1,9 +1,10 @@
-//! The functions that replace those of the vDSO: they read the clocks from the page that the supervisor shares with the program.
+//! Replacements for the vDSO's functions. They read the clocks from the page that the supervisor shares with the
+//! program.
 //!
-//! Each counts its call, and leaves its place in the page. When no more may be made unseen, it makes the system call instead, with the address of the
-//! page in r9 and its caller in r8.
+//! Each function counts the read (a "look") and records its call site in the page. When the granted reads are used up,
+//! it makes the system call instead, with the page's address in r9 and its caller in r8.
 //!
-//! `gettid` is answered from the page as well, where a program asks by the C library's `syscall`.
+//! `gettid` is also answered from the page, if a program calls it through the C library's `syscall`.
 #![expect(unsafe_code, reason = "the assembler's labels are statics, and reading between them is unsafe")]
 
 use std::arch::global_asm;
@@ -13,25 +14,26 @@ use nix::libc;
 
 use super::Registers;
 
-/// Where every program has the page. Nothing else lies between the lowest address that can be mapped and that of the lowest programs.
+/// The page's address in every program. Nothing else lies between the lowest mappable address and the lowest programs.
 pub(crate) const PAGE_ADDRESS: u64 = 0x10_0000;
 
-/// How many clocks the page shows. Each has two words from the beginning of the page: seconds, and nanoseconds, which are negative if the
-/// supervisor is to be asked.
+/// The number of clocks in the page. Each has two words, from the start of the page: seconds and nanoseconds. Negative
+/// nanoseconds mean that the supervisor must be asked.
 pub(crate) const CLOCKS: usize = 12;
 /// The word with the microseconds of the time of day.
 pub(crate) const MICROSECONDS: usize = 2 * CLOCKS;
-/// The word with the number of looks that need no system call.
+/// The word with the number of clock reads left that need no system call.
 pub(crate) const LOOKS_LEFT: usize = MICROSECONDS + 1;
 /// The word with the id of the thread that has the turn.
 pub(crate) const TURN: usize = LOOKS_LEFT + 1;
-/// From here on, each look leaves two words: who looked, and the stack pointer. The first look has the highest place.
+/// From this word on, each clock read records two words: its caller and the stack pointer. The first read uses the
+/// highest slot.
 pub(crate) const PLACES: usize = TURN + 1;
 
 /// The last instruction before the system call in the C library's `syscall`: `mov r9, [rsp + 8]`.
 pub(crate) const LOAD_LAST_ARGUMENT: [u8; 5] = [0x4c, 0x8b, 0x4c, 0x24, 0x08];
 
-/// Counts a look by the caller in r8. If none is left, goes on at the next label 2. Changes rcx alone.
+/// Counts a clock read by the caller in r8. If none is left, jumps to the next label 2. Clobbers only rcx.
 macro_rules! count_look {
     () => {
         "
@@ -109,7 +111,8 @@ global_asm!(
     "syscall",
     "xor r9d, r9d",
     "ret",
-    // Called in place of LOAD_LAST_ARGUMENT, with the number of the system call in rax. After `gettid` it goes on behind the system call.
+    // Called in place of LOAD_LAST_ARGUMENT, with the number of the system call in rax. After `gettid` it continues
+    // after the system call.
     "glomers_load_last_argument:",
     "cmp eax, {gettid}",
     "je 2f",
@@ -149,7 +152,7 @@ unsafe extern "C" {
     static END: u8;
 }
 
-/// The code, which works wherever it lies, and where in it each thing is.
+/// The position-independent code, and the offsets of its parts.
 pub(crate) struct ClockCode {
     pub(crate) bytes: &'static [u8],
     /// The functions, by their names in the C library.
@@ -177,8 +180,8 @@ impl ClockCode {
         }
     }
 
-    /// What is to stand before a system call in place of [`LOAD_LAST_ARGUMENT`], so that this code is asked first, which lies at `address`. `None`
-    /// if that is too far away.
+    /// The bytes that replace [`LOAD_LAST_ARGUMENT`] before a system call, so that this code, at `address`, runs first.
+    /// `None` if it is too far away.
     pub(crate) fn detour(&self, call: u64, address: u64) -> Option<[u8; 5]> {
         const CALL: u8 = 0xe8;
         let distance = (address + self.load_last_argument).wrapping_sub(call) as i64;
@@ -188,7 +191,7 @@ impl ClockCode {
 }
 
 impl Registers {
-    /// Where a thread looks at the clock from. For a look by the code above that is its caller, as the page has it.
+    /// The call site of a thread's clock read. For a read through the code above, that is its caller, as in the page.
     pub(crate) fn place(&self) -> (u64, u64) {
         let is_ours = self.0.r9 == PAGE_ADDRESS;
         (if is_ours { self.0.r8 } else { self.instruction() }, self.stack())
