@@ -1,10 +1,10 @@
-//! One wake-up that can be moved.
+//! A timer that can be rescheduled.
 
 use std::cell::Cell;
 
 use crate::{Node, Notify, Time};
 
-/// One wake-up of a node, which can be set, moved and cleared at any time.
+/// A timer that can be set, rescheduled and cleared at any time.
 ///
 /// It suits a state machine that says when it wants to be called next: after every event, set the alarm to the machine's deadline, and
 /// let one task call the machine whenever the alarm goes off. However often the alarm is moved, at most one timer is armed.
@@ -45,33 +45,34 @@ impl Alarm {
         Self { node: node.clone(), due: Cell::new(None), changed: Notify::new() }
     }
 
-    /// Goes off at this moment, and not when it was set to before. A moment that has passed means at once.
+    /// Sets the alarm to `due`, replacing any earlier setting. If `due` has passed, the alarm goes off at once.
     pub fn set(&self, due: Time) {
         if self.due.replace(Some(due)) != Some(due) {
             self.changed.notify();
         }
     }
 
-    /// Goes off at this moment, unless it goes off earlier anyway.
+    /// Sets the alarm to `due`, unless it is already set to an earlier time.
     pub fn set_no_later_than(&self, due: Time) {
         if self.due.get().is_none_or(|earlier| due < earlier) {
             self.set(due);
         }
     }
 
-    /// Does not go off until it is set again.
+    /// Clears the alarm: it does not go off until it is set again.
     pub fn clear(&self) {
         self.due.set(None);
     }
 
-    /// When it goes off; `None` where it is not set.
+    /// When the alarm goes off, or `None` if it is not set.
     pub fn due(&self) -> Option<Time> {
         self.due.get()
     }
 
-    /// Waits until the alarm goes off, which also clears it. For one task at a time: of several, one gets each ring.
+    /// Waits until the alarm goes off, which also clears it. If several tasks wait, only one gets each ring.
     pub async fn rings(&self) {
-        // An alarm that is set to the past again and again then runs into the executor's limit, rather than loop here for ever.
+        // Yield, so that an alarm that keeps being set to the past hits the executor's poll limit instead of looping
+        // here forever.
         yield_now().await;
         loop {
             let due = self.changed.until_some(|| self.due.get()).await;
@@ -86,7 +87,7 @@ impl Alarm {
     }
 }
 
-/// Lets all other tasks run that are ready.
+/// Lets all other ready tasks run.
 pub(crate) async fn yield_now() {
     let mut has_yielded = false;
     std::future::poll_fn(|context| {

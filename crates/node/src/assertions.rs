@@ -1,7 +1,8 @@
-//! Assertions about all runs of a node: what holds whenever it is looked at, and what must happen in at least one run.
+//! Assertions across all runs of a node: conditions that must always hold, and events that must happen in at least one
+//! run.
 //!
-//! An ordinary `assert!` ends the handler, and can't say that something never happened. After one of these the handler continues, and the
-//! workbench gets a report:
+//! An ordinary `assert!` ends the handler, and can't report that something never happened. With these macros the
+//! handler continues, and the workbench gets a report:
 //!
 //! | macro | fails |
 //! |---|---|
@@ -11,9 +12,9 @@
 //! | [`assert_sometimes!`] | a sweep in which the condition is never true |
 //! | [`assert_reachable!`] | a sweep that never reaches this place |
 //!
-//! Names, meaning and text format are those of [Antithesis's SDKs](https://antithesis.com/docs/using_antithesis/sdk/). Like the SDKs for other
-//! languages, [`run`](crate::run) writes each report as a line to the file that `ANTITHESIS_SDK_LOCAL_OUTPUT` names. A test by
-//! [`testing`](crate::testing) panics where an assertion has failed.
+//! Names, meaning and text format are those of [Antithesis's SDKs](https://antithesis.com/docs/using_antithesis/sdk/).
+//! Like the SDKs for other languages, [`run`](crate::run) writes each report as a line to the file named by
+//! `ANTITHESIS_SDK_LOCAL_OUTPUT`. A test that uses [`testing`](crate::testing) panics if an assertion fails.
 //!
 //! ```
 //! use glomers_node::{Node, Router, RpcError, assert_always, assert_sometimes, messages, testing::Harness};
@@ -43,8 +44,8 @@
 //! assert!(text.contains(r#"n1: "only what is there is paid out" was false"#), "{text}");
 //! ```
 //!
-//! Each assertion reports at most twice in a node's life: when its condition is true for the first time, and when it is false for the first
-//! time. Any other evaluation costs a lookup in a small set. Details are serialized only for a report.
+//! Each assertion reports at most twice per start of a node: the first time its condition is true, and the first time
+//! it is false. Any other evaluation costs a lookup in a small set. Details are serialized only for a report.
 
 pub(crate) mod assertion;
 #[cfg_attr(target_family = "wasm", path = "assertions/no_catalogue.rs")]
@@ -57,7 +58,7 @@ use std::collections::BTreeSet;
 use glomers_protocol::RawValue;
 use serde::Serialize;
 
-// `sans_io` shows them: only a program that runs nodes reads reports.
+// Documented in `sans_io`, because only programs that run nodes read reports.
 #[doc(hidden)]
 pub use assertion::{AssertType, Assertion, Location};
 #[doc(hidden)]
@@ -69,7 +70,7 @@ pub use crate::{
     assert_always, assert_always_or_unreachable, assert_reachable, assert_sometimes, assert_unreachable,
 };
 
-/// A place with an assertion, as the macros make it.
+/// The source location and properties of one assertion. The macros create it.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Site {
@@ -84,7 +85,7 @@ pub struct Site {
     pub column: u32,
 }
 
-/// What the assertions of one node have reported.
+/// The assertion reports of one node.
 #[derive(Debug, Default)]
 pub(crate) struct Reports {
     /// The address of each assertion that was evaluated, with the value of its condition.
@@ -93,12 +94,12 @@ pub(crate) struct Reports {
 }
 
 thread_local! {
-    /// Those of the node that is being stepped on this thread. Reports from outside of any node are never read.
+    /// The reports of the node that is being stepped on this thread. Reports made outside any node are never read.
     static REPORTS: RefCell<Reports> = const { RefCell::new(Reports { seen: BTreeSet::new(), new: Vec::new() }) };
 }
 
 impl Reports {
-    /// Exchanges these reports with those that assertions on this thread add to. A second call exchanges them back.
+    /// Swaps these reports with the thread's current reports. A second call swaps them back.
     pub(crate) fn swap(&mut self) {
         REPORTS.with_borrow_mut(|current| std::mem::swap(current, self));
     }
@@ -108,7 +109,8 @@ impl Reports {
     }
 }
 
-/// Reports which assertions the crate of a server has, given the name of the server's type. Other servers of the same program may have others.
+/// Reports the assertions declared in a server's crate. `server` is the name of the server's type. Other servers in the
+/// same program may have different assertions.
 pub(crate) fn report_catalogue_of(server: &str) {
     let crates: BTreeSet<&str> = server
         .split(|character: char| !(character.is_alphanumeric() || "_:".contains(character)))
@@ -122,7 +124,7 @@ pub(crate) fn report_catalogue_of(server: &str) {
 }
 
 impl Site {
-    /// Whether the condition has this value for the first time in the node's life.
+    /// Whether the condition has this value for the first time since the node started.
     pub fn is_new(&self, condition: bool) -> bool {
         let address = std::ptr::from_ref(self).addr();
         REPORTS.with_borrow_mut(|reports| reports.seen.insert((address, condition)))

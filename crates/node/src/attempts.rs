@@ -2,12 +2,12 @@
 
 use glomers_protocol::RpcError;
 
-/// What is known about an operation that is attempted several times, so that its error promises no more than is true.
+/// Tracks the failed attempts of an operation, so that its final error is definite only if no attempt took effect.
 ///
-/// A [definite](glomers_protocol::ErrorCode::is_definite) error says that *one attempt* had no effect. After an attempt that was not
-/// answered, or failed indefinitely, the operation as a whole may have happened, whatever later attempts say. A client that is told
-/// "this did not happen" will then see it anyway. That holds for idempotent operations too: a write that is refused the second time may
-/// have been done the first time.
+/// A [definite](glomers_protocol::ErrorCode::is_definite) error says that *one attempt* had no effect. After an attempt
+/// that got no reply, or failed indefinitely, the operation may have happened whatever later attempts return. A client
+/// that gets a definite error could then still observe the effect. This holds for idempotent operations too: a write
+/// that is refused the second time may have succeeded the first time.
 ///
 /// [`Rpc`](crate::Rpc) with a [`Retry`](crate::Retry) does this by itself. This type is for loops written by hand:
 ///
@@ -35,7 +35,7 @@ use glomers_protocol::RpcError;
 /// ```
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Attempts {
-    /// The first error that leaves open whether its attempt had an effect.
+    /// The first indefinite error.
     indefinite: Option<RpcError>,
 }
 
@@ -45,7 +45,7 @@ impl Attempts {
         Self::default()
     }
 
-    /// Notes how an attempt failed.
+    /// Records the error of a failed attempt.
     pub fn note(&mut self, error: &RpcError) {
         if self.indefinite.is_none() && !error.code.is_definite() {
             self.indefinite = Some(error.clone());
@@ -57,8 +57,9 @@ impl Attempts {
         self.indefinite.is_some()
     }
 
-    /// The error of the whole operation, whose last attempt failed with `last`: that error, unless it is definite and an earlier
-    /// attempt may have taken effect. Then the code is that of the earlier attempt, and the text tells both.
+    /// Returns the error of the whole operation, given the error of its last attempt. The result is `last`, unless
+    /// `last` is definite and an earlier attempt may have taken effect. In that case it has the earlier attempt's code,
+    /// and its text includes both errors.
     #[must_use]
     pub fn conclude(&self, last: RpcError) -> RpcError {
         match &self.indefinite {
@@ -86,7 +87,7 @@ mod tests {
     }
 
     proptest! {
-        /// Codes from 0 to 31 hold every definite and every indefinite code of the protocol, and unknown ones.
+        /// The codes 0 to 31 include every definite and indefinite code of the protocol, and some unknown ones.
         #[test]
         fn an_error_is_definite_only_if_that_of_every_attempt_is(codes in prop::collection::vec(0_u64..32, 1..5)) {
             let mut attempts = Attempts::new();

@@ -1,4 +1,4 @@
-//! Work that is done for many requests at once.
+//! Serves many requests in one batch.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -15,9 +15,9 @@ use crate::{Node, Notify};
 
 /// Gathers requests while a batch is being served, and serves them together in the next.
 ///
-/// At most one batch is under way. A request that comes while none is begins a batch of its own at once (or after the
-/// [linger](Self::with_linger)); those that come meanwhile wait and share the next one. So an idle node answers without delay, and under
-/// load one round trip serves any number of requests.
+/// At most one batch runs at a time. A request that arrives while the batcher is idle starts a batch at once (or after
+/// the [linger](Self::with_linger)). Requests that arrive during a batch wait and share the next one. So an idle node
+/// answers without delay, and under load one round trip serves any number of requests.
 ///
 /// ```
 /// use std::rc::Rc;
@@ -103,11 +103,11 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
         self.state.get() == State::Busy
     }
 
-    /// Begins to serve batches in a task of its own. `serve` gets the requests of a batch in the order they came, and returns one answer
+    /// Starts a task that serves batches. `serve` gets the requests of a batch in arrival order, and returns one answer
     /// for each, in the same order.
     ///
-    /// Where `serve` panics, or returns another number of answers, the handlers that wait for that batch panic too, which their clients
-    /// are told; the next batch is served as usual.
+    /// If `serve` panics or returns the wrong number of answers, the handlers that wait for that batch panic too, and
+    /// their clients get an error. The next batch is served as usual.
     ///
     /// # Panics
     /// When the batcher has been started before.
@@ -122,8 +122,8 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
         });
     }
 
-    /// As [`start`](Self::start), for a `serve` that answers each job by itself, and returns the jobs that are to be in the next batch,
-    /// before those that have come meanwhile. A job that is dropped without an answer makes its handler panic.
+    /// Like [`start`](Self::start), but `serve` answers each job itself and returns the jobs to carry over. They go
+    /// into the next batch, ahead of newer jobs. Dropping a job without an answer makes its handler panic.
     ///
     /// # Panics
     /// When the batcher has been started before.
@@ -151,7 +151,7 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
                 }
                 self.submitted.until(|| !self.queue.borrow().is_empty()).await;
             } else {
-                // A `serve` that hands everything back without waiting then runs into the executor's limit.
+                // Yield, so that a `serve` that returns every job without waiting hits the executor's poll limit.
                 yield_now().await;
             }
             self.state.set(State::Busy);
@@ -183,9 +183,9 @@ impl<Q, A> fmt::Debug for Batcher<Q, A> {
     }
 }
 
-/// A request in a batch, and the way to answer it.
+/// A request in a batch, with a handle for answering it.
 pub struct Job<Q, A> {
-    /// What was submitted.
+    /// The submitted request.
     pub request: Q,
     responder: Responder<A>,
 }
@@ -203,7 +203,7 @@ impl<Q: fmt::Debug, A> fmt::Debug for Job<Q, A> {
     }
 }
 
-/// The answer to a request that was [submitted](Batcher::submit). Dropping it does not take the request back.
+/// The future answer to a [submitted](Batcher::submit) request. Dropping it does not cancel the request.
 ///
 /// # Panics
 /// When it is polled after its batch has panicked.
@@ -266,7 +266,7 @@ impl<A> Future for Answer<A> {
     }
 }
 
-/// Runs a future to its end or its panic.
+/// Runs a future to completion, catching a panic.
 async fn without_unwinding<F: Future>(future: F) -> Result<F::Output, Box<dyn Any + Send>> {
     let mut future = pin!(future);
     std::future::poll_fn(|context| {

@@ -1,4 +1,4 @@
-//! The core on stdin and stdout.
+//! Runs a node's core on stdin and stdout.
 //!
 //! There is no runtime and no second thread. While no timer is armed, the driver blocks in `read`; while one
 //! is, it polls until it is due. Each burst of input is one `read` and, if it leads to any output, one
@@ -23,14 +23,14 @@ use crate::{CoreOptions, Node, NodeCore, Router, Storage, Time, init_logging};
 use assertion_file::AssertionFile;
 use lines::LineBuffer;
 
-/// Runs a node on stdin and stdout until stdin ends. `start` makes the server when the init message has come.
+/// Runs a node on stdin and stdout until stdin ends. `start` creates the server when the init message arrives.
 ///
 /// When stdin ends, handlers that still run have five seconds to finish; spawned tasks are dropped. A line that is not a message is
 /// logged and skipped. The exit status is 0, or 1 when stdin or stdout failed, for example because stdout was closed.
 ///
 /// The log goes to stderr. These environment variables change what a node does:
 ///
-/// | variable | sets | without it |
+/// | variable | sets | default |
 /// |---|---|---|
 /// | `GLOMERS_LOG`, or else `RUST_LOG` | what is logged, such as `debug` | `info` |
 /// | `GLOMERS_DATA_DIR` | the directory of the node's [`Storage`] | files are in memory |
@@ -40,12 +40,13 @@ pub fn run<S: 'static>(start: impl FnOnce(Node) -> Router<S> + 'static) -> ExitC
     run_core(|options| NodeCore::new(options, start))
 }
 
-/// The same with a core that `make` makes.
+/// Like `run`, but with the core that `make` returns.
 #[doc(hidden)]
 pub fn run_core(make: impl FnOnce(CoreOptions) -> NodeCore) -> ExitCode {
     init_logging();
     let mut core = make(CoreOptions::of_program(seed(), storage()));
-    // Not from the seed, which is the same when a node is started again. At most 48 bits, which every JSON parser reads exactly.
+    // Not derived from the seed, which stays the same across restarts. At most 48 bits, so that every JSON parser reads
+    // it exactly.
     core.set_first_msg_id((entropy() >> 16) + 1);
     match Driver::new(core, io::stdin(), io::stdout()).run() {
         Ok(()) => ExitCode::SUCCESS,
@@ -56,11 +57,11 @@ pub fn run_core(make: impl FnOnce(CoreOptions) -> NodeCore) -> ExitCode {
     }
 }
 
-/// The variable that names the node's own directory. The workbench sets it, and gives a node that it starts again the same one.
+/// The variable that names the node's data directory. The workbench sets it, and keeps it across restarts.
 const DATA_DIRECTORY: &str = "GLOMERS_DATA_DIR";
 
-/// Files in the node's own directory. Without one, as under Maelstrom, no later start could find them: they are kept in memory, and nothing
-/// is left behind.
+/// Storage in the node's data directory. Without one, as under Maelstrom, a restarted node could not find its files, so
+/// they are kept in memory and nothing is left on disk.
 fn storage() -> Storage {
     let directory = env::var_os(DATA_DIRECTORY).filter(|path| !path.is_empty());
     directory.map_or_else(Storage::in_memory, Storage::in_directory)
@@ -110,7 +111,7 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
         self.finish_handlers()
     }
 
-    /// Waits for input while timers fire; `false` at its end.
+    /// Waits for input, firing timers meanwhile. Returns `false` at the end of the input.
     fn read_burst(&mut self) -> Result<bool, DriveError> {
         loop {
             if let Some(deadline) = self.core.deadline()
@@ -122,7 +123,7 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
             match self.lines.read_from(&mut self.input) {
                 Ok(count) => return Ok(count > 0),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                // Somebody else has made the pipe non-blocking.
+                // Another process has made the pipe non-blocking.
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     wait_for(&self.input.0, PollFlags::POLLIN).map_err(DriveError::Input)?;
                 }
@@ -147,7 +148,7 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
     }
 
     fn step_lines(&mut self) {
-        // One look at the clock for the whole burst: its lines came together.
+        // Read the clock once per burst: its lines arrived together.
         let now = self.clock.now();
         while let Some(line) = self.lines.next_line() {
             self.core.step_line(now, line);
@@ -155,9 +156,9 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
     }
 
     fn write_burst(&mut self) -> Result<(), DriveError> {
-        /// A burst that was larger gives its memory back.
+        /// The buffer shrinks to this size after a larger burst.
         const KEPT_BYTES: usize = 1 << 20;
-        // Before anybody hears what the node says: it may be killed for it.
+        // Write the reports first: the node may be killed as soon as its output is read.
         self.assertions.write(&self.core.take_assertions());
         let text = self.core.printed();
         let mut rest = text.as_slice();
@@ -185,7 +186,7 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
                 tracing::warn!("stdin has ended; giving up handlers that still wait for messages");
                 break;
             };
-            // Waits only; an interrupted wait is made up for by the next.
+            // Only a sleep. If it is interrupted, the next iteration waits for the rest.
             let _ = poll(&mut [], poll_timeout(deadline.min(end).since(now)));
             self.tick()?;
         }
@@ -193,7 +194,7 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
     }
 }
 
-/// A file descriptor as it is: what the standard library puts around stdin and stdout reads ahead and writes line by line.
+/// An unbuffered file descriptor. The standard library's stdin reads ahead, and its stdout is line-buffered.
 struct Descriptor<F>(F);
 
 impl<F: AsFd> Read for Descriptor<F> {
@@ -212,7 +213,7 @@ impl<F: AsFd> Write for Descriptor<F> {
     }
 }
 
-/// The time since the node began.
+/// The time since the node started.
 struct Clock {
     start: Instant,
 }
@@ -252,7 +253,7 @@ fn seed() -> u64 {
     })
 }
 
-/// The keys that std draws for its hash maps are the entropy that needs no other crate.
+/// Uses the random keys of std's hash maps, which avoids a dependency.
 fn entropy() -> u64 {
     RandomState::new().build_hasher().finish()
 }

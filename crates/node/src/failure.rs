@@ -7,7 +7,7 @@ use glomers_protocol::{ErrorCode, RpcError};
 
 use crate::{Elapsed, QuorumError};
 
-/// Why a handler gives no reply: the error that its caller gets instead.
+/// The error of a handler, which its caller gets instead of a reply.
 ///
 /// Every error converts into it with `?`. An [`RpcError`] stays as it is; the library's own errors ([`Elapsed`], [`QuorumError`]) have
 /// their codes; any other error becomes a `crash` (code 13) with the error's text, because the handler may have done part of its work.
@@ -32,7 +32,7 @@ impl Failure {
     }
 }
 
-// `Failure` must not be an `Error` itself, or this conversion would clash with the one from every type into itself.
+// `Failure` must not implement `Error`, or this impl would conflict with the blanket `From<T> for T`.
 impl<E: Error + 'static> From<E> for Failure {
     fn from(error: E) -> Self {
         let any: &dyn Any = &error;

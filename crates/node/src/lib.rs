@@ -59,16 +59,16 @@
 //!
 //! # Concurrency
 //!
-//! A node is one thread. Its state is `Cell` and `RefCell`. Handlers start in the order in which their messages came, and another
-//! handler runs only while one awaits. The same messages at the same times give the same run.
+//! A node is single-threaded, and keeps its state in `Cell` and `RefCell`. Handlers start in the order in which their
+//! messages arrive, and interleave only where they await. The same messages at the same times give the same run.
 //!
 //! # What a handler may await
 //!
-//! A node runs when a message comes or a timer of its own is due, and at no other time. So a handler or a [spawned](Node::spawn) task
+//! A node runs only when a message arrives or one of its timers is due. So a handler or a [spawned](Node::spawn) task
 //! may await
 //!
-//! - what this crate provides: requests, sleeps, [`Notify`], [`Alarm`], [`Batcher`] and the clients of [`services`];
-//! - what other tasks of the same node complete, such as a channel or a join of the `futures` crate.
+//! - this crate's futures: requests, sleeps, [`Notify`], [`Alarm`], [`Batcher`] and the clients of [`services`];
+//! - futures that other tasks of the same node complete, such as a channel or a join of the `futures` crate.
 //!
 //! It must not await a future that something else completes: a timer or a socket of Tokio or async-std, or another thread. The node
 //! would not notice, and wait for its next message. A wake-up from another thread therefore panics in that thread, and ends the task
@@ -77,12 +77,12 @@
 //!
 //! # For readers of the source
 //!
-//! The API comes first: `node`, `messages`, `router`, `failure`; then `rpc`, `retry`, `attempts` and `rpc_all`; then `sleep`, `notify`,
-//! `alarm`, `batcher`, `time`, `random` and `storage`. `node_core` drives all of it without input and output, on top of `executor`,
-//! `timers`, `incoming`, `replies`, `origin` and `outputs`. `line_core` is the same core with lines of text, and `driver` runs that on stdin
-//! and stdout.
+//! The API comes first: `node`, `messages`, `router`, `failure`; then `rpc`, `retry`, `attempts` and `rpc_all`; then
+//! `sleep`, `notify`, `alarm`, `batcher`, `time`, `random` and `storage`. `node_core` drives all of it without I/O, on
+//! top of `executor`, `timers`, `incoming`, `replies`, `origin` and `outputs`. `line_core` wraps the core in lines of
+//! text, and `driver` runs that on stdin and stdout.
 
-// `messages!` names this crate as its users do, also in this crate's own modules.
+// `messages!` refers to this crate as `glomers_node`, which must resolve inside the crate too.
 extern crate self as glomers_node;
 
 mod alarm;
@@ -117,7 +117,7 @@ pub mod testing;
 mod time;
 mod timers;
 
-// The first page of the documentation: what authors of nodes name.
+// The items that node authors use, shown on the front page of the documentation.
 pub use alarm::Alarm;
 pub use batcher::Batcher;
 #[cfg(unix)]

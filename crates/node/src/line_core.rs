@@ -6,7 +6,7 @@ use tracing::Level;
 use crate::assertions::Assertion;
 use crate::{Input, NodeCore, Outputs, Time};
 
-/// A node's core behind text: the lines of its standard input go in, those of its standard output come out. Does no I/O itself.
+/// A node's core with a text interface: it takes stdin lines and produces stdout lines. Does no I/O itself.
 pub struct LineCore {
     core: NodeCore,
     outputs: Outputs,
@@ -14,12 +14,12 @@ pub struct LineCore {
 }
 
 impl LineCore {
-    /// The core that these lines are for.
+    /// Wraps a core.
     pub fn new(core: NodeCore) -> Self {
         Self { core, outputs: Outputs::new(), printed: Vec::new() }
     }
 
-    /// Handles a line without its newline. One that is no message is logged and skipped.
+    /// Handles a line without its newline. A line that is not a message is logged and skipped.
     pub fn step_line(&mut self, now: Time, line: &[u8]) {
         if line.trim_ascii().is_empty() {
             return;
@@ -59,22 +59,22 @@ impl LineCore {
         &mut self.printed
     }
 
-    /// As [`NodeCore::deadline`].
+    /// See [`NodeCore::deadline`].
     pub fn deadline(&self) -> Option<Time> {
         self.core.deadline()
     }
 
-    /// As [`NodeCore::take_assertions`].
+    /// See [`NodeCore::take_assertions`].
     pub fn take_assertions(&mut self) -> Vec<Assertion> {
         self.core.take_assertions()
     }
 
-    /// As [`NodeCore::is_answered`].
+    /// See [`NodeCore::is_answered`].
     pub fn is_answered(&self) -> bool {
         self.core.is_answered()
     }
 
-    /// Turns what the core sent into lines. Before init the node has no name, and answers under the one it was addressed by.
+    /// Turns the core's outputs into lines. Before init the node has no name, so it uses the request's `dest`.
     fn collect_outputs(&mut self, name_before_init: &str) {
         if self.outputs.is_empty() {
             return;

@@ -8,15 +8,15 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-/// Sends what is logged through `tracing` to stderr; [`run`](crate::run) does this first.
+/// Sends `tracing` output to stderr. [`run`](crate::run) calls this first.
 ///
 /// The filter comes from `GLOMERS_LOG`, else from `RUST_LOG`, else it is `info`: a level, or `target=level`
-/// pairs separated by commas. At `debug`, every line received and sent is logged. Does nothing where the
-/// program has a subscriber already. A stderr that is closed is no reason to fail.
+/// pairs separated by commas. At `debug`, every line received and sent is logged. Does nothing if the program already
+/// has a subscriber. A closed stderr is not an error.
 pub fn init_logging() {
     let (filter, mistake) = filter();
-    // Told to, the layer would report its own failed writes with `eprintln!`, which panics when stderr is
-    // gone.
+    // With `log_internal_errors`, the layer would report failed writes with `eprintln!`, which panics if stderr is
+    // closed.
     let lines = tracing_subscriber::fmt::layer().with_writer(io::stderr).log_internal_errors(false);
     let is_ours = tracing_subscriber::registry().with(lines).with(filter).try_init().is_ok();
     if let Some(mistake) = mistake
@@ -26,14 +26,14 @@ pub fn init_logging() {
     }
 }
 
-/// A log with the same filter that goes elsewhere, without the time of day: for a node that shares its process with others.
+/// A logger with the same filter that writes to `writer`, without timestamps. For nodes that share a process.
 pub fn log_to<W: io::Write + 'static>(writer: fn() -> W) -> Dispatch {
     let lines =
         tracing_subscriber::fmt::layer().with_writer(writer).log_internal_errors(false).without_time();
     Dispatch::new(tracing_subscriber::registry().with(lines).with(filter().0))
 }
 
-/// What the environment wants to be logged, and what of that is not understood.
+/// The log filter from the environment, and a warning if it can't be parsed.
 fn filter() -> (Targets, Option<String>) {
     let directives = env::var("GLOMERS_LOG").or_else(|_| env::var("RUST_LOG")).unwrap_or_default();
     if directives.trim().is_empty() {

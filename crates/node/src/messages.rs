@@ -21,11 +21,12 @@
 /// assert_eq!((Add::TYPE, Gossip { total: 1 }), ("add", Gossip { total: 1 }));
 /// ```
 ///
-/// Each payload implements [`Body`](crate::protocol::Body), and a request [`Request`](crate::protocol::Request). The structs derive `Debug`, `Clone`,
-/// serde's `Serialize` and `Deserialize`, and whatever else stands before them. Fields take serde's attributes; the crate needs no
-/// dependency on serde for that.
+/// Each payload implements [`Body`](crate::protocol::Body), and each request also implements
+/// [`Request`](crate::protocol::Request). The structs derive `Debug`, `Clone`, and serde's `Serialize` and
+/// `Deserialize`, and keep any attributes written before them. Fields accept serde's attributes, even if your crate
+/// does not depend on serde.
 ///
-/// A type that is declared elsewhere, such as an enum or a struct with parameters, is named instead:
+/// For a type that is declared elsewhere, such as an enum or a generic struct, give only its name:
 ///
 /// ```
 /// # use glomers_node::messages;
@@ -108,8 +109,8 @@ macro_rules! messages {
 
 /// Copies a payload if its type is `Clone`, which [`messages!`](crate::messages) can't know of a type that is declared elsewhere.
 ///
-/// `(&Payload(value)).copy()` calls the first method that fits. `IfClone` fits the reference as it stands, and only where the value is
-/// `Clone`. `Otherwise` fits any value, but needs one more reference, so it comes second.
+/// `(&Payload(value)).copy()` uses autoref specialization. `IfClone` matches the reference as it is, but only if the
+/// value is `Clone`. `Otherwise` matches any value but needs one more reference, so it is tried second.
 #[doc(hidden)]
 pub mod payload {
     #[derive(Debug)]

@@ -28,7 +28,7 @@ impl Node {
         &self.identity().id
     }
 
-    /// All nodes of the cluster, this one among them, in the order that init named them.
+    /// All nodes of the cluster, including this one, in the order of the init message.
     ///
     /// # Panics
     /// Before the init message, as [`id`](Self::id).
@@ -57,18 +57,17 @@ impl Node {
         }
     }
 
-    /// The time, as of the message or the timer that is being handled.
+    /// The time of the message or timer that is being handled.
     pub fn now(&self) -> Time {
         self.shared.now.get()
     }
 
-    /// This node's stream of random numbers. Don't keep the borrow, least of all over an await: a second borrow while the first lives
-    /// panics.
+    /// This node's stream of random numbers. Don't hold the borrow, especially across an await: a second borrow panics.
     pub fn rng(&self) -> RefMut<'_, Random> {
         self.shared.random.borrow_mut()
     }
 
-    /// The files in which this node keeps what must survive a kill.
+    /// This node's durable files, which survive a kill.
     pub fn storage(&self) -> &Storage {
         &self.shared.storage
     }
@@ -78,10 +77,10 @@ impl Node {
         self.shared.unclaimed_replies.get()
     }
 
-    /// Runs a task beside the handlers. It starts when the running handler waits or ends, and is dropped with the node. If it panics,
-    /// that is logged, and the node continues.
+    /// Runs a task alongside the handlers. It starts when the running handler waits or ends, and is dropped with the
+    /// node. If it panics, the panic is logged and the node continues.
     ///
-    /// What it may await: see [the crate's page](crate#what-a-handler-may-await).
+    /// See [the crate's page](crate#what-a-handler-may-await) for the futures that it may await.
     pub fn spawn(&self, future: impl Future<Output = ()> + 'static) {
         self.shared.executor.spawn(Task { future: Box::pin(future), origin: None });
     }
@@ -96,7 +95,7 @@ impl fmt::Debug for Node {
     }
 }
 
-/// What the core and all handles on it share.
+/// The state shared by the core and all its handles.
 pub(crate) struct Shared {
     pub(crate) identity: OnceCell<Identity>,
     pub(crate) now: Cell<Time>,
@@ -109,7 +108,7 @@ pub(crate) struct Shared {
     pub(crate) unclaimed_replies: Cell<u64>,
 }
 
-/// Who the node is; known from init on.
+/// The node's name and cluster, from the init message.
 pub(crate) struct Identity {
     pub(crate) id: NodeId,
     pub(crate) node_ids: Vec<NodeId>,
@@ -144,12 +143,12 @@ impl Node {
         &self.shared
     }
 
-    /// The node's name, or what stands for it in a log line before init.
+    /// The node's name for log lines, or a placeholder before init.
     pub(crate) fn name(&self) -> &str {
         self.shared.identity.get().map_or("a node before init", |identity| identity.id.as_str())
     }
 
-    /// Sends a request; `sent` is what is known of its body, if that is to be kept.
+    /// Sends a request. `sent` describes its body for receivers in this process, if bodies are kept.
     pub(crate) fn send_request(&self, dest: NodeId, body: &RawBody, sent: Option<&SentBody>, msg_id: u64) {
         let mut outputs = self.outputs();
         let Ok(()) = outputs.push(dest, |text| {
@@ -181,7 +180,7 @@ impl Node {
         let mut outputs = self.outputs();
         let sent =
             outputs.push(origin.src.clone(), |text| write_body(text, B::TYPE, None, Some(msg_id), body));
-        // The core catches the panic, logs it, and tells the sender of the request.
+        // The core catches the panic, logs it, and replies with an error.
         sent.unwrap_or_else(|error| panic!("{error}"));
         if outputs.keeps_bodies() {
             let payload = if origin.takes_payload { body.copy_payload() } else { None };

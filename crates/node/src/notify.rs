@@ -6,7 +6,7 @@ use std::fmt;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-/// Lets tasks wait until a condition holds that other tasks of the same node bring about.
+/// Lets tasks wait for a condition that other tasks of the same node make true.
 ///
 /// Keep one beside the state that the condition is about, and call [`notify`](Self::notify) after each change. There is no lost wake-up:
 /// the condition is tested before the wait and again after each notification, in the order in which the tasks began to wait.
@@ -44,30 +44,30 @@ use std::task::{Context, Poll, Waker};
 /// ```
 #[derive(Default)]
 pub struct Notify {
-    /// The tasks that wait, in the order in which they began to.
+    /// The waiting tasks, in the order in which they began to wait.
     waiting: RefCell<BTreeMap<u64, Waker>>,
     wait_count: Cell<u64>,
 }
 
 impl Notify {
-    /// A notification without waiting tasks.
+    /// Creates a `Notify` with no waiting tasks.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Makes every task that waits test its condition again, once the running task waits.
+    /// Wakes every waiting task. Each tests its condition again once the running task yields.
     pub fn notify(&self) {
         for (_, waker) in self.waiting.take() {
             waker.wake();
         }
     }
 
-    /// Waits until the condition holds: no time at all if it holds now.
+    /// Waits until the condition holds. Returns at once if it already does.
     pub async fn until(&self, mut condition: impl FnMut() -> bool) {
         self.until_some(|| condition().then_some(())).await;
     }
 
-    /// Waits until there is a value, and returns it.
+    /// Waits until `find` returns a value, and returns that value.
     pub async fn until_some<T>(&self, find: impl FnMut() -> Option<T>) -> T {
         Until { notify: self, find, place: None }.await
     }
@@ -82,7 +82,7 @@ impl fmt::Debug for Notify {
 struct Until<'a, F> {
     notify: &'a Notify,
     find: F,
-    /// Under which number the task's waker is in `waiting`, if it is.
+    /// The key of the task's waker in `waiting`, if it is registered.
     place: Option<u64>,
 }
 
@@ -113,7 +113,7 @@ impl<T, F: FnMut() -> Option<T>> Future for Until<'_, F> {
     }
 }
 
-/// A task that gives up must not leave its waker behind.
+/// A cancelled wait must remove its waker.
 impl<F> Drop for Until<'_, F> {
     fn drop(&mut self) {
         if let Some(place) = self.place {

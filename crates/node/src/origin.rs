@@ -6,8 +6,8 @@ use glomers_protocol::{MsgId, NodeId};
 #[derive(Clone)]
 pub(crate) struct RequestOrigin {
     pub(crate) src: NodeId,
-    /// The id that a reply repeats; `None` where the sender wants no reply.
+    /// The id for the reply's `in_reply_to`; `None` if the sender wants no reply.
     pub(crate) msg_id: Option<MsgId>,
-    /// Whether the sender is a core of this process that takes a payload as it is, without JSON.
+    /// Whether the sender is a core in this process that accepts typed payloads, without JSON.
     pub(crate) takes_payload: bool,
 }

@@ -29,15 +29,14 @@ impl Clone for Random {
 }
 
 impl Random {
-    /// The stream called `stream_name` of a run's seed.
+    /// The stream named `stream_name` for a run's seed.
     ///
     /// The key is the seed, eight zero bytes, and the 128-bit FNV-1a hash of the name.
     pub fn derive(seed: u64, stream_name: &str) -> Self {
         Self::from_words(seed, 0, stream_name)
     }
 
-    /// A new stream called `stream_name`, which depends on all that seeded this one. Draws two words from
-    /// this stream.
+    /// Derives a new stream named `stream_name` from this one. Draws two words from this stream.
     #[must_use]
     pub fn fork(&mut self, stream_name: &str) -> Self {
         let (first, second) = (self.next_u64(), self.next_u64());
@@ -52,13 +51,12 @@ impl Random {
         Self { stream: ChaCha8Rng::from_seed(key) }
     }
 
-    /// Any of the 2^64 numbers, each as likely as the others.
+    /// A uniformly distributed `u64`.
     pub fn next_u64(&mut self) -> u64 {
         self.stream.next_u64()
     }
 
-    /// A number from 0 to `bound` - 1, each exactly as likely as the others: Lemire, "Fast Random Integer
-    /// Generation in an Interval" (2019).
+    /// A number from 0 to `bound` - 1, exactly uniform: Lemire, "Fast Random Integer Generation in an Interval" (2019).
     ///
     /// # Panics
     /// When `bound` is 0: there is no such number.
@@ -66,8 +64,7 @@ impl Random {
         assert!(bound > 0, "there is no number below 0 to draw");
         let mut product = u128::from(self.next_u64()) * u128::from(bound);
         if (product as u64) < bound {
-            // The lowest part of the range holds a few numbers too many: draw again where they would be
-            // counted.
+            // Reject the few lowest values, which would bias the result, and draw again.
             let threshold = bound.wrapping_neg() % bound;
             while (product as u64) < threshold {
                 product = u128::from(self.next_u64()) * u128::from(bound);
@@ -93,15 +90,14 @@ impl Random {
         -mean * libm::log(1.0 - self.f64())
     }
 
-    /// Brings the items into a random order, each order as likely as the others (Fisher and Yates, in
-    /// Durstenfeld's form).
+    /// Shuffles the items uniformly (Fisher and Yates, in Durstenfeld's form).
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.index(last + 1));
         }
     }
 
-    /// One of the items, or `None` where there are none.
+    /// A random item, or `None` if `items` is empty.
     pub fn choose<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         if items.is_empty() { None } else { Some(&items[self.index(items.len())]) }
     }

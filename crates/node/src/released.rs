@@ -1,4 +1,4 @@
-//! What earlier versions offered under other names. Programs that were written for them still compile.
+//! Names from earlier versions, kept so that programs written for those versions still compile.
 
 use std::convert::Infallible;
 use std::ops::Deref;
@@ -26,7 +26,7 @@ impl NodeCore {
     }
 }
 
-/// The reply was once its text alone.
+/// Earlier versions returned the reply as a plain `RawValue`.
 #[doc(hidden)]
 impl Deref for RawReply {
     type Target = RawValue;

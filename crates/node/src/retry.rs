@@ -1,21 +1,21 @@
-//! When a request is sent again.
+//! The retry policy of a request.
 
 use std::time::Duration;
 
 /// How often, and after which pauses, a request is sent again when it times out or its receiver is temporarily unavailable (code 11).
 ///
-/// Every attempt has a `msg_id` of its own, and a reply to any of them counts, however late. The receiver may see and carry out the
-/// request several times, so retry only what may happen more than once.
+/// Every attempt has its own `msg_id`, and a reply to any attempt counts, however late. The receiver may execute the
+/// request several times, so retry only requests that are safe to repeat.
 ///
-/// An error is definite only if no attempt can have had an effect, see [`Attempts`](crate::Attempts): where an attempt was not answered
-/// and a later one is refused, the error is a time-out (code 0). A request that changes nothing says so with
-/// [`read_only`](crate::Rpc::read_only), and fails with the error of its last attempt.
+/// An error is definite only if no attempt can have had an effect (see [`Attempts`](crate::Attempts)). If one attempt
+/// gets no reply and a later one is refused, the error is a timeout (code 0). A request that is marked
+/// [`read_only`](crate::Rpc::read_only) fails with the error of its last attempt.
 ///
-/// The pauses double from the first to the longest. Each is shortened by up to a half, at random, so that nodes which failed together
-/// do not try again together.
+/// The pauses double from the first to the longest. Random jitter shortens each by up to half, so that nodes which
+/// failed together do not retry together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retry {
-    /// How many more attempts there may be after the first.
+    /// The maximum number of attempts after the first.
     pub retries: u32,
     /// The pause after the first attempt.
     pub first_pause: Duration,
@@ -24,7 +24,7 @@ pub struct Retry {
 }
 
 impl Retry {
-    /// Up to this many more attempts, with pauses from 50 milliseconds to one second.
+    /// Retries up to `retries` times, with pauses from 50 milliseconds to one second.
     pub const fn times(retries: u32) -> Self {
         Self { retries, first_pause: Duration::from_millis(50), longest_pause: Duration::from_secs(1) }
     }
@@ -34,7 +34,7 @@ impl Retry {
         Self::times(u32::MAX)
     }
 
-    /// The pause after the failed attempt with this number, from 0; `chance` from 0 to 1 shortens it.
+    /// The pause after failed attempt number `attempt`, counted from 0. `chance`, from 0 to 1, is the jitter.
     pub(crate) fn pause(&self, attempt: u32, chance: f64) -> Duration {
         let pause = self.first_pause.saturating_mul(1 << attempt.min(31)).min(self.longest_pause);
         pause.mul_f64(1.0 - chance / 2.0)

@@ -84,7 +84,7 @@ impl<S: 'static> Router<S> {
         })
     }
 
-    /// Takes messages of type `B`, which get no reply.
+    /// Handles messages of type `B`, which get no reply.
     ///
     /// # Panics
     /// When the type has a handler already.
@@ -102,7 +102,7 @@ impl<S: 'static> Router<S> {
         })
     }
 
-    /// Answers requests of one type with their bodies as they came, for a node that passes them on.
+    /// Answers requests of one type with a handler that gets the raw body, for example to forward it.
     ///
     /// # Panics
     /// When the type has a handler already.
@@ -116,7 +116,7 @@ impl<S: 'static> Router<S> {
         self.route(kind, move |server, node, origin, body| handle_raw(&handler, server, node, origin, body))
     }
 
-    /// Answers requests of all types that have no handler of their own, with their bodies as they came.
+    /// Answers requests of every type that has no handler of its own. `handler` gets the raw body.
     #[must_use]
     pub fn otherwise<E, H>(mut self, handler: H) -> Self
     where
@@ -147,10 +147,10 @@ impl<S: 'static> Router<S> {
     }
 }
 
-/// Makes the task that handles one message, or says why its body does not fit.
+/// Creates the task that handles one message, or fails if the body can't be decoded.
 type MessageHandler = Box<dyn Fn(&Node, RequestOrigin, Incoming<'_>) -> Result<TaskFuture, RpcError>>;
 
-/// The handlers of a router, without the type of their server.
+/// A router's handlers, with the server's type erased.
 #[derive(Default)]
 pub(crate) struct Routes {
     by_kind: BTreeMap<&'static str, MessageHandler>,

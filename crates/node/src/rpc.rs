@@ -1,4 +1,4 @@
-//! Asking another node, and waiting for its reply.
+//! Requests to another node, with timeouts and retries.
 
 use std::marker::PhantomData;
 use std::pin::Pin;
@@ -11,7 +11,7 @@ use crate::incoming::Reply;
 use crate::{Attempts, Node, RawReply, Retry, SentBody, Sleep};
 
 impl Node {
-    /// Asks another node, and waits for its reply: see [`Rpc`]. The request is sent when the returned future is first polled.
+    /// Sends a request to another node: see [`Rpc`]. The request is sent when the returned future is first polled.
     ///
     /// # Panics
     /// When the request does not serialize as a JSON object, or uses a reserved key: both are mistakes in its Rust type.
@@ -21,7 +21,7 @@ impl Node {
         Rpc::new(call)
     }
 
-    /// Passes a request on, and waits for the reply as it comes: see [`RawRpc`].
+    /// Forwards a raw request, and waits for the raw reply: see [`RawRpc`].
     pub fn rpc_raw(&self, dest: impl Into<NodeId>, body: RawBody) -> RawRpc {
         RawRpc::new(self.clone(), dest.into(), body)
     }
@@ -33,10 +33,10 @@ pub(crate) fn body_of<R: Request>(request: &R) -> RawBody {
 
 /// A typed request: await it for the reply.
 ///
-/// - Without a reply it fails after a [timeout](Self::timeout) of one second, with code 0. That leaves a handler time to try again
-///   before a client of the workbench gives up, which it does after five.
-/// - A reply of type `error` is the error. A reply that does not fit the expected type is a `crash` (13), because the request may well
-///   have taken effect.
+/// - Without a reply it fails with code 0 after a [timeout](Self::timeout) of one second. That leaves a handler time to
+///   retry before a workbench client gives up, after five seconds.
+/// - A reply of type `error` becomes the `Err`. A reply that does not match the expected type is a `crash` (13),
+///   because the request may have taken effect.
 /// - With a [retry](Self::retry), the error is definite only if no attempt can have taken effect.
 /// - Dropping it forgets the request; a late reply is ignored.
 ///
@@ -68,16 +68,16 @@ impl<R: Request> Rpc<R> {
         self
     }
 
-    /// Tries again when an attempt fails in a way that may pass: see [`Retry`].
+    /// Retries after a transient failure: see [`Retry`].
     pub fn retry(mut self, retry: Retry) -> Self {
         self.call = self.call.retry(retry);
         self
     }
 
-    /// The request changes nothing at its receiver, so that whatever becomes of an attempt leaves no doubt behind: of several
-    /// attempts, the error of the last is reported as it is.
+    /// Declares that the request changes nothing at its receiver. Earlier attempts then can't have had an effect, so
+    /// the error of the last attempt is returned unchanged.
     ///
-    /// To be idempotent is not enough. A write that is refused the second time may have been done the first time.
+    /// Idempotence is not enough: a write that is refused the second time may have succeeded the first time.
     pub fn read_only(mut self) -> Self {
         self.call = self.call.read_only();
         self
@@ -93,7 +93,7 @@ impl<R: Request> Future for Rpc<R> {
     }
 }
 
-/// A request that is passed on as it came: await it for the reply, as that comes. It is otherwise like [`Rpc`]; a reply of any type but
+/// An untyped request, forwarded unchanged: await it for the raw reply. Like [`Rpc`], but a reply of any type except
 /// `error` is a success.
 #[derive(Debug)]
 #[must_use = "a request is sent when it is awaited"]
@@ -101,7 +101,7 @@ pub struct RawRpc {
     node: Node,
     dest: NodeId,
     body: RawBody,
-    /// What is known of the body, if that is kept.
+    /// Describes the body for receivers in this process, if bodies are kept.
     sent: Option<SentBody>,
     timeout: Duration,
     retry: Retry,
@@ -111,20 +111,20 @@ pub struct RawRpc {
     unanswered: Vec<u64>,
     /// The attempts that were answered with an error.
     failed: Attempts,
-    /// Whether a reply of type `error` is a reply like any other.
+    /// Whether a reply of type `error` is returned as a normal reply.
     takes_errors: bool,
     phase: Phase,
 }
 
 #[derive(Debug)]
 enum Phase {
-    /// The next attempt is to be sent now.
+    /// The next attempt is due.
     Sending,
     /// An attempt has been sent, and waits until its timeout.
     Waiting(Sleep),
-    /// An attempt has failed in a way that may pass; the next is sent after a pause.
+    /// An attempt failed with a transient error. The next is sent after a pause.
     Pausing(Sleep),
-    /// The outcome has been given out.
+    /// The outcome has been returned.
     Done,
 }
 
@@ -153,22 +153,22 @@ impl RawRpc {
         self
     }
 
-    /// Tries again when an attempt fails in a way that may pass: see [`Retry`].
+    /// Retries after a transient failure: see [`Retry`].
     pub fn retry(mut self, retry: Retry) -> Self {
         self.retry = retry;
         self
     }
 
-    /// The request changes nothing at its receiver: see [`Rpc::read_only`].
+    /// Declares that the request changes nothing at its receiver: see [`Rpc::read_only`].
     pub fn read_only(mut self) -> Self {
         self.is_read_only = true;
         self
     }
 
-    /// Waits for the reply exactly as it came, also where that is an error.
+    /// Waits for the reply and returns it unchanged, even if it is an error.
     ///
     /// # Errors
-    /// Code 0, where no reply comes in time.
+    /// Code 0 if no reply arrives in time.
     pub async fn verbatim(mut self) -> Result<RawReply, RpcError> {
         self.takes_errors = true;
         std::future::poll_fn(|context| self.poll_reply(context)).await.map(Reply::into_raw)
@@ -228,7 +228,7 @@ impl RawRpc {
         self.phase = Phase::Pausing(self.node.sleep(pause));
     }
 
-    /// The error of the whole request, whose last attempt has failed with this one.
+    /// Ends the request and returns its error, given the error of the last attempt.
     fn fail(&mut self, last: RpcError) -> RpcError {
         let mut attempts = std::mem::take(&mut self.failed);
         if !self.unanswered.is_empty() {
@@ -276,7 +276,7 @@ impl Drop for RawRpc {
     }
 }
 
-/// Tells a reply from an error.
+/// Turns a reply of type `error` into `Err`.
 fn into_result(reply: Reply) -> Result<Reply, RpcError> {
     if reply.kind() != RpcError::TYPE {
         return Ok(reply);
@@ -286,7 +286,7 @@ fn into_result(reply: Reply) -> Result<Reply, RpcError> {
     }))
 }
 
-/// Reads a reply that is there already.
+/// Decodes a reply that has already arrived.
 pub(crate) fn read_reply<R: Request>(reply: Reply, src: &NodeId) -> Result<R::Reply, RpcError> {
     into_result(reply).and_then(|reply| decode_reply::<R>(&reply).map_err(|error| error.into_rpc_error(src)))
 }

@@ -1,4 +1,4 @@
-//! Asking several nodes at once.
+//! Requests to several nodes at once.
 
 use std::fmt;
 use std::pin::Pin;
@@ -26,8 +26,8 @@ impl Node {
         RpcAll { calls: dests.into_iter().map(|dest| call(dest.into())).collect() }
     }
 
-    /// How many nodes are more than half of the cluster, this one included. A node that counts itself needs
-    /// `majority() - 1` of its peers.
+    /// The size of a majority of the cluster, counting this node. A node that counts itself needs `majority() - 1` of
+    /// its peers.
     ///
     /// # Panics
     /// Before the init message, as [`id`](Self::id).
@@ -57,7 +57,7 @@ pub struct RpcAll<R> {
 
 struct Call<R> {
     dest: NodeId,
-    /// `None` once its outcome has been given out.
+    /// `None` once its outcome has been returned.
     rpc: Option<Rpc<R>>,
 }
 
@@ -67,19 +67,19 @@ impl<R: Request> RpcAll<R> {
         self.map(|rpc| rpc.timeout(timeout))
     }
 
-    /// Tries again when an attempt fails in a way that may pass: see [`Rpc::retry`].
+    /// Retries after a transient failure: see [`Rpc::retry`].
     pub fn retry(self, retry: Retry) -> Self {
         self.map(|rpc| rpc.retry(retry))
     }
 
-    /// The request changes nothing at its receivers: see [`Rpc::read_only`].
+    /// Declares that the request changes nothing at its receivers: see [`Rpc::read_only`].
     pub fn read_only(self) -> Self {
         self.map(Rpc::read_only)
     }
 
-    /// Waits for the next outcome: who replied, and what. `None` when all are through.
+    /// Waits for the next outcome: a node and its result. Returns `None` after the last one.
     ///
-    /// Of outcomes that are there at the same time, that of the node named first comes first.
+    /// If several outcomes are ready, they are returned in the order in which the nodes were named.
     pub async fn next(&mut self) -> Option<(NodeId, Result<R::Reply, RpcError>)> {
         std::future::poll_fn(|context| {
             let mut is_any_left = false;
@@ -96,8 +96,8 @@ impl<R: Request> RpcAll<R> {
         .await
     }
 
-    /// Waits for `wanted` replies, and returns them in the order they came. Requests without a reply are dropped then, though their receivers
-    /// may still carry them out.
+    /// Waits for `wanted` replies, and returns them in arrival order. The remaining requests are dropped, but their
+    /// receivers may still execute them.
     ///
     /// # Errors
     /// [`QuorumError`], as soon as too few nodes are left that can still reply.
@@ -149,9 +149,9 @@ impl<R> fmt::Debug for RpcAll<R> {
 pub struct QuorumError {
     /// How many replies were needed.
     pub wanted: usize,
-    /// How many had come when too few nodes were left.
+    /// How many replies had arrived when the quorum became impossible.
     pub reply_count: usize,
-    /// Who failed, and how.
+    /// The nodes that failed, with their errors.
     pub failures: Vec<(NodeId, RpcError)>,
 }
 

@@ -1,8 +1,9 @@
-//! For programs that run nodes, such as a simulator or a driver of your own: the node without input and output.
+//! The node without I/O, for programs that run nodes, such as a simulator or your own driver.
 //!
-//! [`NodeCore`] takes messages and the time, and returns the messages that the node sends. [`run`](crate::run) drives it on stdin and
-//! stdout, and [`testing`](crate::testing) in memory. [`Assertion`] is what it reports of the node's
-//! [assertions](mod@crate::assertions), [`CrashLoss`] what a simulated crash takes from its [`Storage`](crate::Storage).
+//! [`NodeCore`] takes messages and the time, and returns the messages that the node sends. [`run`](crate::run) drives
+//! it on stdin and stdout, and [`testing`](crate::testing) in memory. An [`Assertion`] is a report from the node's
+//! [assertions](mod@crate::assertions). [`CrashLoss`] selects how much of its [`Storage`](crate::Storage) a simulated
+//! crash loses.
 //!
 //! [`RawRpc`] and [`Attempts`] are for proxies: nodes that forward the requests of others.
 

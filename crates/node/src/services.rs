@@ -4,8 +4,8 @@
 //! |---|---|---|
 //! | `lin-kv` | [`Node::lin_kv`] | linearizable registers |
 //! | `seq-kv` | [`Node::seq_kv`] | sequentially consistent registers: a read may be stale, but a node never sees time run backwards |
-//! | `lww-kv` | [`Node::lww_kv`] | the last writer wins, in the end; until then replicas disagree |
-//! | `lin-tso` | [`Node::lin_tso`] | integers that grow, one for each request |
+//! | `lww-kv` | [`Node::lww_kv`] | last write wins, eventually; until then replicas disagree |
+//! | `lin-tso` | [`Node::lin_tso`] | increasing integers, one for each request |
 //!
 //! The messages have the shapes of Maelstrom's services (`doc/services.md`). A service of your own can take their types
 //! from here: `Read`, `Write`, `Cas`, `Ts`, and `ReadOk` to `TsOk`.
@@ -47,12 +47,12 @@ impl Node {
         KeyValue::new(self, "seq-kv")
     }
 
-    /// The key-value store where the last writer wins.
+    /// The last-write-wins key-value store.
     pub fn lww_kv(&self) -> KeyValue {
         KeyValue::new(self, "lww-kv")
     }
 
-    /// The linearizable oracle of time stamps.
+    /// The linearizable timestamp oracle.
     pub fn lin_tso(&self) -> TimestampOracle {
         TimestampOracle { service: Service::new(self, "lin-tso") }
     }
@@ -88,8 +88,8 @@ impl KeyValue {
     /// The value under a key.
     ///
     /// # Errors
-    /// [`ErrorCode::KEY_DOES_NOT_EXIST`] where there is none; [`ErrorCode::CRASH`] where it is no `V`; those
-    /// of an RPC.
+    /// [`ErrorCode::KEY_DOES_NOT_EXIST`] if the key is missing, [`ErrorCode::CRASH`] if the value is not a `V`, or any
+    /// RPC error.
     pub async fn read<V: DeserializeOwned>(&self, key: impl Serialize) -> Result<V, RpcError> {
         let reply = self.service.rpc(Read { key: raw(&key)? }).read_only().await?;
         serde_json::from_str(reply.value.get()).map_err(|error| {
@@ -101,10 +101,10 @@ impl KeyValue {
         })
     }
 
-    /// The value under a key, or another where there is none.
+    /// The value under a key, or `default` if the key is missing.
     ///
     /// # Errors
-    /// As [`read`](Self::read), but for a missing key.
+    /// Like [`read`](Self::read), except that a missing key is not an error.
     pub async fn read_or<V: DeserializeOwned>(&self, key: impl Serialize, default: V) -> Result<V, RpcError> {
         match self.read(key).await {
             Err(error) if error.code == ErrorCode::KEY_DOES_NOT_EXIST => Ok(default),
@@ -112,10 +112,10 @@ impl KeyValue {
         }
     }
 
-    /// Puts a value under a key, whatever is there.
+    /// Writes a value under a key, replacing any existing value.
     ///
     /// # Errors
-    /// Those of an RPC.
+    /// Any RPC error.
     pub async fn write(&self, key: impl Serialize, value: impl Serialize) -> Result<(), RpcError> {
         self.service.rpc(Write { key: raw(&key)?, value: raw(&value)? }).await.map(|WriteOk {}| ())
     }
@@ -123,8 +123,8 @@ impl KeyValue {
     /// Replaces the value `from` by `to`.
     ///
     /// # Errors
-    /// [`ErrorCode::PRECONDITION_FAILED`] where another value is there, [`ErrorCode::KEY_DOES_NOT_EXIST`]
-    /// where none is; those of an RPC.
+    /// [`ErrorCode::PRECONDITION_FAILED`] if the value is not `from`, [`ErrorCode::KEY_DOES_NOT_EXIST`] if the key is
+    /// missing, or any RPC error.
     pub async fn cas(
         &self,
         key: impl Serialize,
@@ -134,11 +134,10 @@ impl KeyValue {
         self.compare_and_set(raw(&key)?, raw(&from)?, raw(&to)?, false).await
     }
 
-    /// Replaces the value `from` by `to`, or writes `to` where the key is missing. Not on `lww-kv`, which
-    /// does not know how.
+    /// Replaces the value `from` by `to`, or writes `to` if the key is missing. `lww-kv` does not support this.
     ///
     /// # Errors
-    /// [`ErrorCode::PRECONDITION_FAILED`] where another value is there; those of an RPC.
+    /// [`ErrorCode::PRECONDITION_FAILED`] if the value is not `from`, or any RPC error.
     pub async fn cas_or_create(
         &self,
         key: impl Serialize,
@@ -173,19 +172,19 @@ impl TimestampOracle {
         self
     }
 
-    /// Tries again after a timeout, which leaves a gap in the time stamps at worst.
+    /// Retries after a timeout. At worst this leaves a gap in the timestamps.
     #[must_use]
     pub fn retry(mut self, retry: Retry) -> Self {
         self.service.retry = retry;
         self
     }
 
-    /// A time stamp greater than all that were given out before this was called.
+    /// A timestamp greater than all that were issued before this call.
     ///
     /// # Errors
-    /// Those of an RPC.
+    /// Any RPC error.
     pub async fn ts(&self) -> Result<u64, RpcError> {
-        // A time stamp that got lost leaves a gap, which means nothing.
+        // A lost timestamp only leaves a gap, which is harmless.
         self.service.rpc(Ts {}).read_only().await.map(|reply| reply.ts)
     }
 }
@@ -208,7 +207,7 @@ impl Service {
     }
 }
 
-/// A key or value that cannot be JSON is never sent, so nothing has happened: the code is definite.
+/// A key or value that can't be serialized is never sent, so the error is definite.
 fn raw(value: &impl Serialize) -> Result<Box<RawValue>, RpcError> {
     to_raw_value(value).map_err(|error| RpcError::new(ErrorCode::MALFORMED_REQUEST, error.to_string()))
 }
@@ -223,7 +222,7 @@ messages! {
     #[doc(hidden)]
     /// Answers [`Read`].
     "read_ok" pub struct ReadOk {
-        /// What is under the key.
+        /// The value under the key.
         pub value: Box<RawValue>,
     };
 
@@ -244,11 +243,11 @@ messages! {
     "cas" pub struct Cas {
         /// Any JSON.
         pub key: Box<RawValue>,
-        /// What must be under the key.
+        /// The expected value.
         pub from: Box<RawValue>,
-        /// What is under the key afterwards.
+        /// The new value.
         pub to: Box<RawValue>,
-        /// Whether a missing key is created rather than an error. Left out of the message where it is false.
+        /// Whether to create a missing key instead of failing. Omitted from the message if false.
         #[serde(default, skip_serializing_if = "is_false")]
         pub create_if_not_exists: bool,
     } =>
@@ -257,12 +256,12 @@ messages! {
     "cas_ok" pub struct CasOk {};
 
     #[doc(hidden)]
-    /// Asks for a time stamp.
+    /// Asks for a timestamp.
     "ts" pub struct Ts {} =>
     #[doc(hidden)]
     /// Answers [`Ts`].
     "ts_ok" pub struct TsOk {
-        /// The time stamp, from 0.
+        /// The timestamp, from 0.
         pub ts: u64,
     };
 }

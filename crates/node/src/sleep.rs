@@ -11,17 +11,18 @@ use crate::timers::TimerKey;
 use crate::{Node, Time};
 
 impl Node {
-    /// Waits. The time is the driver's: virtual in a simulation, real on stdin and stdout, where it is exact to a millisecond.
+    /// Waits for `duration`. Time is virtual in a simulation. On stdin and stdout it is real, with millisecond
+    /// precision.
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.sleep_until(self.now() + duration)
     }
 
-    /// Waits until a moment: no time at all if it has passed.
+    /// Waits until `due`. Completes at once if `due` has passed.
     pub fn sleep_until(&self, due: Time) -> Sleep {
         Sleep { node: self.clone(), due, armed: None }
     }
 
-    /// Gives a future this long, and then drops it.
+    /// Runs a future for at most `duration`, and then drops it.
     ///
     /// ```
     /// use std::time::Duration;
@@ -38,7 +39,7 @@ impl Node {
         self.timeout_at(self.now() + duration, future).await
     }
 
-    /// Gives a future until this moment, and then drops it.
+    /// Runs a future until `end` at the latest, and then drops it.
     ///
     /// # Errors
     /// [`Elapsed`], when the moment comes first. A future that is ready at that very moment wins.

@@ -1,7 +1,7 @@
 //! A node's durable storage: named files that survive a kill.
 //!
-//! The driver keeps them in the node's own directory, if it has one. A simulation keeps them in memory, so that a test can let the disk lose
-//! what was not synced.
+//! The driver keeps them in the node's data directory, if it has one. A simulation keeps them in memory, so that a test
+//! can drop unsynced writes.
 
 mod directory;
 mod memory;
@@ -22,8 +22,9 @@ use memory::Memory;
 
 /// Named files that survive a kill of the node. Cheap to clone; all clones are the same files.
 ///
-/// What was written can be read at once, but only [`sync`](Self::sync) makes it durable: a machine that fails, or a simulated kill with
-/// [`CrashLoss::Unsynced`], takes the rest. Write first, sync, and only then tell anybody.
+/// A write can be read back at once, but only [`sync`](Self::sync) makes it durable. A machine failure, or a simulated
+/// kill with [`CrashLoss::Unsynced`], loses unsynced writes. So write, then sync, and only then send messages that rely
+/// on the write.
 ///
 /// ```
 /// use glomers_node::Storage;
@@ -38,16 +39,16 @@ use memory::Memory;
 /// # Ok::<(), glomers_node::StorageError>(())
 /// ```
 ///
-/// A write costs a system call, a sync what the disk takes, some milliseconds; the node handles nothing else meanwhile. In memory all are
-/// free.
+/// A write costs a system call, and a sync takes as long as the disk needs: some milliseconds. Both block the node. In
+/// memory both are free.
 #[derive(Clone)]
 pub struct Storage {
     files: Rc<RefCell<dyn Files>>,
 }
 
-/// The files of one place.
+/// A storage backend: a directory or memory.
 trait Files {
-    /// Where they are.
+    /// The location of the files, for debug output.
     fn place(&self) -> String;
 
     fn read(&mut self, name: &str) -> io::Result<Option<Vec<u8>>>;
@@ -55,20 +56,20 @@ trait Files {
     fn replace(&mut self, name: &str, bytes: &[u8]) -> io::Result<()>;
     fn sync(&mut self) -> Result<(), StorageError>;
 
-    /// Only tests and simulations let files be lost or refused.
+    /// Fault injection, only for tests and simulations.
     fn crash(&mut self, _loss: CrashLoss, _random: &mut Random) {}
     fn fail_after(&mut self, _calls: u64, _kind: io::ErrorKind) {}
 }
 
-/// What a crash takes from a storage in memory.
+/// How much of an in-memory storage a crash loses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum CrashLoss {
     /// Nothing, as when only the process is killed.
     #[default]
     Nothing,
-    /// All that was not synced, as when a machine loses power.
+    /// All unsynced writes, as when a machine loses power.
     Unsynced,
-    /// Of what was not synced, for each file, all after some point, which may lie within an append.
+    /// For each file, the unsynced writes after a random point, which may lie within an append.
     Torn,
     /// Everything, as when the disk is replaced.
     Everything,
@@ -100,42 +101,46 @@ impl Storage {
         Self { files: Rc::new(RefCell::new(Memory::default())) }
     }
 
-    /// Files in a directory. It is made when it is first used.
+    /// Files in a directory, which is created on first use.
     pub fn in_directory(path: impl Into<PathBuf>) -> Self {
         Self { files: Rc::new(RefCell::new(Directory::new(path.into()))) }
     }
 
-    /// A file's contents, synced or not; `None` where there is no such file.
+    /// A file's contents, synced or not; `None` if there is no such file.
     ///
     /// # Errors
-    /// Where the system refuses. A name is made of ASCII letters, digits, `-`, `_` and `.`, and does not begin with a dot.
+    /// An I/O error, or an invalid name. A name consists of ASCII letters, digits, `-`, `_` and `.`, and does not begin
+    /// with a dot.
     pub fn read(&self, name: &str) -> Result<Option<Vec<u8>>, StorageError> {
         self.on(name, "read", |files| files.read(name))
     }
 
-    /// Writes at the end of a file, which is made if it is not there.
+    /// Appends to a file, creating it if necessary.
     ///
     /// # Errors
-    /// Where the system refuses, as on a full disk; part of it may have been written then. And for names, as with [`read`](Self::read).
+    /// An I/O error such as a full disk, which may leave a partial write; or an invalid name (see
+    /// [`read`](Self::read)).
     pub fn append(&self, name: &str, bytes: &[u8]) -> Result<(), StorageError> {
         self.on(name, "append to", |files| files.append(name, bytes))
     }
 
-    /// Gives a file new contents. It has the old or the new ones, never a part: whatever happens.
+    /// Replaces a file's contents atomically: even after a crash, the file has either the old or the new contents.
     ///
     /// # Errors
-    /// Where the system refuses; then the file is as it was. And for names, as with [`read`](Self::read).
+    /// An I/O error, which leaves the file unchanged; or an invalid name (see [`read`](Self::read)).
     pub fn replace(&self, name: &str, bytes: &[u8]) -> Result<(), StorageError> {
         self.on(name, "replace", |files| files.replace(name, bytes))
     }
 
-    /// The records of a file that [`append_lines`](Self::append_lines) has written, in order; none where there is no such file.
+    /// The records that [`append_lines`](Self::append_lines) has written to a file, in order. Empty if there is no such
+    /// file.
     ///
-    /// They are synced, so that a node which starts again may rely on all of them. A crash may have left a part of a last line: that line was never
-    /// synced, so nobody knows of it, and it is removed.
+    /// Syncs first, so that a restarted node may rely on every record. A partial last line left by a crash is removed:
+    /// it was never synced, so nothing depends on it.
     ///
     /// # Errors
-    /// Where the system refuses. A whole line that is no record has [`InvalidData`](io::ErrorKind::InvalidData), and the error says which.
+    /// An I/O error, or [`InvalidData`](io::ErrorKind::InvalidData) with the line number if a complete line is not a
+    /// valid record.
     ///
     /// ```
     /// use glomers_node::Storage;
@@ -170,12 +175,12 @@ impl Storage {
     /// As [`append`](Self::append).
     ///
     /// # Panics
-    /// When a record can't be written as JSON: a map whose keys are no strings, or a failing `Serialize` of one's own.
+    /// When a record can't be written as JSON: a map with non-string keys, or a custom `Serialize` that fails.
     pub fn append_lines<T: Serialize>(&self, name: &str, records: &[T]) -> Result<(), StorageError> {
         self.append(name, &json_lines(records))
     }
 
-    /// Gives a file new records in place of all that it has, as [`replace`](Self::replace) does.
+    /// Replaces all records of a file atomically, like [`replace`](Self::replace).
     ///
     /// # Errors
     /// As [`replace`](Self::replace).
@@ -186,21 +191,21 @@ impl Storage {
         self.replace(name, &json_lines(records))
     }
 
-    /// Makes durable all that was written before.
+    /// Makes all earlier writes durable.
     ///
     /// # Errors
-    /// Where the system can't. What was written since the last sync may be lost then, even if a later sync succeeds: start anew from what
-    /// can be read.
+    /// An I/O error. Writes since the last sync may then be lost, even if a later sync succeeds, so start again from
+    /// the files' contents.
     pub fn sync(&self) -> Result<(), StorageError> {
         self.files.borrow_mut().sync()
     }
 
-    /// What a crash of the node's machine leaves, for tests and simulations. Does nothing to files in a directory.
+    /// Simulates a crash of the node's machine, for tests and simulations. Does nothing to files in a directory.
     pub fn crash(&self, loss: CrashLoss, random: &mut Random) {
         self.files.borrow_mut().crash(loss, random);
     }
 
-    /// Lets a disk fail, for tests and simulations: after so many more calls every call is refused, as with
+    /// Simulates a disk failure: after `calls` more calls, every call fails with `kind`, such as
     /// [`StorageFull`](io::ErrorKind::StorageFull). Does nothing to files in a directory.
     pub fn fail_after(&self, calls: u64, kind: io::ErrorKind) {
         self.files.borrow_mut().fail_after(calls, kind);

@@ -35,7 +35,7 @@ impl Time {
         self.ns
     }
 
-    /// The time from `earlier` until now; zero where `earlier` is later.
+    /// The time from `earlier` to `self`, or zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.ns.saturating_sub(earlier.ns))
     }

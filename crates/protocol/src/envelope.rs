@@ -1,4 +1,4 @@
-//! One line between a node and its network: who sends what to whom.
+//! The envelope of a message: its sender, receiver and body, on one line.
 
 use std::borrow::Cow;
 
@@ -22,7 +22,7 @@ pub struct Envelope<'a> {
     pub dest: Cow<'a, str>,
     /// The body's text, always an object.
     pub body: &'a RawValue,
-    /// The whole line, as it came.
+    /// The whole line, unchanged.
     pub line: &'a str,
 }
 
@@ -30,7 +30,7 @@ impl<'a> Envelope<'a> {
     /// Reads a line, with or without its newline.
     ///
     /// # Errors
-    /// When the line is not an envelope; the error says what was expected and what stands there.
+    /// When the line is not an envelope. The error says what was expected and what was found.
     pub fn parse(line: &'a str) -> Result<Self, EnvelopeError> {
         match serde_json::from_str::<Parts<'a>>(line) {
             Ok(parts) if json_text::is_object(parts.body) => {
@@ -54,13 +54,13 @@ pub enum EnvelopeError {
     NotJson {
         /// Where the text stops being JSON, in bytes from 1.
         column: usize,
-        /// What the JSON parser says.
+        /// The JSON parser's message.
         reason: String,
     },
     /// The line is JSON, but not an object.
     #[error("expected an object with the keys `src`, `dest` and `body`, found {found}")]
     NotAnObject {
-        /// The kind of value that came.
+        /// The kind of value that was found.
         found: &'static str,
     },
     /// One of the three keys is missing or null.
@@ -74,21 +74,21 @@ pub enum EnvelopeError {
     WrongType {
         /// The key.
         key: &'static str,
-        /// The kind of value that belongs there.
+        /// The expected kind of value.
         expected: &'static str,
-        /// The kind of value that came.
+        /// The kind of value that was found.
         found: &'static str,
     },
     /// The object breaks another rule, such as naming a key twice.
     #[error("expected the keys `src`, `dest` and `body` once each: {reason}")]
     Malformed {
-        /// What the JSON parser says.
+        /// The JSON parser's message.
         reason: String,
     },
 }
 
 impl EnvelopeError {
-    /// Reads a refused line again, slowly, to say what is wrong with it.
+    /// Parses a rejected line again, on a slow path, to find out what is wrong with it.
     fn diagnose(line: &str, error: &serde_json::Error) -> Self {
         let value = match serde_json::from_str::<&RawValue>(line) {
             Ok(value) => value,

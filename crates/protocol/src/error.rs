@@ -11,13 +11,13 @@ use crate::Body;
 
 /// The number that says what kind of error a reply of type `error` reports.
 ///
-/// Codes from 1000 are free for a node's own use; they, like every unknown code, are indefinite.
+/// Codes from 1000 up are free for a node's own use. Like all unknown codes, they are indefinite.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ErrorCode(pub u64);
 
 impl ErrorCode {
-    /// The request got no answer in time: it may have happened, or may happen yet.
+    /// The request got no reply in time. It may have taken effect, or still may.
     pub const TIMEOUT: Self = Self(0);
     /// The receiver does not exist.
     pub const NODE_NOT_FOUND: Self = Self(1);
@@ -29,17 +29,17 @@ impl ErrorCode {
     pub const MALFORMED_REQUEST: Self = Self(12);
     /// The receiver failed while it handled the request, which may have taken effect.
     pub const CRASH: Self = Self(13);
-    /// The receiver gave the request up; it had no effect.
+    /// The receiver aborted the request, which had no effect.
     pub const ABORT: Self = Self(14);
-    /// There is nothing under this key.
+    /// The key does not exist.
     pub const KEY_DOES_NOT_EXIST: Self = Self(20);
-    /// There is something under this key already.
+    /// The key already exists.
     pub const KEY_ALREADY_EXISTS: Self = Self(21);
-    /// What the request requires is not so, such as the old value of a compare-and-set.
+    /// A precondition of the request does not hold, such as the expected value of a compare-and-set.
     pub const PRECONDITION_FAILED: Self = Self(22);
     /// The transaction conflicts with another.
     pub const TXN_CONFLICT: Self = Self(30);
-    /// The receiver is not a member of the cluster, or no longer.
+    /// The receiver is not, or no longer, a member of the cluster.
     pub const NOT_A_MEMBER: Self = Self(40);
 
     /// Every code that the protocol defines, in ascending order.
@@ -72,13 +72,13 @@ impl ErrorCode {
         self.info().map(|info| info.name)
     }
 
-    /// Whether the request certainly had no effect and never will have. Unknown codes are indefinite: they say nothing about it.
+    /// Whether the request certainly had no effect and never will. Unknown codes are indefinite.
     pub fn is_definite(self) -> bool {
         self.info().is_some_and(|info| info.is_definite)
     }
 }
 
-/// What the protocol says about an [`ErrorCode`].
+/// The protocol's definition of an [`ErrorCode`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ErrorCodeInfo {
     /// The number on the wire.
@@ -106,7 +106,7 @@ impl fmt::Debug for ErrorCode {
 
 /// The body of a reply of type `error`.
 ///
-/// One without a `code` is read as a time-out, code 0: Maelstrom's library for Go leaves out a zero.
+/// A body without a `code` is read as a timeout (code 0), because Maelstrom's Go library omits a zero.
 ///
 /// ```
 /// use glomers_protocol::{ErrorCode, RpcError};
@@ -119,9 +119,9 @@ impl fmt::Debug for ErrorCode {
 pub struct RpcError {
     /// What kind of error.
     pub code: ErrorCode,
-    /// The explanation for people; empty where the sender gave none.
+    /// A human-readable explanation; empty if the sender gave none.
     pub text: String,
-    /// Keys that the protocol does not define, in the order they came, with their values' text.
+    /// Keys that the protocol does not define, in their original order, with their raw values.
     pub extra: Vec<(String, Box<RawValue>)>,
 }
 

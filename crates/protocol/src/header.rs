@@ -16,7 +16,7 @@ pub const RESERVED_KEYS: [&str; 3] = ["type", "msg_id", "in_reply_to"];
 pub struct Header<'a> {
     /// The key `type`: what kind of message this is.
     pub kind: Cow<'a, str>,
-    /// The id that a reply repeats; absent (or null) where the sender wants no reply.
+    /// The id for the reply's `in_reply_to`; absent (or null) if the sender wants no reply.
     pub msg_id: Option<MsgId>,
     /// The `msg_id` of the request that this answers; absent (or null) in a request.
     pub in_reply_to: Option<MsgId>,
@@ -72,7 +72,7 @@ pub enum HeaderError {
     /// The body is not an object.
     #[error("expected a body to be an object, found {found}")]
     NotAnObject {
-        /// The kind of value that came.
+        /// The kind of value that was found.
         found: &'static str,
     },
     /// The body has no `type`.
@@ -86,9 +86,9 @@ pub enum HeaderError {
     WrongType {
         /// The key.
         key: &'static str,
-        /// The kind of value that belongs there.
+        /// The expected kind of value.
         expected: &'static str,
-        /// The kind of value that came.
+        /// The kind of value that was found.
         found: &'static str,
         /// The body's id, so that an error reply can carry it.
         msg_id: Option<MsgId>,
@@ -96,14 +96,14 @@ pub enum HeaderError {
     /// The object breaks another rule, such as naming a key twice.
     #[error("expected each reserved key once: {reason}")]
     Malformed {
-        /// What the JSON parser says.
+        /// The JSON parser's message.
         reason: String,
     },
 }
 
 impl HeaderError {
-    /// The `msg_id` of the faulty body, where it can be read, so that an error reply can carry it. It is the value as it came, even where
-    /// that value is what is wrong with the body.
+    /// The `msg_id` of the faulty body, if it is readable, so that an error reply can carry it. The value is returned
+    /// unchanged, even if it is the cause of the error.
     pub fn msg_id(&self) -> Option<&MsgId> {
         match self {
             Self::MissingType { msg_id } | Self::WrongType { msg_id, .. } => msg_id.as_ref(),
@@ -112,7 +112,7 @@ impl HeaderError {
     }
 }
 
-/// The keys as nearly all bodies have them.
+/// The reserved keys in their usual form, for the fast path.
 #[derive(Deserialize)]
 struct Keys<'a> {
     #[serde(borrow, rename = "type")]

@@ -1,4 +1,4 @@
-//! The first message of every node: who it is, and who else there is.
+//! The first message to every node, with its own name and the names of all nodes.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,7 @@ use crate::{Body, NodeId, Request};
 pub struct Init {
     /// The receiver's name.
     pub node_id: NodeId,
-    /// All nodes, the receiver among them, in an order that is the same for every node.
+    /// All nodes, including the receiver, in the same order for every node.
     pub node_ids: Vec<NodeId>,
 }
 

@@ -1,4 +1,4 @@
-//! JSON values that are compared by what they say.
+//! JSON values that are compared by value, not by text.
 //!
 //! Equality is that of Clojure's `=`, which Maelstrom's services use.
 
@@ -14,21 +14,21 @@ use serde_json::value::RawValue;
 
 use crate::text;
 
-/// A value nested more deeply than this is compared as text: looking inside is recursive, and a node's text must not be able to
-/// overflow the stack.
+/// A value nested more deeply than this is compared as text. Parsing is recursive, and a node's output must not be able
+/// to overflow the stack.
 const MAX_DEPTH: usize = 128;
 
-/// A JSON value that keeps the text it was written with, and is compared by what that text says. Cheap to clone.
+/// A JSON value that keeps its original text, but is compared by value. Cheap to clone.
 ///
-/// Two values are equal where Clojure's `=` says so:
+/// Equality follows Clojure's `=`:
 ///
 /// - the order of an object's members, white space and escapes do not matter;
-/// - of a member that is named twice, the last value counts;
+/// - if a member is named twice, the last value counts;
 /// - `1` is not `1.0`;
 /// - integers are exact, however long; all other numbers are compared as 64-bit floats, and those too large for one are equal.
 ///
-/// The order of two values ([`Ord`]) is that of their [canonical](Self::canonical) texts. It is there so that a value can be a key of a
-/// map; it is not numeric (`10` comes before `9`). Hashing fits equality.
+/// Values are ordered ([`Ord`]) by their [canonical](Self::canonical) texts, so that they can be map keys. The order is
+/// not numeric: `10` comes before `9`. Hashing is consistent with equality.
 ///
 /// ```
 /// use glomers_protocol::Json;
@@ -50,7 +50,7 @@ pub struct Json {
 }
 
 impl Json {
-    /// The value that this text says. Costs a pass over the text, and a parse where it is an object or an array.
+    /// Creates a value from its text. Costs a pass over the text, plus a parse for an object or an array.
     pub fn new(text: Box<RawValue>) -> Self {
         let canonical = match canonical(text.get()) {
             Cow::Borrowed(_) => None,
@@ -64,7 +64,7 @@ impl Json {
         (*self.text).to_owned()
     }
 
-    /// The text that all equal values share, and no others. It is JSON.
+    /// The canonical JSON text: two values are equal exactly if their canonical texts are.
     pub fn canonical(&self) -> &str {
         self.canonical.as_deref().unwrap_or(self.text.get())
     }
@@ -108,7 +108,7 @@ impl<'de> Deserialize<'de> for Json {
     }
 }
 
-/// For people: shortened and escaped.
+/// Shortened and escaped for display.
 impl fmt::Display for Json {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&text::excerpt(self.text.get().as_bytes(), text::EXCERPT_CHARS))
@@ -121,7 +121,8 @@ impl fmt::Debug for Json {
     }
 }
 
-/// The canonical text. It is borrowed where it is the text itself, as for most values: integers, words, and strings without escapes.
+/// The canonical text. Borrows if `text` is already canonical, as most values are: integers, `true`, `false`, `null`,
+/// and strings without escapes.
 fn canonical(text: &str) -> Cow<'_, str> {
     match text.as_bytes().first() {
         Some(b'{' | b'[') if depth(text) > MAX_DEPTH => Cow::Borrowed(text),
@@ -186,7 +187,7 @@ fn canonical_number(text: &str) -> Cow<'_, str> {
         return Cow::Borrowed(text);
     }
     match text.parse::<f64>() {
-        // Rust would print `inf`, which is not JSON. Every reader takes this for infinity too.
+        // Rust would print `inf`, which is not JSON. Every parser reads `1e999` as infinity.
         Ok(number) if number.is_infinite() => {
             Cow::Owned(if number > 0.0 { "1e999" } else { "-1e999" }.into())
         }
@@ -204,7 +205,7 @@ fn depth(text: &str) -> usize {
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => is_in_string = !is_in_string,
-            // Only strings have escapes: the escaped character ends none.
+            // Backslashes occur only in strings. Skip the escaped character, so that it can't end the string.
             b'\\' => drop(bytes.next()),
             b'{' | b'[' if !is_in_string => {
                 depth += 1;

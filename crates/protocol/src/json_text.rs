@@ -1,4 +1,4 @@
-//! JSON as text: telling its kinds apart, and writing its simplest values.
+//! Helpers for raw JSON text: classifying values, and writing strings and integers.
 
 use std::borrow::Cow;
 
@@ -26,19 +26,20 @@ pub(crate) fn is_string(value: &RawValue) -> bool {
     value.get().as_bytes().first() == Some(&b'"')
 }
 
-/// An integer of any length: JSON allows no leading zeros and no plus sign, so digits and a minus sign are all there is.
+/// Whether the value is an integer of any length. JSON allows no leading zeros or plus sign, so checking for digits and
+/// a minus sign is enough.
 pub(crate) fn is_integer(value: &RawValue) -> bool {
     value.get().bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
 }
 
-/// What the parser says, without the place.
+/// The parser's error message, without the line and column.
 pub(crate) fn reason(error: &serde_json::Error) -> String {
     let (text, place) = (error.to_string(), format!(" at line {} column {}", error.line(), error.column()));
     text.strip_suffix(&place).map_or_else(|| text.clone(), str::to_owned)
 }
 
-/// The same JSON text without line breaks, which would cut a message in two. They can only stand between tokens: inside a
-/// string they are escaped.
+/// The JSON text without line breaks, which would split a message. Replacing them is safe: they occur only between
+/// tokens, since strings escape them.
 pub(crate) fn on_one_line(text: &str) -> Cow<'_, str> {
     match memchr::memchr2(b'\n', b'\r', text.as_bytes()) {
         Some(_) => text.replace(['\n', '\r'], " ").into(),

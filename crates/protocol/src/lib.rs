@@ -11,12 +11,12 @@
 //! - `msg_id`: [`MsgId`], the id that a request carries and its reply repeats.
 //! - `header`: [`Header`], the reserved keys of a body.
 //! - `body`: [`Body`] and [`Request`], the traits of typed payloads, with [`write_body`] and [`decode_body`].
-//! - `raw_body`: [`RawBody`], a body that is passed on as it came.
-//! - `json`: [`Json`], a value that is compared by what it says.
+//! - `raw_body`: [`RawBody`], a body that is forwarded unchanged.
+//! - `json`: [`Json`], JSON that is compared by value.
 //! - `error`: [`ErrorCode`] and [`RpcError`], the body of a reply of type `error`.
-//! - [`init`]: the first message of every node; `disconnected`: [`Disconnected`], which tells it of a broken connection.
+//! - [`init`]: the first message to every node; `disconnected`: [`Disconnected`], which reports a broken connection.
 //! - [`members`]: nodes that join and leave.
-//! - [`text`]: untrusted text, escaped and shortened for people.
+//! - [`text`]: untrusted text, escaped and shortened for display.
 //!
 //! Unknown keys, the order of keys and integers of any length survive, because a body stays text until its receiver asks for a type.
 //! Nothing recurses over untrusted text without a limit, so a deeply nested body cannot overflow the stack.
@@ -57,5 +57,5 @@ pub use msg_id::MsgId;
 pub use node_id::NodeId;
 pub use raw_body::RawBody;
 
-/// The text of a JSON value, kept as it came: the type of [`Envelope::body`].
+/// The unparsed text of a JSON value: the type of [`Envelope::body`].
 pub use serde_json::value::RawValue;

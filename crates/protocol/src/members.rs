@@ -1,24 +1,24 @@
-//! Who belongs to the cluster, as it changes while the nodes run: the messages of `--nemesis membership`.
+//! Cluster membership changes: the messages of `--nemesis membership`.
 //!
-//! A node that is to join is started first. Its [`Init`](crate::init::Init) names the members that there are, and not itself. A node that is to
-//! leave is asked for that itself, and stopped once it has agreed.
+//! A joining node is started first. Its [`Init`](crate::init::Init) names the current members, which don't include it.
+//! A leaving node is asked to remove itself, and is stopped once it has agreed.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Body, NodeId, Request};
 
-/// Asks a member to make another node a member too.
+/// Asks a member to add another node to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddMember {
-    /// The other node. It runs, and has answered init.
+    /// The node to add. It is running, and has answered init.
     pub node_id: NodeId,
 }
 
-/// Answers [`AddMember`]: the node is a member, which no failure can undo, and may be asked what clients ask.
+/// Answers [`AddMember`]: the node is a member, no failure can undo that, and clients may send it requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddMemberOk {}
 
-/// Asks a member to take a node out of the cluster: itself, unless that node can't be asked any more.
+/// Asks a member to remove a node from the cluster. The request goes to that node, unless it can no longer be asked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemoveMember {
     /// The node that leaves. Its name is never used again.

@@ -8,9 +8,9 @@ use crate::json_text;
 
 /// The value of `msg_id`, and of the `in_reply_to` that repeats it, exactly as it was sent.
 ///
-/// The protocol allows any integer, and programs in the wild also send strings. A reply has to repeat whatever came, digit for digit,
-/// so an id that does not fit into 64 bits is kept as text. The ids that nearly every node sends, integers from 0 to 2^64 - 1, are
-/// kept as a number: they cost no allocation.
+/// The protocol allows any integer, and programs in the wild also send strings. A reply must repeat the id digit for
+/// digit, so an id that does not fit into 64 bits is kept as text. The usual ids, integers from 0 to 2^64 - 1, are kept
+/// as a number and need no allocation.
 ///
 /// ```
 /// use glomers_protocol::{Header, MsgId};
@@ -32,7 +32,7 @@ enum Repr {
 }
 
 impl MsgId {
-    /// The id that this JSON text says, whatever kind of value it is.
+    /// The id for a JSON value of any kind.
     pub(crate) fn from_raw(value: &RawValue) -> Self {
         let text = value.get();
         match text.parse::<u64>() {
@@ -41,7 +41,7 @@ impl MsgId {
         }
     }
 
-    /// The id as a number; `None` where it is not an integer from 0 to 2^64 - 1.
+    /// The id as a number, or `None` if it is not an integer from 0 to 2^64 - 1.
     pub fn as_u64(&self) -> Option<u64> {
         match self.0 {
             Repr::Number(number) => Some(number),

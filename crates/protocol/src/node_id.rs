@@ -22,12 +22,12 @@ use serde::{Deserialize, Serialize};
 pub struct NodeId(CompactString);
 
 impl NodeId {
-    /// The name as it stands on the wire.
+    /// The name as it appears on the wire.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// What sorts names as people count: `n2` before `n10`.
+    /// A sort key for natural order: `n2` before `n10`.
     ///
     /// ```
     /// use glomers_protocol::NodeId;

@@ -1,4 +1,4 @@
-//! Bodies that are passed on as they came.
+//! Bodies that are forwarded unchanged.
 
 use std::fmt;
 
@@ -12,8 +12,8 @@ use crate::{Body, BodyError, DecodeError, Header, HeaderError, MsgId, decode_tex
 
 /// A body of any type, without the two reserved keys that belong to one hop (`msg_id` and `in_reply_to`).
 ///
-/// A proxy takes a request as a `RawBody`, sends it on under a number of its own, and hands the answer back:
-/// every other key, its order and its value's text stay as they were.
+/// A proxy takes a request as a `RawBody`, forwards it with its own `msg_id`, and passes the reply back. All other keys
+/// keep their order and the text of their values.
 ///
 /// ```
 /// use glomers_protocol::RawBody;
@@ -29,7 +29,7 @@ use crate::{Body, BodyError, DecodeError, Header, HeaderError, MsgId, decode_tex
 pub struct RawBody {
     kind: CompactString,
     text: String,
-    /// Where the keys of the next hop go: behind the value of `type`.
+    /// The offset at which the next hop's ids are inserted: after the value of `type`.
     header_end: usize,
 }
 
@@ -69,7 +69,7 @@ impl RawBody {
         Self::with_kind(B::TYPE, payload)
     }
 
-    /// The body of a payload whose type is only known when the program runs.
+    /// The body of a payload whose type is only known at run time.
     ///
     /// # Errors
     /// When the payload cannot be written: see [`write_body`](crate::write_body).
@@ -93,7 +93,7 @@ impl RawBody {
         &self.text
     }
 
-    /// Reads the payload as a type. The body's own type is not looked at.
+    /// Decodes the payload as `B`. Ignores the body's `type`.
     ///
     /// # Errors
     /// When the payload does not fit the type.

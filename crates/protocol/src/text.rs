@@ -1,7 +1,7 @@
-//! Text from a node or a file, made fit for a person's eyes.
+//! Makes text from a node or a file safe to display.
 //!
-//! Whatever a program prints is untrusted: it can move a terminal's cursor, reorder the line around it, hide in no width at all, or
-//! fill the screen. All of Glomers shows such text through this module.
+//! A program's output is untrusted: it can move a terminal's cursor, reorder the line around it, contain zero-width
+//! characters, or fill the screen. All of Glomers shows such text through this module.
 //!
 //! ```
 //! use glomers_protocol::text;
@@ -16,8 +16,8 @@ use std::borrow::Cow;
 /// How much of a text is quoted in a sentence, in characters.
 pub const EXCERPT_CHARS: usize = 120;
 
-/// Escapes every character that does not show as itself on one line: control characters (C0, DEL and C1), marks that reorder text
-/// (UAX #9), line separators, and characters without width, a byte order mark among them.
+/// Escapes every unprintable character: control characters (C0, DEL and C1), marks that reorder text (UAX #9), line
+/// separators, and zero-width characters, including the byte order mark.
 ///
 /// They are written as in Rust, `\n` or `\u{202e}`. A backslash stays as it is: this is for reading, not for parsing. Borrows where
 /// there is nothing to escape; costs one pass over the text.
@@ -28,7 +28,7 @@ pub fn escape(text: &str) -> Cow<'_, str> {
     })
 }
 
-/// The text with some of its characters written in another way. Borrows where there are none.
+/// Rewrites the characters that match `is_rewritten`. Borrows if there are none.
 fn rewrite(
     text: &str,
     is_rewritten: impl Fn(char) -> bool,
@@ -44,13 +44,13 @@ fn rewrite(
     Cow::Owned(rewritten)
 }
 
-/// [`escape`] for a text of several lines: line breaks stay.
+/// Like [`escape`], but keeps line breaks.
 pub fn escape_lines(text: &str) -> String {
     text.split('\n').map(escape).collect::<Vec<_>>().join("\n")
 }
 
-/// Writes the characters beyond ASCII that do not show as themselves as `\u202e`, which JSON and EDN read as the same character in a string. For
-/// whole documents: all that is outside of strings is left as it is.
+/// Escapes unprintable non-ASCII characters in the form `\u202e`, which JSON and EDN read as the same character in a
+/// string. Safe for whole documents: the syntax outside strings is left unchanged.
 ///
 /// ```
 /// use glomers_protocol::text;
@@ -64,8 +64,8 @@ pub fn escape_document(text: &str) -> Cow<'_, str> {
     })
 }
 
-/// Cuts a text that has more than `limit_chars` characters, and says how many bytes it has in all. Costs no more than the part that
-/// is kept.
+/// Truncates a text of more than `limit_chars` characters, and appends its total size in bytes. The cost depends only
+/// on the part that is kept.
 pub fn shorten(text: &str, limit_chars: usize) -> Cow<'_, str> {
     match text.char_indices().nth(limit_chars) {
         Some((end, _)) => Cow::Owned(format!("{}… ({} bytes)", &text[..end], text.len())),
@@ -73,10 +73,10 @@ pub fn shorten(text: &str, limit_chars: usize) -> Cow<'_, str> {
     }
 }
 
-/// A line of bytes, shortened and escaped; what is not UTF-8 is replaced by U+FFFD. Costs no more than the part that is kept, which
-/// takes at most ten bytes a character.
+/// A line of bytes, shortened and escaped. Invalid UTF-8 is replaced by U+FFFD. The cost depends only on the part that
+/// is kept, which takes at most ten bytes per character.
 pub fn excerpt(bytes: &[u8], limit_chars: usize) -> String {
-    // No character has more than four bytes, so what lies behind cannot be shown.
+    // A character has at most four bytes, so later bytes are never shown.
     let shown = &bytes[..bytes.len().min(limit_chars.saturating_mul(4))];
     let text = String::from_utf8_lossy(shown);
     let cut = text.char_indices().nth(limit_chars).map(|(end, _)| end);
@@ -88,9 +88,9 @@ pub fn excerpt(bytes: &[u8], limit_chars: usize) -> String {
     }
 }
 
-/// Whether a character does not show as itself: see [`escape`].
+/// Whether a character needs escaping: see [`escape`].
 pub fn is_unprintable(character: char) -> bool {
-    // ASCII first: it is nearly everything.
+    // Fast path: nearly all text is ASCII.
     if character.is_ascii() {
         return character.is_ascii_control();
     }
@@ -110,7 +110,7 @@ pub fn is_unprintable(character: char) -> bool {
     )
 }
 
-/// A number with its noun, in the plural where it is not one: `1 node`, `2 nodes`, `9,134 operations`.
+/// A number with its noun, pluralized unless the number is 1: `1 node`, `2 nodes`, `9,134 operations`.
 pub fn count(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", grouped(number), if number == 1 { "" } else { "s" })
 }

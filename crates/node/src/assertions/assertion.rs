@@ -1,14 +1,14 @@
-//! The reports of assertions, as a program that runs nodes reads them.
+//! Assertion reports, as read by programs that run nodes.
 
 use std::fmt;
 
 use glomers_protocol::{RawValue, text::excerpt};
 use serde::{Deserialize, Serialize};
 
-/// A report of an assertion: that it exists, or what its condition was.
+/// A report that declares an assertion, or gives the value of its condition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Assertion {
-    /// Whether the program has reached it. Before that, each assertion is reported once with `false`.
+    /// Whether the program has reached the assertion. Each assertion is first declared once with `false`.
     pub hit: bool,
     /// Whether at least one run must reach it.
     #[serde(default)]
@@ -20,13 +20,13 @@ pub struct Assertion {
     pub display_type: String,
     /// What is asserted, in words. Assertions with the same message are one property.
     pub message: String,
-    /// What the condition was. False where `hit` is.
+    /// The value of the condition. False if `hit` is false.
     #[serde(default)]
     pub condition: bool,
-    /// Equal for equal properties; the SDKs put the message here.
+    /// Identifies the property. The SDKs put the message here.
     #[serde(default)]
     pub id: String,
-    /// Where it is in the source.
+    /// The assertion's location in the source.
     #[serde(default)]
     pub location: Location,
     /// Values that explain the condition, as JSON.
@@ -42,11 +42,11 @@ pub enum AssertType {
     Always,
     /// The condition is true at least once.
     Sometimes,
-    /// The place is reached; or it never is, where `must_hit` is false.
+    /// The location is reached at least once; or never, if `must_hit` is false.
     Reachability,
 }
 
-/// A place in a program.
+/// A source location.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Location {
@@ -54,11 +54,11 @@ pub struct Location {
     pub class: String,
     /// The function.
     pub function: String,
-    /// The file, as the compiler was given its path.
+    /// The file's path, as it was passed to the compiler.
     pub file: String,
     /// The line, from 1.
     pub begin_line: u32,
-    /// The column, from 1; 0 where the language does not say.
+    /// The column, from 1; 0 if the language does not provide it.
     pub begin_column: u32,
 }
 
@@ -73,13 +73,13 @@ impl Assertion {
             }
     }
 
-    /// Whether this report is the one that at least one run must have.
+    /// Whether this report meets the assertion's requirement to be hit in at least one run.
     pub fn is_fulfilled(&self) -> bool {
         self.hit && self.must_hit && (self.condition || self.assert_type == AssertType::Always)
     }
 }
 
-/// How much of a message, a place and the details is shown, in characters.
+/// The most characters shown of each of the message, the location and the details.
 const SHOWN_CHARS: usize = 400;
 
 /// `"terms only grow" was false at src/raft.rs:12, with {"term":3}`. All text is escaped and shortened.

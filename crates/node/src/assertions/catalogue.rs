@@ -1,4 +1,4 @@
-//! Every place with an assertion in the whole program, put together by the linker.
+//! The list of all assertions in the program, assembled by the linker.
 
 #[doc(hidden)]
 pub use linkme;

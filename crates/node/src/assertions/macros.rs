@@ -2,7 +2,7 @@
 
 /// Asserts that a condition is true each time, and that it is evaluated in at least one run.
 ///
-/// Takes the condition, what is asserted in words, and if need be details: a reference to anything that serde can write.
+/// Takes the condition, a message that describes it, and optional details: a reference to any serializable value.
 /// See [`assertions`](mod@crate::assertions).
 ///
 /// ```
@@ -17,7 +17,7 @@ macro_rules! assert_always {
     };
 }
 
-/// Asserts that a condition is true each time; it need not be evaluated in any run. Otherwise as [`assert_always!`](crate::assert_always).
+/// Like [`assert_always!`](crate::assert_always), but does not fail if no run evaluates it.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! assert_always_or_unreachable {
@@ -26,8 +26,8 @@ macro_rules! assert_always_or_unreachable {
     };
 }
 
-/// Asserts that a condition is true at least once in many runs: that they test what they are meant to test. Otherwise as
-/// [`assert_always!`](crate::assert_always).
+/// Asserts that a condition is true at least once across many runs, to show that they cover the intended case. Takes
+/// the same arguments as [`assert_always!`](crate::assert_always).
 #[doc(hidden)]
 #[macro_export]
 macro_rules! assert_sometimes {
@@ -36,7 +36,8 @@ macro_rules! assert_sometimes {
     };
 }
 
-/// Asserts that at least one of many runs reaches this place. Takes a message and details as [`assert_always!`](crate::assert_always).
+/// Asserts that at least one of many runs reaches this place. Takes a message and details like
+/// [`assert_always!`](crate::assert_always).
 #[doc(hidden)]
 #[macro_export]
 macro_rules! assert_reachable {
@@ -45,7 +46,8 @@ macro_rules! assert_reachable {
     };
 }
 
-/// Asserts that no run reaches this place. The program continues. Takes a message and details as [`assert_always!`](crate::assert_always).
+/// Asserts that no run reaches this place. The program continues if one does. Takes a message and details like
+/// [`assert_always!`](crate::assert_always).
 #[doc(hidden)]
 #[macro_export]
 macro_rules! assert_unreachable {

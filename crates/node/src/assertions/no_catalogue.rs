@@ -1,4 +1,4 @@
-//! What stands in for the catalogue in WebAssembly, whose linker can't make one: places that no run reaches are not known there.
+//! A stub catalogue for WebAssembly, whose linker can't build one. Assertions that no run reaches are unknown there.
 
 use super::Site;
 

@@ -68,7 +68,7 @@ fn a_node_lists_its_assertions_and_tells_each_value_of_a_condition_once() {
         ["a large value is seen true", "values are small false", "eleven comes false"]
     );
     assert_eq!(look(&mut core, 12), ["twelve comes true"]);
-    // Another node has its own life.
+    // Each node tracks its reports separately.
     let mut other = watcher();
     step(&mut other, INIT);
     assert_eq!(look(&mut other, 2), ["a large value is seen false", "values are small true"]);

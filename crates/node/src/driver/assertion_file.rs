@@ -1,4 +1,4 @@
-//! The file to which the node's assertions report, line by line, if an environment variable names one.
+//! Writes assertion reports to a file, one per line, if an environment variable names one.
 
 use std::cell::OnceCell;
 use std::env;
@@ -9,10 +9,10 @@ use serde::Serialize;
 
 use crate::assertions::Assertion;
 
-/// The variable that names it, as for Antithesis's own SDKs.
+/// The variable that names the file. Antithesis's SDKs use the same one.
 const VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
-/// Opened when the node first says something; none where no file is named or it can't be opened.
+/// Opened at the first report. Holds `None` if no file is named or it can't be opened.
 #[derive(Debug, Default)]
 pub(super) struct AssertionFile(OnceCell<Option<File>>);
 

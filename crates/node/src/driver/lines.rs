@@ -1,8 +1,8 @@
-//! Bytes in, lines out.
+//! Splits input bytes into lines.
 
 use std::io::{self, Read};
 
-/// How much is read at once. A longer line makes the buffer grow until it has passed.
+/// The size of one read. The buffer grows for a longer line, and shrinks again afterwards.
 const READ_BYTES: usize = 64 * 1024;
 
 /// The bytes that were read and not yet handed out as lines.
@@ -11,7 +11,7 @@ pub(super) struct LineBuffer {
     bytes: Vec<u8>,
     start: usize,
     end: usize,
-    /// There is no newline before this, so a long line is not searched again with every read.
+    /// There is no newline between `start` and this index, so a long line is not rescanned after every read.
     searched: usize,
 }
 
@@ -20,7 +20,7 @@ impl LineBuffer {
         Self::default()
     }
 
-    /// Reads once, as much as there is room for. Returns how many bytes came: 0 at the end of the input.
+    /// Reads once into the free space. Returns the number of bytes read: 0 at the end of the input.
     pub(super) fn read_from(&mut self, input: &mut impl Read) -> io::Result<usize> {
         self.make_room();
         let count = input.read(&mut self.bytes[self.end..])?;
@@ -40,14 +40,14 @@ impl LineBuffer {
         Some(&self.bytes[line])
     }
 
-    /// What stands behind the last newline, when the input has ended there.
+    /// Takes the bytes after the last newline, at the end of the input.
     pub(super) fn take_rest(&mut self) -> Option<Vec<u8>> {
         let rest = self.bytes[self.start..self.end].to_vec();
         self.start = self.end;
         if rest.is_empty() { None } else { Some(rest) }
     }
 
-    /// Moves what is left to the front, and has room for a read behind it.
+    /// Moves the remaining bytes to the front, and makes room for a read after them.
     fn make_room(&mut self) {
         self.bytes.copy_within(self.start..self.end, 0);
         self.end -= self.start;
@@ -68,7 +68,7 @@ mod tests {
 
     use super::{LineBuffer, READ_BYTES};
 
-    /// Splits `input` while it arrives in pieces of the given sizes, over and over.
+    /// Splits `input` into lines, feeding it in pieces whose sizes cycle through `piece_bytes`.
     fn split(input: &[u8], piece_bytes: &[usize]) -> (Vec<Vec<u8>>, LineBuffer) {
         let mut buffer = LineBuffer::new();
         let mut lines = Vec::new();

@@ -65,7 +65,7 @@ fn drive(input: std::io::PipeReader, output: std::io::PipeWriter) -> Result<(), 
     Driver::new(core, input, output).run()
 }
 
-/// All that the node writes when its whole input is `text`.
+/// The node's output when its whole input is `text`.
 fn output_of(text: &str) -> Vec<String> {
     let (input, mut to_node) = pipe().unwrap();
     let (mut from_node, output) = pipe().unwrap();

@@ -108,7 +108,7 @@ fn server() -> (Harness, Notes) {
     (harness, notes)
 }
 
-/// The bodies that the node sends when it gets this one from `c1`.
+/// Sends `body` from `c1`, and returns the bodies that the node sends in response.
 fn send(harness: &mut Harness, body: &str) -> Vec<String> {
     bodies(&harness.send_line(&format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#)))
 }
@@ -302,7 +302,7 @@ fn a_busy_loop_is_ended_and_explained() {
     assert!(harness.core().is_idle());
 }
 
-/// Sends a value from another thread, as the runtimes do whose futures do not work inside a node.
+/// Sends a value from another thread, as other async runtimes do. Their futures don't work inside a node.
 #[test]
 fn a_wake_up_from_another_thread_is_refused_and_explained() {
     let (sender, receiver) = futures::channel::oneshot::channel::<NodeId>();

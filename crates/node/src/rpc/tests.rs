@@ -20,7 +20,7 @@ messages! { "get" Get => "get_ok" GetOk; }
 
 type Outcomes = Rc<RefCell<Vec<Result<GetOk, RpcError>>>>;
 
-/// A node that runs one task, and what the task has found out.
+/// A node that runs one task, and the outcomes that the task records.
 fn node_with<F: Future<Output = ()> + 'static>(
     task: impl FnOnce(Node, Outcomes) -> F,
 ) -> (Harness, Outcomes) {
@@ -155,8 +155,8 @@ fn only_what_may_pass_is_tried_again() {
     assert_eq!(outcomes.borrow()[0], Err(RpcError::new(ErrorCode::PRECONDITION_FAILED, "no")));
 }
 
-/// The error of a request with up to two retries, whose attempts are answered with these error codes at these moments. The attempts are
-/// sent at 0, 150 and 350 ms.
+/// The error of a request with up to two retries. Each of `answers` is a time, the attempt to answer and an error code.
+/// The attempts are sent at 0, 150 and 350 ms.
 fn error_of_attempts(answers: &[(u64, u64, u64)], is_read_only: bool) -> RpcError {
     let (mut harness, outcomes) = node_with(move |node, outcomes| async move {
         let rpc = node.rpc("n2", Get { key: 1 }).timeout(ms(100)).retry(Retry {
@@ -187,9 +187,9 @@ fn an_error_after_an_attempt_without_a_reply_is_indefinite() {
     assert_eq!(error, RpcError::new(ErrorCode::TIMEOUT, text));
     // The first is refused late, while the second is under way.
     assert_eq!(error_of_attempts(&[(160, 1, 22)], false).code, ErrorCode::TIMEOUT);
-    // The first reply says itself that nothing is known.
+    // The reply to the first attempt is itself an indefinite error.
     assert_eq!(error_of_attempts(&[(50, 1, 0), (150, 2, 22)], false).code, ErrorCode::TIMEOUT);
-    // The last attempt finds the receiver unavailable, and there is no other.
+    // The last attempt finds the receiver unavailable, and no retries are left.
     assert_eq!(error_of_attempts(&[(10, 1, 11), (220, 3, 11)], false).code, ErrorCode::TIMEOUT);
 }
 
@@ -197,7 +197,7 @@ fn an_error_after_an_attempt_without_a_reply_is_indefinite() {
 fn an_error_is_definite_where_no_attempt_can_have_had_an_effect() {
     assert_eq!(error_of_attempts(&[(10, 1, 22)], false).code, ErrorCode::PRECONDITION_FAILED);
     assert_eq!(error_of_attempts(&[(10, 1, 11), (70, 2, 22)], false).code, ErrorCode::PRECONDITION_FAILED);
-    // The first attempt timed out, and was refused after all before the second was.
+    // The first attempt times out, but its refusal still arrives before that of the second.
     assert_eq!(error_of_attempts(&[(155, 1, 11), (156, 2, 22)], false).code, ErrorCode::PRECONDITION_FAILED);
     assert_eq!(error_of_attempts(&[(160, 2, 20)], true).code, ErrorCode::KEY_DOES_NOT_EXIST);
 }
@@ -230,7 +230,7 @@ fn an_answer_to_a_former_life_answers_nothing_in_the_next() {
             Ok(GetOk { value: request.key })
         }
     }
-    /// A node whose first deed is to ask for this key.
+    /// A node that asks for `key` as soon as it starts.
     fn asks_for(key: u64, outcomes: &Outcomes) -> impl Fn(Node) -> Router<Echo> + 'static {
         let outcomes = Rc::clone(outcomes);
         move |node: Node| {

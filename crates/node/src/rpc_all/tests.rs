@@ -10,7 +10,7 @@ messages! { "get" struct Get {} => #[derive(PartialEq)] "get_ok" struct GetOk { 
 
 type Outcome = Result<Vec<(NodeId, GetOk)>, QuorumError>;
 
-/// A node among four peers that wants two replies, and what came of it.
+/// A node that asks four peers and wants two replies, and the outcome of that request.
 fn asking() -> (Harness, Rc<RefCell<Option<Outcome>>>) {
     let outcome = Rc::new(RefCell::new(None));
     let slot = Rc::clone(&outcome);

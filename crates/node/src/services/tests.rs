@@ -1,4 +1,4 @@
-//! The exact shapes on the wire, and what the clients make of the answers.
+//! The exact messages on the wire, and how the clients interpret the replies.
 
 use crate::testing::Harness;
 use crate::{ErrorCode, Node, Router, RpcError, messages};

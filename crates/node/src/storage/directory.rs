@@ -11,9 +11,9 @@ use super::{Files, StorageError};
 pub(super) struct Directory {
     path: PathBuf,
     is_made: bool,
-    /// The files that were appended to, open.
+    /// The files that are open for appending.
     open: BTreeMap<String, File>,
-    /// Those of them that were appended to since the last sync.
+    /// The open files that were appended to since the last sync.
     unsynced: BTreeSet<String>,
     /// Whether a file was made or renamed since the last sync.
     is_changed: bool,
@@ -60,11 +60,11 @@ impl Files for Directory {
         }
     }
 
-    /// Writes a file beside the old one and renames it: a rename is atomic. The new file is synced before, since some file systems rename
-    /// first and write later.
+    /// Writes a temporary file and renames it over the old one, which is atomic. The new file is synced first, since
+    /// some file systems persist the rename before the data.
     fn replace(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.make()?;
-        // No name of the caller's begins with a dot.
+        // This can't collide: callers' names never begin with a dot.
         let new = self.path.join(format!(".{name}.new"));
         let mut file = File::create(&new)?;
         file.write_all(bytes)?;

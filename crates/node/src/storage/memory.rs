@@ -1,4 +1,4 @@
-//! Files in memory, with what a disk would still have to write.
+//! Files in memory, which track their unsynced writes.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -8,13 +8,13 @@ use crate::Random;
 
 #[derive(Debug, Default)]
 pub(super) struct Memory {
-    /// As a reader sees them.
+    /// The contents that a read returns.
     current: BTreeMap<String, Vec<u8>>,
-    /// As they were at the last sync.
+    /// The contents at the last sync.
     durable: BTreeMap<String, Vec<u8>>,
-    /// What came since, by file.
+    /// The writes since the last sync, by file.
     unsynced: BTreeMap<String, Vec<Write>>,
-    /// After how many more calls every call fails, and how.
+    /// An injected failure: the number of calls that still succeed, and the error after that.
     failure: Option<(u64, ErrorKind)>,
 }
 
@@ -52,7 +52,7 @@ impl Files for Memory {
         self.failure = Some((calls, kind));
     }
 
-    /// What each loss leaves is durable afterwards: the machine has started again from it.
+    /// The data that survives a crash is durable afterwards, because the machine restarts from it.
     fn crash(&mut self, loss: CrashLoss, random: &mut Random) {
         match loss {
             CrashLoss::Nothing => self.make_durable(),
@@ -60,7 +60,7 @@ impl Files for Memory {
             CrashLoss::Torn => {
                 for (name, mut writes) in std::mem::take(&mut self.unsynced) {
                     writes.truncate(random.below(writes.len() as u64 + 1) as usize);
-                    // A replaced file is the old or the new one, but an append may be half there.
+                    // A replacement is atomic, but an append may be partial.
                     if let Some(Write::Append(bytes)) = writes.last_mut() {
                         bytes.truncate(random.below(bytes.len() as u64 + 1) as usize);
                     }
@@ -78,7 +78,7 @@ impl Files for Memory {
 }
 
 impl Memory {
-    /// Fails where the disk has.
+    /// Counts a call, and returns the injected failure once it is due.
     fn check(&mut self) -> io::Result<()> {
         match &mut self.failure {
             Some((0, kind)) => Err((*kind).into()),

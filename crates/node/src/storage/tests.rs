@@ -101,7 +101,7 @@ fn a_torn_write_leaves_a_prefix_of_each_file_and_every_prefix_can_be_left() {
         assert!("one two three ".starts_with(&log) && log.starts_with("one "), "{log:?}");
         logs.insert(log);
         terms.insert(text(&storage, "term").expect("it was synced"));
-        // What is left is durable.
+        // The surviving data is durable.
         let before = text(&storage, "log");
         storage.crash(CrashLoss::Unsynced, &mut random);
         assert_eq!(text(&storage, "log"), before);

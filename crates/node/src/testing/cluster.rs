@@ -12,8 +12,8 @@ use glomers_protocol::{NodeId, RawValue, Request, RpcError};
 use crate::assertions::expect_no_violation;
 use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time};
 
-/// A few nodes on a network in memory, in virtual time: a test that waits an hour takes no time, and takes
-/// the same course in every run.
+/// A few nodes on an in-memory network, in virtual time. A test that waits an hour takes no real time, and every run is
+/// identical.
 ///
 /// Messages between nodes arrive one millisecond after they were sent, unless [`latency`](Self::latency) says
 /// otherwise; links with the test's own client have no latency.
@@ -53,9 +53,9 @@ pub struct Cluster {
     hosts: BTreeMap<NodeId, NodeCore>,
     /// The hosts that init names.
     node_ids: Vec<NodeId>,
-    /// How often a node was started again.
+    /// The number of restarts so far.
     restart_count: u64,
-    /// The messages under way, by arrival time and then by the order they were sent in.
+    /// The messages in flight, by arrival time and then by send order.
     in_flight: BTreeMap<(Time, u64), InFlight>,
     sent_count: u64,
     now: Time,
@@ -78,8 +78,8 @@ const CLIENT: &str = "c1";
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
-    /// Starts one node for each name, and sends each its init message. A cluster whose nodes use a service as soon as they start is
-    /// made [`empty`](Self::empty).
+    /// Starts one node for each name, and sends each its init message. If the nodes use a service as soon as they
+    /// start, begin with [`empty`](Self::empty) instead.
     ///
     /// # Panics
     /// When a node does not answer init.
@@ -122,8 +122,8 @@ impl Cluster {
         }
     }
 
-    /// Kills a node and starts it again: it has lost its state but for its [`Storage`](crate::Storage), draws other random numbers than before, and
-    /// is sent init. Messages that it had sent, and those sent to it, still arrive.
+    /// Kills a node and restarts it. The node keeps only its [`Storage`](crate::Storage), gets a new random stream, and
+    /// is sent init. Messages in flight to and from it still arrive.
     ///
     /// ```
     /// use std::cell::Cell;
@@ -177,7 +177,7 @@ impl Cluster {
         self.add_core(name, NodeCore::started(options(name), name.into(), Vec::new(), start));
     }
 
-    /// Adds a host that is made already, such as one of the workbench's own services.
+    /// Adds an existing core as a host, such as one of the workbench's own services.
     ///
     /// # Panics
     /// When the name is taken.
@@ -186,7 +186,7 @@ impl Cluster {
         assert!(former.is_none(), "the cluster has two hosts called {name}");
     }
 
-    /// How long messages between nodes take, from now on.
+    /// Sets the latency of future messages between nodes.
     pub fn latency(&mut self, latency: Duration) {
         self.latency = latency;
     }
@@ -194,7 +194,7 @@ impl Cluster {
     /// Sends a request from the test's client, and runs the cluster until its answer comes.
     ///
     /// # Errors
-    /// The node's, if it answers with an error; a timeout (code 0) after five seconds of virtual time.
+    /// The node's error reply, or a timeout (code 0) after five seconds of virtual time.
     ///
     /// # Panics
     /// When a node sends to a host that does not exist, or breaks one of its own [assertions](mod@crate::assertions).
@@ -233,7 +233,7 @@ impl Cluster {
         self.now = end;
     }
 
-    /// Drops what the two hosts send each other, from now on; what has been sent already still arrives.
+    /// Drops future messages between the two hosts. Messages in flight still arrive.
     pub fn cut(&mut self, one: &str, other: &str) {
         self.cut.insert((one.into(), other.into()));
         self.cut.insert((other.into(), one.into()));
@@ -249,7 +249,7 @@ impl Cluster {
         self.now
     }
 
-    /// How many messages have been sent, those to and from the client and those that were dropped among them.
+    /// The number of messages sent, including dropped messages and those to and from the client.
     pub fn sent_count(&self) -> u64 {
         self.sent_count
     }
@@ -274,8 +274,7 @@ impl Cluster {
         self.call(id, init).unwrap_or_else(|error| panic!("{id} does not start: {error}"));
     }
 
-    /// Handles the next event up to `end`: an arrival, or at the same time after all arrivals a timer.
-    /// `false` where there is none.
+    /// Handles the next arrival or timer up to `end`; arrivals win a tie. Returns `false` if there is none.
     fn turn(&mut self, end: Time) -> bool {
         let arrival = self.in_flight.keys().next().map(|(time, _)| *time);
         let timer = self.hosts.iter().filter_map(|(id, core)| Some((core.deadline()?, id))).min();

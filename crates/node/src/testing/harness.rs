@@ -43,14 +43,14 @@ pub struct Harness {
     name: NodeId,
     now: Time,
     outputs: Outputs,
-    /// What the node sent as it started, until the test first looks.
+    /// The lines that the node sent at startup. The next call returns them.
     unseen: Vec<String>,
     last_msg_id: u64,
 }
 
 impl Harness {
-    /// A node that has had its init message and has answered it. What else it sent on that occasion comes
-    /// with the next call.
+    /// A node that has received and answered its init message. Any other lines that it sent at startup are returned by
+    /// the next call.
     ///
     /// # Panics
     /// When the node does not answer with `init_ok`.
@@ -73,7 +73,7 @@ impl Harness {
         harness
     }
 
-    /// A node that has had no message yet; `name` is what it will be called by.
+    /// A node that has received no message yet. `name` is the name that it will be addressed by.
     pub fn before_init<S: 'static>(name: &str, start: impl FnOnce(Node) -> Router<S> + 'static) -> Self {
         let core = NodeCore::new(CoreOptions::new(Random::derive(0, "test")), start);
         Self {
@@ -101,11 +101,10 @@ impl Harness {
     /// Sends a request from a client, and returns the node's answer.
     ///
     /// # Panics
-    /// When the node does not answer at once: use a [`Cluster`](super::Cluster) where it needs others or
-    /// time.
+    /// When the node does not answer at once. Use a [`Cluster`](super::Cluster) if it needs other nodes or timers.
     ///
     /// # Errors
-    /// The node's, if it answers with an error.
+    /// The node's error reply.
     pub fn ask<R: Request>(&mut self, request: &R) -> Result<R::Reply, RpcError> {
         self.last_msg_id += 1;
         let mut body = Vec::new();
@@ -131,7 +130,7 @@ impl Harness {
     #[track_caller]
     pub fn advance(&mut self, duration: Duration) -> Vec<String> {
         let end = self.now + duration;
-        // What was spawned from outside begins now, not when the time has passed.
+        // Tasks spawned from outside start now, not after the time has passed.
         self.core.step(self.now, Input::Tick, &mut self.outputs);
         while let Some(deadline) = self.core.deadline().filter(|deadline| *deadline <= end) {
             self.now = self.now.max(deadline);
@@ -142,7 +141,7 @@ impl Harness {
         self.take_lines()
     }
 
-    /// The core, for what the harness does not offer.
+    /// The node's core, for anything that the harness does not offer.
     pub fn core(&mut self) -> &mut NodeCore {
         &mut self.core
     }
