@@ -1,4 +1,4 @@
-//! How much of each part a node holds.
+//! Version vectors.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ impl Clock {
         other.versions.iter().all(|(origin, version)| self.version(origin) >= *version)
     }
 
-    /// Raises the version of one part; does nothing where it is as high already.
+    /// Raises the version of one part, unless it is already at least as high.
     pub fn raise(&mut self, origin: &Origin, version: u64) {
         if version > self.version(origin) {
             self.versions.insert(origin.clone(), version);
@@ -39,7 +39,7 @@ impl Clock {
         }
     }
 
-    /// The same without one part.
+    /// This clock without one part.
     #[must_use]
     pub fn without(mut self, origin: &Origin) -> Self {
         self.versions.remove(origin);

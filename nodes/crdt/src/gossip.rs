@@ -1,11 +1,11 @@
 //! How replicas keep each other up to date.
 //!
-//! | message | says | is answered with |
+//! | message | contains | reply |
 //! |---|---|---|
-//! | `share` | what the sender holds, and the changes of its own part that the receiver has not confirmed | what the receiver holds |
-//! | `fetch` | what the sender holds | all that the sender lacks |
+//! | `share` | the sender's clock, and the unconfirmed changes of its own part | the receiver's clock |
+//! | `fetch` | the sender's clock | all changes that the sender lacks |
 //!
-//! Every message names the start that sent it.
+//! Every message names the incarnation that sent it, in `start`.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -18,17 +18,17 @@ use serde::{Deserialize, Serialize};
 use crate::parts::Bundle;
 use crate::{Clock, Interval, Origin, Part, Replica};
 
-/// How long an answer may take. It is more than a round trip and [`CAUSE_PATIENCE`] on any link that is worth using.
+/// The timeout of a request. On any usable link it exceeds a round trip plus [`CAUSE_PATIENCE`].
 const ANSWER_PATIENCE: Duration = Duration::from_secs(1);
-/// How long a receiver waits for the causes of a change, which are mostly on their way, before it fetches them.
+/// How long a receiver waits for a change's causal dependencies, which are usually in flight, before it fetches them.
 const CAUSE_PATIENCE: Duration = Duration::from_millis(200);
-/// The pauses between attempts to reach a peer that does not answer: from the first, doubling, to the longest.
+/// The backoff for a peer that does not answer: it doubles from the first pause to the longest.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(1);
-/// How often parts whose writers are gone are offered to peers that have not confirmed them.
+/// How often orphaned parts, whose writers are gone, are offered to peers that have not confirmed them.
 const OFFER_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Tells a peer what this node holds, and what it changed.
+/// Sends a peer this node's clock and changes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Share<D> {
     start: Origin,
@@ -44,7 +44,7 @@ pub(crate) struct ShareOk {
     clock: Clock,
 }
 
-/// Asks for all that this node lacks. The type of the deltas belongs to the answer.
+/// Asks for all changes that this node lacks. `D` is the delta type of the reply.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Fetch<D> {
     start: Origin,
@@ -101,7 +101,7 @@ impl<D: Serialize + DeserializeOwned + Clone + 'static> Request for Fetch<D> {
     type Reply = FetchOk<D>;
 }
 
-/// Asks every peer for everything, each until it has answered.
+/// Fetches from every peer, retrying each until it answers.
 pub(crate) fn catch_up<P: Part>(replica: &Replica<P>) {
     for peer in replica.shared.node.peers().to_vec() {
         let asking = replica.clone();
@@ -124,7 +124,7 @@ pub(crate) fn tell_everyone<P: Part>(replica: &Replica<P>) {
     }
 }
 
-/// Brings a peer up to date, unless a task is at it or nothing is to be told.
+/// Starts a task that brings a peer up to date, unless one is running or there is nothing to send.
 fn tell<P: Part>(replica: &Replica<P>, peer: &NodeId) {
     if !replica.is_owed_word(peer) || !replica.shared.being_told.borrow_mut().insert(peer.clone()) {
         return;
@@ -145,8 +145,8 @@ fn tell<P: Part>(replica: &Replica<P>, peer: &NodeId) {
     });
 }
 
-/// Offers parts whose writers are gone to peers that have not confirmed them, until all have. A writer that lives needs no help, so that in
-/// a cluster where nobody was killed this ends at once.
+/// Offers orphaned parts to peers until all have confirmed them. A live writer shares its own part, so this ends at
+/// once if no node was killed.
 pub(crate) fn offer_orphans<P: Part>(replica: &Replica<P>) {
     if replica.shared.is_offering.replace(true) {
         return;
@@ -173,7 +173,7 @@ pub(crate) fn offer_orphans<P: Part>(replica: &Replica<P>) {
 }
 
 impl<P: Part> Replica<P> {
-    /// A peer says what it holds and what it changed.
+    /// Handles a peer's clock and changes.
     pub(crate) async fn on_share(&self, src: &NodeId, share: Share<P::Delta>) -> Result<ShareOk, RpcError> {
         self.hear(src, &share.start, &share.clock);
         let causes = share.clock.without(&share.start);
@@ -183,13 +183,13 @@ impl<P: Part> Replica<P> {
         if holds_causes() {
             self.absorb(share.changes.map(|changes| (share.start, changes)));
         } else {
-            // The sender holds the causes; with them come its own changes.
+            // The sender has the missing dependencies. Fetching them also brings its own changes.
             self.fetch(src).await?;
         }
         Ok(ShareOk { start: self.shared.origin.clone(), clock: self.parts().clock() })
     }
 
-    /// A peer asks for what it lacks.
+    /// Returns the changes that a peer lacks.
     pub(crate) fn on_fetch(
         &self,
         src: &NodeId,
@@ -201,7 +201,7 @@ impl<P: Part> Replica<P> {
         Ok(FetchOk { start, clock: parts.clock(), parts: parts.beyond(&fetch.clock) })
     }
 
-    /// Tells a peer once, and takes note of its answer.
+    /// Sends a peer one `share`, and records its reply.
     async fn share(&self, peer: &NodeId) -> Result<(), RpcError> {
         let shared = &self.shared;
         let (origin, changes) = (&shared.origin, shared.peers.borrow().changes(peer));
@@ -217,7 +217,8 @@ impl<P: Part> Replica<P> {
         Ok(())
     }
 
-    /// Asks a peer for all that this node lacks, and takes it, all at once: the peer held every cause of what it held.
+    /// Fetches all changes that this node lacks from a peer. Applying them together keeps causal consistency, because
+    /// the peer held all their dependencies.
     async fn fetch(&self, peer: &NodeId) -> Result<(), RpcError> {
         let request = Fetch {
             start: self.shared.origin.clone(),
@@ -234,19 +235,19 @@ impl<P: Part> Replica<P> {
     fn hear(&self, peer: &NodeId, start: &Origin, clock: &Clock) {
         let is_other_start = self.shared.peers.borrow_mut().hear(peer, start, clock);
         if is_other_start {
-            // The writer of the part that the former start wrote is gone.
+            // The part of the peer's previous incarnation is now an orphan.
             offer_orphans(self);
         }
         tell(self, peer);
     }
 
-    /// Whether a peer has not confirmed the node's whole part, or may be another than the one that did.
+    /// Whether a peer has not confirmed all of this node's part, or may have restarted since it did.
     fn is_owed_word(&self, peer: &NodeId) -> bool {
         let (peers, origin) = (self.shared.peers.borrow(), &self.shared.origin);
         peers.is_in_doubt(peer) || peers.confirmed(peer, origin) < self.parts().version(origin)
     }
 
-    /// The peers that have not confirmed all parts whose writers are gone.
+    /// The peers that have not confirmed all orphaned parts.
     fn in_need_of_orphans(&self) -> Vec<NodeId> {
         let (parts, peers) = (self.parts(), self.shared.peers.borrow());
         let is_orphan = |origin: &Origin| *origin != self.shared.origin && !peers.is_present(origin);
@@ -257,7 +258,7 @@ impl<P: Part> Replica<P> {
         self.shared.node.peers().iter().filter(is_in_need).cloned().collect()
     }
 
-    /// Lets a pause pass, shortened by up to a half at random, and doubles the next.
+    /// Sleeps for `pause`, shortened by up to half at random, and then doubles `pause`.
     async fn rest(&self, pause: &mut Duration) {
         let chance = self.shared.node.rng().f64();
         self.shared.node.sleep(pause.mul_f64(1.0 - chance / 2.0)).await;

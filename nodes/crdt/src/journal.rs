@@ -1,16 +1,16 @@
-//! Changes that outlive the node.
+//! Makes changes durable.
 //!
-//! A node's core does no input and output, so it has no disk. The service `lin-kv`, which no fault strikes, stands for one:
+//! The journal uses the `lin-kv` service, which faults never affect, in place of a disk:
 //!
 //! | key | value |
 //! |---|---|
-//! | `NAME NODE` | the starts of this node that have written anything, oldest first |
-//! | `NAME START 0`, `NAME START 1`, … | what each batch of changes of this start did |
+//! | `NAME NODE` | the incarnations of this node that have written anything, oldest first |
+//! | `NAME START 0`, `NAME START 1`, … | the delta of each batch of changes of the incarnation `START` |
 //!
-//! A batch has a key of its own, which is written once: a write that is repeated, or that arrives late, changes nothing. The list of starts
-//! is replaced by compare-and-set, and only by a start that has read all former ones. A late message of a start that has been killed cannot
-//! undo anything: its compare-and-set fails, and its batch, which was never confirmed, lies under the next key of its own, where the next
-//! start may find it.
+//! Each batch has its own key, which is written once, so a repeated or late write changes nothing. The list of
+//! incarnations is replaced by compare-and-set, and only by an incarnation that has read all earlier ones. A late
+//! message from a killed incarnation can't undo anything. Its compare-and-set fails. Its batch, which was never
+//! acknowledged, lands under that incarnation's next key, where a later incarnation may find it.
 
 use std::cell::Cell;
 use std::fmt;
@@ -22,8 +22,8 @@ use glomers_node::{Batcher, ErrorCode, Node, Notify, Retry, RpcError};
 
 use crate::{Interval, Origin, Part, Replica};
 
-/// Writes a replica's changes down before anybody hears of them, and reads at its start what the node wrote in former ones. Cheap to
-/// clone; all clones are the same.
+/// Persists a replica's changes before any client or peer sees them. At startup it reads back the changes of the node's
+/// earlier incarnations. Cheap to clone; all clones are the same journal.
 ///
 /// A change that was [committed](Self::commit) survives any kills, even of all nodes at once.
 pub struct Journal<P: Part> {
@@ -51,7 +51,8 @@ impl<P: Part> Clone for Journal<P> {
 }
 
 impl<P: Part> Journal<P> {
-    /// The journal of a replica; the name tells it from other journals in the store. Begins to read what former starts of the node wrote.
+    /// Creates a replica's journal, and starts reading the changes of the node's earlier incarnations. `name`
+    /// distinguishes it from other journals in the store.
     pub fn start(replica: &Replica<P>, name: &'static str) -> Self {
         let node = &replica.shared.node;
         let shared = Shared {
@@ -71,13 +72,13 @@ impl<P: Part> Journal<P> {
         journal
     }
 
-    /// Waits until the former starts of this node have been read.
+    /// Waits until the changes of this node's earlier incarnations have been read.
     pub async fn opened(&self) {
         self.shared.progress.until(|| self.shared.is_open.get()).await;
     }
 
-    /// Changes the node's own part, once the change has been written down; returns then. Changes that come while a batch is being written
-    /// go together in the next: under load a batch costs one round trip, however many changes it has.
+    /// Persists a change, applies it to the node's own part, and then returns. Changes that arrive while a batch is
+    /// being written share the next batch, which costs one round trip whatever its size.
     pub async fn commit(&self, change: P::Change) {
         self.shared.commits.submit(change).await;
     }
@@ -95,7 +96,7 @@ impl<P: Part> Journal<P> {
         answers
     }
 
-    /// Reads what former starts wrote, and enters this one.
+    /// Reads the batches of earlier incarnations, and adds this incarnation to the list.
     async fn open(&self) {
         let shared = &self.shared;
         let key = format!("{} {}", shared.name, shared.node.id());
@@ -104,7 +105,7 @@ impl<P: Part> Journal<P> {
         loop {
             let starts: Vec<Origin> =
                 self.insist(async || shared.store.read_or(&key, Vec::new()).await).await;
-            // An entry that was confirmed by nobody may have been made all the same.
+            // An earlier compare-and-set may have succeeded although its reply was lost.
             if starts.contains(own) {
                 break;
             }
@@ -122,7 +123,7 @@ impl<P: Part> Journal<P> {
         shared.progress.notify();
     }
 
-    /// Reads all batches of a start: those under the first key, then twice as many at a time, until one is missing.
+    /// Reads all batches of an incarnation, doubling the number of parallel reads each round, until a key is missing.
     async fn read_batches(&self, origin: &Origin) {
         let mut numbers = 0..1;
         loop {
@@ -149,7 +150,7 @@ impl<P: Part> Journal<P> {
         format!("{} {origin} {number}", self.shared.name)
     }
 
-    /// Repeats a request that has no effect when it is repeated, until it succeeds: without its disk the node can't go on.
+    /// Retries an idempotent request until it succeeds. The node can't continue without its store.
     async fn insist<T>(&self, request: impl AsyncFn() -> Result<T, RpcError>) -> T {
         loop {
             match request().await {

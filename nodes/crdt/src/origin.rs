@@ -1,20 +1,20 @@
-//! Who writes a part.
+//! The writer of a part.
 
 use std::fmt;
 
 use glomers_node::Node;
 use serde::{Deserialize, Serialize};
 
-/// One start of one node, which is the only writer of one part.
+/// One incarnation of one node: the only writer of one part.
 ///
-/// A node that is killed and started again is a new origin, drawn from its random stream: with 64 random bits, no two of a million starts
-/// are alike but for one chance in tens of millions.
+/// A restarted node draws a new origin from its random stream. With 64 random bits, the chance of a collision among a
+/// million incarnations is one in tens of millions.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Origin(String);
 
 impl Origin {
-    /// A new origin for this start of the node.
+    /// A new origin for this incarnation of the node.
     pub(crate) fn draw(node: &Node) -> Self {
         let start = node.rng().next_u64();
         Self(format!("{}-{start:016x}", node.id()))

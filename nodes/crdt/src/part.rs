@@ -1,12 +1,13 @@
-//! What a part must be able to do.
+//! The trait for parts.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// The contribution of one writer: a sequence of changes, or what they come to.
+/// The contribution of one writer: a sequence of changes, or their combined effect.
 ///
-/// A part need not remember its changes one by one; it must be able to tell what they did since any version. The laws: for
-/// `interval = a.since(v)` and any `b` that is `a` at a version from `v` on, `b.absorb(interval)` makes `b` equal to `a`.
+/// A part need not keep its individual changes, but it must be able to produce the delta since any version. The law: if
+/// `interval = a.since(v)` and `b` is a copy of `a` at version `v` or later, then `b.absorb(interval)` makes `b` equal
+/// to `a`.
 ///
 /// ```
 /// use crdt::{Interval, Part};
@@ -43,30 +44,30 @@ use serde::{Deserialize, Serialize};
 pub trait Part: Default + 'static {
     /// One change.
     type Change: 'static;
-    /// What some changes in a row did.
+    /// The combined effect of consecutive changes.
     type Delta: Serialize + DeserializeOwned + Clone + 'static;
 
     /// How many changes have been made.
     fn version(&self) -> u64;
 
-    /// What the changes after the one with this number did, which is at most [`version`](Self::version).
+    /// The changes after `version`, which is at most the current [`version`](Self::version).
     fn since(&self, version: u64) -> Interval<Self::Delta>;
 
-    /// What these changes would do next, without making them.
+    /// The interval that these changes would add, without applying them.
     fn extended_by(&self, changes: Vec<Self::Change>) -> Interval<Self::Delta>;
 
-    /// Makes the changes of an interval, but for those that have been made. It begins no later than at the present version and ends after
-    /// it; [`Parts`](crate::Parts) sees to that.
+    /// Applies an interval, skipping the changes that are already applied. [`Parts`](crate::Parts) ensures that the
+    /// interval begins at or before the current version and ends after it.
     fn absorb(&mut self, interval: Interval<Self::Delta>);
 }
 
-/// Some changes of a part in a row.
+/// A range of consecutive changes of a part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interval<D> {
-    /// The version before the first of them.
+    /// The version before the first change.
     pub since: u64,
-    /// The version after the last of them.
+    /// The version after the last change.
     pub until: u64,
-    /// What they did.
+    /// The combined effect of the changes.
     pub delta: D,
 }

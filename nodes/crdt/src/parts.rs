@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{Clock, Interval, Origin, Part};
 
-/// Everything that a node holds: a copy of each part, as new as it has come to know it.
+/// A node's data: the newest version of each part that it has received.
 #[derive(Debug)]
 pub struct Parts<P> {
     by_origin: BTreeMap<Origin, P>,
@@ -25,7 +25,7 @@ impl<P: Part> Parts<P> {
         self.by_origin.iter()
     }
 
-    /// How much of each part is here. Costs a step for each part.
+    /// The versions of all parts. Takes time linear in the number of parts.
     pub fn clock(&self) -> Clock {
         let mut clock = Clock::default();
         for (origin, part) in &self.by_origin {
@@ -34,23 +34,23 @@ impl<P: Part> Parts<P> {
         clock
     }
 
-    /// How much of one part is here.
+    /// The local version of one part.
     pub(crate) fn version(&self, origin: &Origin) -> u64 {
         self.by_origin.get(origin).map_or(0, P::version)
     }
 
-    /// What is here of one part since a version; nothing where there is nothing newer.
+    /// The changes of one part since `version`; `None` if there are none.
     pub(crate) fn since(&self, origin: &Origin, version: u64) -> Option<Interval<P::Delta>> {
         self.by_origin.get(origin).filter(|part| part.version() > version).map(|part| part.since(version))
     }
 
-    /// All that is here and that the owner of a clock lacks.
+    /// All changes that a node with this clock lacks.
     pub(crate) fn beyond(&self, clock: &Clock) -> Bundle<P> {
         let newer = |origin: &Origin| Some((origin.clone(), self.since(origin, clock.version(origin))?));
         self.by_origin.keys().filter_map(newer).collect()
     }
 
-    /// What some changes would do to the part of this writer.
+    /// The interval that these changes would add to the part of `origin`.
     pub(crate) fn extended_by(&self, origin: &Origin, changes: Vec<P::Change>) -> Interval<P::Delta> {
         match self.by_origin.get(origin) {
             Some(part) => part.extended_by(changes),
@@ -58,8 +58,8 @@ impl<P: Part> Parts<P> {
         }
     }
 
-    /// Takes an interval; `false` where it says nothing new, or begins after the version that is here, so that something between would be
-    /// missing.
+    /// Applies an interval. Returns `false` if it has nothing new, or if it begins after the local version and would
+    /// leave a gap.
     pub(crate) fn absorb(&mut self, origin: &Origin, interval: Interval<P::Delta>) -> bool {
         let version = self.version(origin);
         let fits = interval.since <= version && version < interval.until;

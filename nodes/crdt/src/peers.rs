@@ -1,4 +1,5 @@
-//! What a replica knows of the others: which start of each it last heard of, and what that start has confirmed.
+//! A replica's view of its peers: the incarnation of each that it last heard from, and the changes that this
+//! incarnation has confirmed.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,7 @@ use glomers_node::NodeId;
 
 use crate::{Clock, Origin};
 
-/// What is known of each other node that has been heard of.
+/// The state of each peer that this node has heard from.
 #[derive(Debug, Default)]
 pub(crate) struct Peers {
     by_id: BTreeMap<NodeId, Peer>,
@@ -14,22 +15,22 @@ pub(crate) struct Peers {
 
 #[derive(Debug)]
 struct Peer {
-    /// The start that spoke last.
+    /// The incarnation that sent the last message.
     start: Origin,
-    /// What that start holds, at least.
+    /// A lower bound on that incarnation's clock.
     clock: Clock,
-    /// How often another start spoke than before.
+    /// How often the incarnation has changed from one message to the next.
     changes: u64,
-    /// How many of these changes lie before the last request that the peer has answered.
+    /// The value of `changes` when the newest request that the peer has answered was sent.
     settled_changes: u64,
 }
 
 impl Peers {
-    /// Takes note of what a peer says it holds.
+    /// Records a peer's clock. Returns whether the message came from a different incarnation than the previous one.
     ///
-    /// A message of a former start may arrive after one of the present, and nothing in the two tells which is which. So whenever the start
-    /// is not the one that spoke before, the peer is taken to hold nothing, and is in doubt until it has answered a request that was sent
-    /// afterwards: only a living start can. Returns whether another start has spoken than before.
+    /// A message from an old incarnation may arrive after one from the current incarnation, and nothing shows which is
+    /// newer. So whenever the incarnation changes, the peer is assumed to hold nothing. It stays in doubt until it
+    /// answers a request that was sent afterwards, which only a live incarnation can do.
     pub(crate) fn hear(&mut self, id: &NodeId, start: &Origin, clock: &Clock) -> bool {
         match self.by_id.get_mut(id) {
             Some(peer) if peer.start == *start => {
@@ -48,29 +49,30 @@ impl Peers {
         true
     }
 
-    /// How often a peer's start has changed: to be asked for before a request and given to [`settle`](Self::settle) after its answer.
+    /// How often a peer's incarnation has changed. Read it before a request, and pass it to [`settle`](Self::settle)
+    /// after the reply.
     pub(crate) fn changes(&self, id: &NodeId) -> u64 {
         self.by_id.get(id).map_or(0, |peer| peer.changes)
     }
 
-    /// Takes note that a request was answered that was sent after so many changes.
+    /// Records a reply to a request that was sent after `changes` changes of incarnation.
     pub(crate) fn settle(&mut self, id: &NodeId, changes: u64) {
         if let Some(peer) = self.by_id.get_mut(id) {
             peer.settled_changes = peer.settled_changes.max(changes);
         }
     }
 
-    /// Whether a peer's start is in doubt.
+    /// Whether a peer's current incarnation is in doubt.
     pub(crate) fn is_in_doubt(&self, id: &NodeId) -> bool {
         self.by_id.get(id).is_some_and(|peer| peer.changes > peer.settled_changes)
     }
 
-    /// How much of a part a peer has confirmed to hold.
+    /// The version of a part that a peer has confirmed.
     pub(crate) fn confirmed(&self, id: &NodeId, origin: &Origin) -> u64 {
         self.by_id.get(id).map_or(0, |peer| peer.clock.version(origin))
     }
 
-    /// Whether this is the start of some peer that spoke last: a writer that shares its part itself.
+    /// Whether `origin` is the last known incarnation of some peer, and so shares its part itself.
     pub(crate) fn is_present(&self, origin: &Origin) -> bool {
         self.by_id.values().any(|peer| peer.start == *origin)
     }
@@ -91,7 +93,7 @@ mod tests {
         assert_eq!(peers.confirmed(&id, &part), 3);
         peers.hear(&id, &new, &Clock::default());
         assert_eq!(peers.confirmed(&id, &part), 0);
-        // A late message of the old start.
+        // A late message from the old incarnation.
         peers.hear(&id, &old, &holds_three);
         assert_eq!(peers.confirmed(&id, &part), 0);
         peers.hear(&id, &new, &holds_three);

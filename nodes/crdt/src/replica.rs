@@ -1,4 +1,4 @@
-//! What a server holds of the replicated data.
+//! A server's copy of the replicated data.
 
 use std::cell::{Cell, Ref, RefCell};
 use std::collections::BTreeSet;
@@ -12,8 +12,8 @@ use crate::gossip::{self, Fetch, Share};
 use crate::peers::Peers;
 use crate::{Interval, Origin, Part, Parts};
 
-/// How long a node that was just started lets requests wait for what the others know. Longer than a round trip over a slow link, and much
-/// shorter than a client waits for its answer.
+/// How long a starting node delays requests while it fetches from its peers. Longer than a round trip over a slow link,
+/// and much shorter than a client's timeout.
 const CATCHING_UP_PATIENCE: Duration = Duration::from_secs(1);
 
 /// A node's copy of the replicated data. Cheap to clone; all clones are the same.
@@ -62,17 +62,17 @@ pub struct Replica<P> {
     pub(crate) shared: Rc<Shared<P>>,
 }
 
-/// What all handles on a replica share.
+/// The state shared by all handles on a replica.
 pub(crate) struct Shared<P> {
     pub(crate) node: Node,
     started_at: Time,
-    /// This start, the writer of the node's own part.
+    /// This incarnation, the writer of the node's own part.
     pub(crate) origin: Origin,
     pub(crate) parts: RefCell<Parts<P>>,
     pub(crate) peers: RefCell<Peers>,
-    /// Notified whenever the parts grow, and when a peer has answered the first question.
+    /// Notified whenever the parts grow, and when a peer answers the initial fetch.
     pub(crate) news: Notify,
-    /// The peers that have answered this start's first question.
+    /// The peers that have answered this incarnation's initial fetch.
     pub(crate) welcomed_by: RefCell<BTreeSet<NodeId>>,
     /// The peers that a task is bringing up to date.
     pub(crate) being_told: RefCell<BTreeSet<NodeId>>,
@@ -114,35 +114,35 @@ impl<P: Part> Replica<P> {
             .on_from(async move |_: &S, src, fetch: Fetch<P::Delta>| fetching.on_fetch(&src, &fetch))
     }
 
-    /// Waits until every other node has answered the first question of this start, but no longer than until a second after the start: a
-    /// node that was killed should not answer as though nothing had happened before, and must not wait for one that it can't reach.
+    /// Waits until every peer has answered the initial fetch, but at most until one second after startup. A restarted
+    /// node should not answer as if nothing had happened before, but must not wait for an unreachable peer.
     pub async fn caught_up(&self) {
         let shared = &self.shared;
         let everyone_answered = || shared.welcomed_by.borrow().len() == shared.node.peers().len();
         let end = shared.started_at + CATCHING_UP_PATIENCE;
-        // Whether everyone has answered or the time is up: the request is answered now.
+        // Continue in either case: all peers have answered, or the time is up.
         let _ = shared.node.timeout_at(end, shared.news.until(everyone_answered)).await;
     }
 
-    /// All parts, as they are here and now. Look and let go: a borrow must not be held over an await.
+    /// The node's current copy of all parts. Don't hold the borrow across an await.
     pub fn parts(&self) -> Ref<'_, Parts<P>> {
         self.shared.parts.borrow()
     }
 
-    /// Changes the node's own part, and lets the others know.
+    /// Changes the node's own part, and sends the change to its peers.
     pub fn change(&self, change: P::Change) {
         let interval = self.parts().extended_by(&self.shared.origin, vec![change]);
         self.adopt(&self.shared.origin, interval);
     }
 
-    /// Takes an interval of a part that this node wrote, in this start or another, and lets the others know.
+    /// Applies an interval that this node wrote, in this or an earlier incarnation, and updates its peers.
     pub(crate) fn adopt(&self, origin: &Origin, interval: Interval<P::Delta>) {
         if self.absorb([(origin.clone(), interval)]) {
             gossip::tell_everyone(self);
         }
     }
 
-    /// Takes intervals, all at once; whether any of them said something new.
+    /// Applies intervals in one step. Returns whether any of them had new changes.
     pub(crate) fn absorb(&self, intervals: impl IntoIterator<Item = (Origin, Interval<P::Delta>)>) -> bool {
         let mut is_news = false;
         for (origin, interval) in intervals {

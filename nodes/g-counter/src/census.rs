@@ -1,4 +1,4 @@
-//! The list of all starts that add.
+//! The list of all incarnations that add.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use crate::fence::Fence;
 
 const KEY: &str = "g-counter starts";
 
-/// The list of all starts that add, as the store holds it.
+/// The list of all incarnations that add, kept in the store.
 #[derive(Debug)]
 pub(crate) struct Census {
     store: KeyValue,
@@ -23,15 +23,15 @@ impl Census {
         Self { store: store.clone(), fence, is_entered: Cell::new(false) }
     }
 
-    /// The starts, oldest first, as recent as the last fence.
+    /// The incarnations, oldest first. At least as recent as the last fence.
     pub(crate) async fn starts(&self) -> Result<Vec<String>, RpcError> {
         self.store.read_or(KEY, Vec::new()).await
     }
 
-    /// Enters a start, unless it has been entered.
+    /// Adds an incarnation to the list, unless it is already listed.
     pub(crate) async fn enter(&self, start: &str) -> Result<(), RpcError> {
         while !self.is_entered.get() {
-            // Without the fence, the same old list could be read for ever, and each attempt to replace it would fail.
+            // Without the fence, the same stale list could be read forever, and every compare-and-set would fail.
             self.fence.pass().await?;
             let starts = self.starts().await?;
             let is_listed = starts.iter().any(|listed| listed == start);
@@ -40,7 +40,7 @@ impl Census {
         Ok(())
     }
 
-    /// `false` where another start has been entered meanwhile, or an earlier attempt has succeeded after all.
+    /// Returns `false` if the list has changed meanwhile, perhaps through an earlier attempt of this call.
     async fn append(&self, starts: &[String], start: &str) -> Result<bool, RpcError> {
         let appended: Vec<&str> = starts.iter().map(String::as_str).chain([start]).collect();
         match self.store.cas_or_create(KEY, starts, appended).await {

@@ -1,16 +1,16 @@
-//! Seeing the present.
+//! A write that prevents stale reads.
 
 use std::cell::Cell;
 
 use glomers_node::services::KeyValue;
 use glomers_node::{Node, RpcError};
 
-/// Makes the store show this node a state that is no older than the request.
+/// Forces the store to show this node a state at least as recent as the request.
 #[derive(Debug)]
 pub(crate) struct Fence {
     store: KeyValue,
     key: String,
-    /// What the tokens of this start begin with.
+    /// The prefix of this incarnation's tokens.
     start: String,
     written_count: Cell<u64>,
 }
@@ -21,8 +21,8 @@ impl Fence {
         Self { store: store.clone(), key, start: start.to_owned(), written_count: Cell::new(0) }
     }
 
-    /// After this, the store shows this node all that had happened when it was called. The token is new, so that writing it changes every
-    /// state, the newest as well.
+    /// After this returns, the node's reads see everything that happened before the call. The token is unique, so
+    /// writing it changes every state, including the newest.
     pub(crate) async fn pass(&self) -> Result<(), RpcError> {
         let number = self.written_count.get();
         self.written_count.set(number + 1);

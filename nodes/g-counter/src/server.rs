@@ -15,7 +15,7 @@ messages! {
         /// By how much.
         pub delta: u64,
     } =>
-    /// Answers [`Add`]: it counts, once and for ever.
+    /// Answers [`Add`]: the add is durable, and counts exactly once.
     "add_ok" pub struct AddOk {};
 
     /// Asks for the count.
@@ -35,10 +35,10 @@ pub struct GCounterServer {
 }
 
 impl GCounterServer {
-    /// Called once the init message has come: every start has a name of its own.
+    /// Creates the server after init, with a fresh name for this incarnation.
     pub fn new(node: &Node) -> Self {
         let start = format!("{}-{:016x}", node.id(), node.rng().next_u64());
-        // Every request to the store may be repeated: nothing is done twice.
+        // Every request to the store is safe to retry.
         let store = node.seq_kv().retry(Retry::forever());
         let fence = Rc::new(Fence::new(node, &store, &start));
         let census = Rc::new(Census::new(&store, Rc::clone(&fence)));

@@ -1,4 +1,4 @@
-//! What all starts added.
+//! The sum over all incarnations.
 
 use std::rc::Rc;
 
@@ -10,7 +10,7 @@ use crate::census::Census;
 use crate::fence::Fence;
 use crate::total;
 
-/// Adds up the totals of all starts.
+/// Adds up the totals of all incarnations.
 #[derive(Debug)]
 pub(crate) struct Sum {
     store: KeyValue,

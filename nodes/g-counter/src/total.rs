@@ -1,4 +1,4 @@
-//! What this start added.
+//! The total that this incarnation has added.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -8,15 +8,15 @@ use glomers_node::{ErrorCode, RpcError};
 
 use crate::census::Census;
 
-/// The total of what this start added, as its own key in the store holds it.
+/// The total that this incarnation has added, kept under its own key in the store.
 #[derive(Debug)]
 pub(crate) struct Total {
     store: KeyValue,
     census: Rc<Census>,
     start: String,
-    /// What the key is known to hold.
+    /// The last value that the key is known to hold.
     stored: Cell<u128>,
-    /// What it is to hold next. After an attempt without a reply the key may hold either of the two.
+    /// The value to store next. After an attempt without a reply, the key may hold either value.
     wanted: Cell<u128>,
 }
 
@@ -26,10 +26,11 @@ impl Total {
         Self { store: store.clone(), census, start, stored: Cell::new(0), wanted: Cell::new(0) }
     }
 
-    /// Adds to the total. Not to be called again before it has ended.
+    /// Adds to the total. Calls must not overlap.
     pub(crate) async fn add(&self, delta: u128) -> Result<(), RpcError> {
         self.census.enter(&self.start).await?;
-        // What an earlier call left open must be settled first: the key holds one of two totals, and a third would confuse them.
+        // First settle any write that an earlier call left undecided. The key holds one of two totals; with a third, a
+        // failed compare-and-set would be ambiguous.
         self.store_wanted().await?;
         self.wanted.set(self.wanted.get() + delta);
         self.store_wanted().await
@@ -42,9 +43,9 @@ impl Total {
         }
         loop {
             match self.store.cas_or_create(key(&self.start), stored, wanted).await {
-                // Nobody else writes this key: where it does not hold what was stored, an earlier attempt has succeeded.
+                // This key has no other writer, so if it does not hold `stored`, an earlier attempt succeeded.
                 Err(error) if error.code != ErrorCode::PRECONDITION_FAILED => {
-                    // One attempt more finds out whether an earlier one has succeeded.
+                    // After a timeout, one more attempt shows whether an earlier one succeeded.
                     if error.code != ErrorCode::TIMEOUT {
                         return Err(error);
                     }
@@ -57,7 +58,7 @@ impl Total {
     }
 }
 
-/// The total of a start, as recent as the last fence.
+/// The total of an incarnation. At least as recent as the last fence.
 pub(crate) async fn read(store: &KeyValue, start: &str) -> Result<u128, RpcError> {
     store.read_or(key(start), 0).await
 }

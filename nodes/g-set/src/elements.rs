@@ -1,22 +1,22 @@
-//! The elements that one start of one node took.
+//! The elements added through one incarnation of one node.
 
 use crdt::{Interval, Part};
 use glomers_node::RawValue;
 
-/// The elements that one start of one node took, in the order that it took them. An element may be any JSON.
+/// The elements added through one incarnation of one node, in order. An element may be any JSON.
 #[derive(Debug, Default)]
 pub struct Elements {
     taken: Vec<Box<RawValue>>,
 }
 
 impl Elements {
-    /// The elements, oldest first. One that was added twice is here twice.
+    /// The elements, oldest first. An element that was added twice appears twice.
     pub fn iter(&self) -> impl Iterator<Item = &RawValue> {
         self.taken.iter().map(|element| &**element)
     }
 }
 
-/// The version is the number of elements, so that what is new since a version is the rest of the list.
+/// The version is the number of elements, so the delta since a version is the rest of the list.
 impl Part for Elements {
     type Change = Box<RawValue>;
     type Delta = Vec<Box<RawValue>>;

@@ -1,18 +1,18 @@
-//! A set that only grows. Every node takes elements at any time, and all come to hold all of them.
+//! A grow-only set. Every node accepts elements at any time, and all nodes eventually hold all elements.
 //!
-//! Adding commutes, and adding twice is adding once: whatever order the nodes learn of elements in, they come to the same set. So no node
-//! needs to ask another before it adds. Each keeps the list of elements that it took itself, a part in the sense of [`crdt`], and a copy
-//! of everybody else's; the set is the union of the lists. How lists reach other nodes, and why loss, duplication, reordering and
-//! partitions do no harm, is told there.
+//! Adding is commutative and idempotent, so nodes converge on the same set in whatever order they learn of elements. No
+//! node needs to ask another before it adds. Each keeps the list of elements that it accepted itself, a part in the
+//! sense of [`crdt`], and a copy of every other list. The set is the union of the lists. The `crdt` crate explains how
+//! lists reach other nodes, and why loss, duplication, reordering and partitions do no harm.
 //!
-//! What is promised:
+//! Guarantees:
 //!
-//! - Every node answers as long as it runs and reaches its journal, whatever becomes of the others and of the links to them.
+//! - A node answers as long as it runs and can reach its journal, whatever happens to other nodes and links.
 //! - An element whose addition was acknowledged is never lost, even if all nodes are killed at once: it is in the
 //!   journal before the acknowledgement is sent.
-//! - An element that any read has shown is in every later read of that node, and soon after the network has healed in all reads. A node
-//!   that was killed and can't reach the others shows, for that long, what itself has written.
-//! - No read shows an element twice, or one that nobody added.
+//! - An element that a read has returned is in every later read on that node, and in all reads soon after the network
+//!   heals. A restarted node that can't reach its peers returns only its own elements until it can.
+//! - No read returns an element twice, or one that was never added.
 
 mod elements;
 mod server;

@@ -8,10 +8,10 @@ use crate::Totals;
 messages! {
     /// Changes the counter.
     "add" pub struct Add {
-        /// By how much; down where it is negative.
+        /// The amount to add, which may be negative.
         pub delta: i64,
     } =>
-    /// Answers [`Add`]: the change counts, once and for ever.
+    /// Answers [`Add`]: the change is durable, and counts exactly once.
     "add_ok" pub struct AddOk {};
 
     /// Asks for the count.

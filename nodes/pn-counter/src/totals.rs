@@ -1,9 +1,9 @@
-//! What one start of one node added up.
+//! The totals of one incarnation of one node.
 
 use crdt::{Interval, Part};
 use serde::{Deserialize, Serialize};
 
-/// The totals of all changes that one start of one node took.
+/// The totals of all changes that one incarnation of one node accepted.
 #[derive(Debug, Default)]
 pub struct Totals {
     version: u64,
@@ -26,7 +26,7 @@ impl Totals {
     }
 }
 
-/// What some changes did is what the totals are after them.
+/// The delta of some changes is the totals after them.
 impl Part for Totals {
     type Change = i64;
     type Delta = Sums;

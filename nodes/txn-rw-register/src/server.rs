@@ -1,4 +1,4 @@
-//! The server: carries out each transaction in one go on what it knows.
+//! The server: executes each transaction in one step on its local state.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::writes::{Transaction, Writes};
 
-/// A transaction to be carried out.
+/// A transaction to execute.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Txn {
     /// Its micro-operations, in order. The value of a read is `null`.
@@ -18,11 +18,11 @@ pub struct Txn {
 /// Answers [`Txn`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TxnOk {
-    /// The same micro-operations, where a read has the value that it saw: `null` where there is none.
+    /// The same micro-operations. Each read has the value that it saw, or `null` if the register was empty.
     pub txn: Vec<MicroOperation>,
 }
 
-/// What to do, the register's key, and the value: `["w", 3, 17]`. Keys and values may be any JSON.
+/// The function, the register's key, and the value: `["w", 3, 17]`. Keys and values may be any JSON.
 pub type MicroOperation = (Function, Box<RawValue>, Box<RawValue>);
 
 /// What a micro-operation does.
@@ -55,7 +55,7 @@ impl TransactionServer {
 
     async fn txn(&self, mut request: Txn) -> Result<TxnOk, RpcError> {
         self.replica.caught_up().await;
-        // From here on nothing waits, so that no other transaction comes between.
+        // Nothing below awaits, so no other transaction can interleave.
         let mut written: BTreeMap<String, Box<RawValue>> = BTreeMap::new();
         for (function, key, value) in &mut request.txn {
             match function {
@@ -76,7 +76,7 @@ impl TransactionServer {
         Ok(TxnOk { txn: request.txn })
     }
 
-    /// The value of a register: the one with the highest stamp.
+    /// The value of a register: the write with the highest timestamp.
     fn current(&self, key: &str) -> Option<Box<RawValue>> {
         let parts = self.replica.parts();
         let writes = parts.iter().filter_map(|(origin, part)| Some((part.get(key)?, origin)));
@@ -84,7 +84,7 @@ impl TransactionServer {
         Some(newest.value.clone())
     }
 
-    /// The highest count of all stamps that this node has seen.
+    /// The highest timestamp counter that this node has seen.
     fn latest_count(&self) -> u64 {
         self.replica.parts().iter().map(|(_, part)| part.latest_count()).max().unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! What the transactions of one start of one node wrote.
+//! The writes of one incarnation of one node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,14 +6,14 @@ use crdt::{Interval, Part};
 use glomers_node::RawValue;
 use serde::{Deserialize, Serialize};
 
-/// What the transactions of one start of one node wrote: for each register that they wrote, the last value.
+/// The writes of one incarnation of one node: the last value of each register that its transactions wrote.
 #[derive(Debug, Default)]
 pub struct Writes {
     version: u64,
     by_key: BTreeMap<String, Entry>,
-    /// The version at which each register was last written, to find what is new without looking at every register.
+    /// The version at which each register was last written, to find new writes without scanning every register.
     by_version: BTreeSet<(u64, String)>,
-    /// The count of the last transaction's stamp.
+    /// The timestamp counter of the last transaction.
     latest_count: u64,
 }
 
@@ -23,10 +23,10 @@ struct Entry {
     write: Write,
 }
 
-/// What a transaction leaves behind.
+/// The writes of one transaction.
 #[derive(Debug)]
 pub struct Transaction {
-    /// The count of its stamp, higher than those of all that its node has seen.
+    /// Its timestamp counter, higher than any that its node has seen.
     pub count: u64,
     /// The last value that it wrote to each register, by the text of the register's key.
     pub values: BTreeMap<String, Box<RawValue>>,
@@ -39,7 +39,7 @@ pub struct Write {
     pub key: String,
     /// The value, any JSON.
     pub value: Box<RawValue>,
-    /// The count of the stamp of the transaction that wrote it.
+    /// The timestamp counter of the transaction that wrote it.
     pub count: u64,
 }
 
@@ -49,14 +49,14 @@ impl Writes {
         self.by_key.get(key).map(|entry| &entry.write)
     }
 
-    /// The highest count of all stamps here.
+    /// The highest timestamp counter in this part.
     pub fn latest_count(&self) -> u64 {
         self.latest_count
     }
 }
 
-/// What some transactions did is the last value of each register that they wrote. A copy sees them all at once, so that it is in a state
-/// which the writer was in.
+/// The delta of some transactions is the last value of each register that they wrote. A copy applies it in one step, so
+/// it only has states that the writer also had.
 impl Part for Writes {
     type Change = Transaction;
     type Delta = Vec<Write>;

@@ -9,7 +9,7 @@ messages! {
     "generate" pub struct Generate {} =>
     /// Answers [`Generate`].
     "generate_ok" pub struct GenerateOk {
-        /// The id, which nobody else has got or will get.
+        /// The id, which is never issued again.
         pub id: String,
     };
 }
@@ -17,13 +17,13 @@ messages! {
 /// A server that gives out ids, each once.
 #[derive(Debug)]
 pub struct UniqueIdServer {
-    /// What all ids of this start begin with: the node's name and the start's random bits.
+    /// The prefix of all ids of this start: the node's name and the start's random bits.
     prefix: String,
     given_out: Cell<u64>,
 }
 
 impl UniqueIdServer {
-    /// Called once the init message has come: every start draws anew.
+    /// Creates the server after init, with fresh random bits.
     pub fn new(node: &Node) -> Self {
         let start = base_36(node.rng().next_u64());
         Self { prefix: format!("{}-{start}-", node.id()), given_out: Cell::new(0) }
