@@ -1,4 +1,4 @@
-//! The server: what it does with each request, and how a life of it begins.
+//! The server: request handlers, and recovery at startup.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -22,29 +22,29 @@ use crate::writer::LINGER;
 pub struct Broker {
     core: Rc<Core>,
     group: RefCell<Group>,
-    /// Done once the node knows all that its former lives had promised.
+    /// Completes once the node has read everything that its earlier lives' promises may cover.
     recovery: Shared<LocalBoxFuture<'static, ()>>,
 }
 
-/// What the handlers and the tasks beside them share.
+/// The state shared by the handlers and the background tasks.
 pub(crate) struct Core {
     pub(crate) node: Node,
     pub(crate) store: Store,
-    /// The owners of the journals: all nodes, in the order of their names, which is the same for everybody.
+    /// The owners of the journals: all nodes, sorted by name, so that every node has the same order.
     pub(crate) owners: Vec<NodeId>,
-    /// Which of the journals is this node's.
+    /// The index of this node's journal.
     pub(crate) own: usize,
     /// The slot of the entry with which this life began.
     pub(crate) life: OnceCell<u64>,
     pub(crate) replica: RefCell<Replica>,
     pub(crate) writer: Rc<Batcher<Content, Vec<u64>>>,
-    /// How many volumes of the own journal this life need not gather any more.
+    /// The number of volumes of the node's own journal that this life no longer needs to write.
     pub(crate) gathered_volumes: Cell<u64>,
     pub(crate) exchange: RefCell<Exchange>,
 }
 
 impl Broker {
-    /// Called once the init message has come. Begins to read what former lives and other nodes have written.
+    /// Creates the server after init, and starts reading the entries of earlier lives and other nodes.
     pub fn new(node: Node) -> Self {
         let mut owners = node.node_ids().to_vec();
         owners.sort();
@@ -78,7 +78,7 @@ impl Broker {
             .on_from(Self::transact)
     }
 
-    /// Answers when the message is in `lin-kv`: from then on nothing loses it.
+    /// Replies once the message is durable in `lin-kv`.
     async fn send(&self, request: Send) -> Result<SendOk, RpcError> {
         self.recovery.clone().await;
         self.core.ask_for_news();
@@ -87,7 +87,7 @@ impl Broker {
         Ok(SendOk { offset })
     }
 
-    /// Answers at once with what is final here.
+    /// Replies at once with the messages that this node knows to be final.
     async fn poll(&self, client: NodeId, request: Poll) -> Result<PollOk, RpcError> {
         self.recovery.clone().await;
         if self.group.borrow_mut().is_outdated(&client, self.core.now()) {
@@ -103,7 +103,7 @@ impl Broker {
         Ok(PollOk { msgs: polled.filter(|(_, messages)| !messages.is_empty()).collect() })
     }
 
-    /// Answers when one entry in `lin-kv` has the messages and the offsets of what was polled.
+    /// Replies once a single entry in `lin-kv` holds both the sent messages and the polled offsets.
     async fn transact(&self, client: NodeId, request: Txn) -> Result<TxnOk, RpcError> {
         let PollOk { msgs } = self.poll(client, Poll { offsets: request.offsets }).await?;
         let last = |(key, messages): (&String, &Vec<(u64, _)>)| Some((key.clone(), messages.last()?.0));
@@ -113,7 +113,7 @@ impl Broker {
         Ok(TxnOk { msgs, offsets })
     }
 
-    /// Answers when the offsets are in `lin-kv`.
+    /// Replies once the offsets are in `lin-kv`.
     async fn commit(&self, request: CommitOffsets) -> Result<CommitOffsetsOk, RpcError> {
         self.recovery.clone().await;
         let news: BTreeMap<String, u64> = {
@@ -141,7 +141,7 @@ impl Broker {
         Ok(ListCommittedOffsetsOk { offsets: request.keys.into_iter().filter_map(committed).collect() })
     }
 
-    /// Answers at once with what this node knows to be processed.
+    /// Replies at once, based on the committed offsets that this node knows.
     async fn subscribe(&self, client: NodeId, request: Subscribe) -> Result<SubscribeOk, RpcError> {
         self.recovery.clone().await;
         self.core.ask_for_news();
@@ -156,7 +156,8 @@ impl Broker {
 }
 
 impl Core {
-    /// Begins a life: ends what a former one may still have under way, and reads all that it may have promised to stay behind.
+    /// Begins a life: fences off any write of an earlier life that is still in flight, and reads every entry that an
+    /// earlier life's promises may cover.
     async fn recover(self: Rc<Self>) {
         let own = &self.owners[self.own];
         let life = loop {

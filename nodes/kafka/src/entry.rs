@@ -1,4 +1,4 @@
-//! What the nodes write down.
+//! The data that nodes store in `lin-kv`: journal entries and tails.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,14 @@ pub(crate) type Progress = Vec<u64>;
 /// One entry of a journal. It is written once and never changes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Entry {
-    /// Who wrote it: the journal's owner, or a node that closed the owner's past.
+    /// The writer: the journal's owner, or a node that closed the owner's past.
     pub(crate) author: NodeId,
-    /// Which life of its author wrote it: the slot of the entry with which that life began.
+    /// The author's life, identified by the slot of that life's first entry.
     pub(crate) life: u64,
-    /// How much of every journal its author had read. No later entry of this journal holds an offset below one of those.
+    /// How much of every journal the author had read. Later entries of this journal hold only offsets above those in
+    /// the entries read.
     pub(crate) seen: Progress,
-    /// Messages, with the offsets that they have got.
+    /// Messages, with their assigned offsets.
     pub(crate) appends: Vec<Append>,
     /// Offsets up to which clients have processed their logs.
     pub(crate) commits: BTreeMap<String, u64>,
@@ -28,7 +29,7 @@ pub(crate) struct Entry {
 pub(crate) struct Append(pub(crate) String, pub(crate) u64, pub(crate) Box<RawValue>);
 
 impl Entry {
-    /// An entry that says what its author has seen, and nothing else.
+    /// An entry that records only what its author has seen.
     pub(crate) fn without_content(author: NodeId, life: u64, seen: Progress) -> Self {
         Self { author, life, seen, appends: Vec::new(), commits: BTreeMap::new() }
     }
@@ -38,17 +39,17 @@ impl Entry {
     }
 }
 
-/// The newest of a node's journal in one piece, overwritten again and again. It saves its readers a request for each entry, and tells
-/// promises that are in no entry yet. It is a message, not a record: nothing depends on anybody reading it.
+/// The newest entries of a node's journal in one register, which is overwritten repeatedly. It saves readers a request
+/// per entry, and carries promises that are in no entry yet. Correctness does not depend on any node reading it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct JournalTail<E> {
-    /// Counts the tails of a life, so that each shows that its author lives.
+    /// Counts the tails of a life, so that each new tail shows that its author is alive.
     pub(crate) number: u64,
-    /// What its author has read.
+    /// How much of every journal the author has read.
     pub(crate) read: Progress,
-    /// No entry of the author's journal after those here holds an offset below one that is in these.
+    /// The author's entries after this tail hold only offsets above those in this much of every journal.
     pub(crate) promise: Progress,
-    /// The slot of the first entry here.
+    /// The slot of the first entry in this tail.
     pub(crate) first: u64,
     /// The entries, up to the last.
     pub(crate) entries: Vec<E>,

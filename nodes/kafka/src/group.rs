@@ -1,11 +1,11 @@
-//! The consumer group of a node's clients: who polls which keys.
+//! The consumer group of a node's clients, which assigns keys to clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_node::{NodeId, Time};
 
-/// A member that has not polled for so long has left.
+/// A member that has not polled for this long is considered to have left.
 const SESSION: Duration = Duration::from_secs(3);
 
 /// Divides the keys that the members ask for among them, each key to one member that asked for it.
@@ -18,7 +18,7 @@ pub(crate) struct Group {
 struct Member {
     wanted: BTreeSet<String>,
     share: BTreeSet<String>,
-    /// Whether it knows its share.
+    /// Whether the member knows its current share.
     is_told: bool,
     last_seen: Time,
 }

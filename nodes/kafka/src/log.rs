@@ -33,8 +33,8 @@ impl Log {
         self.places.last_key_value().map_or(0, |(offset, _)| offset + 1)
     }
 
-    /// The final messages from an offset on. `is_stable` says of a place whether all nodes have promised to stay behind it; the first
-    /// that is not ends what is final, whatever comes after it.
+    /// The final messages from offset `first` on. `is_stable` returns whether the promises of all nodes cover a place.
+    /// The final prefix ends at the first unstable place, even if later ones are stable.
     pub(crate) fn final_from(
         &mut self,
         first: u64,

@@ -1,4 +1,4 @@
-//! What clients ask, and what they get.
+//! Client requests and their replies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ messages! {
     /// Answers [`Send`]: the message is durable.
     #[derive(Copy, PartialEq, Eq)]
     "send_ok" pub struct SendOk {
-        /// Where the message is in its log, for ever.
+        /// The message's permanent offset in its log.
         pub offset: u64,
     };
 
@@ -60,9 +60,9 @@ messages! {
         pub offsets: BTreeMap<String, u64>,
     };
 
-    /// Polls, and sends messages, both or neither.
+    /// Polls and sends messages atomically.
     "txn" pub struct Txn {
-        /// As in [`Poll`]. What is polled is committed too.
+        /// As in [`Poll`]. The polled offsets are also committed.
         pub offsets: BTreeMap<String, u64>,
         /// Keys and the messages for their logs.
         pub sends: Vec<(String, Box<RawValue>)>,

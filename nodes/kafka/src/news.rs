@@ -1,4 +1,4 @@
-//! Learning what the other nodes have written, and making them promise what is missing.
+//! Reads the other nodes' entries, and closes the past of nodes whose promises are overdue.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,35 +10,35 @@ use crate::broker::Core;
 use crate::entry::{Entry, Progress};
 use crate::store::ENTRIES_PER_VOLUME;
 
-/// The pause between two looks at what the others have written.
+/// The interval between two reads of the other nodes' tails.
 const INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long messages wait for the promise of a node that has not been heard of, before its past is closed.
+/// How long messages wait for the promise of a silent node before its past is closed.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// On slow links, patience is so many times what the last look at the others took: to close the past of a node that lives costs it a round
-/// of requests, and if that took longer than the others' patience, it would never get to write.
+/// On slow links, the timeout is this multiple of the last exchange's duration. Closing the past of a live node costs
+/// it a round of requests. If that took longer than the timeout, the node would never get to write.
 const PATIENCE_IN_LOOKS: u32 = 4;
 
-/// No more requests than this are under way at once when a journal is read.
+/// The most concurrent requests while a journal is read.
 const MOST_REQUESTS: u64 = 32;
 
-/// When this node last looked, and since when it waits for whom.
+/// The state of the periodic exchange of tails, and of the timeouts for other nodes.
 pub(crate) struct Exchange {
     is_looking: bool,
-    /// Whether anybody has asked since the last look began.
+    /// Whether an exchange was requested since the last one began.
     is_wanted: bool,
     last_look: Option<Time>,
-    /// How long the last look took.
+    /// How long the last exchange took.
     look_duration: Duration,
-    /// What the last tail told the others, to keep silent where nothing is new.
+    /// The progress and promise in the last published tail, to skip the write if nothing has changed.
     told: Option<(Progress, Progress)>,
     tail_count: u64,
     /// Each owner's last sign of life.
     last_heard: Vec<LastHeard>,
 }
 
-/// What was last heard of a node: the number of its tail, what it had promised, and when that was first seen.
+/// A node's last known tail number and promise, and when they were first seen.
 #[derive(Clone)]
 struct LastHeard {
     tail: Option<u64>,
@@ -62,8 +62,8 @@ impl Exchange {
 }
 
 impl Core {
-    /// Tells the others what is new here, and looks what is new there: soon, and not more often than once an interval. Called for
-    /// every request of a client, so that a cluster that nobody uses is silent.
+    /// Schedules an exchange: publishes this node's tail and reads the others, at most once per interval. Called for
+    /// every client request, so an idle cluster sends nothing.
     pub(crate) fn ask_for_news(self: &Rc<Self>) {
         let mut exchange = self.exchange.borrow_mut();
         exchange.is_wanted = true;
@@ -74,7 +74,7 @@ impl Core {
     }
 
     async fn exchange_news(self: Rc<Self>) {
-        // Who waits for its own entry is alive, and has to show it, or its past is closed again and again.
+        // A node that is writing an entry must keep showing that it is alive, or its past is closed again and again.
         while self.exchange.borrow().is_wanted || self.writer.is_busy() {
             let last_look = self.exchange.borrow().last_look;
             if let Some(last_look) = last_look {
@@ -91,7 +91,7 @@ impl Core {
         self.exchange.borrow_mut().is_looking = false;
     }
 
-    /// Writes this node's tail, where there is anything new to tell, or where it is writing.
+    /// Writes this node's tail, if it has changed or an entry is being written.
     async fn publish(&self) {
         let tail = {
             let (replica, mut exchange) = (self.replica.borrow(), self.exchange.borrow_mut());
@@ -107,7 +107,7 @@ impl Core {
         self.store.write_tail(&self.owners[self.own], &tail).await;
     }
 
-    /// Reads another node's tail, and closes its past where messages wait for it too long.
+    /// Reads another node's tail, and closes that node's past if messages have waited too long for its promise.
     async fn consult(&self, journal: usize) {
         let tail = self.store.tail(&self.owners[journal]).await;
         let number = tail.as_ref().map(|tail| tail.number);
@@ -124,7 +124,7 @@ impl Core {
         }
     }
 
-    /// Whether a promise is awaited of a node that has shown no sign of life for too long.
+    /// Whether messages are waiting for the promise of a node that has shown no sign of life for too long.
     fn is_overdue(&self, journal: usize, tail: Option<u64>) -> bool {
         let replica = self.replica.borrow();
         let promise = replica.promise(journal);
@@ -137,8 +137,8 @@ impl Core {
         self.now().since(heard.since) >= patience
     }
 
-    /// Says in another node's journal that all its later entries come after what this node has read. The node that writes there next finds
-    /// the slot taken, reads this, and keeps to it.
+    /// Writes a promise into another node's journal: all its later entries come after everything that this node has
+    /// read. The next writer finds the slot taken, reads the promise, and honours it.
     async fn close(&self, journal: usize) {
         let owner = &self.owners[journal];
         let (slot, seen) = {
@@ -153,8 +153,8 @@ impl Core {
         }
     }
 
-    /// Reads a journal to its end, or to what was its end while it was read: whole volumes where they have been gathered, single
-    /// entries where not, ever more at once.
+    /// Reads a journal up to its end at some moment during the call. Reads whole volumes if they exist, otherwise
+    /// single entries, and doubles the number of concurrent requests each round.
     pub(crate) async fn catch_up(&self, journal: usize) {
         let owner = &self.owners[journal];
         let mut width = 1;

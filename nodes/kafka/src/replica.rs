@@ -1,4 +1,4 @@
-//! What a node knows of all journals, and what follows from it.
+//! A node's view of all journals, and the state derived from it.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -11,19 +11,20 @@ use crate::log::{Log, Place};
 /// No answer shows more messages of one key than this.
 const MOST_MESSAGES_PER_KEY: usize = 1024;
 
-/// No tail holds more entries than this; who lacks more reads the journal itself.
+/// The most entries in a tail. A node that lacks more reads the journal itself.
 const MOST_ENTRIES_PER_TAIL: u64 = 128;
 
-/// What a node knows of all journals, and what follows from it: the logs, how far they are final, and which offsets come next.
-/// It does no input or output, and everything in it comes from entries that are in `lin-kv`.
+/// A node's view of all journals, and the state derived from it: the logs, how far they are final, and the next
+/// offsets. It does no I/O, and all its data comes from entries that are in `lin-kv`.
 #[derive(Debug)]
 pub(crate) struct Replica {
-    /// Which journal is the node's own.
+    /// The index of the node's own journal.
     own: usize,
     journals: Vec<Journal>,
     logs: BTreeMap<String, Log>,
     committed: BTreeMap<String, u64>,
-    /// What the entry that is being written has seen. While it may still get its place, the node must promise no more than that.
+    /// The `seen` of the entry that is being written. While that entry may still get its slot, the node must promise no
+    /// more than this.
     undecided: Option<Progress>,
 }
 
@@ -31,15 +32,15 @@ pub(crate) struct Replica {
 #[derive(Debug)]
 struct Journal {
     entries: Vec<Rc<Entry>>,
-    /// No entry after these holds an offset below one that is in so much of the other journals.
+    /// Later entries hold only offsets above those in this much of the other journals.
     promise: Progress,
     /// One more than the last slot that holds messages.
     messages_end: u64,
-    /// How much of the node's own journal this one's owner has read, as it last said.
+    /// How much of this node's journal the owner last reported to have read.
     owner_has_read: u64,
 }
 
-/// What is to be written in one entry.
+/// The messages and commits for one entry.
 #[derive(Debug, Default)]
 pub(crate) struct Content {
     pub(crate) messages: Vec<(String, Box<RawValue>)>,
@@ -75,7 +76,7 @@ impl Replica {
         &self.journals[journal].entries[slots.start as usize..slots.end as usize]
     }
 
-    /// Takes in the entry of a slot. An entry that is known, or that comes too early, changes nothing.
+    /// Applies the entry of a slot. Ignores an entry that is already known or out of order.
     pub(crate) fn apply(&mut self, journal: usize, slot: u64, entry: Entry) {
         if slot != self.next_slot(journal) {
             return;
@@ -113,12 +114,12 @@ impl Replica {
         entry
     }
 
-    /// The entry that was being written has its place, or never will.
+    /// Records that the entry being written has got its slot, or never will.
     pub(crate) fn settle(&mut self) {
         self.undecided = None;
     }
 
-    /// Takes in another node's tail; `false` where entries before it are missing.
+    /// Applies another node's tail. Returns `false` if entries before it are missing.
     pub(crate) fn learn(&mut self, author: usize, tail: JournalTail<Entry>) -> bool {
         self.journals[author].owner_has_read = tail.read.get(self.own).copied().unwrap_or(0);
         let end = tail.first + tail.entries.len() as u64;
@@ -132,7 +133,7 @@ impl Replica {
         is_complete
     }
 
-    /// What the other nodes may lack of this node's journal, and what it promises.
+    /// This node's tail: the entries that other nodes may lack, and its promise.
     pub(crate) fn tail(&self, number: u64) -> JournalTail<&Entry> {
         let entries = &self.journals[self.own].entries;
         let end = entries.len() as u64;
@@ -148,7 +149,7 @@ impl Replica {
         }
     }
 
-    /// What the owner of a journal has promised.
+    /// The promise of a journal's owner.
     pub(crate) fn promise(&self, journal: usize) -> Progress {
         if journal == self.own {
             self.undecided.clone().unwrap_or_else(|| self.read())
@@ -157,14 +158,15 @@ impl Replica {
         }
     }
 
-    /// Whether messages wait for this journal's owner to promise that it stays behind them.
+    /// Whether any messages are not yet covered by the promise of this journal's owner.
     pub(crate) fn is_awaited(&self, journal: usize) -> bool {
         let promise = &self.journals[journal].promise;
         let mut others = self.journals.iter().enumerate().filter(|(other, _)| *other != journal);
         others.any(|(other, messages)| promise[other] < messages.messages_end)
     }
 
-    /// The journals of which the node's own has seen more than the node has read: another node has closed its past.
+    /// The journals that the node must read before it writes again: another node closed its past, with a promise that
+    /// covers unread entries.
     pub(crate) fn journals_to_read(&self) -> Vec<usize> {
         let seen = &self.journals[self.own].promise;
         (0..self.journals.len())
@@ -189,7 +191,7 @@ impl Replica {
         self.committed.get(key).copied()
     }
 
-    /// Up to which slot all others have promised to stay behind the messages of this journal.
+    /// The slot up to which the promises of all other nodes cover this journal.
     fn stable_end(&self, journal: usize) -> u64 {
         let others = (0..self.journals.len()).filter(|other| *other != journal);
         let promised = others.map(|other| match &self.undecided {
@@ -200,14 +202,14 @@ impl Replica {
         promised.min().unwrap_or(u64::MAX)
     }
 
-    /// The first offset from `end` on that is the node's to give: every node has a residue of its own.
+    /// The first offset from `end` on that this node owns. Each node has its own residue modulo the node count.
     fn first_own_offset(&self, end: u64) -> u64 {
         let count = self.journals.len() as u64;
         end + (self.own as u64 + count - end % count) % count
     }
 }
 
-/// Raises each number to the other, where that is higher.
+/// Sets `progress` to the element-wise maximum of the two.
 fn raise(progress: &mut Progress, other: &Progress) {
     for (here, there) in progress.iter_mut().zip(other) {
         *here = (*here).max(*there);

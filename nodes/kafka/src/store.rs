@@ -1,4 +1,4 @@
-//! The journals as they lie in `lin-kv`.
+//! The layout of the journals in `lin-kv`.
 
 use std::time::Duration;
 
@@ -9,16 +9,16 @@ use serde::de::DeserializeOwned;
 
 use crate::entry::{Entry, JournalTail};
 
-/// How many entries are gathered in one volume.
+/// The number of entries in a volume.
 pub(crate) const ENTRIES_PER_VOLUME: u64 = 64;
 
-/// How long to wait after an answer that makes no sense.
+/// The pause before retrying after an unexpected error.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The journals as they lie in `lin-kv`: a register for each slot, one for each full volume, and one for each tail.
+/// The journals in `lin-kv`: a register for each slot, one for each full volume, and one for each tail.
 ///
-/// The store never gives up. What a node has begun to write must be decided before it writes anything else, so there is nothing better to
-/// do than to try again.
+/// Requests are retried forever. A node must know the outcome of one write before it starts another, so giving up would
+/// not help.
 #[derive(Debug, Clone)]
 pub(crate) struct Store {
     node: Node,
@@ -33,7 +33,7 @@ impl Store {
     /// Writes an entry into an empty slot; `false` where the slot is taken, maybe by an earlier attempt of this very call.
     pub(crate) async fn claim(&self, journal: &NodeId, slot: u64, entry: &Entry) -> bool {
         loop {
-            // No slot ever holds null, so the comparison fails wherever there is something.
+            // No slot ever holds null, so the comparison fails if the slot is taken.
             match self.registers.cas_or_create(slot_key(journal, slot), (), entry).await {
                 Ok(()) => return true,
                 Err(error) if error.code == ErrorCode::PRECONDITION_FAILED => return false,
@@ -49,12 +49,12 @@ impl Store {
         self.read(slot_key(journal, slot)).await
     }
 
-    /// All entries of a volume, if it has been gathered.
+    /// All entries of a volume, if it has been written.
     pub(crate) async fn volume(&self, journal: &NodeId, volume: u64) -> Option<Vec<Entry>> {
         self.read(volume_key(journal, volume)).await
     }
 
-    /// Gathers a volume. Everybody would write the same.
+    /// Writes a volume. Every writer would write the same value.
     pub(crate) async fn write_volume(&self, journal: &NodeId, volume: u64, entries: &[impl Serialize]) {
         self.write(volume_key(journal, volume), entries).await;
     }

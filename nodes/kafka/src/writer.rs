@@ -1,4 +1,4 @@
-//! Writing the node's own journal: one entry at a time, and in each as much as has come meanwhile.
+//! Writes the node's own journal, one entry at a time. Each entry batches the requests that arrived meanwhile.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -25,12 +25,12 @@ impl Core {
         self.submit(Content { commits: offsets, ..Content::default() }).await;
     }
 
-    /// Writes all of this into one entry, so that none of it is there without the rest. Returns the offsets of the messages.
+    /// Writes the content atomically, in one entry. Returns the offsets of its messages.
     pub(crate) async fn submit(&self, content: Content) -> Vec<u64> {
         self.writer.submit(content).await
     }
 
-    /// Begins to write what is submitted, one entry at a time.
+    /// Starts the task that writes submitted content, one entry at a time.
     pub(crate) fn start_writing(self: &Rc<Self>) {
         let core = Rc::clone(self);
         self.writer.start(&self.node, async move |batch| core.write_batch(batch).await);
@@ -51,8 +51,8 @@ impl Core {
         message_counts.into_iter().map(|count| offsets.by_ref().take(count).collect()).collect()
     }
 
-    /// Writes one entry, and returns the offsets of its messages. Another node may take the slot to close this node's past: then the
-    /// messages get new offsets, above all that that node had read, in the next slot.
+    /// Writes one entry, and returns the offsets of its messages. If another node takes the slot to close this node's
+    /// past, the entry moves to the next slot, and its messages get new offsets above all that the other node had read.
     async fn write(self: &Rc<Self>, content: &Content) -> Vec<u64> {
         let own = &self.owners[self.own];
         let life = *self.life.get().expect("nothing is written before the node has recovered");
@@ -65,7 +65,7 @@ impl Core {
             }
             self.catch_up(self.own).await;
             if self.replica.borrow().entries(self.own, slot..slot + 1)[0].is_of(own, life) {
-                // An attempt that seemed lost was not.
+                // An attempt whose reply was lost did succeed.
                 break slot;
             }
             tracing::debug!("{own}: slot {slot} of its journal was closed by another node");
@@ -84,7 +84,8 @@ impl Core {
         replica.entries(self.own, slot..slot + 1)[0].appends.iter().map(|append| append.1).collect()
     }
 
-    /// Gathers the last entries, so that who is far behind need not ask for each. A volume that nobody gathers is only slower to read.
+    /// Writes a volume, so that a node that is far behind need not read each entry. A missing volume only makes reading
+    /// slower.
     async fn write_volume(self: Rc<Self>, volume: u64) {
         let slots = volume * ENTRIES_PER_VOLUME..(volume + 1) * ENTRIES_PER_VOLUME;
         let entries = self.replica.borrow().entries(self.own, slots).to_vec();

@@ -1,28 +1,31 @@
 //! A linearizable key-value store on Raft.
 //!
-//! Every node serves every client: it hands operations to the leader and passes the answers on. A write is answered when a majority has it on
-//! disk, a read when a majority has confirmed that the leader still leads. No promise leans on a clock; timeouts only decide how long
-//! something is unavailable.
+//! Every node serves every client: it forwards operations to the leader and relays the replies. A write is acknowledged
+//! once a majority has it on disk. A read is answered once a majority has confirmed that the leader still leads. Safety
+//! never depends on a clock; timeouts only affect availability.
 //!
-//! # What is promised
+//! # Guarantees
 //!
-//! What was answered is never lost or reordered, whatever is killed, paused, cut off, lost, doubled or late, and also if every node is killed at
-//! once: a node keeps its promises in its [`Storage`](glomers_node::Storage), and syncs before it makes one. A node whose *disk* is lost comes
-//! back as a new server and gets the log again; that takes a majority which has not lost its own. Where a majority of the disks is lost at
-//! once, the others refuse to serve: unavailable rather than wrong. Only if *every* disk is lost does the cluster begin anew, empty, since nothing is
-//! left to tell this from the first start.
+//! Acknowledged operations are never lost or reordered. This holds under kills, pauses, partitions, and lost,
+//! duplicated or delayed messages, even if all nodes are killed at once: a node syncs its votes and entries to its
+//! [`Storage`](glomers_node::Storage) before it reports them. A node that loses its *disk* rejoins as a new server and
+//! gets the log again, which requires a majority with intact disks. If a majority of the disks is lost at once, the
+//! cluster becomes unavailable instead of serving wrong data. Only if *every* disk is lost does the cluster start
+//! again, empty, because that looks exactly like the first start.
 //!
-//! Nodes may join and leave while the others go on: a node that gets `add_member` or `remove_member` has the leader change the members.
+//! Nodes may join and leave while the cluster runs. A node that gets `add_member` or `remove_member` asks the leader to
+//! change the membership.
 //!
-//! An operation that fails with code 11 had no effect and never will. Code 0 says that it may have had one; reads never end with it.
+//! An operation that fails with code 11 had no effect and never will. Code 0 means that it may have had one. Reads
+//! never fail with code 0.
 //!
 //! # The modules, in reading order
 //!
 //! - [`store`]: the state machine: the registers.
-//! - [`log`]: the log, and what else must survive a kill.
-//! - [`rpcs`]: what servers say to each other.
-//! - [`raft`]: elections, replication, snapshots, reads and members, without input, output or a clock.
-//! - `server`: the node: messages in, messages out.
+//! - [`log`]: the log and the other persistent state.
+//! - [`rpcs`]: the messages between servers.
+//! - [`raft`]: elections, replication, snapshots, reads and membership, without I/O or a clock.
+//! - `server`: the node, which connects Raft to messages and timers.
 
 pub mod log;
 pub mod raft;

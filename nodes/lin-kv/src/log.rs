@@ -1,4 +1,4 @@
-//! The log, and what else a server must remember: the paper's persistent state, in memory and on the disk at once.
+//! The log and the rest of the paper's persistent state, kept both in memory and on disk.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::store::{Change, Store};
 pub struct Entry {
     /// The term of the leader that put it into the log.
     pub term: u64,
-    /// What it is about.
+    /// The command for the state machine.
     pub command: Command,
 }
 
@@ -21,23 +21,24 @@ pub struct Entry {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Nothing. With it a leader commits the entries of former terms (§8).
+    /// Nothing. A new leader appends it to commit the entries of earlier terms (§8).
     NoOp,
-    /// These are the members, from the moment that the entry is in the log.
+    /// The new membership, which takes effect as soon as the entry is in the log.
     Members(Members),
     /// Changes a register.
     Change(Change),
 }
 
-/// The servers of the cluster. Those that count in a majority have the number of their disk; the others get the log and don't count yet.
+/// The servers of the cluster. Voting members have the id of their disk. Members with `None` receive the log but don't
+/// count in a majority yet.
 pub type Members = BTreeMap<NodeId, Option<u64>>;
 
 /// The state machine, and the last entry that it includes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Snapshot {
-    /// Its index.
+    /// The index of that entry.
     pub last_included_index: u64,
-    /// Its term.
+    /// The term of that entry.
     pub last_included_term: u64,
     /// The members, as of that entry.
     pub members: Members,
@@ -45,16 +46,17 @@ pub struct Snapshot {
     pub store: Store,
 }
 
-/// The persistent state of Figure 2. What a method changes is written at once, but only [`sync`](Self::sync) makes it durable: that comes
-/// before anybody is told.
+/// The persistent state of Figure 2. Methods write their changes at once, but only [`sync`](Self::sync) makes them
+/// durable. Sync before reporting a change to another server.
 ///
 /// One file holds it all, one record a line, so that the disk cannot keep a later write and lose an earlier one.
 #[derive(Debug)]
 pub(crate) struct PersistentState {
     storage: Storage,
-    /// Before these promises nothing is synced.
+    /// The promises for which the sync is skipped.
     careless: &'static [Promise],
-    /// Drawn when the disk was empty. A server whose disk was replaced has forgotten its promises, and is known by another number.
+    /// A random id, drawn when the disk was empty. A server whose disk was replaced has forgotten its promises, and
+    /// gets a new id.
     pub(crate) disk_id: u64,
     pub(crate) current_term: u64,
     pub(crate) voted_for: Option<NodeId>,
@@ -69,12 +71,12 @@ pub(crate) struct Log {
     entries: Vec<Entry>,
 }
 
-/// What a server tells others, and must then remember.
+/// A statement to other servers that must be durable before it is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Promise {
-    /// Whom it has voted for.
+    /// A vote for a candidate.
     Vote,
-    /// That it has entries of the log.
+    /// An acknowledgement of log entries.
     Entries,
 }
 
@@ -82,15 +84,15 @@ pub enum Promise {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Record {
-    /// Everything. It is the first line.
+    /// The complete state. Always the first line.
     State { disk_id: u64, current_term: u64, voted_for: Option<NodeId>, log: Log, snapshot: Snapshot },
-    /// The server is in this term, and has voted so.
+    /// The current term, and the vote in that term.
     Vote { current_term: u64, voted_for: Option<NodeId> },
-    /// An entry. It takes the place of all that had this index or a higher one.
+    /// An entry. It replaces all entries at this index and above.
     Entry { index: u64, entry: Entry },
 }
 
-/// Why a server can't remember.
+/// Why the persistent state can't be read or written.
 #[derive(Debug, Error)]
 pub(crate) enum DiskError {
     #[error(transparent)]
@@ -104,7 +106,7 @@ pub(crate) enum DiskError {
 const FILE: &str = "raft.jsonl";
 
 impl PersistentState {
-    /// What the disk holds, with the newest snapshot.
+    /// Loads the state and the newest snapshot from disk.
     pub(crate) fn load(
         storage: Storage,
         random: &mut Random,
@@ -138,7 +140,7 @@ impl PersistentState {
         Ok((state, snapshot))
     }
 
-    /// Writes everything anew, in place of what the file held.
+    /// Replaces the file's contents with the complete state.
     pub(crate) fn save(&mut self, snapshot: &Snapshot) -> Result<(), DiskError> {
         let Self { disk_id, current_term, .. } = *self;
         let (voted_for, log, snapshot) = (self.voted_for.clone(), self.log.clone(), snapshot.clone());
@@ -152,13 +154,13 @@ impl PersistentState {
         Ok(self.storage.append_lines(FILE, &[Record::Vote { current_term: term, voted_for }])?)
     }
 
-    /// Puts an entry at this index, in place of all from there on.
+    /// Puts an entry at this index, replacing all entries from there on.
     pub(crate) fn put(&mut self, index: u64, entry: Entry) -> Result<(), DiskError> {
         self.log.put(index, entry.clone());
         Ok(self.storage.append_lines(FILE, &[Record::Entry { index, entry }])?)
     }
 
-    /// Makes durable all that was written, before a promise is made.
+    /// Makes all writes durable, before a promise is made.
     pub(crate) fn sync(&self, promise: Promise) -> Result<(), DiskError> {
         if !self.careless.contains(&promise) {
             self.storage.sync()?;
@@ -168,7 +170,7 @@ impl PersistentState {
 }
 
 impl Log {
-    /// The log of a server that has got a snapshot in place of all entries.
+    /// The empty log of a server whose entries were all replaced by a snapshot.
     pub(crate) fn after(snapshot: &Snapshot) -> Self {
         Self { base: (snapshot.last_included_index, snapshot.last_included_term), entries: Vec::new() }
     }
@@ -181,7 +183,7 @@ impl Log {
         self.entries.last().map_or(self.base.1, |entry| entry.term)
     }
 
-    /// The term of the entry at this index; `None` where the log does not have it, or no longer.
+    /// The term of the entry at this index; `None` if the entry is missing or was discarded.
     pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
         if index == self.base.0 { Some(self.base.1) } else { self.get(index).map(|entry| entry.term) }
     }
@@ -190,7 +192,7 @@ impl Log {
         self.entries.get(index.checked_sub(self.base.0 + 1)? as usize)
     }
 
-    /// The entries from this index on; `None` where some of them have been discarded.
+    /// The entries from this index on; `None` if some of them have been discarded.
     pub(crate) fn from(&self, index: u64) -> Option<&[Entry]> {
         self.entries.get(index.checked_sub(self.base.0 + 1)? as usize..)
     }

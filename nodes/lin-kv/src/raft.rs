@@ -1,21 +1,23 @@
 //! Raft, as in Figures 2 and 13 of *In Search of an Understandable Consensus Algorithm* (Ongaro and Ousterhout, extended version, 2014).
 //! Sections (§) are the paper's.
 //!
-//! `Raft` reads no clock and sends nothing itself: the server calls it for each RPC, each result and each timeout, sends what it finds in
-//! `take_requests`, and calls it again. Its methods return only once the disk has what they promise.
+//! `Raft` reads no clock and sends nothing itself. The server calls it for each RPC, result and timeout, and then sends
+//! the requests from `take_requests`. Its methods return only once their promises are on disk.
 //!
 //! Three things are not in Figure 2:
 //!
-//! - **Reading** (§8): a read waits until a majority has answered a message that the leader sent after the read came. So no other leader had
-//!   been elected when it came, and the state machine has all that was committed then.
-//! - **Members** are the servers of the cluster. They are an entry of the log, and change by one server at a time (Ongaro's dissertation,
-//!   chapter 4). A new member first gets the log, and counts in majorities when it has it.
-//! - **A server whose disk was replaced** has forgotten its promises: its votes, and the entries that it acknowledged. It must not count as
-//!   the server that it was. So each disk has a number, and a member counts with a certain disk. When a follower answers with another
-//!   number, the leader no longer counts it, brings the new disk up to date, and then counts it as the new server that it is.
+//! - **Reads** (§8): a read waits until a majority has answered a message that the leader sent after the read arrived.
+//!   So no other leader had been elected when it arrived, and the state machine includes everything that was committed
+//!   then.
+//! - **Membership** is stored in log entries, and changes by one server at a time (Ongaro's dissertation, chapter 4). A
+//!   new member first receives the log, and counts in majorities once it has caught up.
+//! - **A server whose disk was replaced** has forgotten its promises: its votes, and the entries that it acknowledged.
+//!   It must not count as the old server. So each disk has an id, and a member counts only with that disk. When a
+//!   follower answers with a different id, the leader stops counting it, brings it up to date, and then counts it as a
+//!   new server.
 //!
-//! A cluster is founded in the same way as a leader is elected, but by *all* servers: each must be without a log. So a cluster that has lost a
-//! minority of its disks is never founded again beside itself.
+//! A cluster is founded by an election that needs the votes of *all* servers, each without a log. So a cluster that has
+//! lost a minority of its disks is never founded a second time.
 
 mod elections;
 mod members;
@@ -34,19 +36,20 @@ use crate::log::{Command, DiskError, Entry, PersistentState, Promise, Snapshot};
 use crate::rpcs::{AppendEntries, InstallSnapshot, RequestVote};
 use crate::store::{Change, Outcome};
 
-/// How patient a server is, and how much it keeps.
+/// A server's timeouts and log limits.
 #[derive(Debug, Clone, Copy)]
 pub struct Tuning {
-    /// How often a leader speaks to everybody, even if it has nothing to say.
+    /// The interval between a leader's heartbeats.
     pub heartbeat: Duration,
-    /// How long a server waits for a leader before it asks for votes; up to twice as long, at random. Each election that it does not win
-    /// doubles this, for networks slower than that.
+    /// How long a server waits for a leader before it starts an election; up to twice as long, at random. Each election
+    /// that it does not win doubles the timeout, to adapt to slow networks.
     pub election_timeout: Duration,
     /// How many applied entries are kept before a snapshot takes their place.
     pub snapshot_at: u64,
-    /// How many of them remain, for followers that are a little behind.
+    /// How many applied entries remain after a snapshot, for followers that are a little behind.
     pub kept_entries: u64,
-    /// The promises before which nothing is synced, like etcd's option of this name. A machine that loses power then breaks them.
+    /// The promises for which the sync is skipped, like etcd's option of the same name. A power loss can then break
+    /// them.
     pub unsafe_no_fsync: &'static [Promise],
 }
 
@@ -71,7 +74,7 @@ impl Default for Tuning {
 #[derive(Debug)]
 pub(crate) struct Raft {
     id: NodeId,
-    /// The servers that there were when this one started: together they found the cluster, if nobody has.
+    /// The servers named at startup. Together they found the cluster, unless it already exists.
     founders: Vec<NodeId>,
     tuning: Tuning,
     random: Random,
@@ -85,7 +88,7 @@ pub(crate) struct Raft {
     /// When the next heartbeat or the next election is due.
     due: Time,
     election_timeout: Duration,
-    /// The operations that clients of this server's log wait for, by index, with the term in which they were put there.
+    /// The proposals whose clients are waiting, by log index, with the term in which each was appended.
     waiting: BTreeMap<u64, (u64, oneshot::Sender<Outcome>)>,
     requests: Vec<(NodeId, Request)>,
 }
@@ -100,9 +103,9 @@ enum Role {
 #[derive(Debug)]
 struct Leadership {
     followers: BTreeMap<NodeId, Follower>,
-    /// Up to where the log is on this server's disk: its own `matchIndex`.
+    /// The last index that is synced to this server's disk: its own `matchIndex`.
     synced_index: u64,
-    /// How often the leader has spoken to everybody.
+    /// The number of times that the leader has sent to all followers.
     round: u64,
     /// The last round that a majority has answered, and when that was.
     confirmed: (u64, Time),
@@ -117,14 +120,14 @@ struct Follower {
     disk_id: u64,
     next_index: u64,
     match_index: u64,
-    /// The last round that it has answered.
+    /// The last round that the follower has answered.
     round: u64,
 }
 
 #[derive(Debug)]
 struct Read {
     key: Json,
-    /// The first round after it came.
+    /// The first round after the read arrived.
     round: u64,
     answer: oneshot::Sender<Outcome>,
 }
@@ -137,21 +140,21 @@ pub(crate) enum Request {
     InstallSnapshot(InstallSnapshot, Sent),
 }
 
-/// What the leader needs to know of a request when its result comes.
+/// The details of a request that the leader needs when the result arrives.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sent {
     term: u64,
     round: u64,
-    /// The follower has the log up to here, if it agrees.
+    /// The follower's log matches up to this index if the request succeeds.
     up_to: u64,
 }
 
-/// The longest election timeout. Two candidates that split the votes wait this long or up to twice as long, even when the network is long
-/// well again.
+/// The longest election timeout. After a split vote, candidates wait this long or up to twice as long, even if the
+/// network recovered long ago.
 const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Raft {
-    /// A server as it was when it stopped, or a new one.
+    /// Restores a server from its storage, or creates a new one.
     pub(crate) fn new(
         id: NodeId,
         node_ids: &[NodeId],
@@ -161,7 +164,7 @@ impl Raft {
         now: Time,
     ) -> Result<Self, DiskError> {
         let (state, applied) = PersistentState::load(storage, &mut random, tuning.unsafe_no_fsync)?;
-        // At the very first start nobody leads, so one server need not wait to find that out.
+        // At the very first start there is no leader, so one server can skip the election timeout.
         let is_first = state.current_term == 0 && node_ids.first() == Some(&id);
         let mut raft = Self {
             founders: node_ids.to_vec(),
@@ -184,15 +187,15 @@ impl Raft {
         Ok(raft)
     }
 
-    // What clients want.
+    // Client operations.
 
-    /// Who leads, and in which term, as far as this server knows.
+    /// The leader and its term, as far as this server knows.
     pub(crate) fn leader(&self) -> Option<(NodeId, u64)> {
         self.leader_id.clone().map(|leader_id| (leader_id, self.state.current_term))
     }
 
-    /// Puts a change into the leader's log. Its outcome comes once it is committed; if it never comes, nobody knows whether it will be.
-    /// `None` where this server does not lead.
+    /// Appends a change to the leader's log. The receiver gets the outcome once the change is committed; without an
+    /// outcome, the result is unknown. Returns `None` if this server is not the leader.
     pub(crate) fn propose(
         &mut self,
         change: Change,
@@ -205,7 +208,8 @@ impl Raft {
         Ok(Some(receiver))
     }
 
-    /// Reads a register once a majority has confirmed that this server still leads. `None` where it does not.
+    /// Reads a register once a majority has confirmed that this server still leads. Returns `None` if it is not the
+    /// leader.
     pub(crate) fn read(&mut self, key: Json) -> Option<oneshot::Receiver<Outcome>> {
         let Role::Leader(leadership) = &mut self.role else { return None };
         leadership.has_unsent = true;
@@ -226,17 +230,17 @@ impl Raft {
         matches!(&self.role, Role::Leader(leadership) if leadership.has_unsent)
     }
 
-    /// The time, for all that is called from now on.
+    /// Sets the current time for later calls.
     pub(crate) fn set_now(&mut self, now: Time) {
         self.now = now;
     }
 
-    /// What is to be sent.
+    /// Takes the requests to send.
     pub(crate) fn take_requests(&mut self) -> Vec<(NodeId, Request)> {
         std::mem::take(&mut self.requests)
     }
 
-    /// Does what is due: a heartbeat, or an election.
+    /// Sends a heartbeat or starts an election, if one is due.
     pub(crate) fn tick(&mut self) -> Result<(), DiskError> {
         if self.now < self.due {
             return Ok(());
@@ -247,9 +251,9 @@ impl Raft {
             {
                 return self.flush();
             }
-            // Whoever can't reach a majority had better say so than let clients wait (dissertation, §6.2).
+            // A leader that can't reach a majority steps down, so that clients don't wait for it (dissertation, §6.2).
             Role::Leader(_) => self.stop_leading(),
-            // Requests may be lost.
+            // Resend, since requests may be lost.
             Role::Candidate { ends_at, .. } if self.now < *ends_at => {
                 self.ask_for_votes();
                 return Ok(());
@@ -259,7 +263,7 @@ impl Raft {
             }
             Role::Follower { .. } => {}
         }
-        // One that is to join waits until it counts.
+        // A joining server starts no election until it is a voting member.
         if self.counts() || (self.members().is_empty() && self.founders.contains(&self.id)) {
             return self.start_election(true);
         }
@@ -267,14 +271,14 @@ impl Raft {
         Ok(())
     }
 
-    // What elections, replication and members need.
+    // Helpers for elections, replication and membership.
 
     fn append(&mut self, command: Command) -> Result<(), DiskError> {
         let entry = Entry { term: self.state.current_term, command };
         self.state.put(self.state.log.last_index() + 1, entry)
     }
 
-    /// Becomes a follower where somebody is in a higher term (§5.1).
+    /// Becomes a follower if `term` is higher than the current term (§5.1).
     fn see_term(&mut self, term: u64) -> Result<(), DiskError> {
         if term > self.state.current_term {
             self.state.vote(term, None)?;
@@ -289,7 +293,7 @@ impl Raft {
         self.leader_id = None;
     }
 
-    /// Follows this leader, unless its term is over.
+    /// Follows this leader, unless its term is stale.
     fn follow(&mut self, term: u64, leader_id: NodeId) -> Result<bool, DiskError> {
         self.see_term(term)?;
         if term < self.state.current_term {

@@ -11,7 +11,7 @@ messages! {
         pub pre_vote: bool,
         /// The candidate's term.
         pub term: u64,
-        /// Who asks.
+        /// The candidate.
         pub candidate_id: NodeId,
         /// Index of the candidate's last entry.
         pub last_log_index: u64,
@@ -20,7 +20,7 @@ messages! {
     } =>
     /// Answers [`RequestVote`].
     "request_vote_result" pub struct RequestVoteResult {
-        /// The voter's term, for the candidate to follow.
+        /// The voter's term, so that the candidate can update its own.
         pub term: u64,
         /// Whether the candidate has the vote.
         pub vote_granted: bool,
@@ -28,7 +28,7 @@ messages! {
         pub disk_id: u64,
     };
 
-    /// The leader replicates entries, and says that it leads.
+    /// The leader replicates entries. Also serves as its heartbeat.
     "append_entries" pub struct AppendEntries {
         /// The leader's term.
         pub term: u64,
@@ -45,18 +45,19 @@ messages! {
     } =>
     /// Answers [`AppendEntries`].
     "append_entries_result" pub struct AppendEntriesResult {
-        /// The follower's term, for the leader to follow.
+        /// The follower's term, so that the leader can update its own.
         pub term: u64,
         /// Whether the follower had the preceding entry, and so has the new ones now.
         pub success: bool,
-        /// If not: from which index on the leader had better send. The paper describes this shortcut at the end of section 5.3.
+        /// On failure, the index from which the leader should resend. The paper describes this optimization at the end
+        /// of section 5.3.
         pub conflict_index: u64,
         /// The follower's disk.
         pub disk_id: u64,
     };
 
-    /// The leader sends its state machine to a follower that lacks entries which the leader has discarded. Unlike the paper's, it is sent in
-    /// one piece.
+    /// The leader sends its state machine to a follower that needs discarded entries. Unlike in the paper, the snapshot
+    /// is sent in one piece.
     "install_snapshot" pub struct InstallSnapshot {
         /// The leader's term.
         pub term: u64,
@@ -67,14 +68,14 @@ messages! {
     } =>
     /// Answers [`InstallSnapshot`].
     "install_snapshot_result" pub struct InstallSnapshotResult {
-        /// The follower's term, for the leader to follow.
+        /// The follower's term, so that the leader can update its own.
         pub term: u64,
         /// The follower's disk.
         pub disk_id: u64,
     };
 }
 
-/// A leader takes both results in the same way: a snapshot is always accepted.
+/// A leader handles both results in the same way: a snapshot is always accepted.
 impl From<InstallSnapshotResult> for AppendEntriesResult {
     fn from(InstallSnapshotResult { term, disk_id }: InstallSnapshotResult) -> Self {
         Self { term, success: true, conflict_index: 0, disk_id }

@@ -1,4 +1,4 @@
-//! The node: clients are answered, RPCs go in and out, and time passes.
+//! The node: connects Raft to clients, RPCs and timers.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,26 +23,26 @@ use crate::rpcs::{
 };
 use crate::store::{Change, Outcome};
 
-/// What the leader puts into its log waits this long, so that all that came in one burst is synced and sent at once.
+/// The leader delays new entries by this long, so that one burst of requests is synced and sent together.
 const END_OF_BURST: Duration = Duration::from_nanos(1);
 
-/// An operation waits so long for a leader: less than the second that clients of the workbench wait at least, since the answer that it
-/// certainly had no effect is worth more than none.
+/// How long an operation waits for a leader. Workbench clients wait at least a second, and a definite error before then
+/// is more useful than a timeout.
 const PATIENCE: Duration = Duration::from_millis(900);
 
-/// A leader that has not answered after this gets the operation again, in case it was lost.
+/// An operation is forwarded again after this long without a reply, in case it was lost.
 const FORWARD_TIMEOUT: Duration = Duration::from_millis(800);
 
-/// The result of an RPC is waited for so long, on networks that slow.
+/// The timeout of an RPC, long enough for slow networks.
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What a client wants.
+/// A client's operation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Operation {
     Read(Json),
     Change(Change),
-    /// A server joins, or else leaves.
+    /// A server joins or leaves.
     Member {
         id: NodeId,
         joins: bool,
@@ -58,11 +58,11 @@ messages! {
     /// Answers [`Delete`].
     "delete_ok" pub struct DeleteOk {};
 
-    /// A follower passes its client's operation on.
+    /// A follower forwards its client's operation to the leader.
     "forward" struct Forward {
-        /// The term in which the receiver leads. In any other it does not take the operation.
+        /// The term in which the receiver is leader. It rejects the operation in any other term.
         term: u64,
-        /// The sender since its last start, and its number for the operation: the network may deliver it twice.
+        /// The sender's incarnation. With `number`, it identifies duplicates: the network may deliver a request twice.
         sender: u64,
         number: u64,
         operation: Operation,
@@ -80,13 +80,14 @@ pub struct LinKvServer {
 
 #[derive(Debug)]
 struct State {
-    /// An error once the disk has failed. What a server can't write it must not promise, so it then takes part in nothing.
+    /// An error once the disk has failed. A server must not promise what it can't persist, so it then stops taking
+    /// part.
     raft: RefCell<Result<Raft, RpcError>>,
     /// When the next heartbeat or election is due.
     timeout: Alarm,
     end_of_burst: Alarm,
     leader_changed: Notify,
-    /// This start of the node, for [`Forward`].
+    /// A random id of this incarnation of the node, for [`Forward`].
     sender: u64,
     forwarded_count: Cell<u64>,
     received: RefCell<BTreeMap<u64, Received>>,
@@ -94,11 +95,11 @@ struct State {
     has_left: Cell<bool>,
 }
 
-/// Which operations have come from one sender.
+/// The operations received from one sender.
 #[derive(Debug, Default)]
 struct Received {
     numbers: BTreeSet<u64>,
-    /// Up to here the numbers are no longer known.
+    /// Numbers up to this one are no longer tracked.
     forgotten_up_to: u64,
 }
 
@@ -108,7 +109,7 @@ impl LinKvServer {
         Self::tuned_router(node, Tuning::default())
     }
 
-    /// As [`router`](Self::router), with other timeouts and limits.
+    /// Like [`router`](Self::router), but with custom timeouts and limits.
     pub fn tuned_router(node: Node, tuning: Tuning) -> Router<Self> {
         Router::new(Self::new(node, tuning))
             .on(Self::read)
@@ -141,7 +142,7 @@ impl LinKvServer {
         let (waking, flushing) = (server.clone(), server.clone());
         server.node.spawn(async move {
             loop {
-                // An error is in the log, and everybody else learns of it.
+                // `with_raft` logs an error, and returns it to all later callers.
                 let _ = waking.with_raft(Raft::tick);
                 waking.state.timeout.rings().await;
             }
@@ -164,7 +165,7 @@ impl LinKvServer {
             let answer = pin!(self.carry_out(&leader, Operation::Read(key.clone())));
             let is_over =
                 pin!(self.state.leader_changed.until(|| self.known_leader() != Some(Ok(leader.clone()))));
-            // A read changes nothing, so another leader may be asked when there is one.
+            // A read changes nothing, so it can be retried when the leader changes.
             let Either::Left((outcome, _)) = select(answer, is_over).await else { continue };
             return match outcome {
                 Ok(value) => Ok(ReadOk { value: value.to_raw() }),
@@ -234,7 +235,7 @@ impl LinKvServer {
         }
     }
 
-    /// Lets this leader carry out an operation.
+    /// Executes an operation on the given leader, forwarding it if that is another node.
     async fn carry_out(&self, (leader_id, term): &(NodeId, u64), operation: Operation) -> Outcome {
         if leader_id == self.node.id() {
             return self.lead(operation).await;
@@ -246,7 +247,7 @@ impl LinKvServer {
         Ok(rpc.await?.value)
     }
 
-    /// Carries out an operation as the leader.
+    /// Executes an operation as the leader.
     async fn lead(&self, operation: Operation) -> Outcome {
         let outcome = self.with_raft(|raft| match operation {
             Operation::Read(key) => Ok(raft.read(key)),
@@ -272,7 +273,7 @@ impl LinKvServer {
         }
         let id = self.node.id();
         if !is_new || self.known_leader() != Some(Ok((id.clone(), term))) {
-            // Not definite: another copy may have come when this node led.
+            // Not definite: a duplicate may have arrived while this node was leader.
             return Err(RpcError::new(ErrorCode::TIMEOUT, format!("{id} does not lead in term {term}")));
         }
         self.lead(operation).await.map(|value| ForwardOk { value })
@@ -292,7 +293,7 @@ impl LinKvServer {
         self.with_raft(|raft| raft.install_snapshot(request))
     }
 
-    /// Calls Raft, sends what it wants to send, and sets the alarms for what comes next.
+    /// Calls Raft, sends its requests, and sets the alarms for its next deadlines.
     fn with_raft<T>(&self, call: impl FnOnce(&mut Raft) -> Result<T, DiskError>) -> Result<T, RpcError> {
         let mut state = self.state.raft.borrow_mut();
         let raft = state.as_mut().map_err(|failure| failure.clone())?;
@@ -318,7 +319,8 @@ impl LinKvServer {
         result.map_err(|_| unreachable!("errors have been returned"))
     }
 
-    /// Sends an RPC, and hands Raft its result. One that is lost is followed by the next heartbeat or election.
+    /// Sends an RPC, and passes the result to Raft. A lost RPC is not retried: the next heartbeat or election replaces
+    /// it.
     async fn send(self, peer: NodeId, request: Request) {
         let _ = match request {
             Request::RequestVote(request) => {
@@ -345,7 +347,7 @@ impl LinKvServer {
 }
 
 impl Received {
-    /// Notes an operation. `false` where it has come before, or so long ago that nobody can tell.
+    /// Records an operation. Returns `false` if it is a duplicate, or too old to tell.
     fn is_new(&mut self, number: u64) -> bool {
         const KEPT: usize = 1000;
         let is_new = number > self.forgotten_up_to && self.numbers.insert(number);

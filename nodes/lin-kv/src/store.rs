@@ -1,4 +1,4 @@
-//! The state machine: registers, and the changes that the log puts into one order.
+//! The state machine: registers, and the changes that the log orders.
 
 use std::collections::BTreeMap;
 
@@ -12,18 +12,18 @@ pub struct Store {
     registers: BTreeMap<Json, Json>,
 }
 
-/// What a client wants to change.
+/// A change that a client requests.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// Puts a value there, whatever is there.
+    /// Sets a register, whatever it holds.
     Write {
         /// The register.
         key: Json,
-        /// What is there afterwards.
+        /// The new value.
         value: Json,
     },
-    /// Leaves nothing there, whatever is there.
+    /// Clears a register, whatever it holds.
     Delete {
         /// The register.
         key: Json,
@@ -32,9 +32,9 @@ pub enum Change {
     Cas {
         /// The register.
         key: Json,
-        /// What must be there.
+        /// The expected value.
         from: Json,
-        /// What is there afterwards.
+        /// The new value.
         to: Json,
         /// Whether an empty register gets the new value rather than an error.
         creates: bool,
@@ -59,7 +59,8 @@ impl Store {
     /// Makes a change.
     ///
     /// # Errors
-    /// [`ErrorCode::KEY_DOES_NOT_EXIST`] and [`ErrorCode::PRECONDITION_FAILED`], of a compare-and-set; the store is then as it was.
+    /// [`ErrorCode::KEY_DOES_NOT_EXIST`] or [`ErrorCode::PRECONDITION_FAILED`] from a compare-and-set. The store is
+    /// then unchanged.
     pub fn apply(&mut self, change: &Change) -> Outcome {
         let (key, value) = match change {
             Change::Write { key, value } => (key, value),
@@ -82,7 +83,7 @@ impl Store {
     }
 }
 
-// JSON has objects with strings as keys only, and a register's key may be anything.
+// Serialized as pairs: JSON object keys must be strings, but a register's key may be any JSON.
 impl From<Vec<(Json, Json)>> for Store {
     fn from(registers: Vec<(Json, Json)>) -> Self {
         Self { registers: registers.into_iter().collect() }

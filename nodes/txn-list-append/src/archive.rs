@@ -1,4 +1,4 @@
-//! What is read from and written to `lin-kv`.
+//! Reads and writes the history in `lin-kv`.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,22 +13,22 @@ use crate::history::{Appends, Segment, SegmentId};
 
 /// The register that names the last commit; null before the first.
 const ROOT: &str = "root";
-/// The service answers after a round trip; this is for networks that are far slower than any that it is used on.
+/// The service answers within a round trip, so this allows for networks far slower than any that it is used on.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A segment as `lin-kv` holds it under its name. A commit also says how to find all others.
+/// A segment as stored in `lin-kv` under its name. A commit also lists all other segments.
 #[derive(Debug, Deserialize)]
 struct Stored {
     appends: Appends,
     /// The whole history as of this commit, the oldest segment first, each with its level.
     #[serde(default)]
     segments: Vec<(SegmentId, u32)>,
-    /// The last commits, this one among them, the newest last.
+    /// The most recent commits, including this one, newest last.
     #[serde(default)]
     recent: Vec<SegmentId>,
 }
 
-/// The same, to be written.
+/// The borrowed form of `Stored`, for writing.
 #[derive(Debug, Serialize)]
 struct StoredRef<'a> {
     appends: &'a Appends,
@@ -43,17 +43,17 @@ struct StoredRef<'a> {
 pub(crate) enum Replacement {
     /// The commit is in the history.
     Committed,
-    /// The root names another commit. If [`Attempts::may_have_taken_effect`], this one may be in the history before that; it is if it is
-    /// among the commits that lie between.
+    /// The root names another commit. If [`Attempts::may_have_taken_effect`], this commit may precede that one in the
+    /// history. To find out, look for it among the commits in between.
     Overtaken(Attempts),
 }
 
 /// A client of `lin-kv` that knows how the history is laid out there.
 #[derive(Debug)]
 pub(crate) struct Archive {
-    /// For what may be repeated.
+    /// Retries requests: for idempotent ones.
     patient: KeyValue,
-    /// For what may not.
+    /// Sends each request only once.
     once: KeyValue,
 }
 
@@ -98,14 +98,14 @@ impl Archive {
                 Err(error) if error.code == ErrorCode::PRECONDITION_FAILED => {
                     return Ok(Replacement::Overtaken(attempts));
                 }
-                // Nobody else uses the draft's name, so at most one attempt succeeds.
+                // The draft's name is unique, so at most one attempt succeeds.
                 Err(error) if error.code == ErrorCode::TIMEOUT => attempts.note(&error),
                 Err(error) => return Err(attempts.conclude(error)),
             }
         }
     }
 
-    /// What a copy as of `head` lacks up to the commit `root`.
+    /// Reads the data that brings a copy at `head` up to the commit `root`.
     pub(crate) async fn catch_up(
         &self,
         head: Option<&SegmentId>,
@@ -140,12 +140,12 @@ impl Archive {
     }
 }
 
-/// What a copy lacks.
+/// The data that brings a copy up to date.
 #[derive(Debug)]
 pub(crate) enum CatchUp {
     /// These commits, the oldest first.
     Commits(Vec<(SegmentId, Rc<Appends>)>),
-    /// More than can be told: this is the new copy.
+    /// The copy is too far behind for a list of commits. This database replaces it.
     Everything(Database),
 }
 

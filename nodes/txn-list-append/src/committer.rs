@@ -10,7 +10,7 @@ use crate::database::Database;
 use crate::history::SegmentId;
 use crate::transaction::{MicroOperation, TxnOk};
 
-/// A transaction that others have overtaken again and again is given up after this: clients wait for five seconds.
+/// A transaction that keeps losing to other commits is aborted after this long. Clients wait for five seconds.
 const PATIENCE: Duration = Duration::from_millis(4500);
 
 /// A transaction that waits to be committed.
@@ -20,16 +20,16 @@ pub(crate) struct Waiting {
     pub(crate) came_at: Time,
 }
 
-/// A transaction, and the way to answer it.
+/// A transaction, with a handle for answering it.
 pub(crate) type TxnJob = Job<Waiting, Result<TxnOk, RpcError>>;
 
-/// A node's copy of the lists, and its way to change them. One commit at a time.
+/// Holds a node's copy of the lists and commits changes to it, one commit at a time.
 #[derive(Debug)]
 pub(crate) struct Committer {
     node: Node,
     archive: Archive,
     database: RefCell<Database>,
-    /// What tells this life's commits from those of all other lives and nodes.
+    /// Distinguishes this life's commits from those of all other lives and nodes.
     life: u64,
     commit_count: Cell<u64>,
     /// Whether another node has committed since this one did.
@@ -48,8 +48,8 @@ impl Committer {
         }
     }
 
-    /// Tries once to commit these transactions, all or none, and answers them. Returns them where others were first;
-    /// then this copy of the lists knows what those did.
+    /// Tries once to commit these transactions atomically, and answers them. If another node committed first, catches
+    /// up with its commits and returns the transactions for a retry.
     pub(crate) async fn commit(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
         let began = self.node.now();
         match self.attempt(&round).await {
@@ -58,7 +58,7 @@ impl Committer {
                     job.answer(Ok(TxnOk { txn }));
                 }
                 if self.has_rival.replace(false) {
-                    // The node that has just committed knows the root, and could go on committing before any other gets to.
+                    // Back off: the node that has just committed knows the root, and could starve the others.
                     let chance = self.node.rng().f64();
                     self.node.sleep((self.node.now() - began).mul_f64(2.0 * chance)).await;
                 }
@@ -84,7 +84,7 @@ impl Committer {
         on_time
     }
 
-    /// The completed transactions; `None` where others were first.
+    /// The completed transactions; `None` if another node committed first.
     async fn attempt(&self, round: &[TxnJob]) -> Result<Option<Vec<Vec<MicroOperation>>>, RpcError> {
         let (completed, appends) = self.carry_out(round);
         if appends.is_empty() {
@@ -126,7 +126,7 @@ impl Committer {
         self.database.borrow().carry_out(round.iter().map(|job| job.request.transaction.as_slice()))
     }
 
-    /// Goes on to the commit that the root names, and returns the names of those that were passed, where they are known.
+    /// Advances to the commit that the root names. Returns the names of the commits applied, if they are known.
     async fn catch_up(&self, root: Option<SegmentId>) -> Result<Option<Vec<SegmentId>>, RpcError> {
         let Some(root) = root.filter(|root| self.database.borrow().head() != Some(root)) else {
             return Ok(Some(Vec::new()));
@@ -154,7 +154,7 @@ impl Committer {
     }
 }
 
-/// Whatever happened before the root was to be replaced, nothing was committed.
+/// Makes an error definite: a failure before the root is replaced commits nothing.
 #[expect(clippy::needless_pass_by_value, reason = "that is how errors are mapped")]
 fn without_effect(error: RpcError) -> RpcError {
     RpcError::new(ErrorCode::ABORT, format!("nothing was committed, since lin-kv could not be used: {error}"))

@@ -14,41 +14,41 @@ pub(crate) const RECENT_COMMITS: usize = 64;
 /// The lists as of one commit.
 #[derive(Debug, Default)]
 pub(crate) struct Database {
-    /// By the canonical text of the key.
+    /// The lists, by the canonical text of their keys.
     lists: BTreeMap<Rc<str>, Vec<Json>>,
     history: History,
     /// The last commits, the newest last.
     recent: VecDeque<SegmentId>,
 }
 
-/// What a commit needs to have written before the root may name it.
+/// The data that a commit must write before the root may name it.
 #[derive(Debug)]
 pub(crate) struct Draft {
     pub(crate) id: SegmentId,
     pub(crate) appends: Rc<Appends>,
-    /// The segments that are merged on this occasion.
+    /// The merged segments that this commit creates.
     pub(crate) merged: Vec<Segment>,
-    /// The whole history with this commit.
+    /// The whole history, including this commit.
     pub(crate) segments: Vec<(SegmentId, u32)>,
-    /// The last commits with this one.
+    /// The most recent commits, including this one.
     pub(crate) recent: Vec<SegmentId>,
 }
 
 impl Database {
-    /// A copy from the whole history.
+    /// Builds a copy from the whole history.
     pub(crate) fn new(segments: Vec<Segment>, recent: Vec<SegmentId>) -> Self {
         let mut lists = BTreeMap::new();
         segments.iter().for_each(|segment| extend(&mut lists, &segment.appends));
         Self { lists, history: History::from_segments(segments), recent: recent.into() }
     }
 
-    /// The commit that this is the state of; `None` before the first.
+    /// The last commit in this copy; `None` before the first.
     pub(crate) fn head(&self) -> Option<&SegmentId> {
         self.recent.back()
     }
 
-    /// Carries out transactions one after the other, on this state, which stays as it is. Returns their micro-operations with the
-    /// lists that they read, and what they append.
+    /// Executes transactions in order, without changing this state. Returns their micro-operations with the lists that
+    /// they read, and their appends.
     pub(crate) fn carry_out<'a>(
         &self,
         transactions: impl IntoIterator<Item = &'a [MicroOperation]>,
@@ -81,7 +81,7 @@ impl Database {
         (completed, appends)
     }
 
-    /// What to write for a commit on top of this state.
+    /// Prepares a commit on top of this state.
     pub(crate) fn draft(&self, id: SegmentId, appends: Appends) -> Draft {
         let appends = Rc::new(appends);
         let mut history = self.history.clone();
@@ -92,7 +92,7 @@ impl Database {
         Draft { id, appends, merged, segments, recent: recent.into() }
     }
 
-    /// Goes on to the next commit.
+    /// Applies the next commit.
     pub(crate) fn advance(&mut self, id: &SegmentId, appends: Rc<Appends>) {
         extend(&mut self.lists, &appends);
         self.history.push(id, appends);

@@ -1,12 +1,13 @@
-//! How nodes agree on who commits, so that they do not overtake each other again and again.
+//! Delegates commits to one node, so that nodes don't keep conflicting.
 //!
-//! Every node hands what appends something to the first node that answers, which commits it together with all else that has come.
-//! Nobody needs to agree on that: the root decides what is committed, and two nodes that both commit do no more than
-//! slow each other down. Only where a node does not answer, it is not known whether it has committed what it was given.
+//! Every node sends transactions with appends to the first responsive node, which commits them in a batch with all
+//! others that have arrived. Nodes need not agree on that choice: the root decides what is committed, and two
+//! committers only slow each other down. If the committer does not reply, the outcome of the delegated transactions is
+//! unknown.
 //!
-//! A network may deliver a request twice, even to a node that was killed and started again in between. So every request names
-//! the life of the node that it is for, which the sender has to ask for first, and bears a number of the sender's; the
-//! same request is carried out once.
+//! The network may deliver a request twice, even to a node that has restarted in between. So every request names the
+//! receiver's *life* (its incarnation), which the sender must ask for first, and carries a sequence number. Each
+//! request is executed at most once.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -19,18 +20,18 @@ use serde::{Deserialize, Serialize};
 use crate::committer::TxnJob;
 use crate::transaction::{MicroOperation, TxnOk};
 
-/// How long a node waits for the one that commits. Half of what its clients wait.
+/// How long a node waits for the committer: half of a client's timeout.
 const TIMEOUT: Duration = Duration::from_millis(2500);
-/// How long a node that has not answered is not asked again.
+/// How long a node is skipped after it has failed to answer.
 const SUSPICION: Duration = Duration::from_secs(5);
 
-/// What became of a transaction.
+/// The outcome of a transaction.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Outcome {
     /// It was committed.
     Committed(TxnOk),
-    /// It was not, or may not have been: see the code.
+    /// It failed. The code says whether it may still have been committed.
     Failed(RpcError),
 }
 
@@ -40,20 +41,20 @@ messages! {
     /// Answers [`Introduce`].
     "introduce_ok" pub(crate) struct IntroduceOk { pub(crate) life: u64 };
 
-    /// Has another node commit transactions.
+    /// Asks another node to commit transactions.
     "delegate" pub(crate) struct Delegate {
         /// The sender's life.
         pub(crate) from: u64,
         /// The life of the receiver.
         pub(crate) to: u64,
-        /// Greater than that of all former requests of the sender's life.
+        /// A sequence number that increases within the sender's life.
         pub(crate) number: u64,
-        /// The micro-operations of each.
+        /// The micro-operations of each transaction.
         pub(crate) transactions: Vec<Vec<MicroOperation>>,
     } =>
     /// Answers [`Delegate`].
     "delegate_ok" pub(crate) struct DelegateOk {
-        /// What became of each, in the same order.
+        /// The outcome of each transaction, in the same order.
         pub(crate) outcomes: Vec<Outcome>,
     };
 }
@@ -73,16 +74,16 @@ impl From<Outcome> for Result<TxnOk, RpcError> {
     }
 }
 
-/// The other nodes, as those that may commit for this one.
+/// The other nodes, as candidates to commit for this node.
 #[derive(Debug)]
 pub(crate) struct Delegates {
     node: Node,
     /// This node's own life.
     life: u64,
     count: Cell<u64>,
-    /// The lives of those that have introduced themselves.
+    /// The known life of each peer.
     lives: RefCell<BTreeMap<NodeId, u64>>,
-    /// The nodes that have not answered, and until when they are not asked again.
+    /// The nodes that have failed to answer, and the time until which each is skipped.
     suspected: RefCell<BTreeMap<NodeId, Time>>,
 }
 
@@ -97,14 +98,14 @@ impl Delegates {
         }
     }
 
-    /// Who commits for this node; `None` where it does so itself.
+    /// The node that commits for this node; `None` if this node commits itself.
     pub(crate) fn committer(&self) -> Option<&NodeId> {
         let suspected = self.suspected.borrow();
         let answers = |id: &&NodeId| suspected.get(*id).is_none_or(|until| *until <= self.node.now());
         self.node.node_ids().iter().find(answers).filter(|id| *id != self.node.id())
     }
 
-    /// Has these transactions committed, and answers them. Returns them where that certainly did not happen.
+    /// Delegates these transactions, and answers them. Returns them instead if delegation definitely had no effect.
     pub(crate) async fn delegate(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
         let Some(committer) = self.committer() else { return round };
         let Some(to) = self.life_of(committer).await else { return round };
@@ -132,7 +133,7 @@ impl Delegates {
         }
     }
 
-    /// Which life a node is in; `None` where it does not say.
+    /// A node's current life; `None` if it does not answer.
     async fn life_of(&self, committer: &NodeId) -> Option<u64> {
         let known = self.lives.borrow().get(committer).copied();
         if known.is_some() {
@@ -152,10 +153,10 @@ impl Delegates {
     }
 }
 
-/// The requests of other nodes, each carried out once.
+/// Deduplicates the requests of other nodes.
 #[derive(Debug, Default)]
 pub(crate) struct Delegated {
-    /// The last one of each life of each node: what an earlier life has sent may come late too.
+    /// The last request of each life of each node. Requests from an earlier life may still arrive late.
     last: RefCell<BTreeMap<(NodeId, u64), LastRequest>>,
 }
 
@@ -166,7 +167,7 @@ struct LastRequest {
 }
 
 impl Delegated {
-    /// The reply to a request, which `carry_out` makes unless the request has come before.
+    /// The reply to a request. Calls `carry_out` only if the request is not a duplicate.
     pub(crate) async fn once<F: Future<Output = DelegateOk> + 'static>(
         &self,
         src: NodeId,
@@ -191,7 +192,7 @@ impl Delegated {
     }
 }
 
-/// Why a request that came late or to another life is not carried out.
+/// The error for a request that is stale or addressed to another life.
 pub(crate) fn is_outdated() -> RpcError {
     RpcError::new(
         ErrorCode::ABORT,

@@ -6,10 +6,10 @@ use std::rc::Rc;
 use glomers_node::Json;
 use serde::{Deserialize, Serialize};
 
-/// Names a segment: nobody else ever gives the same name.
+/// The globally unique name of a segment.
 pub type SegmentId = String;
 
-/// As many segments of one size become one of the next.
+/// This many segments of one level are merged into one of the next level.
 pub const FANOUT: usize = 16;
 
 /// The elements that some transactions append, by key, in the order of their commits.
@@ -31,7 +31,7 @@ impl Appends {
     }
 }
 
-/// Elements under keys that say the same, or not, are told apart by the keys' canonical texts.
+/// Groups the elements by key. Keys are compared by their canonical texts.
 impl<'a> FromIterator<(&'a Json, &'a [Json])> for Appends {
     fn from_iter<I: IntoIterator<Item = (&'a Json, &'a [Json])>>(appends: I) -> Self {
         let mut places: BTreeMap<&str, usize> = BTreeMap::new();
@@ -52,21 +52,21 @@ impl<'a> FromIterator<(&'a Json, &'a [Json])> for Appends {
 pub struct Segment {
     /// Its name.
     pub id: SegmentId,
-    /// How often it is the merger of mergers.
+    /// The merge depth: 0 for a single commit, and one more for each merge.
     pub level: u32,
-    /// What it says.
+    /// Its appends.
     pub appends: Rc<Appends>,
 }
 
-/// The whole history, as few segments of falling levels: the oldest first.
+/// The whole history, as a few segments of descending levels, oldest first.
 #[derive(Debug, Clone, Default)]
 pub struct History {
     segments: Vec<Segment>,
 }
 
 impl History {
-    /// Adds a commit, and merges where there are enough segments of one level. Returns the merged segments, which
-    /// replace those that they consist of. Everybody merges alike: the names follow from that of the commit.
+    /// Adds a commit, and merges if there are enough segments of one level. Returns the merged segments, which replace
+    /// their parts. All nodes merge identically, because the names are derived from the commit's name.
     pub fn push(&mut self, id: &SegmentId, appends: Rc<Appends>) -> Vec<Segment> {
         self.segments.push(Segment { id: id.clone(), level: 0, appends });
         let mut merged = Vec::new();

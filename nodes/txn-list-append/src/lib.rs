@@ -1,38 +1,38 @@
 //! Strictly serializable transactions over lists, on top of the `lin-kv` service.
 //!
-//! The database is a history of *segments*, each the appends of some transactions, which never change once they are
-//! written. One register of `lin-kv`, the root, names the last segment. To commit, a node carries its transactions
-//! out on its own copy of the lists, writes what they append as a new segment, and then replaces the root by
-//! compare-and-set. If another node was first, it reads the segments that it lacks and tries again. That is the design
-//! of Datomic, as the Maelstrom guide teaches it, with a log in the place of a tree, as in Hyder (Bernstein, Reid and
-//! Das, *Hyder: A Transactional Record Manager for Shared Flash*, CIDR 2011).
+//! The database is a history of immutable *segments*, each holding the appends of some transactions. One register of
+//! `lin-kv`, the root, names the last segment. To commit, a node executes its transactions on its own copy of the
+//! lists, writes their appends as a new segment, and then replaces the root by compare-and-set. If another node was
+//! first, it reads the segments that it lacks and tries again. This is the design of Datomic, as the Maelstrom guide
+//! teaches it, with a log instead of a tree, as in Hyder (Bernstein, Reid and Das, *Hyder: A Transactional Record
+//! Manager for Shared Flash*, CIDR 2011).
 //!
 //! # Why it is strictly serializable
 //!
-//! The successful compare-and-sets of a linearizable register are in one order, each on top of the one before,
-//! and each at a moment between the request and the reply of its transactions. Transactions that append nothing need
-//! no compare-and-set: it is enough that the root, read after they came, still names the segment that they have seen.
+//! The successful compare-and-sets of a linearizable register are totally ordered. Each builds on the one before, and
+//! takes effect between the request and the reply of its transactions. Read-only transactions need no compare-and-set:
+//! it is enough that they see the segment named by a root that was read after they arrived.
 //!
 //! # Why it is fast
 //!
-//! - A node commits everything that came while the former commit was on its way, as one segment: six messages to
-//!   and from the service for any number of transactions.
-//! - The nodes leave what appends to the first of them that answers, rather than overtake each other. Whatever only
-//!   reads, each node answers itself, with two messages.
-//! - Segments never change, so that each node reads each of them once at most.
-//! - A node asks for the root while it writes its segment, so that it learns of a conflict no later than it could
-//!   have committed.
-//! - Every sixteen segments are merged into one, and sixteen of those again, so that a node without a past reads a
-//!   number of them that grows with the logarithm of the history.
+//! - A node commits all transactions that arrived during its previous commit as one segment: six messages to and from
+//!   the service for any number of transactions.
+//! - Nodes delegate transactions with appends to the first responsive node, to avoid conflicts. Each node answers
+//!   read-only transactions itself, with two messages.
+//! - Segments never change, so each node reads each of them at most once.
+//! - A node asks for the root while it writes its segment, so it learns of a conflict no later than it could have
+//!   committed.
+//! - Every sixteen segments are merged into one, and sixteen of those again. So the number of segments that a fresh
+//!   node reads is logarithmic in the length of the history.
 //!
 //! # The modules, in reading order
 //!
-//! - [`transaction`]: the micro-operations, and how they are carried out.
+//! - [`transaction`]: the messages and their micro-operations.
 //! - [`history`]: segments, and how they are merged.
 //! - `database`: a node's copy of the lists.
-//! - `archive`: what is read from and written to `lin-kv`.
+//! - `archive`: reading and writing the history in `lin-kv`.
 //! - `committer`: how a node commits.
-//! - `delegation`: how nodes agree on who does.
+//! - `delegation`: how nodes choose one committer.
 //! - `server`: the node.
 
 mod archive;

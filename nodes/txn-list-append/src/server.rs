@@ -1,4 +1,4 @@
-//! The node: transactions come, and are committed in rounds.
+//! The node: receives transactions, and commits them in rounds.
 
 use std::rc::Rc;
 
@@ -13,8 +13,8 @@ use crate::transaction::{MicroOperation, Txn, TxnOk};
 
 /// A node of the database. Cheap to clone; all clones are the same node.
 ///
-/// Two lines of work go on side by side. What only reads is answered by this node itself, and so is all that it commits; what it
-/// has another node commit waits for that one.
+/// Two queues run concurrently. One holds read-only transactions and those that this node commits itself. The other
+/// holds transactions that wait for another node to commit them.
 #[derive(Debug, Clone)]
 pub struct ListServer {
     shared: Rc<Shared>,
@@ -26,11 +26,11 @@ struct Shared {
     committer: Committer,
     delegates: Delegates,
     delegated: Delegated,
-    /// What tells this run of the program from all others, on this node or another.
+    /// Distinguishes this run of the program from all others, on any node.
     life: u64,
-    /// What this node commits itself.
+    /// The transactions that this node commits itself.
     own: Rc<TxnBatcher>,
-    /// What another node may commit.
+    /// The transactions that another node may commit.
     delegable: Rc<TxnBatcher>,
 }
 
@@ -39,7 +39,7 @@ type TxnBatcher = Batcher<Waiting, Result<TxnOk, RpcError>>;
 impl ListServer {
     /// The server with all its handlers.
     pub fn router(node: Node) -> Router<Self> {
-        // Whole in every JSON reader, since it is below 2^53.
+        // Below 2^53, so that every JSON parser reads it exactly.
         let life = node.rng().next_u64() >> 12;
         let shared = Shared {
             committer: Committer::new(&node, life),
@@ -94,13 +94,13 @@ impl Shared {
         batcher.submit(Waiting { transaction, came_at: self.node.now() })
     }
 
-    /// Tries once to commit what has come; what others have overtaken is tried again with what has come meanwhile.
+    /// Tries once to commit a round. Transactions that lose a conflict are retried in the next round.
     async fn commit(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
         let round = self.committer.give_up_late(round);
         if round.is_empty() { round } else { self.committer.commit(round).await }
     }
 
-    /// The same, by another node. What that refuses, this node commits itself.
+    /// Has another node commit a round. This node commits any refused transactions itself.
     async fn delegate(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
         for refused in self.delegates.delegate(round).await {
             self.own.submit_job(refused);

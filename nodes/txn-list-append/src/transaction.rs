@@ -1,18 +1,18 @@
-//! Transactions: what is asked for, and what comes back.
+//! Transaction requests, replies and micro-operations.
 
 use glomers_node::{Json, RawValue, messages};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 messages! {
-    /// Asks for a transaction. Answered with itself, completed.
+    /// Requests a transaction. The reply repeats it, with the reads filled in.
     "txn" pub struct Txn {
-        /// What to do, in order.
+        /// The micro-operations, in order.
         pub txn: Vec<MicroOperation>,
     } =>
     /// Answers [`Txn`].
     #[derive(PartialEq)]
     "txn_ok" pub struct TxnOk {
-        /// What was done, with the lists that were read.
+        /// The micro-operations, with the lists that were read.
         pub txn: Vec<MicroOperation>,
     };
 }
@@ -22,16 +22,16 @@ messages! {
 pub enum MicroOperation {
     /// Reads a list.
     Read {
-        /// Whose list.
+        /// The list's key.
         key: Json,
-        /// What is in it; `None` in a request.
+        /// The list's elements; `None` in a request.
         list: Option<Vec<Json>>,
     },
     /// Adds an element to the end of a list.
     Append {
-        /// Whose list.
+        /// The list's key.
         key: Json,
-        /// What is added.
+        /// The element to append.
         element: Json,
     },
 }

@@ -15,9 +15,9 @@ struct Registers {
 
 #[derive(Default)]
 struct Faults {
-    /// This many compare-and-sets from now on take effect, and their answers are lost.
+    /// The number of upcoming compare-and-sets that take effect but lose their replies.
     lost_answers: Cell<u32>,
-    /// Nobody finds a tail, so that all news must come from the journals.
+    /// Hides all tails, so that nodes must read the journals.
     hides_bulletins: Cell<bool>,
 }
 
@@ -35,7 +35,7 @@ impl Registers {
         Ok(WriteOk {})
     }
 
-    /// All that the node asks for is the creation of what is missing.
+    /// The node uses compare-and-set only to create missing keys.
     async fn cas(&self, request: Cas) -> Result<CasOk, RpcError> {
         let is_taken = self.values.borrow().contains_key(request.key.get());
         if is_taken {
@@ -51,7 +51,7 @@ impl Registers {
     }
 }
 
-/// A cluster, and how to make its `lin-kv` lose answers.
+/// A cluster, and a handle for injecting faults into its `lin-kv`.
 fn start(node_ids: &[&str]) -> (Cluster, Rc<Faults>) {
     let mut cluster = Cluster::empty();
     let faults = Rc::new(Faults::default());
@@ -77,7 +77,7 @@ fn poll(cluster: &mut Cluster, node: &str) -> Vec<(u64, String)> {
     messages.map(|(offset, message)| (*offset, message.get().to_owned())).collect()
 }
 
-/// Polls a node until it shows so many messages.
+/// Polls a node until it returns at least `count` messages.
 fn poll_until(cluster: &mut Cluster, node: &str, count: usize) -> Vec<(u64, String)> {
     for _ in 0..100 {
         let messages = poll(cluster, node);
@@ -119,7 +119,7 @@ fn messages_wait_for_an_idle_node_only_so_long() {
     assert_eq!(send(&mut cluster, "n0", "1"), 0);
     assert_eq!(poll(&mut cluster, "n0"), []);
     assert_eq!(poll_until(&mut cluster, "n0", 1).len(), 1);
-    // It finds its slot taken, and keeps to what it reads there.
+    // n1 finds its slot taken, and honours the promise that it reads there.
     assert_eq!(send(&mut cluster, "n1", "2"), 1);
     assert_eq!(poll_until(&mut cluster, "n0", 2), poll_until(&mut cluster, "n1", 2));
 }
@@ -178,7 +178,7 @@ fn a_node_that_is_killed_comes_back_with_all_that_was_acknowledged() {
         send(&mut cluster, ["n0", "n1"][number % 2], &number.to_string());
     }
     let before = poll_until(&mut cluster, "n1", 200);
-    // The entry is written, and nobody is told.
+    // The entry is written, but the reply is lost.
     faults.lost_answers.set(1);
     let msg = RawValue::from_string("200".to_owned()).unwrap();
     assert!(cluster.call("n0", Send { key: "another".into(), msg }).is_ok());
@@ -223,7 +223,7 @@ fn what_a_former_life_has_under_way_comes_too_late() {
     for text in ["1", "2", "3"] {
         send(&mut cluster, "n0", text);
     }
-    // The new life promises to stay behind these, before anybody loses patience and closes its past.
+    // The new life promises to write only above these offsets, before another node times out and closes its past.
     for _ in 0..10 {
         poll(&mut cluster, "n1");
         poll(&mut cluster, "n0");

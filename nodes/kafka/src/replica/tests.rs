@@ -13,7 +13,7 @@ fn message(text: &str) -> Box<RawValue> {
     RawValue::from_string(text.to_owned()).expect("the test writes JSON")
 }
 
-/// An entry of another node, with messages of the key `k` that are their offsets.
+/// Another node's entry, with messages for the key `k`. Each message equals its offset.
 fn entry(author: usize, seen: &[u64], offsets: &[u64]) -> Entry {
     let author = NodeId::from(format!("n{author}"));
     let mut entry = Entry::without_content(author, 0, seen.to_vec());
@@ -26,7 +26,7 @@ fn content(count: usize) -> Content {
     Content { messages: vec![("k".into(), message("\"own\"")); count], commits: BTreeMap::new() }
 }
 
-/// Writes an entry with so many messages of the key `k`, and returns their offsets.
+/// Writes an entry with `count` messages for the key `k`, and returns their offsets.
 fn write(replica: &mut Replica, count: usize) -> Vec<u64> {
     let entry = replica.draft(&"n0".into(), 0, &content(count));
     let offsets = entry.appends.iter().map(|append| append.1).collect();
@@ -78,7 +78,7 @@ fn a_message_waits_for_those_before_it() {
     let mut replica = replica(3);
     replica.apply(1, 0, entry(1, &[0, 0, 0], &[1]));
     replica.apply(2, 0, entry(2, &[0, 0, 0], &[2]));
-    // All have read what n2 wrote, but n2 not what n1 did.
+    // All nodes have read n2's entry, but n2 has not read n1's.
     replica.apply(1, 1, entry(1, &[0, 1, 1], &[]));
     assert_eq!(polled(&mut replica, 0), [0; 0]);
     replica.apply(2, 1, entry(2, &[0, 1, 1], &[]));
@@ -100,7 +100,7 @@ fn a_node_promises_nothing_before_it_has_recovered() {
 fn while_an_entry_is_being_written_the_node_promises_no_more_than_it_had_read_before() {
     let mut replica = replica(2);
     let under_way = replica.draft(&"n0".into(), 0, &content(1));
-    // It holds offset 0, so this must not be shown yet.
+    // The entry in flight holds offset 0, so offset 1 must not be shown yet.
     replica.apply(1, 0, entry(1, &[0, 0], &[1]));
     assert_eq!(replica.tail(0).promise, [0, 0]);
     assert_eq!(polled(&mut replica, 0), [0; 0]);
@@ -125,7 +125,7 @@ fn a_bulletin_brings_entries_and_a_promise() {
     };
     assert!(replica.learn(1, news));
     assert_eq!(polled(&mut replica, 0), [0, 1]);
-    // The other has read the one entry there is.
+    // The other node has read the only entry.
     assert_eq!(replica.tail(0).first, 1);
 }
 

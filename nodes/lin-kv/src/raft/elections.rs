@@ -9,8 +9,8 @@ use crate::log::{Command, DiskError, Promise};
 use crate::rpcs::{RequestVote, RequestVoteResult};
 
 impl Raft {
-    /// Asks for votes, or first whether it would get them. So a server that was cut off does not unseat the leader when it comes back, only
-    /// because its term has grown (dissertation, §9.6).
+    /// Starts an election or a pre-vote. The pre-vote keeps a partitioned server from raising its term and unseating
+    /// the leader when it returns (dissertation, §9.6).
     pub(super) fn start_election(&mut self, pre_vote: bool) -> Result<(), DiskError> {
         self.leader_id = None;
         if !pre_vote {
@@ -24,7 +24,7 @@ impl Raft {
         self.count_votes()
     }
 
-    /// Asks those who have not voted for this candidate.
+    /// Sends requests to the peers that have not voted for this candidate.
     pub(super) fn ask_for_votes(&mut self) {
         let Role::Candidate { votes, pre_vote, ends_at } = &self.role else { return };
         let request = RequestVote {
@@ -42,7 +42,7 @@ impl Raft {
 
     pub(crate) fn request_vote(&mut self, request: RequestVote) -> Result<RequestVoteResult, DiskError> {
         let mut vote_granted = false;
-        // Who hears a leader disregards candidates (§6).
+        // A server that hears from a leader ignores candidates (§6).
         if !self.hears_leader() {
             let log = &self.state.log;
             let is_up_to_date =
@@ -63,7 +63,7 @@ impl Raft {
         Ok(RequestVoteResult { term: self.state.current_term, vote_granted, disk_id: self.state.disk_id })
     }
 
-    /// The result of a [`RequestVote`] of this term.
+    /// Handles the result of a [`RequestVote`] that was sent for `asked_term`.
     pub(crate) fn request_vote_result(
         &mut self,
         voter: NodeId,
@@ -85,7 +85,7 @@ impl Raft {
         let Role::Candidate { votes, pre_vote, .. } = &self.role else { return Ok(()) };
         let members = self.members();
         let (has_won, command) = if members.is_empty() {
-            // Nobody has founded the cluster yet, as far as this server knows. Only all together can tell.
+            // As far as this server knows, the cluster has not been founded. Only a unanimous vote can confirm that.
             let founders = votes.iter().map(|(id, disk_id)| (id.clone(), Some(*disk_id)));
             (votes.len() == self.founders.len(), Command::Members(founders.collect()))
         } else {

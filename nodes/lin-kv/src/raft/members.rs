@@ -1,7 +1,8 @@
-//! Who belongs to the cluster, and which of them count in a majority (dissertation, chapter 4).
+//! Cluster membership, and which members count in a majority (dissertation, chapter 4).
 //!
-//! Servers join, leave, and lose their disks. All three are changes of the members in the log, made one at a time, and none of them changes more
-//! than one server that counts. So each majority before a change has a server in common with each majority after it (§4.1).
+//! Servers join, leave, and lose their disks. All three are membership changes in the log. They are made one at a time,
+//! and each affects at most one voting member. So every majority before a change overlaps every majority after it
+//! (§4.1).
 
 use futures::channel::oneshot;
 use glomers_node::{Json, NodeId, RawValue};
@@ -10,29 +11,30 @@ use super::{Follower, Raft, Role};
 use crate::log::{Command, DiskError, Members};
 use crate::store::Outcome;
 
-/// A server that is to join or leave.
+/// A pending request to add or remove a server.
 #[derive(Debug)]
 pub(super) struct Wish {
     id: NodeId,
     joins: bool,
-    /// The first round after it came.
+    /// The first round after the request arrived.
     round: u64,
     answer: oneshot::Sender<Outcome>,
 }
 
 impl Raft {
-    /// Has a server join or leave. The answer comes once that is committed, and a new server counts. `None` where this server does not lead.
+    /// Adds or removes a server. The answer comes once the change is committed and a new server is a voting member.
+    /// Returns `None` if this server is not the leader.
     pub(crate) fn change_member(&mut self, id: NodeId, joins: bool) -> Option<oneshot::Receiver<Outcome>> {
         let Role::Leader(leadership) = &mut self.role else { return None };
         leadership.has_unsent = true;
         let (answer, receiver) = oneshot::channel();
-        // Whoever asks again has given up on the first answer.
+        // A repeated request replaces the first, whose sender has given up.
         leadership.wishes.retain(|wish| wish.id != id);
         leadership.wishes.push(Wish { id, joins, round: leadership.round + 1, answer });
         Some(receiver)
     }
 
-    /// The newest members in the log: they count from the moment that they are there, committed or not.
+    /// The newest membership in the log. It takes effect as soon as it is appended, committed or not.
     pub(super) fn members(&self) -> &Members {
         self.uncommitted_members().unwrap_or(&self.applied.members)
     }
@@ -53,12 +55,12 @@ impl Raft {
         ids.into_iter().filter(|id| **id != self.id).cloned().collect()
     }
 
-    /// Whether this server, with the disk that it has, counts in a majority.
+    /// Whether this server, with its current disk, counts in a majority.
     pub(super) fn counts(&self) -> bool {
         self.members().get(&self.id) == Some(&Some(self.state.disk_id))
     }
 
-    /// Keeps the leader's followers as the members are.
+    /// Updates the leader's followers to match the membership.
     pub(super) fn follow_members(&mut self) {
         let peers = self.peers();
         let next_index = self.state.log.last_index() + 1;
@@ -70,7 +72,7 @@ impl Raft {
         }
     }
 
-    /// Takes the next step of a change of members, if one is due and none is under way.
+    /// Takes the next step of a membership change, if one is needed and none is in progress.
     pub(super) fn reconsider_members(&mut self) -> Result<(), DiskError> {
         // Before its first commit a new leader does not know who has joined or left, itself included.
         if self.applied.last_included_term != self.state.current_term {
@@ -79,7 +81,7 @@ impl Raft {
         self.fulfil_wishes();
         let Role::Leader(leadership) = &self.role else { return Ok(()) };
         if !self.applied.members.contains_key(&self.id) {
-            // It has led until the others could do without it (§4.2.2).
+            // A removed leader steps down once its removal is committed (§4.2.2).
             self.stop_leading();
             return Ok(());
         }
@@ -89,7 +91,7 @@ impl Raft {
         }
         let mut members = self.applied.members.clone();
         for wish in &leadership.wishes {
-            // Somebody who counts has to remain.
+            // At least one voting member must remain.
             let may_leave = || members.iter().any(|(id, disk_id)| *id != wish.id && disk_id.is_some());
             if wish.joins {
                 members.entry(wish.id.clone()).or_insert(None);
@@ -120,8 +122,8 @@ impl Raft {
         self.flush()
     }
 
-    /// Answers those whose wish has come true. As for a read, a majority must have confirmed that this server leads: an old leader may not know of a
-    /// server that has joined since, and would say that it has left.
+    /// Answers the membership requests that are complete. As for a read, a majority must have confirmed that this
+    /// server leads: a stale leader may not know of a server that has joined since, and would report that it has left.
     fn fulfil_wishes(&mut self) {
         let members = &self.applied.members;
         let Role::Leader(leadership) = &mut self.role else { return };
@@ -133,7 +135,7 @@ impl Raft {
             has_come_true && wish.round <= confirmed_round
         };
         for wish in leadership.wishes.extract_if(.., is_fulfilled) {
-            // Whoever asked may have given up.
+            // The requester may have given up.
             let _ = wish.answer.send(Ok(Json::new(RawValue::NULL.to_owned())));
         }
     }

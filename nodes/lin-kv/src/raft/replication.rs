@@ -7,7 +7,7 @@ use crate::log::{Command, DiskError, Log, Promise};
 use crate::rpcs::{AppendEntries, AppendEntriesResult, InstallSnapshot, InstallSnapshotResult};
 
 impl Raft {
-    /// Makes durable what was put into the leader's log, and sends it: one request to each follower, however much it is.
+    /// Syncs the leader's log and sends the new entries: one request to each follower, however many entries there are.
     pub(crate) fn flush(&mut self) -> Result<(), DiskError> {
         let Role::Leader(leadership) = &mut self.role else { return Ok(()) };
         self.state.sync(Promise::Entries)?;
@@ -23,7 +23,8 @@ impl Raft {
         self.reconsider_members()
     }
 
-    /// Sends a follower what it lacks. The next request then goes on from there, without waiting for the result.
+    /// Sends a follower the entries that it lacks. Requests are pipelined: the next one continues from there, without
+    /// waiting for the result.
     fn send_entries(&mut self, peer: &NodeId) {
         let Role::Leader(leadership) = &mut self.role else { return };
         let Some(follower) = leadership.followers.get_mut(peer) else { return };
@@ -62,7 +63,7 @@ impl Raft {
             let last_new_index = request.prev_log_index + request.entries.len() as u64;
             for (index, entry) in (request.prev_log_index + 1..).zip(request.entries) {
                 let own_term = self.state.log.term_at(index);
-                // What is committed is the same in both logs (§5.4.3), and may have been discarded here.
+                // Committed entries are the same in both logs (§5.4.3), and may have been discarded here.
                 let is_committed = index <= self.applied.last_included_index;
                 assert_always!(
                     !is_committed || own_term.is_none_or(|term| term == entry.term),
@@ -85,7 +86,8 @@ impl Raft {
         })
     }
 
-    /// Where this log may differ from one that has an entry of this term at this index; `None` where it does not up to there.
+    /// The first index at which this log may differ from a log that has `term` at `index`; `None` if they match up to
+    /// there.
     fn conflict_index(&self, index: u64, term: u64) -> Option<u64> {
         let (log, committed) = (&self.state.log, self.applied.last_included_index);
         if index <= committed {
@@ -108,7 +110,7 @@ impl Raft {
             } else {
                 self.state.log = Log::after(&snapshot);
             }
-            // Of these operations nobody learns what they came to.
+            // The outcomes of the operations that the snapshot covers stay unknown.
             self.waiting = self.waiting.split_off(&(snapshot.last_included_index + 1));
             self.applied = snapshot;
             self.state.save(&self.applied)?;
@@ -118,7 +120,7 @@ impl Raft {
         Ok(InstallSnapshotResult { term: self.state.current_term, disk_id: self.state.disk_id })
     }
 
-    /// The result of [`AppendEntries`], or of [`InstallSnapshot`], which always is a success.
+    /// Handles the result of [`AppendEntries`], or of [`InstallSnapshot`], which always counts as a success.
     pub(crate) fn append_entries_result(
         &mut self,
         peer: &NodeId,
@@ -145,7 +147,8 @@ impl Raft {
         self.reconsider_members()
     }
 
-    /// Commits what a majority has, and answers the reads for which a majority has confirmed that this server leads.
+    /// Commits the entries that a majority has, and answers the reads for which a majority has confirmed that this
+    /// server leads.
     fn advance(&mut self) -> Result<(), DiskError> {
         let Role::Leader(leadership) = &self.role else { return Ok(()) };
         let replicated_index =
@@ -170,7 +173,7 @@ impl Raft {
         Ok(())
     }
 
-    /// The highest value that a majority has reached of the members that count.
+    /// The highest value that a majority of the voting members has reached.
     fn reached_by_majority(&self, own: u64, of: impl Fn(&Follower) -> u64) -> u64 {
         let Role::Leader(leadership) = &self.role else { return 0 };
         let value = |(id, disk_id): (&NodeId, &Option<u64>)| {

@@ -1,5 +1,5 @@
-//! Raft's own promises (Figure 3), on a bad network, with nodes that are cut off and killed and disks that lose what was not synced, or
-//! everything.
+//! Tests Raft's safety properties (Figure 3) on a bad network, with partitions, kills, and disks that lose unsynced
+//! writes or all data.
 //!
 //! - Election Safety: a term has at most one leader.
 //! - Log Matching and State Machine Safety: no two servers ever apply different entries at the same index.
@@ -14,12 +14,12 @@ use glomers_workbench::seeds;
 use super::*;
 use crate::rpcs::{AppendEntriesResult, RequestVoteResult};
 
-/// The servers, the messages under way, and what is known of all servers together.
+/// The servers, the messages in flight, and the global state for the safety checks.
 struct TestCluster {
     names: Vec<NodeId>,
     servers: BTreeMap<NodeId, Raft>,
     storages: BTreeMap<NodeId, Storage>,
-    /// How often each server has started: a result reaches only the start that has asked.
+    /// How often each server has started. A result reaches only the incarnation that sent the request.
     starts: BTreeMap<NodeId, u64>,
     /// When the servers that are down start again.
     down: BTreeMap<NodeId, Time>,
@@ -30,13 +30,13 @@ struct TestCluster {
     now: Time,
     random: Random,
     faults: Faults,
-    /// What was applied at each index, as text.
+    /// The entry applied at each index, as text.
     applied: BTreeMap<u64, String>,
-    /// Up to where each server's log has been looked at.
+    /// The index up to which each server's log has been checked.
     seen: BTreeMap<NodeId, u64>,
     leaders: BTreeMap<u64, NodeId>,
     proposed_count: u64,
-    /// The server that is joining, or else leaving, and the answers that leaders may give to that.
+    /// The server that is joining (`true`) or leaving. `answers` has the leaders' pending answers to that change.
     change: Option<(NodeId, bool)>,
     answers: Vec<oneshot::Receiver<Outcome>>,
     change_count: u64,
@@ -46,7 +46,7 @@ struct TestCluster {
 struct Message {
     from: NodeId,
     to: NodeId,
-    /// The start of the server that has asked.
+    /// The incarnation of the server that sent the request.
     start: u64,
     content: Content,
 }
@@ -63,15 +63,15 @@ struct Faults {
     loss: f64,
     duplication: f64,
     mean_delay_ms: f64,
-    /// The chance of a kill at each of many moments.
+    /// The probability of a kill in each 50 ms step.
     kills: f64,
-    /// The chance that a kill strikes everybody.
+    /// The probability that a kill hits all servers.
     kills_all: f64,
     disk: CrashLoss,
     partitions: f64,
-    /// The chance at each of many moments that a server joins or leaves.
+    /// The probability in each 50 ms step that a server joins or leaves.
     changes: f64,
-    /// The promises before which no server syncs.
+    /// The promises for which all servers skip the sync.
     careless: &'static [Promise],
 }
 
@@ -132,7 +132,7 @@ impl TestCluster {
         cluster
     }
 
-    /// Lets time pass, with a moment for misfortune and for a change every 50 milliseconds.
+    /// Lets time pass, with a chance of faults and a proposed change every 50 milliseconds.
     fn run_for(&mut self, duration: Duration) {
         let end = self.now + duration;
         while self.now < end {
@@ -193,7 +193,7 @@ impl TestCluster {
         }
     }
 
-    /// Calls a server, if it runs, sends what it wants to send, and looks at what it has applied.
+    /// Calls a server if it is running, sends its requests, and checks the entries that it has applied.
     fn call<T>(&mut self, name: &NodeId, call: impl FnOnce(&mut Raft) -> Result<T, DiskError>) -> Option<T> {
         let server = self.servers.get_mut(name)?;
         server.set_now(self.now);
@@ -248,7 +248,7 @@ impl TestCluster {
         if self.random.chance(self.faults.kills) {
             let one = self.random.choose(&self.names).unwrap().clone();
             let kills_all = self.random.chance(self.faults.kills_all);
-            // A new disk needs the others, so the next is lost only after the last has the log again.
+            // A new disk is restored from the others, so lose another only after the last has the log again.
             let spares = self.faults.disk == CrashLoss::Everything && !self.is_whole();
             for name in self.names.clone() {
                 if spares || !(kills_all || name == one) || self.servers.remove(&name).is_none() {
@@ -267,7 +267,7 @@ impl TestCluster {
         }
     }
 
-    /// Whether every server runs, and is a member with the disk that it has.
+    /// Whether every server is running, and is a voting member with its current disk.
     fn is_whole(&self) -> bool {
         let is_member = |name: &NodeId| {
             let server = self.servers.get(name);
@@ -289,7 +289,7 @@ impl TestCluster {
         }
     }
 
-    /// Gives a change to every server that believes to lead.
+    /// Proposes a change to every server that believes it is the leader.
     fn propose(&mut self) {
         for name in self.names.clone() {
             self.proposed_count += 1;
@@ -300,7 +300,7 @@ impl TestCluster {
         }
     }
 
-    /// Goes on with a change of members, or begins one.
+    /// Continues a membership change, or starts one.
     fn change_members(&mut self) {
         let Some((changing, joins)) = self.change.clone() else {
             if self.random.chance(self.faults.changes) {
@@ -367,7 +367,7 @@ fn nothing_is_lost_when_machines_lose_power() {
     check(MANY);
 }
 
-/// How many seeds it takes until one of Raft's promises is broken.
+/// How many seeds it takes to break one of Raft's safety properties.
 fn seeds_until_broken(faults: Faults, seeds: u64) -> Option<u64> {
     (0..seeds).find(|seed| {
         let run = || TestCluster::new(3, *seed, faults).run_for(ms(30_000));

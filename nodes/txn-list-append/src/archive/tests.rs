@@ -11,7 +11,7 @@ use crate::history::Appends;
 
 type Outcome = Result<Replacement, RpcError>;
 
-/// What comes of replacing the root, where each attempt is answered with this error code; 0 stands for no answer at all.
+/// The outcome of replacing the root, if the attempts are answered with these error codes. 0 means no reply.
 fn replace_root(codes: &[u64]) -> Outcome {
     let outcome: Rc<RefCell<Option<Outcome>>> = Rc::default();
     let slot = Rc::clone(&outcome);
