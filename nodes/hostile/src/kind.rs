@@ -1,4 +1,4 @@
-//! What a kind is.
+//! The definition of a kind of misbehaviour.
 
 use std::io;
 
@@ -12,7 +12,7 @@ pub(crate) struct Kind {
     pub(crate) name: &'static str,
     /// When it acts.
     pub(crate) when: When,
-    /// What it does. Given the message that is to be answered.
+    /// The misbehaviour. Gets the message that the node should answer.
     pub(crate) act: fn(&Server, &Value) -> io::Result<Next>,
 }
 
@@ -21,24 +21,24 @@ pub(crate) struct Kind {
 pub(crate) enum When {
     /// Before anything is read.
     Start,
-    /// In place of the answer to init.
+    /// Instead of answering init.
     Init,
     /// When init has been answered.
     AfterInit,
-    /// In place of the answer to the first request.
+    /// Instead of answering the first request.
     FirstRequest,
-    /// In place of the answer to each request.
+    /// Instead of answering each request.
     EachRequest,
 }
 
-/// What follows.
+/// The node's next step after a kind has acted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Next {
     /// The correct reply.
     Reply,
     /// No reply.
     Silence,
-    /// The end of the node, with this status.
+    /// Exit with this status.
     Exit(u8),
 }
 

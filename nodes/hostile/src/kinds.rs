@@ -22,7 +22,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Kind> {
     [NONE, protocol::KINDS, replies::KINDS, streams::KINDS, processes::KINDS].into_iter().flatten()
 }
 
-/// Does something, and then answers as it should.
+/// Continues with the correct reply if the action succeeded.
 fn then_reply(result: io::Result<()>) -> io::Result<Next> {
     result.map(|()| Next::Reply)
 }

@@ -1,4 +1,4 @@
-//! A node that breaks the rules on purpose: what the workbench must catch, survive and explain.
+//! A node that breaks the rules on purpose. The workbench must catch, survive and explain each violation.
 //!
 //! `hostile KIND` is a correct server of the echo workload, except for the one thing that its kind does. It is written without the node
 //! library, which would not let it misbehave.
@@ -6,10 +6,10 @@
 //! `hostile list` prints the kinds, one a line.
 //!
 //! - `server`: the correct part.
-//! - `kind`: what a kind is: when it acts, and what follows.
-//! - `kinds`: all of them: `protocol` (lines that are wrong), `replies` (answers that are wrong), `streams` (stdin, stdout and stderr),
-//!   `processes` (ends, signals and children).
-//! - `roles`: what the children do.
+//! - `kind`: the definition of a kind: when it acts, and what the node does next.
+//! - `kinds`: all kinds: `protocol` (invalid lines), `replies` (wrong replies), `streams` (stdin, stdout and stderr),
+//!   `processes` (exits, signals and child processes).
+//! - `roles`: the behaviour of child processes.
 
 mod kind;
 mod kinds;

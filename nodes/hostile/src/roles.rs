@@ -1,4 +1,5 @@
-//! What the children of a hostile node do. Each ends by itself some day, whatever happens to the workbench.
+//! The child processes of a hostile node. Unless it is stopped, each eventually exits by itself, whatever happens to
+//! the workbench.
 
 use std::{
     io,
@@ -13,7 +14,7 @@ use nix::{
 
 use crate::server::print;
 
-/// This program in a role. Its stdout and stderr are the node's.
+/// A command that runs this program in a role. It inherits the node's stdout and stderr.
 pub(crate) fn child(role: &str, argument: &str) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.args([&format!("role:{role}"), argument]).stdin(Stdio::null());
@@ -33,7 +34,7 @@ pub(crate) fn play(role: &str, argument: &str) -> io::Result<ExitCode> {
             setsid()?;
             sleep();
         }
-        // Its parent ends, so that it is nobody's child.
+        // The parent exits, which orphans the child.
         "daemon" => child("session", "").stdin(Stdio::inherit()).spawn().map(drop)?,
         "flood-daemon" => child("flood", "").spawn().map(drop)?,
         "deaf-daemon" => child("deaf", "").spawn().map(drop)?,
@@ -53,10 +54,10 @@ pub(crate) fn play(role: &str, argument: &str) -> io::Result<ExitCode> {
             let burst = b"a daemon's idle talk\n".repeat(1000);
             while print(&burst).is_ok() {}
         }
-        // Each starts the next and ends.
+        // Each process starts the next and exits.
         "session-chain" => {
             setsid()?;
-            // Ends some day, should nobody end it.
+            // Limit the chain, in case nothing kills it.
             let generation: u32 = argument.parse().unwrap_or(0);
             if generation < 300_000 {
                 child(role, &(generation + 1).to_string()).spawn()?;

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::{Value, json};
 
-/// The node, as far as it is correct.
+/// The correct part of the node.
 #[derive(Default)]
 pub(crate) struct Server {
     pub(crate) id: String,
@@ -50,7 +50,7 @@ pub(crate) fn print(bytes: &[u8]) -> io::Result<()> {
     stdout.flush()
 }
 
-/// A line on stderr, for a person.
+/// Prints a diagnostic line to stderr.
 pub(crate) fn report(line: &str) {
     // The workbench may have ended.
     let _ = writeln!(io::stderr(), "{line}");

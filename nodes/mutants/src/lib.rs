@@ -1,7 +1,7 @@
-//! The nodes, each with one bug that a person would write, to see how soon the simulations find it.
+//! The example nodes, each with one realistic bug, to measure how soon the simulations find it.
 //!
-//! A bug is a patch beside its node: `nodes/broadcast/mutants/lost-retry.patch`. The build script applies each to a copy of the node's sources,
-//! which becomes a module of this crate. `docs/src/figures.md` has the results.
+//! A bug is a patch beside its node: `nodes/broadcast/mutants/lost-retry.patch`. The build script applies each to a
+//! copy of the node's sources, which becomes a module of this crate. `docs/src/figures.md` has the results.
 
 use std::collections::BTreeSet;
 
@@ -28,22 +28,22 @@ pub struct Mutant {
 pub struct Effort {
     /// How many seeds each search tries at most.
     pub seeds: u64,
-    /// Whether to compare all searches, and to shrink what has failed.
+    /// Whether to compare all searches, and to shrink the failed run.
     pub is_thorough: bool,
 }
 
-/// After how many seeds each search found the bug; none if it did not.
+/// How many seeds each search needed to find the bug; `None` if it did not find it.
 #[derive(Debug, Default)]
 pub struct Found {
-    /// The same test for each seed, by the schedule that orders its messages.
+    /// The results of a fixed test, for each message schedule.
     pub by_schedule: Vec<(&'static str, Option<u64>)>,
-    /// Each seed also draws nodes, clients, faults, latencies and rates.
+    /// The result of swarm testing, in which each seed also draws nodes, clients, faults, latencies and rates.
     pub by_swarm: Option<u64>,
-    /// The run that failed, made as small as it can be.
+    /// The failed run, after shrinking.
     pub shrunk: Option<Shrunk>,
 }
 
-/// A failed run, made as small as it can be.
+/// A failed run after shrinking.
 #[derive(Debug)]
 pub struct Shrunk {
     /// How large it is.
@@ -53,7 +53,7 @@ pub struct Shrunk {
 }
 
 impl Found {
-    /// Whether any search found it.
+    /// Whether any search found the bug.
     pub fn is_found(&self) -> bool {
         self.by_swarm.is_some() || self.by_schedule.iter().any(|(_, seeds)| seeds.is_some())
     }
@@ -63,7 +63,7 @@ impl Mutant {
     /// Runs the node's test under stress, with all faults, until it fails.
     pub fn try_out(&self, effort: Effort) -> Found {
         let faults = nemeses::all();
-        // One node or all lose power at a time, and their disks lose what was not synced.
+        // One node or all nodes lose power, and their disks lose unsynced writes.
         let simulation = Simulation::under_stress(self.node, &faults)
             .setting("nemesis-kill-nodes", "one,all")
             .kill_storage(KillStorage::Torn);
@@ -71,7 +71,7 @@ impl Mutant {
     }
 }
 
-/// A mutant whose module is one of these nodes: each is started in its own way.
+/// Builds a mutant from its module. Each kind of node is started in its own way.
 macro_rules! mutant {
     (@start broadcast $module:ident) => {
         |node| $module::BroadcastServer::router(node, $module::Settings::LOW_LATENCY)
@@ -80,7 +80,7 @@ macro_rules! mutant {
         $module::Broker::router
     };
     (@start lin_kv $module:ident) => {
-        // Short logs, so that whoever was away needs the whole store.
+        // Short logs, so that a node that was away needs a snapshot.
         |node| {
             let tuning = $module::raft::Tuning { snapshot_at: 8, kept_entries: 2, ..Default::default() };
             $module::LinKvServer::tuned_router(node, tuning)
@@ -123,7 +123,7 @@ fn try_out<S: 'static>(
     found
 }
 
-/// That too little succeeds under faults is no bug.
+/// Whether a run found the bug. A low success rate under faults does not count.
 fn is_found(outcome: &Outcome) -> bool {
     outcome.failure.as_ref().is_some_and(|failure| !failure.is_about_success())
 }

@@ -1,4 +1,4 @@
-//! Ends, signals and children.
+//! Exits, signals and child processes.
 
 use std::{io, process::Command};
 
@@ -19,7 +19,7 @@ use crate::{
 };
 
 pub(super) const KINDS: &[Kind] = &[
-    // Ends.
+    // Exits.
     kind("die-at-once", Start, |_, _| {
         report("I can't go on.");
         Ok(Next::Exit(3))
@@ -58,7 +58,7 @@ pub(super) const KINDS: &[Kind] = &[
         Ok(Next::Exit(0))
     }),
     kind("daemonize-itself", FirstRequest, |_, _| {
-        // The usual way: the original ends, and its child goes on with the streams.
+        // The usual way to daemonize: the parent exits, and its child keeps the streams.
         child("session", "").stdin(std::process::Stdio::inherit()).spawn()?;
         Ok(Next::Exit(0))
     }),

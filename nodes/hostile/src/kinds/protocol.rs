@@ -1,4 +1,5 @@
-//! Lines that are no messages, or messages that no node may send. Each comes before a correct reply, unless it says otherwise.
+//! Lines that are not messages, and messages that no node may send. Unless a kind returns otherwise, a correct reply
+//! follows.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Replies that are wrong, doubled, or none at all.
+//! Wrong, duplicate and missing replies.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! What goes wrong with stdin, stdout and stderr.
+//! Misuse of stdin, stdout and stderr.
 
 use std::{
     io::{self, Write},
