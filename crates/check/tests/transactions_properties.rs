@@ -90,6 +90,21 @@ fn many_correct_transactions_are_valid() {
     }
 }
 
+/// A search that gave up would leave a finding.
+#[test]
+fn the_order_of_writes_is_decided_in_long_histories_of_many_clients() {
+    for (transactions, clients, crash_percent) in [(20_000, 10, 0), (5_000, 20, 3), (2_000, 50, 0)] {
+        let history =
+            Workload { clients, crash_percent, ..Workload::new(Data::Registers, transactions) }.history();
+        for name in ["strict-serializable", "serializable", "snapshot-isolation"] {
+            let options = Options { models: vec![model(name)], ..Options::default() };
+            let verdict = run(&history, Box::new(RwRegister::new(options, VersionOrders::default())));
+            assert_eq!(verdict.validity, Validity::Valid, "{name}, {clients} clients");
+            assert!(verdict.findings.is_empty(), "{name}, {clients} clients: {:?}", verdict.findings);
+        }
+    }
+}
+
 /// Longer histories than those that are compared with the definitions.
 #[test]
 fn correct_transactions_are_valid_whatever_the_load() {

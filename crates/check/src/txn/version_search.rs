@@ -4,12 +4,13 @@
 //! may never have been read. A model holds if and only if some order of the writes has no cycle that the model forbids.
 //! For registers this is NP-complete (Biswas and Enea, OOPSLA 2019), but real histories are seldom hard.
 //!
-//! The search executes the transactions one after the other, in the order in which they ended as far as what they read
-//! allows, and takes the order of the writes from that. Then it looks for forbidden cycles. Each rests on some pairs of
-//! neighbouring writes whose order was assumed. Where it rests on one, the other order of that pair is a fact from there
-//! on. Where every cycle rests on several, the search tries each of them the other way round.
+//! Most histories have a [`serial`] execution, which settles the question. For the others, the search guesses an order
+//! of the writes from a greedy [`execution`], and looks for forbidden cycles. Each cycle rests on some pairs of
+//! neighbouring writes whose order was assumed. If it rests on one pair, the opposite order becomes a fact. If every
+//! cycle rests on several, the search tries each of them reversed.
 
 mod execution;
+mod serial;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -42,7 +43,7 @@ pub(super) struct Write {
 /// Two writes of one key, by their numbers, of which the first came first.
 type Pair = (u32, u32);
 
-/// What is known, and what is open.
+/// The input of a search: the known dependencies, and the writes whose order is open.
 #[derive(Clone, Copy)]
 pub(super) struct Question<'a> {
     pub(super) spans: &'a [Span],
@@ -64,7 +65,7 @@ struct Conflict {
     pairs: Vec<Pair>,
 }
 
-/// The order of two writes that is taken for certain, and the conflict that showed it. None for one that is only tried.
+/// A fixed order of two writes, and the conflict that forced it. A guess has no reason.
 #[derive(Clone, Debug)]
 struct Fact {
     pair: Pair,
@@ -80,9 +81,13 @@ pub(super) fn decide<V: InferredOrder>(
     least_scope: Scope,
     report: &mut Report,
 ) -> Decision {
+    let accesses = &Accesses::new(question);
     let mut decision = Decision::Explained;
-    for set in prohibited {
-        let mut search = Search::new(question, *set);
+    if serial::is_found(question, accesses) {
+        return decision;
+    }
+    for &prohibited in prohibited {
+        let mut search = Search { question, accesses, prohibited, effort: EFFORT, conflicts: Vec::new() };
         decision = decision.max(match search.solve(&mut Vec::new()) {
             Solution::Explained => Decision::Explained,
             Solution::Open => Decision::Open,
@@ -100,7 +105,7 @@ pub(super) fn decide<V: InferredOrder>(
     decision
 }
 
-/// What a search came to.
+/// The outcome of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Decision {
     /// An order of the writes explains everything.
@@ -111,7 +116,7 @@ pub(super) enum Decision {
     Contradicted,
 }
 
-/// That every order has a forbidden cycle.
+/// The evidence that every order has a forbidden cycle.
 fn case<V: InferredOrder>(history: &Judged<'_, V>, conflicts: &[&Conflict], question: &Question<'_>) -> Case {
     /// How many conflicts are explained.
     const EXPLAINED_LIMIT: usize = 4;
@@ -155,7 +160,7 @@ fn case<V: InferredOrder>(history: &Judged<'_, V>, conflicts: &[&Conflict], ques
     Case { text: Text::join(texts, " "), ..all }
 }
 
-/// The anomaly that is there in every order, if each order has one of these cycles: as grave as the least of them.
+/// The anomaly that every order has, given that each has one of these cycles: the least severe of them.
 fn common_anomaly(conflicts: &[&Conflict], least_scope: Scope) -> Anomaly {
     let kinds = || conflicts.iter().map(|conflict| conflict.cycle.kind);
     // Some of the known order rests on what G-single forbids.
@@ -171,7 +176,7 @@ pub(super) fn not_examined() -> Finding {
     Finding::of("not-examined", sentence, [])
 }
 
-/// What came of the orders that keep some facts.
+/// The outcome for the orders that keep some facts.
 enum Solution {
     Explained,
     Contradicted(Proof),
@@ -183,25 +188,18 @@ enum Solution {
 struct Proof {
     /// The places of the conflicts.
     conflicts: Vec<usize>,
-    /// The pairs on which they rest that were only tried.
+    /// The guesses on which they rest.
     tried: Vec<Pair>,
 }
 
-struct Search<'a> {
-    question: &'a Question<'a>,
-    prohibited: Set<Anomaly>,
-    /// What each transaction wrote, and what it read; by the numbers of the writes.
+/// The writes that each transaction made and read, by their numbers. Reads of its own writes are left out.
+struct Accesses {
     written: Digraph,
     read: Digraph,
-    effort: u64,
-    conflicts: Vec<Conflict>,
 }
 
-/// A dependency that follows from the order of two neighbouring writes.
-type Assumed = (Edge, Pair);
-
-impl<'a> Search<'a> {
-    fn new(question: &'a Question<'a>, prohibited: Set<Anomaly>) -> Self {
+impl Accesses {
+    fn new(question: &Question<'_>) -> Self {
         let Question { spans, writes, readers, .. } = *question;
         let numbered = || (0..).zip(writes);
         let written =
@@ -213,9 +211,22 @@ impl<'a> Search<'a> {
                 others.map(move |&reader| (reader, number))
             })
         });
-        Self { question, prohibited, written, read, effort: EFFORT, conflicts: Vec::new() }
+        Self { written, read }
     }
+}
 
+struct Search<'a> {
+    question: &'a Question<'a>,
+    accesses: &'a Accesses,
+    prohibited: Set<Anomaly>,
+    effort: u64,
+    conflicts: Vec<Conflict>,
+}
+
+/// A dependency that follows from the order of two neighbouring writes.
+type Assumed = (Edge, Pair);
+
+impl Search<'_> {
     fn solve(&mut self, facts: &mut Vec<Fact>) -> Solution {
         loop {
             let order = match self.order(facts) {
@@ -261,7 +272,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Of these pairs, one at least stands the other way round, as this conflict shows.
+    /// Tries each of these pairs reversed: the conflict shows that at least one of them must be.
     fn branch(&mut self, conflict: usize, pairs: &[Pair], facts: &mut Vec<Fact>) -> Solution {
         let (base, mut is_open) = (facts.len(), false);
         let mut all = self.proof(vec![conflict], Vec::new(), facts);
@@ -273,7 +284,7 @@ impl<'a> Search<'a> {
             match solution {
                 Solution::Explained => return Solution::Explained,
                 Solution::Open => is_open = true,
-                // Where it does not rest on what was tried here, trying something else here does not help.
+                // The proof does not rest on this guess, so another guess here would not help.
                 Solution::Contradicted(proof) if !proof.tried.iter().any(|pair| tried.contains(pair)) => {
                     return Solution::Contradicted(proof);
                 }

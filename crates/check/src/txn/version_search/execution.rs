@@ -2,45 +2,81 @@
 
 use std::collections::BTreeSet;
 
-use super::{Fact, Question, Search};
+use super::{Accesses, Fact, Question, Search, Write};
 use crate::OperationKind;
 use crate::txn::graph::{Digraph, NO_VERTEX};
 use crate::txn::transactions::TransactionId;
 
 /// The state of all keys while transactions are executed.
-struct Execution<'a> {
-    search: &'a Search<'a>,
+pub(super) struct Keys<'a> {
+    writes: &'a [Write],
+    accesses: &'a Accesses,
     /// The last write of each key.
     last: Vec<u32>,
-    /// How many have yet to read each write.
+    /// The write that each executed write replaced.
+    replaced: Vec<u32>,
+    /// How many transactions have yet to read each write.
     unread: Vec<u32>,
 }
 
-impl Execution<'_> {
-    /// A key that the transaction would overwrite before all have read it.
-    fn unread_key(&self, transaction: TransactionId) -> Option<usize> {
-        let read = self.search.read.successors(transaction);
-        self.search.written.successors(transaction).iter().find_map(|&write| {
-            let key = self.search.question.writes[write as usize].key as usize;
+impl<'a> Keys<'a> {
+    pub(super) fn new(writes: &'a [Write], accesses: &'a Accesses) -> Self {
+        let key_count = writes.iter().map(|write| write.key as usize + 1).max().unwrap_or_default();
+        let mut unread = vec![0; writes.len()];
+        for transaction in 0..accesses.read.vertex_count() as u32 {
+            accesses.read.successors(transaction).iter().for_each(|&write| unread[write as usize] += 1);
+        }
+        let (last, replaced) = (vec![NO_VERTEX; key_count], vec![NO_VERTEX; writes.len()]);
+        Self { writes, accesses, last, replaced, unread }
+    }
+
+    /// A key that the transaction would overwrite before all readers of its value have run.
+    pub(super) fn unread_key(&self, transaction: TransactionId) -> Option<usize> {
+        let read = self.accesses.read.successors(transaction);
+        self.accesses.written.successors(transaction).iter().find_map(|&write| {
+            let key = self.key_of(write);
             let last = Some(self.last[key]).filter(|&last| last != NO_VERTEX)?;
             (self.unread[last as usize] > u32::from(read.contains(&last))).then_some(key)
         })
     }
 
-    /// Executes a transaction. Returns the keys that others may wait for.
-    fn execute(&mut self, transaction: TransactionId) -> Vec<usize> {
-        let key_of = |write: &u32| self.search.question.writes[*write as usize].key as usize;
-        let (written, read) =
-            (self.search.written.successors(transaction), self.search.read.successors(transaction));
-        written.iter().for_each(|write| self.last[key_of(write)] = *write);
-        read.iter().for_each(|write| self.unread[*write as usize] -= 1);
-        written.iter().chain(read).map(key_of).collect()
+    /// Whether the transaction writes a value that another has yet to read.
+    pub(super) fn has_readers(&self, transaction: TransactionId) -> bool {
+        self.accesses.written.successors(transaction).iter().any(|&write| self.unread[write as usize] > 0)
+    }
+
+    pub(super) fn execute(&mut self, transaction: TransactionId) {
+        for &write in self.accesses.written.successors(transaction) {
+            let key = self.key_of(write);
+            self.replaced[write as usize] = std::mem::replace(&mut self.last[key], write);
+        }
+        self.accesses.read.successors(transaction).iter().for_each(|&write| self.unread[write as usize] -= 1);
+    }
+
+    /// Takes back the transaction that was executed last.
+    pub(super) fn undo(&mut self, transaction: TransactionId) {
+        for &write in self.accesses.written.successors(transaction).iter().rev() {
+            let key = self.key_of(write);
+            self.last[key] = self.replaced[write as usize];
+        }
+        self.accesses.read.successors(transaction).iter().for_each(|&write| self.unread[write as usize] += 1);
+    }
+
+    /// The keys that a transaction writes or reads.
+    fn of(&self, transaction: TransactionId) -> impl Iterator<Item = usize> {
+        let Accesses { written, read } = self.accesses;
+        let writes = written.successors(transaction).iter().chain(read.successors(transaction));
+        writes.map(|&write| self.key_of(write))
+    }
+
+    fn key_of(&self, write: u32) -> usize {
+        self.writes[write as usize].key as usize
     }
 }
 
 impl Search<'_> {
-    /// The place of each transaction if they are executed one after the other. One that writes a key waits until all have
-    /// been executed that read the key's last value, unless nothing that could have been under way with it is left.
+    /// The rank of each transaction in a greedy execution. A writer waits for the readers of the value that it
+    /// overwrites, but only while a transaction that overlaps it in time can still run.
     pub(super) fn execution(&self, facts: &[Fact]) -> Vec<u32> {
         let Question { spans, known, writes, .. } = *self.question;
         let priorities = self.priorities(facts);
@@ -55,26 +91,16 @@ impl Search<'_> {
         let later = Digraph::new(spans.len(), || edges.iter().copied());
         let mut waiting = vec![0_u32; spans.len()];
         edges.iter().for_each(|(_, target)| waiting[*target as usize] += 1);
-        let mut state = Execution {
-            search: self,
-            last: vec![
-                NO_VERTEX;
-                writes.iter().map(|write| write.key as usize + 1).max().unwrap_or_default()
-            ],
-            unread: vec![0; writes.len()],
-        };
-        for transaction in 0..spans.len() as u32 {
-            self.read.successors(transaction).iter().for_each(|&write| state.unread[write as usize] += 1);
-        }
+        let mut keys = Keys::new(writes, self.accesses);
         let entry = |transaction: TransactionId| (priorities[transaction as usize], transaction);
         let begun = |transaction: TransactionId| (spans[transaction as usize].invoked, transaction);
         let is_free = |transaction: &TransactionId| waiting[*transaction as usize] == 0;
         let first: Vec<TransactionId> = (0..spans.len() as u32).filter(is_free).collect();
         let mut free: BTreeSet<(u32, TransactionId)> = first.iter().map(|&one| entry(one)).collect();
         let mut free_by_begin: BTreeSet<(u32, TransactionId)> = first.iter().map(|&one| begun(one)).collect();
-        // Those that wait for a reader, and by key.
+        // The writers that wait for a reader.
         let mut held: BTreeSet<(u32, TransactionId)> = BTreeSet::new();
-        let mut held_by_key: Vec<Vec<TransactionId>> = vec![Vec::new(); state.last.len()];
+        let mut held_by_key: Vec<Vec<TransactionId>> = vec![Vec::new(); keys.last.len()];
         let mut ranks = vec![NO_VERTEX; spans.len()];
         let mut cursor = 0;
         for rank in 0..spans.len() as u32 {
@@ -90,7 +116,7 @@ impl Search<'_> {
                     break held.first().map(|(_, one)| *one);
                 };
                 free_by_begin.remove(&begun(transaction));
-                match state.unread_key(transaction) {
+                match keys.unread_key(transaction) {
                     None => break Some(transaction),
                     Some(key) => {
                         held.insert(entry(transaction));
@@ -99,7 +125,7 @@ impl Search<'_> {
                 }
             };
             let transaction = next.unwrap_or_else(|| {
-                // What is left waits for each other.
+                // The remaining transactions wait for each other.
                 while ranks[by_priority[cursor] as usize] != NO_VERTEX {
                     cursor += 1;
                 }
@@ -107,7 +133,8 @@ impl Search<'_> {
             });
             held.remove(&entry(transaction));
             ranks[transaction as usize] = rank;
-            for key in state.execute(transaction) {
+            keys.execute(transaction);
+            for key in keys.of(transaction) {
                 for other in std::mem::take(&mut held_by_key[key]) {
                     if held.remove(&entry(other)) {
                         free.insert(entry(other));
@@ -126,8 +153,8 @@ impl Search<'_> {
         ranks
     }
 
-    /// The place of each transaction in an order that keeps the known dependencies, but where they go in a circle, and
-    /// otherwise the order in which transactions ended.
+    /// The rank of each transaction in an order that keeps the known dependencies, except in cycles. Independent
+    /// transactions are ordered by their ends.
     fn priorities(&self, facts: &[Fact]) -> Vec<u32> {
         let Question { spans, known, writes, readers, .. } = *self.question;
         let of_facts = || {
@@ -156,7 +183,7 @@ impl Search<'_> {
                     _ if ranks[transaction as usize] != NO_VERTEX => drop(path.pop()),
                     Some(&before) => {
                         *edge += 1;
-                        // One that waits for this one has been met already, and is left where it is.
+                        // A predecessor that is on the path already closes a cycle, and is skipped.
                         if next_edge[before as usize] == 0 {
                             path.push(before);
                         }
