@@ -118,6 +118,8 @@ impl Frontier {
         action: Action,
     ) {
         let Some(trail) = &mut self.trail else { return };
+        // Where every order leads to a new state, as with a log, no comparison counts this work.
+        self.steps += 1;
         let placement = if action.overwrites() { Placement::Overwriting } else { Placement::Last };
         after.extend(trail, operation, action, placement);
         for open in self.pending.open().filter(|open| open.action.reads()) {
