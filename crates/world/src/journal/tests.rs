@@ -9,6 +9,10 @@ use crate::ids::HostRole;
 
 /// Writes `message_count` rounds of messages between two hosts, and returns the journal.
 fn write(journal: Journal, message_count: u64) -> Option<Vec<u8>> {
+    written(journal, message_count).finish().expect("the journal can be written")
+}
+
+fn written(journal: Journal, message_count: u64) -> JournalWriter {
     let mut writer = JournalWriter::new(journal);
     for (number, id) in ["n0", "n1"].into_iter().enumerate() {
         let host = writer.host_name(number as u32, id);
@@ -22,7 +26,7 @@ fn write(journal: Journal, message_count: u64) -> Option<Vec<u8>> {
         writer.append(now, WireEntry::Sent { message, src, dest, body: "{}" });
         writer.append(now, WireEntry::UserRecord(&message.to_le_bytes()));
     }
-    writer.finish().expect("the journal can be written")
+    writer
 }
 
 fn read(bytes: &[u8]) -> (Vec<Record>, Option<JournalReadError>) {
@@ -34,6 +38,14 @@ fn read(bytes: &[u8]) -> (Vec<Record>, Option<JournalReadError>) {
         }
     }
     (records, None)
+}
+
+#[test]
+fn the_trace_hash_is_the_same_whether_or_not_the_journal_is_kept() {
+    for message_count in [1, 300, 20_000] {
+        let hash = |journal| written(journal, message_count).trace_hash();
+        assert_eq!(hash(Journal::hash_only()), hash(Journal::in_memory()), "{message_count} messages");
+    }
 }
 
 #[test]

@@ -11,6 +11,8 @@ use super::{Journal, Sink};
 
 /// A frame is handed on once it holds this much.
 const FRAME_BYTES: usize = 256 << 10;
+/// Without a sink, records are hashed and dropped once they take this much: a whole frame would fill half of a CPU's cache.
+const HASHED_BYTES: usize = 8 << 10;
 /// A frame is handed on once it is this old, so that a killed run loses no more than that.
 const FRAME_AGE_NS: u64 = 1_000_000_000;
 
@@ -18,6 +20,9 @@ const FRAME_AGE_NS: u64 = 1_000_000_000;
 pub(crate) struct JournalWriter {
     sink: Sink,
     frame: Vec<u8>,
+    /// How much of the frame's beginning was hashed and dropped. It counts towards the frame's size, so that the hash
+    /// does not depend on the sink.
+    dropped_bytes: usize,
     first_sequence: u64,
     first_time: Time,
     record_count: u32,
@@ -28,7 +33,7 @@ pub(crate) struct JournalWriter {
     failure: Option<JournalError>,
 }
 
-/// Which hosts the present frame has spelt. A host's entry counts only if it was made in this frame.
+/// The hosts whose names the current frame has spelt out. An entry from an earlier frame is stale.
 #[derive(Default)]
 struct FrameNames {
     by_host: Vec<(u64, u32)>,
@@ -41,6 +46,7 @@ impl JournalWriter {
         Self {
             sink: journal.sink,
             frame: Vec::new(),
+            dropped_bytes: 0,
             first_sequence: 0,
             first_time: Time::ZERO,
             record_count: 0,
@@ -89,8 +95,12 @@ impl JournalWriter {
         let record = WireRecord { elapsed_ns, entry };
         postcard::serialize_with_flavor(&record, Append(&mut self.frame))
             .expect("a record has no sequence of unknown length, the one thing postcard refuses");
-        if self.frame.len() >= FRAME_BYTES {
+        if self.dropped_bytes + self.frame.len() >= FRAME_BYTES {
             self.flush();
+        } else if self.frame.len() >= HASHED_BYTES && matches!(self.sink, Sink::Nowhere) {
+            self.hasher.update(&self.frame);
+            self.dropped_bytes += self.frame.len();
+            self.frame.clear();
         }
         sequence
     }
@@ -102,7 +112,7 @@ impl JournalWriter {
         }
     }
 
-    /// Says, once, that the journal could not be written. Recording goes on without the file.
+    /// Reports, once, that the journal could not be written. Recording continues without the file.
     pub(crate) fn check(&mut self) -> Result<(), JournalError> {
         match self.failure.take() {
             Some(failure) => Err(failure),
@@ -168,6 +178,7 @@ impl JournalWriter {
             Sink::Nowhere => {}
         }
         self.frame.clear();
+        self.dropped_bytes = 0;
         self.record_count = 0;
         self.names.frame += 1;
         self.names.count = 0;
