@@ -26,6 +26,9 @@ pub struct Replica {
     peers: Vec<Peer>,
     /// How many of them stand before this node in that order. Those that join later stand behind it.
     rank: usize,
+    /// The length of the prefix of `peers` that this node has ever dealt with. Most nodes only talk to their relay, which
+    /// comes first, so they need not scan the others after every event.
+    involved: usize,
     id: NodeId,
     /// How many of the store's changes of members have been made here.
     changes_made: usize,
@@ -67,6 +70,7 @@ impl Replica {
             peers: node_ids.iter().filter(|peer| *peer != id).cloned().map(Peer::new).collect(),
             // The init message of a node that is to join does not name it.
             rank: node_ids.iter().position(|peer| peer == id).unwrap_or(node_ids.len()),
+            involved: 0,
             id: id.clone(),
             changes_made: 0,
             relayed_at: None,
@@ -94,8 +98,10 @@ impl Replica {
     }
 
     fn is_held_by_another(&self, life: Life, number: u64) -> bool {
-        let mut others = self.peers.iter().filter(|peer| !peer.has_left).peekable();
-        others.peek().is_none() || others.any(|peer| peer.known.length(life) >= number)
+        let holds = |peer: &Peer| !peer.has_left && peer.known.length(life) >= number;
+        number == 0
+            || self.peers[..self.involved].iter().any(holds)
+            || self.peers.iter().all(|peer| peer.has_left)
     }
 
     /// Takes a change of members, unless it is known, and returns its number for [`is_change_copied`](Self::is_change_copied).
@@ -143,7 +149,8 @@ impl Replica {
     /// Takes what another node says.
     pub fn receive(&mut self, now: Time, src: &NodeId, gossip: &Gossip) {
         let relay_due = self.relay_due();
-        let Some(peer) = self.peers.iter_mut().find(|peer| peer.id == *src) else { return };
+        let Some(index) = self.involve(src) else { return };
+        let peer = &mut self.peers[index];
         peer.follows = gossip.relay;
         peer.hear(now, &gossip.have, self.settings.round_trip);
         if gossip.urgent {
@@ -158,7 +165,7 @@ impl Replica {
 
     /// Answers a node that has just started, with all that is here.
     pub fn answer_sync(&mut self, now: Time, src: &NodeId) -> Gossip {
-        let Some(index) = self.peers.iter().position(|peer| peer.id == *src) else {
+        let Some(index) = self.involve(src) else {
             let (have, news) = (self.store.summary().clone(), self.store.news_for(&Summary::default()));
             return Gossip { have, news, relay: false, urgent: false };
         };
@@ -193,6 +200,13 @@ impl Replica {
         self.schedule().map(|(_, due)| due).min()
     }
 
+    /// The index of the peer that sent a message. It is involved from now on.
+    fn involve(&mut self, src: &NodeId) -> Option<usize> {
+        let index = self.peers.iter().position(|peer| peer.id == *src)?;
+        self.involved = self.involved.max(index + 1);
+        Some(index)
+    }
+
     /// Whether a client waits until another node holds its value.
     fn is_waited_for(&self) -> bool {
         self.settings.acknowledge != Acknowledge::AtOnce && !self.is_copied(self.log().len() as u64)
@@ -214,7 +228,7 @@ impl Replica {
     /// The peers to which a message is planned, each with the time when it is due.
     fn schedule(&self) -> impl Iterator<Item = (usize, Time)> {
         let relay = self.relay();
-        self.peers.iter().enumerate().filter_map(move |(index, peer)| {
+        self.peers[..self.involved].iter().enumerate().filter_map(move |(index, peer)| {
             let due = match Link::to(peer, index, relay) {
                 Link::None => peer.answer_due,
                 link => self.due_to(peer, link),
@@ -273,7 +287,7 @@ impl Replica {
 
     /// A node that has confirmed nothing for too long is silent: it is no relay any more, and follows none.
     fn give_up_on_the_silent(&mut self, now: Time) {
-        for index in 0..self.peers.len() {
+        for index in 0..self.involved {
             let Some(outstanding) = &self.peers[index].outstanding else { continue };
             let link = self.link(index);
             let is_overdue = outstanding.since + self.patience(link) <= now;
@@ -288,7 +302,8 @@ impl Replica {
 
     fn note_unsent(&mut self, now: Time) {
         let relay = self.relay();
-        for (index, peer) in self.peers.iter_mut().enumerate() {
+        self.involved = self.involved.max(relay.map_or(self.peers.len(), |relay| relay + 1));
+        for (index, peer) in self.peers[..self.involved].iter_mut().enumerate() {
             match Link::to(peer, index, relay) {
                 Link::None => peer.release(),
                 Link::Relay | Link::Served => peer.note_unsent(now, self.store.summary()),
