@@ -32,8 +32,10 @@ pub(crate) struct NodeArguments {
 impl NodeArguments {
     /// Runs the node if [`run`] was not called, as in a program that calls [`cli::main`](crate::cli::main) itself.
     pub(crate) fn run(self) -> ExitStatus {
-        // The parser has already checked the name.
-        let _ = bundled::run(&self.name, self.arguments);
-        ExitStatus::Valid
+        match bundled::run(&self.name, self.arguments) {
+            Some(code) if code == ExitCode::SUCCESS => ExitStatus::Valid,
+            Some(code) if code != ExitStatus::BadArguments.into() => ExitStatus::Invalid,
+            _ => ExitStatus::BadArguments,
+        }
     }
 }
