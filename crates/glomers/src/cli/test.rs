@@ -67,7 +67,8 @@ pub(crate) struct TestArguments {
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = values::milliseconds)]
     latency: Duration,
 
-    /// How the delays are distributed; uniform is from 0 to twice the mean.
+    /// How the delays are distributed; uniform is from 0 to twice the mean. With long-tail, one message in 100 takes up to
+    /// 100 times the mean, and the others up to the mean.
     #[arg(long, value_name = "KIND", default_value = "constant")]
     latency_dist: Distribution,
 
@@ -224,6 +225,7 @@ enum Distribution {
     Constant,
     Uniform,
     Exponential,
+    LongTail,
 }
 
 impl From<Distribution> for LatencyDistribution {
@@ -232,6 +234,7 @@ impl From<Distribution> for LatencyDistribution {
             Distribution::Constant => Self::Constant,
             Distribution::Uniform => Self::Uniform,
             Distribution::Exponential => Self::Exponential,
+            Distribution::LongTail => Self::LongTail,
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::{fmt::Write as _, time::Duration};
 
+use glomers_check::AvailabilityGoal;
 use glomers_node::Random;
-use glomers_world::LatencyDistribution;
+use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use serde::Serialize;
 
 use crate::{
@@ -11,7 +12,7 @@ use crate::{
     workloads,
 };
 
-/// What of a plan a seed may draw. What the user fixed stays.
+/// The options of a plan that a seed may draw. The others stay as the user set them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Swarm {
     /// The number of nodes, from 1 to the plan's; at least 2 where there are faults, so that each of them can act.
@@ -20,7 +21,8 @@ pub struct Swarm {
     /// the time limit, so that they begin and end several times. Runs with faults whose workload has no final
     /// operations last ten seconds longer, without faults, to show that the nodes recover.
     pub faults: bool,
-    /// The mean latency, from none to twice the plan's (or to 50 ms, where it has none), and its distribution.
+    /// The mean latency, from none to twice the plan's (or to 50 ms, where it has none), and its distribution. A long tail
+    /// makes requests to services time out, which no fault of the network does.
     pub latency: bool,
     /// The rate, from a quarter of the plan's to four times it, or to 100 operations a second if that is more: races need operations at once.
     pub rate: bool,
@@ -32,8 +34,11 @@ pub struct Swarm {
 const LIVENESS: Duration = Duration::from_secs(10);
 /// The rate that the busiest seeds reach at least.
 const BUSY_HZ: f64 = 100.0;
-/// So many operations fit into the time limit at the lowest rate.
+/// The number of operations that fit into the time limit at the lowest rate.
 const MIN_OPERATIONS: f64 = 20.0;
+/// The recovery time must hold this many of the slowest messages in a row: a value may cross several links before the
+/// final reads.
+const STRAGGLERS_IN_RECOVERY: f64 = 4.0;
 
 impl Swarm {
     /// Everything may be drawn.
@@ -42,8 +47,8 @@ impl Swarm {
     pub const NONE: Self = Self { nodes: false, faults: false, latency: false, rate: false, clients: false };
 }
 
-/// The plan that a seed makes of a plan, and what it drew, in words. Each choice has a stream of its own, so that fixing one leaves the others
-/// as they were.
+/// A seed's variation of a plan, and a description of it. Each choice has its own random stream, so fixing one does not
+/// change the others.
 pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     let mut varied = Plan { seed, ..plan.clone() };
     let mut words = String::new();
@@ -86,6 +91,12 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         let kinds =
             [LatencyDistribution::Constant, LatencyDistribution::Uniform, LatencyDistribution::Exponential];
         varied.latency.distribution = kinds[random.below(3) as usize];
+        if stream("long tail").chance(0.25)
+            && let Some(most_ms) = long_tail_limit_ms(plan)
+        {
+            let mean_ms = varied.latency.mean_ms.min(most_ms);
+            varied.latency = Latency { mean_ms, distribution: LatencyDistribution::LongTail };
+        }
         match varied.latency.is_none() {
             true => say(format_args!("no latency")),
             false => say(format_args!(
@@ -124,6 +135,16 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     (varied, words)
 }
 
+/// The largest mean of a long-tailed latency with which correct nodes still pass. `None` if a single slow message could
+/// fail them: by a limit on timeouts or figures, or by holding up an ordered link.
+fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
+    let allows_stragglers = plan.availability == AvailabilityGoal::None
+        && plan.expectations.is_empty()
+        && plan.links == LinkOrder::Unordered;
+    let limit_ms = (plan.recovery.as_secs_f64() * 1e3 / STRAGGLERS_IN_RECOVERY / Latency::LONG_TAIL).floor();
+    (allows_stragglers && limit_ms > 0.0).then_some(limit_ms)
+}
+
 /// Whether nothing else shows that the nodes recover. Those that have lost their disks need not.
 fn must_show_recovery(plan: &Plan) -> bool {
     let workload = workloads::of(plan).map(|definition| (definition.build)(plan));
@@ -136,6 +157,7 @@ fn distribution(distribution: LatencyDistribution) -> &'static str {
         LatencyDistribution::Constant => "constant",
         LatencyDistribution::Uniform => "uniform",
         LatencyDistribution::Exponential => "exponential",
+        LatencyDistribution::LongTail => "long-tail",
     }
 }
 
@@ -173,6 +195,28 @@ mod tests {
         assert!(drawn.len() > 490, "{} different plans", drawn.len());
         assert!(drawn.iter().any(|words| words.contains("no latency")));
         assert!((50..250).contains(&busy), "{busy} of 500 seeds reach 50 operations a second");
+    }
+
+    #[test]
+    fn a_long_tail_is_drawn_only_where_correct_nodes_can_outlast_it() {
+        let means_ms = |plan: &Plan| -> Vec<f64> {
+            let latencies = (0..300).map(|seed| vary(plan, Swarm::ALL, seed).0.latency);
+            let long = latencies.filter(|latency| latency.distribution == LatencyDistribution::LongTail);
+            long.map(|latency| latency.mean_ms).filter(|mean_ms| *mean_ms > 0.0).collect()
+        };
+        let longest_ms = |plan: &Plan| Latency::LONG_TAIL * means_ms(plan).into_iter().fold(0.0, f64::max);
+        assert!((30..70).contains(&means_ms(&plan()).len()));
+        assert_eq!(longest_ms(&plan()), 2_500.0);
+        assert_eq!(longest_ms(&Plan { recovery: Duration::from_secs(2), ..plan() }), 500.0);
+        let limit = "latency.max<1s".parse().expect("an expectation");
+        for strict in [
+            Plan { recovery: Duration::ZERO, ..plan() },
+            Plan { availability: AvailabilityGoal::Total, ..plan() },
+            Plan { expectations: vec![limit], ..plan() },
+            Plan { links: LinkOrder::Ordered, ..plan() },
+        ] {
+            assert_eq!(longest_ms(&strict), 0.0, "{strict:?}");
+        }
     }
 
     #[test]

@@ -1,10 +1,10 @@
 //! g-counter and pn-counter.
 
-use std::{cell::Cell, rc::Rc};
+use std::{cell::Cell, rc::Rc, time::Duration};
 
 use glomers_check::Value;
-use glomers_node::{Node, Router, RpcError, messages};
-use glomers_workbench::Outcome;
+use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
+use glomers_workbench::{Outcome, Simulation};
 use serde::{Deserialize, Serialize};
 
 use super::{assert_caught, busy};
@@ -42,6 +42,30 @@ impl Server {
     }
 }
 
+/// Keeps the total in `lin-kv`.
+struct Stored {
+    node: Node,
+    /// The bug: a compare-and-set that timed out may have succeeded.
+    retries_after_timeout: bool,
+}
+
+impl Stored {
+    async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
+        loop {
+            let total = self.read(Read {}).await?.value;
+            match self.node.lin_kv().cas_or_create("total", total, total + request.delta).await {
+                Err(error) if error.code == ErrorCode::PRECONDITION_FAILED => {}
+                Err(error) if error.code == ErrorCode::TIMEOUT && self.retries_after_timeout => {}
+                outcome => return outcome.map(|()| AddOk {}),
+            }
+        }
+    }
+
+    async fn read(&self, _: Read) -> Result<ReadOk, RpcError> {
+        Ok(ReadOk { value: self.node.lin_kv().read_or("total", 0).await? })
+    }
+}
+
 /// All servers share one counter, or each keeps its own and tells nobody.
 fn run(workload: &str, is_shared: bool) -> Outcome {
     let shared = Rc::new(Cell::new(0));
@@ -63,6 +87,17 @@ fn counters_that_are_never_told_of_each_other_are_caught() {
     for workload in ["g-counter", "pn-counter"] {
         assert_caught(&run(workload, false), &["read"]);
     }
+}
+
+#[test]
+fn a_swarm_without_faults_finds_a_compare_and_set_that_is_repeated_after_a_timeout() {
+    let swarm = |retries_after_timeout| {
+        Simulation::new("g-counter").time_limit(Duration::from_secs(20)).swarm(0..40, move |node| {
+            Router::new(Stored { node, retries_after_timeout }).on(Stored::add).on(Stored::read)
+        })
+    };
+    assert!(!swarm(true).groups().is_empty());
+    swarm(false).assert_none_invalid();
 }
 
 #[test]

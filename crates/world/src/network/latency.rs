@@ -24,9 +24,15 @@ pub enum LatencyDistribution {
     Uniform,
     /// Mostly short, now and then very long.
     Exponential,
+    /// Up to the mean, except for one message in a hundred, which takes up to [`Latency::LONG_TAIL`] times the mean.
+    #[serde(rename = "long-tail")]
+    LongTail,
 }
 
 impl Latency {
+    /// The longest latency of [`LatencyDistribution::LongTail`], as a multiple of the mean.
+    pub const LONG_TAIL: f64 = 100.0;
+
     /// No latency at all.
     pub const NONE: Self = Self { mean_ms: 0.0, distribution: LatencyDistribution::Constant };
 
@@ -48,6 +54,12 @@ impl Latency {
             }
             LatencyDistribution::Uniform => 2.0 * self.mean_ms * random.f64(),
             LatencyDistribution::Exponential => random.exponential(self.mean_ms),
+            LatencyDistribution::LongTail => {
+                // The whole part picks the stragglers, and the fraction is uniform in either case.
+                let draw = Self::LONG_TAIL * random.f64();
+                let bound_ms = if draw < 1.0 { Self::LONG_TAIL * self.mean_ms } else { self.mean_ms };
+                bound_ms * draw.fract()
+            }
         };
         // The cast saturates, so a NaN or huge latency never panics.
         Duration::from_nanos((latency_ms * 1e6) as u64)
@@ -70,19 +82,19 @@ mod tests {
     use super::{Latency, LatencyDistribution};
     use glomers_node::Random;
 
+    /// The mean and the maximum.
     fn mean_of_draws_ms(distribution: LatencyDistribution) -> (f64, f64) {
         let latency = Latency { mean_ms: 100.0, distribution };
         let mut random = Random::derive(7, "network");
-        let draws: Vec<f64> = (0..20_000).map(|_| latency.draw(&mut random).as_secs_f64() * 1e3).collect();
+        let draws: Vec<f64> = (0..500_000).map(|_| latency.draw(&mut random).as_secs_f64() * 1e3).collect();
         let mean = draws.iter().sum::<f64>() / draws.len() as f64;
         (mean, draws.iter().copied().fold(0.0, f64::max))
     }
 
     #[test]
     fn every_distribution_keeps_its_mean() {
-        for distribution in
-            [LatencyDistribution::Constant, LatencyDistribution::Uniform, LatencyDistribution::Exponential]
-        {
+        use LatencyDistribution::{Constant, Exponential, LongTail, Uniform};
+        for distribution in [Constant, Uniform, Exponential, LongTail] {
             let (mean_ms, _) = mean_of_draws_ms(distribution);
             assert!((mean_ms - 100.0).abs() < 3.0, "{distribution:?} has mean {mean_ms}");
         }
@@ -92,5 +104,11 @@ mod tests {
     fn uniform_ends_at_twice_the_mean_and_exponential_does_not() {
         assert!(mean_of_draws_ms(LatencyDistribution::Uniform).1 <= 200.0);
         assert!(mean_of_draws_ms(LatencyDistribution::Exponential).1 > 500.0);
+    }
+
+    #[test]
+    fn the_long_tail_ends_at_a_hundred_times_the_mean() {
+        let (_, longest_ms) = mean_of_draws_ms(LatencyDistribution::LongTail);
+        assert!((9_900.0..=10_000.0).contains(&longest_ms), "{longest_ms}");
     }
 }
