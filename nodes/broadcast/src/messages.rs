@@ -1,4 +1,4 @@
-//! What clients and nodes say to a broadcast node.
+//! The messages that a broadcast node receives from clients and other nodes.
 
 use std::rc::Rc;
 
@@ -7,7 +7,7 @@ use glomers_node::{RawValue, messages};
 use crate::values::{News, Summary, Value};
 
 messages! {
-    /// A client's: this value is to reach every node.
+    /// From a client: deliver this value to every node.
     "broadcast" pub struct Broadcast {
         /// The value, any JSON.
         pub message: Value,
@@ -15,7 +15,7 @@ messages! {
     /// Answers [`Broadcast`]: as many nodes hold the value as the settings ask for.
     "broadcast_ok" pub struct BroadcastOk {};
 
-    /// A client's: which values are here?
+    /// From a client: list this node's values.
     "read" pub struct Read {} =>
     /// Answers [`Read`].
     "read_ok" pub struct ReadOk {
@@ -23,7 +23,7 @@ messages! {
         pub messages: Rc<Vec<Value>>,
     };
 
-    /// A client's: a suggestion of neighbours for each node. The node may talk to anybody, and ignores it.
+    /// From a client: suggested neighbours for each node. Ignored, since a node may talk to any other.
     "topology" pub struct Topology {
         /// The neighbours of each node.
         pub topology: Box<RawValue>,
@@ -31,34 +31,34 @@ messages! {
     /// Answers [`Topology`].
     "topology_ok" pub struct TopologyOk {};
 
-    /// A node's that has just started and holds nothing: what have I missed?
+    /// From a node that has just started: send the values that it has missed.
     "sync" pub struct Sync {} =>
     /// Answers [`Sync`].
     "sync_ok" pub struct SyncOk {
-        /// All that the answering node holds.
+        /// Everything that the answering node holds.
         pub gossip: Gossip,
     };
 
-    /// A node's that leaves, to one that stays.
+    /// From a node that is leaving, to one that stays: take over its values.
     "adopt" pub struct Adopt {
-        /// The values that clients gave it.
+        /// The values that clients gave the leaving node.
         pub messages: Vec<Value>,
     } =>
-    /// Answers [`Adopt`]: the node answers for the values, as if clients had given them to it.
+    /// Answers [`Adopt`]: the node is now responsible for the values, as if its own clients had sent them.
     "adopt_ok" pub struct AdoptOk {};
 
-    /// The one message between nodes: it brings values, says what arrived, and asks.
+    /// The gossip between nodes. It carries values, acknowledges values, and may ask for an answer.
     #[derive(PartialEq, Eq)]
     "gossip" pub struct Gossip {
-        /// All that the sender holds: what the receiver sent it, and finds here, has arrived.
+        /// A summary of the sender's values. It acknowledges every value that it covers.
         pub have: Summary,
-        /// All that the receiver lacks, as far as the sender knows.
+        /// The values that the receiver lacks, as far as the sender knows.
         #[serde(default, skip_serializing_if = "News::is_empty")]
         pub news: News,
-        /// The receiver is the sender's relay: it passes on what the sender has, and serves it.
+        /// Whether the receiver is the sender's relay, which forwards the sender's values and keeps it up to date.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub relay: bool,
-        /// The receiver is to answer now, not when it suits.
+        /// Whether the receiver must answer immediately.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub urgent: bool,
     };

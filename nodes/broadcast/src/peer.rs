@@ -1,4 +1,4 @@
-//! What a node knows of another.
+//! A node's view of another node.
 
 use std::time::Duration;
 
@@ -6,31 +6,31 @@ use glomers_node::{NodeId, Time};
 
 use crate::values::Summary;
 
-/// What a node knows of another: what it holds, what was sent to it, and whether it answers.
+/// A node's view of a peer: what the peer holds, what was sent to it, and whether it answers.
 #[derive(Debug)]
 pub(crate) struct Peer {
     pub(crate) id: NodeId,
-    /// What it held when it last spoke.
+    /// What the peer held according to its last message.
     pub(crate) known: Summary,
-    /// What it will hold once all that was sent to it has arrived.
+    /// What the peer will hold once all messages to it have arrived.
     sent: Summary,
     pub(crate) sent_at: Option<Time>,
     pub(crate) heard_at: Option<Time>,
-    /// Since when there has been something that was not sent to it.
+    /// Since when there have been values that were not sent to the peer.
     pub(crate) unsent_since: Option<Time>,
-    /// What it must confirm, so that it does not count as silent.
+    /// What the peer must acknowledge, or else count as silent.
     pub(crate) outstanding: Option<Outstanding>,
-    /// It did not confirm what it was sent, for longer than patience lasts. It is cut off, dead or slow.
+    /// Whether the peer failed to acknowledge in time. It is cut off, dead or slow.
     pub(crate) is_silent: bool,
-    /// It has left the cluster. It is told so, and once it is silent, nothing more.
+    /// Whether the peer has left the cluster. It is notified of that, and gets no more messages once it is silent.
     pub(crate) has_left: bool,
-    /// This node is its relay.
+    /// Whether this node is the peer's relay.
     pub(crate) follows: bool,
-    /// When it is to be told what has arrived here, at the latest.
+    /// The deadline for sending the peer an acknowledgement.
     pub(crate) answer_due: Option<Time>,
 }
 
-/// Something was sent and is to be confirmed.
+/// Sent values that await acknowledgement.
 #[derive(Debug)]
 pub(crate) struct Outstanding {
     have: Summary,
@@ -54,13 +54,13 @@ impl Peer {
         }
     }
 
-    /// It says what it holds. What it says last counts: a node that was killed holds less than before.
+    /// Records what the peer says it holds. The latest summary wins: a node that was killed holds less than before.
     pub(crate) fn hear(&mut self, now: Time, have: &Summary, round_trip: Duration) {
         self.heard_at = Some(now);
         self.known.clone_from(have);
         let sent_long_ago = self.sent_at.is_none_or(|at| now.since(at) > round_trip);
         if sent_long_ago {
-            // What it does not hold by now was lost.
+            // Values that the peer does not hold by now were lost.
             self.sent.clone_from(have);
         } else {
             self.sent.raise_to(have);
@@ -70,12 +70,12 @@ impl Peer {
             self.outstanding = None;
             self.expect_confirmation(now);
         } else if self.is_silent && sent_long_ago {
-            // It is back, but what it was sent meanwhile is not: it gets everything at once.
+            // The peer is back, but has missed messages: resend everything at once.
             self.answer_by(now);
         }
     }
 
-    /// It has just been sent everything that is here.
+    /// Records that the peer has just been sent everything that this node holds.
     pub(crate) fn note_sent(&mut self, now: Time, have: &Summary) {
         self.sent.clone_from(have);
         self.sent_at = Some(now);
@@ -84,7 +84,7 @@ impl Peer {
         self.expect_confirmation(now);
     }
 
-    /// Finds out whether there is something here that was not sent to it.
+    /// Updates `unsent_since`: checks whether this node holds values that were not sent to the peer.
     pub(crate) fn note_unsent(&mut self, now: Time, have: &Summary) {
         if self.sent.covers(have) {
             self.unsent_since = None;
@@ -93,7 +93,7 @@ impl Peer {
         }
     }
 
-    /// This node no longer has to keep it up to date.
+    /// Stops keeping the peer up to date.
     pub(crate) fn release(&mut self) {
         self.unsent_since = None;
         if !self.is_silent {

@@ -1,4 +1,4 @@
-//! Who tells whom what, and when: the algorithm, without messages being sent or time passing by itself.
+//! The algorithm: what to send, to which node and when. It does no I/O and reads no clock.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -12,38 +12,38 @@ use crate::values::{Change, Life, Store, Summary, Value};
 
 /// One node's part in the algorithm that the [crate] describes.
 ///
-/// It is told what happens and when; after each event, and no later than [`deadline`](Self::deadline),
-/// [`poll`](Self::poll) says what to send.
+/// The caller reports each event with its time. After each event, and no later than [`deadline`](Self::deadline), it
+/// calls [`poll`](Self::poll) for the messages to send.
 #[derive(Debug)]
 pub struct Replica {
     life: Life,
     settings: Settings,
-    /// How long its relay, and any other node, may be silent after it was sent something.
+    /// How long the relay, and any other node, may take to acknowledge a message.
     relay_patience: Duration,
     patience: Duration,
     store: Store,
     /// The other nodes, in the order of the init message, and then as they have joined.
     peers: Vec<Peer>,
-    /// How many of them stand before this node in that order. Those that join later stand behind it.
+    /// The number of peers before this node in that order. Nodes that join later come after it.
     rank: usize,
     /// The length of the prefix of `peers` that this node has ever dealt with. Most nodes only talk to their relay, which
     /// comes first, so they need not scan the others after every event.
     involved: usize,
     id: NodeId,
-    /// How many of the store's changes of members have been made here.
+    /// How many of the store's membership changes have been applied.
     changes_made: usize,
     /// When this node last passed news on as a relay.
     relayed_at: Option<Time>,
 }
 
-/// What a node has to do with another.
+/// A node's relation to a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Link {
-    /// It is this node's relay.
+    /// The peer is this node's relay.
     Relay,
-    /// This node serves it.
+    /// This node serves the peer.
     Served,
-    /// Nothing.
+    /// Neither.
     None,
 }
 
@@ -77,7 +77,7 @@ impl Replica {
         }
     }
 
-    /// Every value that is here, once.
+    /// Every value that this node holds, once.
     pub fn messages(&self) -> &Rc<Vec<Value>> {
         self.store.messages()
     }
@@ -92,7 +92,8 @@ impl Replica {
         self.store.log(self.life)
     }
 
-    /// Whether another node holds this node's value with this number. In a lone node's cluster nobody can. One that leaves does not count.
+    /// Whether another node holds this node's value with this number. Peers that have left do not count. Always true
+    /// for a lone node, which has no peer to wait for.
     pub fn is_copied(&self, number: u64) -> bool {
         self.is_held_by_another(self.life, number)
     }
@@ -104,7 +105,8 @@ impl Replica {
             || self.peers.iter().all(|peer| peer.has_left)
     }
 
-    /// Takes a change of members, unless it is known, and returns its number for [`is_change_copied`](Self::is_change_copied).
+    /// Records a membership change, unless it is known already. Returns its number for
+    /// [`is_change_copied`](Self::is_change_copied).
     pub fn change_members(&mut self, change: &Change) -> u64 {
         let life = self.life.of_changes();
         if !self.store.changes().contains(change) {
@@ -114,12 +116,12 @@ impl Replica {
         self.store.log(life).len() as u64
     }
 
-    /// Whether another node holds this node's changes of members up to this number.
+    /// Whether another node holds this node's membership changes up to this number.
     pub fn is_change_copied(&self, number: u64) -> bool {
         self.is_held_by_another(self.life.of_changes(), number)
     }
 
-    /// The nodes that could take over what this one answers for. Those that are silent come last.
+    /// The nodes that could take over this node's values. Silent ones come last.
     pub fn heirs(&self) -> Vec<NodeId> {
         let mut others: Vec<&Peer> = self.peers.iter().filter(|peer| !peer.has_left).collect();
         others.sort_by_key(|peer| peer.is_silent);
@@ -139,14 +141,14 @@ impl Replica {
                 self.peers.push(Peer::new(node.clone()));
             }
         }
-        // That a node has left may be heard before that it joined.
+        // The news that a node has left may arrive before the news that it joined.
         for peer in &mut self.peers {
             peer.has_left = changes.contains(&Change::Left(peer.id.clone()));
         }
         self.changes_made = changes.len();
     }
 
-    /// Takes what another node says.
+    /// Handles gossip from another node.
     pub fn receive(&mut self, now: Time, src: &NodeId, gossip: &Gossip) {
         let relay_due = self.relay_due();
         let Some(index) = self.involve(src) else { return };
@@ -163,7 +165,7 @@ impl Replica {
         self.make_changes();
     }
 
-    /// Answers a node that has just started, with all that is here.
+    /// Answers a node that has just started, with everything that this node holds.
     pub fn answer_sync(&mut self, now: Time, src: &NodeId) -> Gossip {
         let Some(index) = self.involve(src) else {
             let (have, news) = (self.store.summary().clone(), self.store.news_for(&Summary::default()));
@@ -173,7 +175,7 @@ impl Replica {
         self.compose(now, index, false)
     }
 
-    /// What is to be sent now.
+    /// Returns the messages to send now.
     pub fn poll(&mut self, now: Time) -> Vec<(NodeId, Gossip)> {
         self.give_up_on_the_silent(now);
         self.note_unsent(now);
@@ -183,7 +185,7 @@ impl Replica {
             return Vec::new();
         }
         let served: Vec<usize> = due.iter().copied().filter(|index| self.is_served_well(*index)).collect();
-        // One answer is enough for a client that waits, and one that is asked for comes at once.
+        // A waiting client needs only one acknowledgement, and an urgent message is answered at once.
         let witness = served.first().copied().filter(|_| self.is_waited_for());
         if served.iter().any(|index| self.peers[*index].unsent_since.is_some()) {
             self.relayed_at = Some(now);
@@ -195,7 +197,7 @@ impl Replica {
         gossip.collect()
     }
 
-    /// The moment to poll again, if nothing happens before. `None` when all is settled.
+    /// When to poll again, unless an event comes first. `None` if nothing is pending.
     pub fn deadline(&self) -> Option<Time> {
         self.schedule().map(|(_, due)| due).min()
     }
@@ -207,12 +209,13 @@ impl Replica {
         Some(index)
     }
 
-    /// Whether a client waits until another node holds its value.
+    /// Whether a client is waiting for another node to hold its value.
     fn is_waited_for(&self) -> bool {
         self.settings.acknowledge != Acknowledge::AtOnce && !self.is_copied(self.log().len() as u64)
     }
 
-    /// The first node before this one that is neither silent nor about to leave. A node that has none is a relay for all.
+    /// The first node before this one that is neither silent nor leaving. If there is none, this node is the relay for
+    /// all.
     fn relay(&self) -> Option<usize> {
         self.peers[..self.rank].iter().position(|peer| !peer.is_silent && !peer.has_left)
     }
@@ -261,9 +264,9 @@ impl Replica {
         self.relayed_at.map_or(Time::ZERO, |at| at + self.settings.interval)
     }
 
-    /// When news that has been here since `since` goes to the relay. At once, if a client waits for it or the
-    /// relay has been quiet. Otherwise so that it arrives just before the relay next passes news on; what
-    /// comes too late for that waits for the time after.
+    /// When to send the relay the news that has been waiting since `since`. At once, if a client waits for it or the
+    /// relay has been quiet. Otherwise just in time for the relay's next round; news that is too late for that round
+    /// waits for the one after.
     fn due_to_relay(&self, relay: &Peer, since: Time) -> Time {
         let Some(heard_at) = relay.heard_at else { return since };
         let Some(lead) = self.settings.interval.checked_sub(self.settings.round_trip) else { return since };
@@ -285,7 +288,7 @@ impl Replica {
         }
     }
 
-    /// A node that has confirmed nothing for too long is silent: it is no relay any more, and follows none.
+    /// Marks peers with an overdue acknowledgement as silent. A silent peer is neither a relay nor a follower.
     fn give_up_on_the_silent(&mut self, now: Time) {
         for index in 0..self.involved {
             let Some(outstanding) = &self.peers[index].outstanding else { continue };

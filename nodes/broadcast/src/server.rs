@@ -27,23 +27,22 @@ struct Shared {
     node: Node,
     settings: Settings,
     replica: RefCell<Replica>,
-    /// Writes values to the disk, and then takes them into the replica. The answer is the number of the last.
+    /// Writes values to disk, then adds them to the replica. Answers with the number of the last value.
     storing: Rc<Batcher<Vec<Value>, Result<u64, RpcError>>>,
     /// Why this node takes no more values: it has left the cluster, or its disk has failed.
     refusal: RefCell<Option<RpcError>>,
-    /// Whether this node has heard what it missed before it started.
+    /// Whether this node has received the values that it missed before it started.
     has_caught_up: Cell<bool>,
-    /// Notified when the replica or the flag has changed.
+    /// Notified when the replica or `has_caught_up` has changed.
     changed: Notify,
-    /// When the replica has something to send, at the latest.
+    /// Rings at the replica's next deadline.
     alarm: Alarm,
 }
 
 impl BroadcastServer {
-    /// Called once the init message has come. Asks the others at once what there is: the node may have been
-    /// killed and started again.
+    /// Called after the init message. Asks the other nodes for their values at once, since this may be a restart.
     pub fn new(node: Node, settings: Settings) -> Self {
-        // The time sets a life apart where the same seed gives the same numbers again.
+        // Mixing in the time keeps lives distinct when a restarted node draws the same random numbers.
         let life = Life::new(node.rng().next_u64() ^ node.now().as_ns());
         let replica = Replica::new(node.id(), node.node_ids(), life, settings);
         let shared = Shared {
@@ -91,7 +90,7 @@ impl BroadcastServer {
         Ok(BroadcastOk {})
     }
 
-    /// Takes values for which this node answers, and waits until they are as safe as the settings ask for.
+    /// Accepts responsibility for values, and waits until they are as durable as the settings require.
     async fn take(&self, values: Vec<Value>) -> Result<(), RpcError> {
         let Shared { node, settings, replica, storing, changed, .. } = &*self.shared;
         let number = match settings.acknowledge {
@@ -109,7 +108,7 @@ impl BroadcastServer {
         Ok(())
     }
 
-    /// Takes values into the replica, and returns the number of the last.
+    /// Adds values to the replica, and returns the number of the last.
     fn add(&self, values: Vec<Value>) -> u64 {
         let mut replica = self.shared.replica.borrow_mut();
         for value in values {
@@ -126,7 +125,7 @@ impl BroadcastServer {
         requests.into_iter().map(|values| stored.clone().map(|()| self.add(values))).collect()
     }
 
-    /// Brings back what earlier lives of this node have stored.
+    /// Restores the values that earlier lives of this node stored.
     fn restore(&self) {
         match self.shared.node.storage().read_lines(FILE) {
             Ok(values) => drop(self.add(values)),
@@ -143,7 +142,7 @@ impl BroadcastServer {
         failure
     }
 
-    /// Whether this node takes values.
+    /// Fails if this node no longer accepts values.
     fn check_open(&self) -> Result<(), RpcError> {
         self.shared.refusal.borrow().clone().map_or(Ok(()), Err)
     }
@@ -162,7 +161,7 @@ impl BroadcastServer {
         Ok(RemoveMemberOk {})
     }
 
-    /// Takes nothing more from clients, and has another node answer for what they gave this one.
+    /// Stops accepting values from clients, and hands this node's values to another node.
     async fn leave(&self) -> Result<(), RpcError> {
         let Shared { node, replica, refusal, .. } = &*self.shared;
         let text = format!("{} has left the cluster", node.id());
@@ -178,7 +177,7 @@ impl BroadcastServer {
         outcome
     }
 
-    /// That the node leaves comes first: a value that only it and this node hold has no other copy.
+    /// Records the departure first, so that the leaving node does not count as a copy of its values.
     async fn adopt(&self, src: NodeId, request: Adopt) -> Result<AdoptOk, RpcError> {
         self.check_open()?;
         self.change_members(&Change::Left(src)).await;
@@ -186,7 +185,7 @@ impl BroadcastServer {
         Ok(AdoptOk {})
     }
 
-    /// Tells the others of a change of members, until one of them holds it.
+    /// Spreads a membership change, and waits until another node holds it.
     async fn change_members(&self, change: &Change) {
         let Shared { replica, changed, .. } = &*self.shared;
         let number = replica.borrow_mut().change_members(change);
@@ -214,7 +213,7 @@ impl BroadcastServer {
         self.receive(&src, &gossip);
     }
 
-    /// Asks one node after the other for all that it has, until one answers.
+    /// Asks the peers in turn for all their values, until one answers.
     async fn catch_up(&self) {
         let Shared { node, settings, .. } = &*self.shared;
         for peer in node.peers().iter().cycle() {

@@ -1,4 +1,4 @@
-//! How fast, how sparing and how careful a node is.
+//! A node's trade-offs between latency, message count and durability.
 
 use std::ffi::OsString;
 use std::num::NonZeroU64;
@@ -7,56 +7,54 @@ use std::time::Duration;
 
 use lexopt::prelude::*;
 
-/// When a client hears that its value has been broadcast, and so what it may rely on.
+/// When a broadcast is acknowledged, which decides what the client may rely on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acknowledge {
-    /// As soon as this node holds the value. A value that is acknowledged is lost if the node dies before it
-    /// has told another.
+    /// As soon as this node holds the value. An acknowledged value is lost if the node dies before passing it on.
     AtOnce,
-    /// When another node holds it too. It is lost if both die before they have told a third. A lone node
+    /// When another node holds the value too. It is lost if both die before passing it to a third. A lone node
     /// acknowledges at once.
     Copied,
-    /// When it is on this node's disk, and another node holds it too or can't be reached. Every value that the
-    /// node's clients gave it comes back with the node.
+    /// When the value is on this node's disk, and another node holds it too or can't be reached. A restarted node
+    /// recovers every value that its clients gave it.
     Stored,
 }
 
-/// How fast, how sparing and how careful a node is. All nodes of a cluster have the same settings.
+/// A node's trade-offs between latency, message count and durability. All nodes of a cluster have the same settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Settings {
-    /// A relay passes values on at most once in this time, and then all that have come meanwhile.
+    /// The least time between two rounds of a relay. Each round forwards all values that arrived since the last.
     pub interval: Duration,
-    /// When a client hears `broadcast_ok`.
+    /// When a client gets `broadcast_ok`.
     pub acknowledge: Acknowledge,
-    /// How long a message and its answer are usually on their way together, with something to spare. Slower
-    /// networks cost messages sent twice, and nothing else.
+    /// The usual round-trip time, plus a margin. A slower network only causes needless resends.
     pub round_trip: Duration,
 }
 
 impl Settings {
-    /// Values spread at once, and survive all nodes: challenges 3a to 3d.
+    /// Values spread at once, and survive a restart of all nodes: challenges 3a to 3d.
     pub const LOW_LATENCY: Self = Self {
         interval: Duration::from_millis(80),
         acknowledge: Acknowledge::Stored,
         round_trip: Duration::from_millis(250),
     };
 
-    /// Values wait for company, and are acknowledged at once: challenge 3e.
+    /// Values are batched, and acknowledged at once: challenge 3e.
     ///
-    /// A value may miss the relay's next round where its node runs late, and then takes another interval. The round trip has 200 ms to
-    /// spare on the challenge's network, so that this is rare on a busy machine too; and the interval is short enough that a value which
-    /// misses a round seldom takes two seconds.
+    /// If a node runs late, its value may miss the relay's next round and take another interval. The round trip has a
+    /// margin of 200 ms on the challenge's network, so this is rare even on a busy machine. The interval is short
+    /// enough that a value which misses a round seldom takes two seconds.
     pub const LOW_TRAFFIC: Self = Self {
         interval: Duration::from_millis(1000),
         acknowledge: Acknowledge::AtOnce,
         round_trip: Duration::from_millis(400),
     };
 
-    /// Reads `--profile low-latency|low-traffic` (the former by default), and then, to change one of its values,
+    /// Parses `--profile low-latency|low-traffic` (the former by default), and the options that override its values:
     /// `--interval-ms`, `--acknowledge at-once|copied|stored` and `--round-trip-ms`.
     ///
     /// # Errors
-    /// When an argument is not known, or its value is missing or does not fit.
+    /// When an argument is unknown, or its value is missing or invalid.
     ///
     /// ```
     /// use broadcast::{Acknowledge, Settings};
@@ -88,18 +86,18 @@ impl Settings {
         })
     }
 
-    /// How long news may wait for a message that goes the same way, when nobody asked for an answer.
+    /// How long an acknowledgement that is not urgent may wait for another message to the same node.
     pub(crate) fn answer_delay(&self) -> Duration {
         const SHORTEST: Duration = Duration::from_secs(1);
         (2 * self.interval).max(SHORTEST)
     }
 
-    /// How long a relay may be silent after it was sent something.
+    /// How long a relay may take to acknowledge a message.
     pub(crate) fn relay_patience(&self) -> Duration {
         self.interval + 2 * self.round_trip
     }
 
-    /// How long another node may be silent after it was sent something.
+    /// How long any other node may take to acknowledge a message.
     pub(crate) fn patience(&self) -> Duration {
         self.answer_delay() + 2 * self.round_trip
     }

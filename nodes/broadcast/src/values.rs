@@ -11,42 +11,42 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// All values that a node holds, each under the life of the node that first had it.
 ///
-/// The values of one life form a log that only grows, and a node always holds a log's beginning without
-/// gaps. So the lengths of the logs say exactly what a node holds: see [`Summary`].
+/// The values of one life form an append-only log, and a node always holds a prefix of each log. So the lengths of the
+/// logs say exactly what a node holds: see [`Summary`].
 #[derive(Debug, Default)]
 pub struct Store {
     /// In the order of the summary.
     logs: Vec<Vec<Value>>,
     summary: Summary,
-    /// Every value once, in the order they came here. Answers share it.
+    /// Every value once, in order of arrival. Shared with the replies to reads.
     messages: Rc<Vec<Value>>,
     seen: FxHashSet<Value>,
-    /// The changes of members, in the order they came here.
+    /// The membership changes, in order of arrival.
     changes: Vec<Change>,
 }
 
-/// A node joins or leaves. Nodes tell each other as they tell values, in a log that no client sees.
+/// A node joins or leaves. Changes spread like values, in a log that clients don't see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// It is a member from now on.
+    /// The node is a member from now on.
     Joined(NodeId),
-    /// It is none any more.
+    /// The node is no longer a member.
     Left(NodeId),
 }
 
 impl Store {
-    /// What is here.
+    /// A summary of the store's contents.
     pub fn summary(&self) -> &Summary {
         &self.summary
     }
 
-    /// Every value once, in the order they came here.
+    /// Every value once, in order of arrival.
     pub fn messages(&self) -> &Rc<Vec<Value>> {
         &self.messages
     }
 
-    /// The changes of members, in the order they came here.
+    /// The membership changes, in order of arrival.
     pub fn changes(&self) -> &[Change] {
         &self.changes
     }
@@ -56,7 +56,7 @@ impl Store {
         self.summary.find(life).map_or(&[], |place| &self.logs[place])
     }
 
-    /// Puts a value behind the log of a life, and returns the log's new length.
+    /// Appends a value to the log of a life, and returns the log's new length.
     pub fn append(&mut self, life: Life, value: Value) -> u64 {
         self.extend(life, &[value])
     }
@@ -71,7 +71,7 @@ impl Store {
         self.summary.raise(life, length);
         for value in values {
             if life.is_of_changes() {
-                // One that can't be read comes from a node of another kind.
+                // A change that can't be parsed comes from a different kind of node, and is ignored.
                 self.changes.extend(value.to_change());
             } else if self.seen.insert(value.clone()) {
                 Rc::make_mut(&mut self.messages).push(value.clone());
@@ -80,10 +80,10 @@ impl Store {
         length
     }
 
-    /// Takes what is new to this store. A piece of a log that would leave a gap before it is left out: the
-    /// sender believed that this node held more than it does, and sends all of it once it knows better.
+    /// Adds the values that are new to this store. Skips a piece of a log that would leave a gap: the sender
+    /// overestimated what this node holds, and resends everything once it learns that.
     pub fn join(&mut self, news: &News) {
-        // Most pieces were sent before, and are passed over without a search.
+        // Most pieces were sent before, and are skipped without a search.
         let before = self.summary.clone();
         let mut held = before.cursor();
         for piece in news.pieces().filter(|piece| held(piece.life) < piece.end()) {
@@ -108,8 +108,8 @@ impl Store {
     }
 }
 
-/// What a node holds: the length of each log, in the order of their lives. A copy is cheap, and is seen to be equal at once, until one of
-/// the two changes.
+/// What a node holds: the length of each log, ordered by life. A clone is cheap, and compares equal in constant time
+/// until one of the two changes.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(from = "Vec<(Life, u64)>")]
 pub struct Summary(Rc<Lengths>);
@@ -117,7 +117,7 @@ pub struct Summary(Rc<Lengths>);
 #[derive(Debug, Clone, Default)]
 struct Lengths {
     list: Vec<(Life, u64)>,
-    /// The list as JSON, once it has been sent: a relay sends the same to all.
+    /// The list as JSON, cached because a relay sends the same summary to all nodes.
     json: OnceCell<Rc<RawValue>>,
 }
 
@@ -150,7 +150,7 @@ impl Summary {
         self.find(life).map_or(0, |place| self.0.list[place].1)
     }
 
-    /// Whether all that `other` holds is here too.
+    /// Whether this summary includes everything in `other`.
     pub fn covers(&self, other: &Self) -> bool {
         Rc::ptr_eq(&self.0, &other.0) || other.beside(self).all(|(_, length, own)| length <= own)
     }
@@ -204,7 +204,7 @@ impl Summary {
         }
     }
 
-    /// Where the length of this life's log is, or else belongs.
+    /// The index of this life's entry, or else the index at which to insert it.
     fn find(&self, life: Life) -> Result<usize, usize> {
         self.0.list.binary_search_by_key(&life, |(life, _)| *life)
     }
@@ -216,7 +216,8 @@ impl Summary {
 pub struct News {
     /// For each piece the life, the position of its first value in the log, and where its values end in `values`.
     ends: Vec<(Life, u64, usize)>,
-    /// The values of all pieces. There are many pieces with a value or two, so that a list for each would cost more than they do.
+    /// The values of all pieces. Many pieces have only a value or two, so a `Vec` for each would cost more than its
+    /// values.
     values: Vec<Value>,
 }
 
@@ -235,7 +236,7 @@ impl Piece<'_> {
 }
 
 impl News {
-    /// Whether there is nothing to tell.
+    /// Whether there are no pieces.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
@@ -270,11 +271,11 @@ impl Serialize for News {
     }
 }
 
-/// A node's time from its init message to its end, as a random number. A node that was killed and started again begins another, and with it
-/// another log: it can't know how long its former log was.
+/// One incarnation of a node, from its init message to its end, identified by a random number. A restarted node begins
+/// a new life, and so a new log: it can't know how long its former log was.
 ///
-/// The number is below 2^53, so that every reader of JSON keeps it whole. It is even; the odd number after it stands for the log in which
-/// this life keeps changes of members.
+/// The number is below 2^53, so that every JSON parser reads it exactly. It is even; the next odd number identifies
+/// this life's log of membership changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Life(u64);
@@ -285,7 +286,7 @@ impl Life {
         Self((random << 1) % (1 << 53))
     }
 
-    /// The log for the changes of members that this life has learnt of first.
+    /// The id of the log of membership changes that originate in this life.
     pub fn of_changes(self) -> Self {
         Self(self.0 | 1)
     }
@@ -295,7 +296,7 @@ impl Life {
     }
 }
 
-/// What a client broadcast: any JSON, as it was written. Two values are the same when their texts are.
+/// A broadcast value: any JSON, as it was written. Two values are equal when their texts are.
 #[derive(Clone)]
 pub struct Value(Form);
 

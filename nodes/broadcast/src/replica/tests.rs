@@ -23,12 +23,12 @@ fn replica(id: &str, settings: Settings) -> Replica {
     Replica::new(&NodeId::from(id), &ids, life, settings)
 }
 
-/// Who is sent something now.
+/// The receivers of these messages.
 fn dests(sent: &[(NodeId, Gossip)]) -> Vec<&str> {
     sent.iter().map(|(dest, _)| dest.as_str()).collect()
 }
 
-/// Hands over what `sent` holds for `to`.
+/// Delivers the messages of `sent` that are addressed to `dest`.
 fn deliver(now: Time, src: &str, to: &mut Replica, dest: &str, sent: &[(NodeId, Gossip)]) {
     for (_, gossip) in sent.iter().filter(|(candidate, _)| candidate.as_str() == dest) {
         to.receive(now, &NodeId::from(src), gossip);
@@ -92,7 +92,7 @@ fn a_sparing_node_sends_just_before_its_relay_passes_on() {
     assert!(other.poll(at(200)).is_empty());
     assert_eq!(other.deadline(), Some(at(100 + 1500 - 250)));
     assert_eq!(dests(&other.poll(at(1350))), ["n1"]);
-    // Too late for this time: it waits for what the relay sends, and counts from there.
+    // Too late for this round: the node waits for the relay's next message, and counts from there.
     other.broadcast(value("3"));
     assert!(other.poll(at(1400)).is_empty());
     assert_eq!(other.deadline(), Some(at(100 + 1500 + 250)));
