@@ -13,7 +13,7 @@ use crate::origin::RequestOrigin;
 
 pub(crate) type TaskFuture = Pin<Box<dyn Future<Output = ()>>>;
 
-/// A task that is polled more often than this in one step, in which no time passes, does not wait for anything.
+/// A task that is polled more often than this in one step, during which no time passes, is a busy loop.
 const MAX_POLLS_PER_STEP: u32 = 100_000;
 
 const BUSY_LOOP: &str = "a task went on 100000 times while no time passed, so it is a busy loop: wait with node.sleep, an Alarm or a \
@@ -26,7 +26,7 @@ const FOREIGN_WAKE: &str = "a task was woken from another thread, which a node d
 /// A coroutine, and on whose behalf it runs.
 pub(crate) struct Task {
     pub(crate) future: TaskFuture,
-    /// Where the message that this handles came from; `None` for a task that the node's author spawned.
+    /// The origin of the message that the task handles; `None` for a task that the node's author spawned.
     pub(crate) origin: Option<RequestOrigin>,
 }
 
@@ -65,12 +65,12 @@ struct Slot {
 }
 
 impl Executor {
-    /// A step begins: the counts of busy loops start again.
+    /// Begins a step, which resets the poll counts that detect busy loops.
     pub(crate) fn begin_step(&self) {
         self.step.set(self.step.get() + 1);
     }
 
-    /// Adds a task behind all that are ready.
+    /// Adds a task at the back of the ready queue.
     pub(crate) fn spawn(&self, task: Task) {
         let index = self.insert(task);
         self.slots.borrow().all[index].signal.ring();
@@ -82,7 +82,7 @@ impl Executor {
         self.poll(index)
     }
 
-    /// Runs the task that has been ready the longest; `None` where none is.
+    /// Runs the task that has been ready the longest; `None` if no task is ready.
     pub(crate) fn run_next(&self) -> Option<Result<(), Panicked>> {
         let index = self.queue.lock().pop_front()?;
         let fault = {
@@ -122,7 +122,7 @@ impl Executor {
         let slots = std::mem::take(&mut *self.slots.borrow_mut()).all;
         self.queue.lock().clear();
         drop(slots);
-        // What was dropped may have woken others, which are gone too.
+        // Dropping a task may have woken other tasks, which are gone too.
         self.queue.lock().clear();
     }
 
@@ -150,7 +150,7 @@ impl Executor {
     fn poll(&self, index: usize) -> Result<(), Panicked> {
         let (mut task, waker) = {
             let slot = &mut self.slots.borrow_mut().all[index];
-            // Woken once more after its end.
+            // The task was woken after it had ended.
             let Some(task) = slot.task.take() else { return Ok(()) };
             (task, slot.waker.take().expect("a slot's waker is there while its task does not run"))
         };
@@ -186,7 +186,7 @@ impl Executor {
         Err(Panicked { origin, text: text.to_owned() })
     }
 
-    /// Drops a task that has ended. What it owns may reach for the executor as it is dropped, so the slots must not be borrowed here.
+    /// Drops a task that has ended. Its destructors may use the executor, so the slots must not be borrowed here.
     fn retire(&self, task: Task) -> Option<RequestOrigin> {
         let Task { future, origin } = task;
         if origin.is_some() {
@@ -216,7 +216,7 @@ impl ReadyQueue {
     }
 }
 
-/// Tells one living thread from all others. Much cheaper to get than a `ThreadId`.
+/// Identifies a thread among the running ones. Much cheaper to get than a `ThreadId`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct ThreadMark(usize);
 
@@ -239,7 +239,7 @@ struct SlotSignal {
 
 impl SlotSignal {
     /// # Panics
-    /// In a thread other than the node's. The task ends too, with the same words, when the node next runs.
+    /// In a thread other than the node's. The task also ends, with the same message, when the node next runs.
     fn ring(&self) {
         let is_foreign = ThreadMark::current() != self.queue.thread;
         if is_foreign {
@@ -262,7 +262,7 @@ impl Wake for SlotSignal {
     }
 }
 
-/// What a panic said. Panics whose payload is no text are rare.
+/// The message of a panic. Payloads other than strings are rare.
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
     if let Some(text) = panic.downcast_ref::<&str>() {
         (*text).to_owned()

@@ -1,4 +1,4 @@
-//! The bodies of messages that come: as text, or as another core of this process has sent them.
+//! The bodies of incoming messages: as text, or as another core in this process sent them.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -10,27 +10,27 @@ use glomers_protocol::{
     Body, DecodeError, Header, HeaderError, MsgId, RawBody, RawValue, decode_body, decode_text,
 };
 
-/// What a core knows of a body that it sends, without reading the text again: the reserved keys, and the payload as a Rust value.
+/// A sent body in parsed form: the reserved keys, and the payload as a Rust value.
 ///
-/// Cores that live in one process, as in a simulation, may pass it on beside the text. Its receiver then reads no JSON, unless it expects
-/// another type than was sent. See [`Outputs::with_bodies`](crate::Outputs::with_bodies).
+/// Cores in one process, as in a simulation, may pass it along with the text. The receiver then parses no JSON, unless
+/// it expects a different type than was sent. See [`Outputs::with_bodies`](crate::Outputs::with_bodies).
 #[derive(Clone)]
 pub struct SentBody {
     kind: Cow<'static, str>,
     msg_id: Option<MsgId>,
     in_reply_to: Option<MsgId>,
-    /// A `Cell<Option<B>>`, for a body of type `B`. None where the receiver reads the text in any case.
+    /// A `Cell<Option<B>>`, for a body of type `B`. `None` if the receiver must parse the text.
     payload: Option<Rc<dyn Any>>,
 }
 
 impl SentBody {
-    /// Of a body with this payload, if that is passed on.
+    /// Describes a typed body. `payload` is `None` if it is not passed to the receiver.
     pub(crate) fn new<B: Body>(payload: Option<B>) -> Self {
         let payload = payload.map(|payload| Rc::new(Cell::new(Some(payload))) as Rc<dyn Any>);
         Self { kind: B::TYPE.into(), msg_id: None, in_reply_to: None, payload }
     }
 
-    /// Of a body that is sent as it came. Its receiver reads the payload from the text.
+    /// Describes a body that is forwarded unchanged. The receiver parses the payload from the text.
     pub(crate) fn raw(body: &RawBody) -> Self {
         Self { kind: body.kind().to_owned().into(), msg_id: None, in_reply_to: None, payload: None }
     }
@@ -43,7 +43,7 @@ impl SentBody {
         Self { in_reply_to: Some(msg_id.clone()), ..self }
     }
 
-    /// The payload, if it is of this type. The only holder of the body takes it; one of several gets a copy.
+    /// The payload, if it has type `B`. It is moved out if the body has one owner, and copied otherwise.
     fn payload<B: Body>(&self) -> Option<B> {
         let shared = self.payload.as_ref()?;
         let cell = shared.downcast_ref::<Cell<Option<B>>>()?;
@@ -56,13 +56,13 @@ impl SentBody {
         copy
     }
 
-    /// The reserved keys alone. The receiver reads the payload from the text.
+    /// A copy with only the reserved keys. The receiver parses the payload from the text.
     #[must_use]
     pub fn without_payload(&self) -> Self {
         Self { payload: None, ..self.clone() }
     }
 
-    /// Whether the message asks for a reply and is none itself.
+    /// Whether the message asks for a reply and is not itself a reply.
     pub fn is_request(&self) -> bool {
         self.msg_id.is_some() && self.in_reply_to.is_none()
     }
@@ -80,7 +80,7 @@ impl fmt::Debug for SentBody {
     }
 }
 
-/// The body of a message that has come.
+/// The body of an incoming message.
 #[derive(Clone, Copy)]
 pub(crate) enum Incoming<'a> {
     Json(&'a RawValue),
@@ -104,7 +104,7 @@ impl<'a> Incoming<'a> {
         }
     }
 
-    /// The body's text. Costs a pass over it where it comes from this process.
+    /// The body's text. Costs one pass over the text if the message comes from this process.
     pub(crate) fn json(self) -> &'a RawValue {
         match self {
             Self::Json(body) => body,
@@ -112,13 +112,13 @@ impl<'a> Incoming<'a> {
         }
     }
 
-    /// Whether the sender has passed its payload on, and so takes one in return.
+    /// Whether the sender passed its payload as a Rust value, and so accepts the reply's payload the same way.
     pub(crate) fn has_payload(self) -> bool {
         matches!(self, Self::Sent { sent: SentBody { payload: Some(_), .. }, .. })
     }
 }
 
-/// A reply as it came.
+/// A reply as it was received.
 #[derive(Debug, Clone)]
 pub struct RawReply {
     /// The value of the body's key `type`.
@@ -128,7 +128,7 @@ pub struct RawReply {
 }
 
 impl RawReply {
-    /// Reads the payload as a type. The reply's own type is not looked at.
+    /// Decodes the payload as `B`, ignoring the reply's `type`.
     ///
     /// # Errors
     /// When the payload does not fit the type.

@@ -38,22 +38,22 @@ pub struct NodeCore {
     assertions: Reports,
 }
 
-/// What a core must be given.
+/// The options of a core.
 #[derive(Debug, Clone)]
 pub struct CoreOptions {
-    /// Where the node's random numbers come from: its own stream is a fork of this one, named by its id.
+    /// The source of the node's random numbers. The node forks its own stream from this one, by its id.
     pub random: Random,
-    /// Where the node keeps what must survive a kill.
+    /// Storage for data that must survive a kill.
     pub storage: Storage,
 }
 
 impl CoreOptions {
-    /// A node with these random numbers, and files in memory that end with it.
+    /// Options with these random numbers and in-memory files, which are lost when the node ends.
     pub fn new(random: Random) -> Self {
         Self { random, storage: Storage::in_memory() }
     }
 
-    /// A node that is a program, with this `GLOMERS_NODE_SEED`.
+    /// Options for a node that runs as a program, with this `GLOMERS_NODE_SEED`.
     #[doc(hidden)]
     pub fn of_program(seed: u64, storage: Storage) -> Self {
         Self { random: Random::derive(seed, "node"), storage }
@@ -63,7 +63,7 @@ impl CoreOptions {
 /// Why the core is stepped.
 #[derive(Debug, Clone, Copy)]
 pub enum Input<'a> {
-    /// A message has come.
+    /// A message has arrived.
     Message {
         /// The sender.
         src: &'a str,
@@ -72,13 +72,13 @@ pub enum Input<'a> {
         /// The body's text.
         body: &'a RawValue,
     },
-    /// A message has come from another core of this process, with all that its [`Output`](crate::Output) had.
+    /// A message has arrived from another core in this process, with the contents of its [`Output`](crate::Output).
     Sent {
         /// The sender.
         src: &'a str,
         /// The body's text.
         body: &'a str,
-        /// What the sender knows of the body.
+        /// The body in parsed form.
         sent: &'a SentBody,
     },
     /// A deadline has passed, or a task was spawned from outside.
@@ -106,7 +106,7 @@ enum Phase {
         held: HeldMessages,
     },
     Running(Routes),
-    /// It only sends requests. This function gets every message that is not a reply to one of them, with its sender.
+    /// The node only sends requests. The function receives every message that is not a reply to one, with its sender.
     Client(OnUnexpected),
     /// The constructor panicked, with this text.
     Failed(String),
@@ -126,7 +126,7 @@ impl NodeCore {
     /// A node that knows its name and needs no init message, as clients and services do. Calls `start` at
     /// once.
     ///
-    /// `node_ids` are the cluster's nodes; a client is none of them.
+    /// `node_ids` are the cluster's nodes, which do not include clients.
     pub fn started<S: 'static>(
         options: CoreOptions,
         id: NodeId,
@@ -155,15 +155,15 @@ impl NodeCore {
         Self { node, phase, assertions: Reports::default() }
     }
 
-    /// The `msg_id` of the node's next request; 1 by default.
+    /// Sets the `msg_id` of the node's next request; 1 by default.
     ///
-    /// A message finds its receiver by name, so a reply meant for a node that was killed reaches the node that was started in its place.
-    /// Give a node that is started again other ids than before, or that reply would answer the wrong request.
+    /// Messages are routed by name, so a reply to a node that was killed reaches the restarted node. Give a restarted
+    /// node ids that it has not used before, or that reply would answer the wrong request.
     pub fn set_first_msg_id(&mut self, first_msg_id: u64) {
         self.node.shared().replies.borrow_mut().set_first_msg_id(first_msg_id);
     }
 
-    /// Handles one input, and runs every task until it waits. What the node sends is appended to `outputs`.
+    /// Handles one input, and runs every task until it waits. Appends the node's messages to `outputs`.
     ///
     /// Timers that are due fire first, in the order of their times; then the message is handled. A `now` that is earlier than that of
     /// the last step counts as that one: a node's time does not run backwards.
@@ -173,8 +173,7 @@ impl NodeCore {
         shared.now.set(now.max(shared.now.get()));
         shared.executor.begin_step();
         {
-            // Tasks write into the caller's arena. What was sent from outside since the last step comes
-            // first.
+            // Tasks write into the caller's arena. Messages sent from outside since the last step come first.
             let mut pending = shared.outputs.borrow_mut();
             outputs.append(&mut pending);
             std::mem::swap(&mut *pending, outputs);
@@ -194,13 +193,14 @@ impl NodeCore {
         self.assertions.swap();
     }
 
-    /// What the node's [assertions](mod@crate::assertions) have reported since the last call. Costs nothing where they have reported nothing.
+    /// Takes the reports of the node's [assertions](mod@crate::assertions) since the last call. Costs nothing if there
+    /// are none.
     pub fn take_assertions(&mut self) -> Vec<Assertion> {
         self.assertions.take()
     }
 
-    /// When the earliest timer is due: step the core with [`Input::Tick`] no later than that. `None` where only a message can wake the
-    /// node.
+    /// When the earliest timer is due: step the core with [`Input::Tick`] no later than that. `None` if only a message
+    /// can wake the node.
     pub fn deadline(&self) -> Option<Time> {
         self.node.shared().timers.borrow().next_due()
     }
@@ -335,7 +335,7 @@ impl NodeCore {
         };
         assertions::report_catalogue_of(server);
         let node = self.node.clone();
-        // After a panic nothing of the server is left but what it spawned.
+        // After a panic, only the tasks that the server spawned are left.
         match catch_unwind(AssertUnwindSafe(|| start(node))) {
             Ok(routes) => {
                 self.phase = Phase::Running(routes);
@@ -353,7 +353,8 @@ impl NodeCore {
         }
     }
 
-    /// Answers with an error that the sender has made, or that this library has to explain.
+    /// Logs a warning and replies with an error, for a mistake of the sender or a failure in this library's own
+    /// handling.
     fn refuse(&self, origin: &RequestOrigin, code: ErrorCode, text: String) {
         tracing::warn!("{}: a message from {} is refused: {code}: {text}", self.node.name(), origin.src);
         self.node.reply_error(origin, &RpcError::new(code, text));
@@ -378,7 +379,7 @@ impl NodeCore {
     }
 }
 
-/// Tasks hold the node, and the node holds its tasks. Dropping the core breaks that circle.
+/// Tasks hold the node, and the node holds its tasks. Dropping the core breaks that cycle.
 impl Drop for NodeCore {
     fn drop(&mut self) {
         self.node.shared().executor.clear();

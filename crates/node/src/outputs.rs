@@ -1,10 +1,10 @@
-//! What a step of the core sends.
+//! The messages that a step of the core sends.
 
 use glomers_protocol::NodeId;
 
 use crate::SentBody;
 
-/// The messages that a step sends, in order, in one arena that is used again for the next.
+/// The messages that a step sends, in order, in one arena that is reused for the next step.
 #[derive(Debug, Default)]
 pub struct Outputs {
     text: Vec<u8>,
@@ -19,7 +19,7 @@ pub struct Output<'a> {
     pub dest: &'a NodeId,
     /// The body's JSON text, on one line.
     pub body: &'a str,
-    /// What the sender knows of the body, if that is [kept](Outputs::with_bodies).
+    /// The body in parsed form, if that is [kept](Outputs::with_bodies).
     pub sent: Option<&'a SentBody>,
 }
 
@@ -32,12 +32,12 @@ struct Entry {
 }
 
 impl Outputs {
-    /// No messages.
+    /// An empty list.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// No messages. Those that are added keep what their sender knows of them, for receivers in the same process: hand it over as
+    /// An empty list that also keeps each body in parsed form. Pass that to a receiver in the same process as
     /// [`Input::Sent`](crate::Input::Sent).
     pub fn with_bodies() -> Self {
         Self { keeps_bodies: true, ..Self::default() }
@@ -54,17 +54,17 @@ impl Outputs {
         })
     }
 
-    /// Whether there are none.
+    /// Whether there are no messages.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// How many there are.
+    /// The number of messages.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Forgets the messages and keeps the memory, unless a burst has left it very large.
+    /// Removes the messages. Keeps the memory, unless a burst has left it very large.
     pub fn clear(&mut self) {
         const KEPT_BYTES: usize = 1 << 20;
         self.entries.clear();
@@ -91,19 +91,19 @@ impl Outputs {
         self.keeps_bodies
     }
 
-    /// Keeps what is known of the last message.
+    /// Attaches the parsed body to the last message.
     pub(crate) fn keep_body(&mut self, sent: SentBody) {
         if let Some(entry) = self.entries.last_mut() {
             entry.sent = Some(sent);
         }
     }
 
-    /// A payload that failed or panicked while it was written may have left a part of itself behind.
+    /// Removes the partial text of a payload whose serialization failed or panicked.
     fn drop_unfinished(&mut self) {
         self.text.truncate(self.entries.last().map_or(0, |entry| entry.end));
     }
 
-    /// Moves the messages of `other` behind these.
+    /// Moves the messages of `other` to the end of this list.
     pub(crate) fn append(&mut self, other: &mut Self) {
         self.drop_unfinished();
         let offset = self.text.len();

@@ -31,7 +31,7 @@ impl Replies {
         self.last_msg_id
     }
 
-    /// Takes the first reply to any of the requests, or sees to it that the waker is woken by the next.
+    /// Takes the first available reply to any of the requests. Otherwise registers `waker` for the next reply.
     pub(crate) fn take(&mut self, msg_ids: &[u64], waker: &Waker) -> Option<(u64, Reply)> {
         for msg_id in msg_ids {
             match self.pending.get_mut(msg_id) {
@@ -55,7 +55,7 @@ impl Replies {
         }
     }
 
-    /// Takes a reply that came over the network; `false` where no request waits for it.
+    /// Accepts a reply from the network; `false` if no request waits for it.
     pub(crate) fn arrive(&mut self, header: &Header<'_>, body: Incoming<'_>) -> bool {
         let msg_id = header.in_reply_to.as_ref().and_then(MsgId::as_u64);
         let Some(pending) = msg_id.and_then(|msg_id| self.pending.get_mut(&msg_id)) else { return false };

@@ -1,18 +1,18 @@
-//! The moments that tasks wait for.
+//! The timers that tasks wait for.
 
 use std::collections::BTreeMap;
 use std::task::Waker;
 
 use crate::Time;
 
-/// Who is to be woken when, ordered by time; of equal times, the one armed first comes first.
+/// Wakers by due time. Timers with the same time fire in the order they were armed.
 #[derive(Default)]
 pub(crate) struct Timers {
     waiting: BTreeMap<TimerKey, Waker>,
     armed_count: u64,
 }
 
-/// When a timer is due, and the number that keeps equal times apart.
+/// A timer's due time, and a sequence number that breaks ties.
 pub(crate) type TimerKey = (Time, u64);
 
 impl Timers {

@@ -1,4 +1,4 @@
-//! Typed payloads: how they are written among the reserved keys, and read from between them.
+//! Typed payloads, and how they are written and read alongside the reserved keys.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -15,7 +15,7 @@ use thiserror::Error;
 use crate::header::RESERVED_KEYS;
 use crate::{MsgId, json_text};
 
-/// A typed payload: what a body of one type carries beside the reserved keys.
+/// A typed payload: the fields of a body other than the reserved keys.
 ///
 /// The Rust type is a struct with serde's derives. It never sees the reserved keys, neither when it is read
 /// (so `deny_unknown_fields` and `flatten` work) nor when it is written. Keep a value that is only passed on
@@ -34,8 +34,8 @@ pub trait Body: Serialize + DeserializeOwned + 'static {
     /// The value of the key `type`.
     const TYPE: &'static str;
 
-    /// A copy for a receiver in the same process, which then reads no JSON. `None` where a payload has no way to be copied: its receiver
-    /// reads the JSON. A copy must not share state with the original, as an `Rc<Cell<_>>` would.
+    /// A copy for a receiver in the same process, which then parses no JSON. `None` if the payload can't be copied; the
+    /// receiver then parses the JSON. A copy must not share state with the original, as an `Rc<Cell<_>>` would.
     #[doc(hidden)]
     fn copy_payload(&self) -> Option<Self> {
         None
@@ -44,7 +44,7 @@ pub trait Body: Serialize + DeserializeOwned + 'static {
 
 /// A payload that asks for an answer, and names the answer's type.
 pub trait Request: Body {
-    /// What a successful answer carries.
+    /// The payload of a successful answer.
     type Reply: Body;
 }
 
@@ -53,8 +53,8 @@ pub trait Request: Body {
 /// The payload must serialize as an object; a unit struct counts as an empty one.
 ///
 /// # Errors
-/// When the payload does not serialize as an object, uses a reserved key, or fails by itself; `out` is then
-/// as it was before.
+/// When the payload does not serialize as an object, uses a reserved key, or fails to serialize. `out` is then
+/// unchanged.
 pub fn write_body(
     out: &mut Vec<u8>,
     kind: &str,
@@ -86,7 +86,7 @@ pub(crate) fn write_ids(out: &mut Vec<u8>, msg_id: Option<u64>, in_reply_to: Opt
     }
 }
 
-/// Appends a payload's keys to the body that begins at `start`, and closes it. An error takes the body back.
+/// Appends a payload's keys to the body that begins at `start`, and closes it. On an error, removes the whole body.
 pub(crate) fn write_payload(
     out: &mut Vec<u8>,
     start: usize,
@@ -106,7 +106,7 @@ pub(crate) fn write_payload(
     Err(error)
 }
 
-/// Reads the payload of a body, skipping the reserved keys. The body's `type` is not looked at.
+/// Reads the payload of a body, skipping the reserved keys. The body's `type` is not checked.
 ///
 /// # Errors
 /// When the payload does not fit the type; the error names the type and says what was expected where.
@@ -114,7 +114,7 @@ pub fn decode_body<B: Body>(body: &RawValue) -> Result<B, DecodeError> {
     decode_text(body.get())
 }
 
-/// The same for a text that is known to be one JSON value.
+/// Like `decode_body`, for a text that is known to be one JSON value.
 #[doc(hidden)]
 pub fn decode_text<B: Body>(body: &str) -> Result<B, DecodeError> {
     let mut deserializer = serde_json::Deserializer::from_str(body);
@@ -145,7 +145,7 @@ pub enum BodyError {
     Unserializable {
         /// The body's type.
         kind: String,
-        /// What serde says.
+        /// Serde's error.
         source: serde_json::Error,
     },
 }
