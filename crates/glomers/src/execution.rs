@@ -37,16 +37,16 @@ use crate::{
     why::{self, Call},
 };
 
-/// The largest number of messages with which a run ends with its trail. With more, reading the journal takes seconds; `glomers why` does it
-/// on request.
+/// The most messages for which a run ends by showing its trail. With more, reading the journal takes seconds;
+/// `glomers why` does it on request.
 const MAX_EXPLAINED: u64 = 200_000;
 
 /// What to run, where to store it, and what to show during the run.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
-    /// What the run is to do.
+    /// The plan of the run.
     pub plan: &'a CheckedPlan,
-    /// What every node runs.
+    /// The program that every node runs.
     pub program: &'a NodeProgram,
     /// The directory that holds the runs.
     pub store: &'a Path,
@@ -95,19 +95,19 @@ impl<'a> Request<'a> {
     }
 }
 
-/// Where a run is shown while it is going on.
+/// Displays a run while it is in progress.
 pub trait Screen {
-    /// Shows what happened, which the run's log has too.
+    /// Shows an event, which is also in the run's log.
     fn event(&mut self, line: &str);
     /// Shows a line that was asked for: what a node prints, a message, an operation.
     fn line(&mut self, line: &str);
     /// Whether the status was asked for. Called once a turn.
     fn is_status_wanted(&mut self) -> bool;
-    /// Shows what is under way.
+    /// Shows the current status.
     fn status(&mut self, status: &Status);
-    /// Whether it is time to show how far the run is. Asked very often.
+    /// Whether a progress update is due. Called very often.
     fn is_due(&self, elapsed: Time) -> bool;
-    /// Shows how far the run is.
+    /// Shows the run's progress.
     fn progress(&mut self, progress: &Progress);
 }
 
@@ -125,7 +125,7 @@ pub struct Report {
     pub conclusion: Conclusion,
     /// The operations that the first finding names.
     pub excerpt: Vec<Call>,
-    /// What could not be written beside the verdict.
+    /// Failures to produce anything other than the verdict, such as the trail or a report.
     pub problems: Vec<String>,
     /// The run's directory.
     pub directory: PathBuf,
@@ -139,7 +139,7 @@ impl Report {
         State::of(&self.conclusion)
     }
 
-    /// A figure of the results by its path, as `--expect` names it. `None` where the results don't have it.
+    /// A figure of the results by its path, as `--expect` names it. `None` if the results don't have it.
     pub fn figure(&self, path: &str) -> Option<f64> {
         verdict::figure(&path.parse().ok()?, &self.conclusion.results, &self.conclusion.perf.summary().ok)
     }
@@ -168,7 +168,7 @@ pub fn fresh_seed() -> u64 {
 /// Carries out a test.
 ///
 /// # Errors
-/// [`TestError`], when the workbench can't go on. What the nodes do wrong is part of the report.
+/// [`TestError`], when the workbench can't continue. Failures of the nodes are part of the report.
 pub fn run(request: &Request<'_>, screen: &mut dyn Screen) -> Result<Report, TestError> {
     let plan = request.plan;
     let directory = RunDirectory::create(request.store, &plan.workload, clock::time_of_day())?;
@@ -181,7 +181,7 @@ pub fn run(request: &Request<'_>, screen: &mut dyn Screen) -> Result<Report, Tes
     let result = carry_out(request, &directory, &mut file, screen);
     if let Err(error) = &result {
         file.fail(error.to_string());
-        // On a full disk this fails too; then the run shows as one whose workbench ended early.
+        // On a full disk this fails too; the run then looks as if the workbench had ended early.
         let _ = file.write(&directory);
     }
     result
@@ -210,7 +210,7 @@ fn carry_out(
     if let Some(remark) = leftovers::remark(&leftovers, &conclusion) {
         conclusion.add_explanation(remark);
     }
-    // What can't be made beside the verdict does not change it.
+    // A failure to produce the trail or a report does not change the verdict.
     let mut problems = Vec::new();
     let mut excerpt = Vec::new();
     if conclusion.statistics.all.msg_count <= MAX_EXPLAINED {
@@ -292,7 +292,7 @@ fn operate(
     Ok((ended, history, leftovers::find(scratch.path())))
 }
 
-/// Listens to the run: checks, logs, shows.
+/// Observes the run: checks, logs and displays it.
 struct Recorder<'a> {
     analysis: Analysis,
     activity: Activity,
@@ -303,7 +303,7 @@ struct Recorder<'a> {
     follower: Option<Follower>,
     /// The lines of `--log-net-send` and `--log-net-recv` since the last turn.
     passages: Rc<RefCell<Vec<String>>>,
-    /// The first thing that could not be written. It ends the run after its tear-down.
+    /// The first write error. It ends the run after its tear-down.
     failure: Option<StoreError>,
 }
 
@@ -330,7 +330,7 @@ impl<'a> Recorder<'a> {
         })
     }
 
-    /// Shows what the nodes printed last, and gives back what is still needed.
+    /// Shows the nodes' last output, and returns the analysis and the log.
     fn close(mut self) -> Result<(Analysis, Log), StoreError> {
         self.follow_logs();
         if let Some(follower) = self.follower {

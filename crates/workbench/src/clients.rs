@@ -41,10 +41,11 @@ pub trait Client {
     /// Carries out one operation against a node and returns it completed.
     fn invoke(&self, connection: Connection, operation: Operation) -> Completion;
 
-    /// Whether the client can invoke an operation that was written by hand, as in a replay. It must take whatever the workload's generators draw.
+    /// Checks that the client can invoke a hand-written operation, as in a replay. It must accept every operation that
+    /// the workload's generators produce.
     ///
     /// # Errors
-    /// The operations that there are, such as "`write VALUE` or `read nil`".
+    /// A list of the valid operations, such as "`write VALUE` or `read nil`".
     fn check(&self, _f: &str, _value: &Value) -> Result<(), String> {
         Ok(())
     }
@@ -91,7 +92,7 @@ impl ClientHandle {
         (core, Self { node, log })
     }
 
-    /// The time.
+    /// The current time.
     pub(crate) fn now(&self) -> Time {
         self.node.now()
     }
@@ -109,7 +110,7 @@ impl ClientHandle {
         request: RawBody,
         timeout: Duration,
     ) -> Result<RawReply, RequestError> {
-        // One client has one request under way, so that requests are numbered in the order in which they are sent.
+        // A client has one request in flight at a time, so requests are numbered in the order they are sent.
         let msg_id = self.log.sent(kind);
         let reply = self.node.rpc_raw(target.clone(), request).timeout(timeout).verbatim().await;
         let reply = reply.map_err(|_| {
@@ -159,8 +160,8 @@ impl Connection {
         &self.target
     }
 
-    /// Sends a request and waits for its reply, which is the whole body with keyword keys. The payload is made by [`fields`], or is anything that
-    /// serialises as an object.
+    /// Sends a request and waits for its reply, which is the whole body with keyword keys. The payload is made by
+    /// [`fields`], or is anything that serialises as an object.
     ///
     /// # Errors
     /// [`RequestFailure`], if there was no usable reply.
@@ -174,7 +175,7 @@ impl Connection {
         Ok(body)
     }
 
-    /// The same where there are several kinds of replies. Returns which of them came, and its body.
+    /// Like `call`, but accepts several kinds of reply. Returns the index of the kind that came, and its body.
     ///
     /// # Errors
     /// As [`Connection::call`].
@@ -233,7 +234,7 @@ pub enum RequestFailure {
     Malformed(MalformedReply),
 }
 
-/// A reply that does not have the shape which its request asks for. All that it quotes is escaped and shortened.
+/// A reply that does not have the shape its request expects. All quoted text is escaped and shortened.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "node {node} answered a request with a reply of the wrong shape.\nThe request was of type {kind:?} with {request}\n\

@@ -36,11 +36,11 @@ pub struct Reply {
 pub struct Field {
     /// Its key.
     pub name: &'static str,
-    /// What it holds.
+    /// The shape of its value.
     pub shape: Shape,
 }
 
-/// What a value may be.
+/// The allowed shape of a value.
 #[derive(Debug)]
 pub enum Shape {
     /// Anything at all.
@@ -62,18 +62,18 @@ pub enum Shape {
     Object(&'static Shape),
     /// An object with exactly these fields.
     Record(&'static [Field]),
-    /// An array of exactly these.
+    /// An array with one element for each of these shapes.
     Tuple(&'static [Shape]),
-    /// One of these.
+    /// Any one of these shapes.
     Either(&'static [Shape]),
 }
 
 impl Shape {
-    /// Adds the problems of the value at `place` in its body. The place is only written out where there is a problem: a reply may hold thousands of
-    /// values.
+    /// Adds the problems of the value at `place` in its body. The place is formatted only if there is a problem: a
+    /// reply may hold thousands of values.
     fn check(&self, value: &Value, place: &dyn fmt::Display, wrong: &mut Vec<String>) {
         let fits = match (self, value) {
-            // A list of any values may be long, and needs no look at them.
+            // A list of arbitrary values may be long, and its elements need no check.
             (Self::Any, _)
             | (Self::List(Self::Any), Value::Vector(_) | Value::List(_))
             | (Self::Integer, Value::Int(_))
@@ -136,7 +136,7 @@ impl Shape {
     }
 }
 
-/// As it is documented.
+/// Formats the shape as in the documentation.
 impl fmt::Display for Shape {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -170,7 +170,7 @@ fn write_separated(shapes: &[Shape], separator: &str, formatter: &mut fmt::Forma
     Ok(())
 }
 
-/// A key without the colon or the quotes of its kind.
+/// A key without a keyword's colon or a string's quotes.
 fn plain(key: &Value) -> Cow<'_, str> {
     match key {
         Value::Keyword(name) => name.as_str().into(),
@@ -256,7 +256,7 @@ impl Reply {
 }
 
 impl Rpc {
-    /// Its reply.
+    /// The expected reply.
     pub fn expected(&self) -> Reply {
         Reply { name: self.reply_name, fields: self.reply }
     }
@@ -280,7 +280,7 @@ impl Rpc {
     }
 }
 
-/// Which of several kinds of replies a body is.
+/// The index of the reply that a body matches.
 ///
 /// # Errors
 /// If no reply matches: the mismatch against the first reply of the same type.

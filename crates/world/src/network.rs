@@ -1,15 +1,17 @@
-//! The network: takes messages from hosts, lets latency and rules decide what becomes of each, and gives them back when they arrive.
+//! The network: takes messages from hosts, applies latency and rules to each, and returns them when they arrive.
 //!
-//! It does no I/O, reads no clock and knows no program: the time goes in with each call, what arrives comes out, and every step of
-//! every message is reported to a [`Trace`]. The world hands what arrives to the host and reports back whether the host took it.
+//! It does no I/O, reads no clock and knows no program. Each call passes in the time, arrivals are returned, and every
+//! step of every message is reported to a [`Trace`]. The world hands each arrival to its host and reports back whether
+//! the host took it.
 //!
-//! - `endpoint`: what the network knows of its hosts.
+//! - `endpoint`: the network's view of its hosts.
 //! - `message`: a message on its way in and out, and as a [`Trace`] sees it; `in_flight`: the messages under way.
-//! - `held`: the messages that have arrived and wait, because their host is paused or has not answered init; `readiness`: when it has.
-//! - `link_order`: whether messages between two nodes keep their order; `connections`: how.
-//! - `order`: who decides how long a message is under way, and so what arrives before what.
-//! - `latency`, `rules`: when a message arrives, if it does; `drop_reason`: why not.
-//! - `statistics`: how many there were.
+//! - `held`: messages that have arrived and wait, because their host is paused or has not answered init; `readiness`:
+//!   when a host counts as ready.
+//! - `link_order`: whether messages between two nodes keep their order; `connections`: how they keep it.
+//! - `order`: the policy that decides how long a message takes, and so the order of arrivals.
+//! - `latency`, `rules`: whether and when a message arrives; `drop_reason`: why it was dropped.
+//! - `statistics`: message counts.
 
 mod connections;
 mod drop_reason;
@@ -68,7 +70,7 @@ pub(crate) struct Network {
     scheduling_random: Random,
 }
 
-/// What a network is made from.
+/// The options of a network.
 #[derive(Debug, Clone)]
 pub(crate) struct NetworkOptions {
     pub(crate) seed: u64,
@@ -77,7 +79,7 @@ pub(crate) struct NetworkOptions {
     pub(crate) links: LinkOrder,
     /// A local host takes up to this long to notice a message.
     pub(crate) max_scheduling_delay: Duration,
-    /// Whether a message that nothing delays arrives as it is sent. Otherwise every arrival is an event of its own.
+    /// Whether a message without delay arrives as it is sent. Otherwise every arrival is a separate event.
     pub(crate) arrives_at_once: bool,
     /// When more than this is under way to one host, further messages to it are dropped.
     pub(crate) in_flight_limit_bytes: usize,
@@ -134,7 +136,7 @@ impl Network {
         self.statistics
     }
 
-    /// How many messages are under way, those among them that wait for a host that is paused or not ready.
+    /// The number of messages in flight, including those that wait for a host that is paused or not ready.
     pub(crate) fn in_flight_count(&self) -> usize {
         self.in_flight.count()
     }
@@ -143,7 +145,7 @@ impl Network {
         self.rules.install(rule, self.options.seed)
     }
 
-    /// Draws everything from now on from another seed. What is under way arrives when it would have.
+    /// Reseeds all future random choices. Messages in flight keep their arrival times.
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.options.seed = seed;
         self.latency_random = Random::derive(seed, "network");
@@ -151,7 +153,7 @@ impl Network {
         self.rules.reseed(seed);
     }
 
-    /// Whether there was such a rule.
+    /// Removes a rule, and returns whether it existed.
     pub(crate) fn remove_rule(&mut self, rule: RuleId) -> bool {
         self.rules.remove(rule)
     }
@@ -203,7 +205,7 @@ impl Network {
                 self.plan(now, delay + under_way.latency() + later, arrival.clone(), body, trace);
             }
         }
-        // By a connection it might overtake another that is due now.
+        // On a connection, an immediate arrival might overtake another message that is due now.
         if delay.is_zero()
             && under_way.latency().is_zero()
             && connection.is_none()
@@ -265,7 +267,7 @@ impl Network {
         trace.delivered(now, &Message { number: arrival.number, src, claimed_src, dest, body });
     }
 
-    /// A message that was delivered was lost after all: the host ended before its program had read it.
+    /// Records that a delivered message was lost after all: the host ended before its program had read it.
     pub(crate) fn lost_unread(
         &mut self,
         now: Time,
@@ -278,7 +280,7 @@ impl Network {
         trace.dropped(now, arrival.number, reason);
     }
 
-    /// Asks the rules, and looks whether the receiver is there. Returns the arrival if both let it through.
+    /// Applies the rules, and checks that the receiver is alive. Returns the arrival if it passes both.
     fn judge_arrival(
         &mut self,
         now: Time,
@@ -291,7 +293,7 @@ impl Network {
             let packet = packet(&self.endpoints, &arrival, body, now);
             let mut judgement = self.rules.on_deliver(&packet);
             if arrival.connection.is_some() {
-                // A connection needs both directions: by the other, the receiver confirms what has come.
+                // A connection needs both directions: the receiver's acknowledgements travel the other way.
                 let (src, src_role, dest, dest_role) =
                     (packet.dest, packet.dest_role, packet.src, packet.src_role);
                 let confirmation = Packet { src, src_role, dest, dest_role, ..packet };
@@ -315,7 +317,7 @@ impl Network {
         self.find_receiver(now, arrival, DropReason::DeadHost, trace)
     }
 
-    /// Looks whether the receiver is there; `if_dead` says why not where it was killed.
+    /// Returns the arrival if the receiver is alive. `if_dead` is the drop reason if the receiver was killed.
     fn find_receiver(
         &mut self,
         now: Time,
@@ -340,7 +342,7 @@ impl Network {
         self.options.arrives_at_once && !(src.is_local() && dest.is_local()) && !may_wait
     }
 
-    /// Puts a message on its way, unless too much is under way to that host already.
+    /// Schedules a message, unless too many bytes are in flight to that host already.
     fn plan(&mut self, now: Time, delay: Duration, arrival: Arrival, body: &str, trace: &mut impl Trace) {
         let due = now + delay + self.draw_scheduling_delay(arrival.dest);
         let due = self.keep_order(&arrival, due);
@@ -393,7 +395,7 @@ fn packet<'a>(endpoints: &'a Endpoints, arrival: &Arrival, body: &'a str, now: T
     }
 }
 
-/// What a message under way costs, in bytes of memory.
+/// The memory that a message in flight takes, in bytes.
 fn weight(body: &str) -> usize {
     const ENTRY_BYTES: usize = 96;
     body.len() + ENTRY_BYTES

@@ -1,4 +1,4 @@
-//! What is kept of a run: the journal, protocol violations, notes and assertions, and the watchers of messages.
+//! The records of a run: the journal, protocol violations, notes and assertions, and the watchers of messages.
 
 use std::borrow::Cow;
 
@@ -18,7 +18,7 @@ pub(crate) struct Records {
     pub(crate) notes: Vec<Note>,
     pub(crate) properties: Properties,
     pub(crate) watchers: Vec<Watcher>,
-    /// How much may be under way to one host, for the violation that says so.
+    /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
 }
 
@@ -34,8 +34,8 @@ impl Records {
         self.journal.append(now, entry(name))
     }
 
-    /// Counts a violation, with the number and text of the line that is at fault, if one is. Keeps and journals it if it is among the first of
-    /// its node, or the first of its kind.
+    /// Counts a violation, with the number and text of the offending line, if any. Keeps and journals it if it is among
+    /// the first of its node, or the first of its kind.
     pub(crate) fn violation(
         &mut self,
         now: Time,
@@ -55,7 +55,7 @@ impl Records {
         self.host_entry(now, host, |host| WireEntry::ProtocolViolation { host, text: &text });
     }
 
-    /// Keeps and journals a note, unless its node has one of that kind. What virtual time can't answer for is a kind each.
+    /// Keeps and journals a note, unless its node has one of that kind. Each lock-step notice counts as its own kind.
     pub(crate) fn note(&mut self, now: Time, host: &Endpoint, kind: NoteKind) {
         let is_like = |note: &Note| match (&note.kind, &kind) {
             (NoteKind::Lockstep { notice: known }, NoteKind::Lockstep { notice }) => known == notice,
@@ -71,7 +71,7 @@ impl Records {
         self.host_entry(now, host, |host| WireEntry::Note { host, text: &text });
     }
 
-    /// Keeps what an assertion of a node says, and journals it where it says something new.
+    /// Records a node's assertion, and journals it if it adds anything new.
     pub(crate) fn assertion(&mut self, now: Time, host: &Endpoint, assertion: &Assertion) {
         if let Some(text) = self.properties.observe(&host.id, assertion) {
             self.host_entry(now, host, |host| WireEntry::Assertion { host, text: &text });

@@ -1,4 +1,4 @@
-//! Things to come, ordered by when they are due.
+//! Future events, ordered by due time.
 
 use std::cell::Cell;
 use std::cmp::{Ordering, Reverse};
@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use glomers_node::Time;
 
-/// Things to come. Of two that are due at once, the one that was planned first comes first, also across schedules that share a
+/// Future events. Events with the same due time come in the order they were planned, even across schedules that share a
 /// [`PlanningOrder`].
 #[derive(Debug)]
 pub(crate) struct Schedule<T> {
@@ -15,11 +15,11 @@ pub(crate) struct Schedule<T> {
     order: PlanningOrder,
 }
 
-/// Numbers everything that is planned in a world, whichever schedule it is in. Clones count together.
+/// Numbers all planned events of a world, across its schedules. Clones share the counter.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PlanningOrder(Rc<Cell<u64>>);
 
-/// The moment of something planned. It orders all that is planned: no two are equal.
+/// When an event is due. This is a total order: no two events are equal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Due {
     pub(crate) time: Time,

@@ -1,4 +1,4 @@
-//! The clients of a run. Each thread is a place for one operation at a time.
+//! The clients of a run. Each thread runs one operation at a time.
 
 use std::{cell::RefCell, collections::VecDeque, rc::Rc};
 
@@ -24,11 +24,11 @@ pub(super) struct Clients {
     pub(super) processes: Vec<u64>,
     random: Random,
     assignment: Assignment,
-    /// Whether some threads still have a client of another node than the assignment says.
+    /// Whether some threads still have a client for a different node than the one assigned.
     is_reassigned: bool,
     /// The operations that have completed since the last turn.
     completed: Rc<RefCell<VecDeque<(usize, Operation)>>>,
-    /// The clients that others have replaced, the oldest first.
+    /// The clients that were replaced, oldest first.
     retired: VecDeque<HostIndex>,
 }
 
@@ -38,7 +38,7 @@ struct Thread {
 }
 
 impl Clients {
-    /// The clients of a plan, none of which is there yet.
+    /// The clients of a plan, not yet opened.
     pub(super) fn new(plan: &Plan) -> Self {
         Self {
             threads: Vec::new(),
@@ -58,7 +58,7 @@ impl Clients {
             (0..self.processes.len()).map(|thread| self.open_thread(thread, cluster, world)).collect();
     }
 
-    /// What a generator may look at.
+    /// The context for a generator.
     pub(super) fn context(&mut self, now: Time) -> Context<'_> {
         Context { now, free: &self.free, processes: &self.processes, random: &mut self.random }
     }
@@ -89,12 +89,12 @@ impl Clients {
         !self.completed.borrow().is_empty()
     }
 
-    /// The next operation that has completed, with its thread. That is busy until it is given back.
+    /// The next completed operation, with its thread. The thread stays busy until it is given back.
     pub(super) fn next_completed(&mut self) -> Option<(usize, Operation)> {
         self.completed.borrow_mut().pop_front()
     }
 
-    /// Follows the entries of the history, which say who joins and leaves.
+    /// Observes an entry of the history, to track which nodes join and leave.
     pub(super) fn observe(&mut self, operation: &Operation) {
         self.is_reassigned |= self.assignment.observe(operation);
     }
@@ -113,7 +113,8 @@ impl Clients {
         }
     }
 
-    /// Moves clients as nodes join and leave, each as soon as it is free. Each becomes a new process, since another node owes it nothing.
+    /// Reassigns clients as nodes join and leave, each as soon as it is free. Each becomes a new process, since session
+    /// guarantees do not carry over to another node.
     pub(super) fn follow_members(&mut self, cluster: &mut Cluster, world: &mut World) {
         if !std::mem::take(&mut self.is_reassigned) {
             return;

@@ -5,7 +5,7 @@ use glomers_world::journal::{Entry, JournalReadError, JournalReader};
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 
-/// Appends an operation to `out`, as the journal keeps it: the bytes that postcard makes of it.
+/// Appends an operation to `out` in the journal's format, which is its postcard encoding.
 pub fn encode(operation: &Operation, out: &mut Vec<u8>) {
     let Operation { index, time_ns, kind, process, f, value, error, extra } = operation;
     append(&(index, time_ns, kind, process, f), out);
@@ -39,8 +39,8 @@ fn append_elements(elements: &[Value], out: &mut Vec<u8>) {
     }
 }
 
-/// Appends what postcard writes. Most of it comes a byte or two at a time, for which a copy of any length is slow: a read may hold
-/// thousands of small integers.
+/// Appends postcard's output. Most of it comes a byte or two at a time, for which a variable-length copy is slow: a
+/// read may hold thousands of small integers.
 struct Append<'a>(&'a mut Vec<u8>);
 
 impl Flavor for Append<'_> {
@@ -71,7 +71,7 @@ impl Flavor for Append<'_> {
 /// Reads what [`encode`] wrote, for the journal's entry of this number.
 ///
 /// # Errors
-/// When another version has written it.
+/// When a different version wrote the entry.
 pub fn decode(sequence: u64, bytes: &[u8]) -> Result<Operation, RecordError> {
     postcard::from_bytes(bytes).map_err(|source| RecordError::Operation { sequence, source })
 }
@@ -92,12 +92,12 @@ pub enum RecordError {
     /// The journal itself is damaged from here on, as after a crash.
     #[error(transparent)]
     Journal(#[from] JournalReadError),
-    /// An entry is no operation: another version has written it.
+    /// An entry is not an operation: a different version wrote it.
     #[error("entry {sequence} of the journal is no operation of this version: {source}")]
     Operation {
         /// Its number in the journal.
         sequence: u64,
-        /// What postcard makes of it.
+        /// Postcard's error.
         source: postcard::Error,
     },
 }
@@ -135,8 +135,8 @@ mod tests {
         assert_eq!(decode(0, &bytes).unwrap(), operation);
     }
 
-    /// Operations have the number of their journal's format. A new variant of one of their types is an error to older readers: it needs a new
-    /// number.
+    /// Operations are versioned by the journal's format number. Older readers fail on a new variant of any of their
+    /// types, so that needs a new number.
     #[test]
     fn format_1_has_these_variants_and_no_others() {
         let mut bytes = Vec::new();

@@ -36,9 +36,9 @@ use crate::{
 pub enum Ending {
     /// All operations were invoked and completed.
     Complete,
-    /// A signal asked for the end.
+    /// A signal interrupted the run.
     Interrupted {
-        /// Its number.
+        /// The signal's number.
         signal: u8,
     },
     /// A node did not get as far as the first operation.
@@ -53,7 +53,7 @@ pub enum Ending {
 }
 
 impl Ending {
-    /// Whether operations were still to come, so that what is missing at the end may have come with them.
+    /// Whether the run was cut short, so that the remaining operations might have supplied what is missing at the end.
     pub fn is_early(&self) -> bool {
         matches!(self, Self::Interrupted { .. } | Self::FailedFast)
     }
@@ -61,13 +61,14 @@ impl Ending {
 
 /// A run that has ended.
 pub struct Ended {
-    /// How.
+    /// How the run ended.
     pub ending: Ending,
     /// The outcomes of the clients' requests.
     pub replies: ReplyLog,
     /// How late the workbench itself woke up.
     pub lateness: Lateness,
-    /// What nodes failed to do after the first operation, apart from answering clients: to get ready, or to take part in a change of members.
+    /// Failures of nodes after the first operation, other than towards clients: to get ready, or to take part in a
+    /// membership change.
     pub failures: Vec<(NodeId, String)>,
     /// The nodes that ended by themselves.
     pub exits: Vec<ExitReport>,
@@ -102,15 +103,15 @@ pub struct Runner<'a> {
     observer: &'a mut dyn Observer,
     /// The number of the signal that ends the run; zero until there is one.
     signal: &'a AtomicUsize,
-    /// Who decides in which order messages between servers arrive, once the first operation may start.
+    /// The delivery order of messages between servers. It takes effect once the first operation may start.
     order: Option<DeliveryOrder>,
     /// When the first operation could start.
     origin: Time,
-    /// When the network draws from another seed, if that is still to come.
+    /// When to reseed the network, and with which seed, if that is still pending.
     reseeding: Option<(Time, u64)>,
     /// The index of the next operation.
     next_index: u64,
-    /// Room for the record of an operation.
+    /// A buffer for encoding an operation.
     record: Vec<u8>,
     lateness: Lateness,
     exits: Vec<ExitReport>,
@@ -121,7 +122,7 @@ pub struct Runner<'a> {
     reported_assertions: usize,
 }
 
-/// Why a phase is not followed by the next.
+/// Why a run stops before its next phase.
 enum Stop {
     Early(Ending),
     Failed(RunError),
@@ -152,7 +153,7 @@ impl<'a> Runner<'a> {
     /// A run of a plan that was not checked before.
     ///
     /// # Panics
-    /// If it can't be carried out.
+    /// If the plan can't be carried out.
     #[doc(hidden)]
     pub fn new(
         plan: &'a Plan,
@@ -201,10 +202,11 @@ impl<'a> Runner<'a> {
         Self { order: Some(order), ..self }
     }
 
-    /// Carries it out.
+    /// Carries out the run.
     ///
     /// # Errors
-    /// [`RunError`], when the workbench itself can't go on. What a node does wrong is an [`Ending`] or a protocol violation.
+    /// [`RunError`], when the workbench itself can't continue. A node's failure is an [`Ending`] or a protocol
+    /// violation.
     pub fn run(mut self) -> Result<Ended, RunError> {
         let ending = match self.carry_out() {
             Ok(()) => Ending::Complete,
@@ -269,7 +271,7 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Lets the clients carry out what a generator draws, and the nemesis act, until the generator is done.
+    /// Runs the generator's operations and the nemesis until the generator is done.
     fn operate(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
         loop {
             self.take_in(generator)?;
@@ -286,7 +288,7 @@ impl<'a> Runner<'a> {
                     Next::Done => return Ok(()),
                 }
             };
-            // An operation that needs no message has completed by now, and what comes next need not wait.
+            // An operation that needs no message has completed by now, so the next need not wait.
             if !self.clients.have_completed() {
                 let until = wake.into_iter().chain(self.nemesis.due()).min();
                 self.turn(until.map_or(Time::MAX, |until| self.in_world(until)))?;
@@ -361,7 +363,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Takes in what the last turn has brought, unless the run is to end early.
+    /// Processes the results of the last turn, unless the run must end early.
     fn take_in(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
         let has_failed = self.plan.fail_fast && self.observer.has_failed();
         if let Some(ending) = self.interruption().or(has_failed.then_some(Ending::FailedFast)) {
@@ -418,7 +420,7 @@ impl<'a> Runner<'a> {
         }
         let violations = self.world.protocol_violations().kept();
         for (place, violation) in violations.iter().enumerate().skip(self.reported_violations) {
-            // A thousand violations of one kind are one event: the journal has each, and the verdict their number.
+            // Only the first violation of each kind is an event. The journal and the verdict's count cover the others.
             let kind = mem::discriminant(&violation.kind);
             if !violations[..place].iter().any(|earlier| mem::discriminant(&earlier.kind) == kind) {
                 self.observer.event(&Event::ProtocolViolation { text: &violation.to_string() });
@@ -483,7 +485,7 @@ impl<'a> Runner<'a> {
         Time::ZERO + self.world.now().since(self.origin)
     }
 
-    /// Such a time as the world counts it.
+    /// Converts a time since the first operation could start to the world's time.
     fn in_world(&self, elapsed: Time) -> Time {
         self.origin + elapsed.since(Time::ZERO)
     }

@@ -17,11 +17,11 @@ use crate::{
     verdict::{Analysis, Conclusion},
 };
 
-/// Carries out a plan in a world that is still empty, and returns what it came to with its history. A signal's number may be put into
-/// `signal` at any time; it ends the run.
+/// Carries out a plan in an empty world, and returns the conclusion and the history. Storing a signal's number in
+/// `signal`, at any time, ends the run.
 ///
 /// # Errors
-/// [`RunError`], when the plan can't be carried out or a node can't be started. Nodes inside this process always can.
+/// [`RunError`], when the plan can't be carried out or a node can't be started. In-process nodes always start.
 pub fn carry_out(
     plan: &Plan,
     mode: Mode,

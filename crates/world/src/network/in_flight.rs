@@ -8,11 +8,11 @@ pub(super) struct InFlight {
     /// The message, and the host that had its receiver's name when it was sent.
     pub(super) arrival: Arrival,
     pub(super) body: String,
-    /// Whether it has arrived already, and was held back. Rules are not asked about it again.
+    /// Whether the message has arrived already and was held back. Rules do not apply to it again.
     pub(super) has_arrived: bool,
 }
 
-/// The messages under way. Their memory is used again: a simulation allocates nothing per message.
+/// The messages under way. Their memory is reused: a simulation allocates nothing per message.
 #[derive(Debug, Default)]
 pub(super) struct InFlightStore {
     slots: Vec<Option<InFlight>>,

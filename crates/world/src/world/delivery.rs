@@ -1,4 +1,4 @@
-//! Between the hosts and the network: what a host sends goes in, what arrives is handed to its host.
+//! Connects hosts and the network: passes sent messages to the network, and hands arrivals to their hosts.
 
 use std::borrow::Cow;
 
@@ -15,7 +15,7 @@ use crate::world::turn::Timer;
 /// No host has the name to which a message was sent.
 pub(crate) struct UnknownDestination;
 
-/// A body, with its parsed form where the sender's line was parsed already.
+/// A body, in parsed form if the sender's line was parsed already.
 #[derive(Clone, Copy)]
 pub(crate) enum BodyText<'a> {
     Parsed(&'a RawValue),
@@ -40,7 +40,7 @@ impl<'a> BodyText<'a> {
 }
 
 impl World {
-    /// Sends a message from a host. It is handed over before this returns where nothing delays it.
+    /// Sends a message from a host. If nothing delays it, it is delivered before this returns.
     pub(crate) fn send(
         &mut self,
         src: HostIndex,
@@ -78,7 +78,7 @@ impl World {
         }
     }
 
-    /// Lets a host that the world steps continue, now: a program when nothing else is due at this time.
+    /// Wakes a host that the world steps. A local host runs at once, a program once nothing else is due at this time.
     pub(crate) fn wake(&mut self, host: HostIndex) {
         match &self.hosts[host.slot()] {
             Host::Local(_) => self.tick(host),
@@ -105,8 +105,8 @@ impl World {
         }
     }
 
-    /// Plans the wake-up of a host that the world steps, if none is planned that is as early. A wake-up that comes too early arms the next
-    /// one, so that a deadline which moves with every message costs no entry among the timers.
+    /// Schedules the wake-up of a host that the world steps, unless one is already scheduled as early. A wake-up that
+    /// comes too early arms the next one, so a deadline that moves with every message adds no timers.
     pub(crate) fn arm(&mut self, host: HostIndex) {
         let Some(deadline) = self.hosts[host.slot()].deadline() else { return };
         let armed = &mut self.armed[host.slot()];
@@ -156,12 +156,12 @@ impl World {
         }
     }
 
-    /// Sends what a service puts out for a request. Where that cannot arrive, the fault is the requester's.
+    /// Sends a service's replies to a request. An undeliverable reply is the requester's fault.
     fn send_replies(&mut self, request: &Arrival, restore: impl Fn(&str) -> Cow<'_, str>) {
         let mut outputs = std::mem::take(&mut self.outputs);
         for output in outputs.iter() {
             let body = restore(output.body);
-            // The header that the service knows has the stand-in, so the receiver must read a restored id from the text.
+            // The parsed header has the stand-in id, so the receiver must read a restored id from the text.
             let known = output.sent.filter(|_| matches!(body, Cow::Borrowed(_)));
             let sent = self.send(request.dest, None, output.dest.as_str(), BodyText::Text(&body), known);
             if let Err(UnknownDestination) = sent {
@@ -175,7 +175,7 @@ impl World {
         self.arm(request.dest);
     }
 
-    /// Sends what a local host's step put out.
+    /// Sends the outputs of a local host's step.
     fn send_outputs(&mut self, host: HostIndex) {
         self.hear(host);
         self.arm(host);

@@ -10,19 +10,19 @@ use crate::program::ExitReport;
 use crate::violation::ViolationKind;
 use crate::world::World;
 
-/// What a turn came to.
+/// The result of a turn.
 #[derive(Debug)]
 pub struct Turn {
     /// Why it ended.
     pub outcome: TurnOutcome,
-    /// Nodes that ended by themselves in it.
+    /// The nodes that exited by themselves during the turn.
     pub exits: Vec<ExitReport>,
 }
 
 /// Why a turn ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TurnOutcome {
-    /// Something happened: look at what it completed, and call again.
+    /// Something happened: check what it completed, and call again.
     Handled,
     /// Nothing is left to happen before the given time, which is now.
     Reached,
@@ -30,8 +30,8 @@ pub enum TurnOutcome {
     Woken,
 }
 
-/// What is planned apart from the messages, which the network plans. What processes do cannot be planned: it comes from the
-/// operating system.
+/// The scheduled events other than messages, which the network schedules. The actions of processes cannot be scheduled:
+/// they come from the operating system.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Timer {
     /// A host that the world steps wants to be woken.
@@ -45,13 +45,13 @@ pub(crate) enum Timer {
 }
 
 impl World {
-    /// Handles the next thing that happens, or waits for it until the given time.
+    /// Handles the next event, or waits for one until the given time.
     ///
     /// In virtual time that is one event. In real time it is all that is due and all that can be read, with one read and few writes for
     /// each process.
     ///
     /// # Errors
-    /// Where the journal can no longer be written. It is said once; the world itself goes on without it.
+    /// When the journal can no longer be written. The error is returned once; the world continues without a journal.
     pub fn turn(&mut self, until: Time) -> Result<Turn, JournalError> {
         let outcome = match self.clock.kind() {
             ClockKind::Virtual => self.turn_virtual(until),
@@ -62,7 +62,7 @@ impl World {
     }
 
     fn turn_virtual(&mut self, until: Time) -> TurnOutcome {
-        // Programs are stepped once all messages of a moment have come: what is under way at the same time comes with one step.
+        // Programs are stepped after all messages of an instant have arrived, so that they get these in one step.
         let now = self.clock.now();
         let has_acted = self.handle_next(now) || self.step_programs() || {
             self.spread_network_news();
@@ -76,7 +76,7 @@ impl World {
         TurnOutcome::Reached
     }
 
-    /// Handles the one thing that is due next, a message or a timer. False where none is due by then.
+    /// Handles the next due event, a message or a timer. Returns `false` if none is due by `by`.
     pub(crate) fn handle_next(&mut self, by: Time) -> bool {
         self.network.settle(self.clock.now());
         let (message, timer) = (self.network.next_due(), self.timers.next_due());

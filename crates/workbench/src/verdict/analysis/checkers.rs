@@ -1,4 +1,4 @@
-//! What sees the operations of a run: its checkers, and the counters beside them.
+//! The checkers and counters that observe the operations of a run.
 
 use glomers_check::{Availability, Checker, Exceptions, Guarded, Mode, Operation, Stats, Verdict};
 use glomers_node::Time;
@@ -30,19 +30,19 @@ pub(super) enum Seen {
     Fault { at: Time, has_begun: bool },
 }
 
-/// What the operations alone say.
+/// The results that follow from the operations alone.
 pub(super) struct Judged {
     pub(super) exceptions: Verdict,
     pub(super) stats: Verdict,
     pub(super) availability: Verdict,
     pub(super) workload: Verdict,
-    /// Whether the workload's checker was certain before the end.
+    /// Whether the workload's checker was certain of a violation before the end.
     pub(super) has_violation: bool,
     /// Whether the availability was certain to be too low before the end.
     pub(super) is_unavailable: bool,
     pub(super) perf: Perf,
     pub(super) successes: Successes,
-    /// How many operations began, with those that never ask a node anything.
+    /// The number of invoked operations, including those that send no request.
     pub(super) begun: u64,
     pub(super) overlap: Overlap,
     pub(super) recovery: Recovery,
