@@ -54,7 +54,7 @@ impl Interner {
         self.known_far_key(key)
     }
 
-    /// Apart, so that what nearly always suffices stays short.
+    /// The slow path, kept separate so that the common path stays short.
     #[inline(never)]
     fn known_far_key(&self, key: &Value) -> Option<KeyId> {
         self.key_numbers.sparse.get(&self.known_atom(key)?).copied()
@@ -126,8 +126,8 @@ impl Interner {
     }
 }
 
-/// A map from atoms to numbers. Generators count from one, so that most atoms are found by position. The
-/// positions are at most twice the atoms, and some, whatever integers a node makes up.
+/// A map from atoms to numbers. Generators count from one, so most atoms are found by index in `dense`. Its length is
+/// at most twice the number of atoms plus a constant, whatever integers a node makes up.
 #[derive(Debug, Default)]
 struct Numbers {
     dense: Vec<u32>,
@@ -153,7 +153,7 @@ impl Numbers {
             return *self.sparse.entry(atom).or_insert(next);
         };
         if position >= self.dense.len() {
-            // An atom that was far away when it came first stays where it was put.
+            // An atom that was out of the dense range when first seen keeps its number from `sparse`.
             if let Some(&number) = self.sparse.get(&atom) {
                 return number;
             }

@@ -23,38 +23,38 @@ use crate::{Checker, Mode, Name, Operation, OperationKind, Pairing, Requirement,
 ///
 /// - it is *stable* if the read that began last found it,
 /// - it is *lost* if a read that began after it was known did not find it, and none that began later did,
-/// - else it was *never read*: nothing proves it there or gone.
+/// - otherwise it was *never read*: nothing proves it present or lost.
 ///
 /// A lost element makes the history invalid. A stable one that a read missed after it was known is *stale*,
 /// which is reported, and forbidden only where the set is [`linearizable`](SetFull::linearizable). Without a
 /// stable element there was nothing to judge, and the verdict is unknown.
 ///
-/// Strictly, four more things are invalid that upstream passes: an element that stands twice in one read, an
-/// element that nobody had begun to add or whose every addition failed, an answer that is no list, and a final read
-/// (`:final? true`) without an element that was known before it began. Upstream takes the last of all reads for the state
-/// of every node. [`Mode::Compat`] leaves them out.
+/// Strict mode rejects four more things that upstream accepts: an element that appears twice in one read, an element
+/// whose addition was never invoked or always failed, an answer that is not a list, and a final read (`:final? true`)
+/// that lacks an element known before the read began. Upstream treats the very last read as the state of every node.
+/// [`Mode::Compat`] omits these checks.
 ///
-/// Time is linear in the size of all reads; a read costs nothing for what it does not contain. Memory is that
-/// of the elements. Source: `set-full` in `jepsen.checker`, whose result keys these are, in its order;
-/// latencies are in milliseconds. Strict results add `:unexpected-count` and `:unexpected`.
+/// Time is linear in the total size of the reads; elements missing from a read cost nothing. Memory is linear in the
+/// number of elements. Source: `set-full` in `jepsen.checker`; the results have its keys, in its order, with latencies
+/// in milliseconds. Strict results add `:unexpected-count` and `:unexpected`.
 #[derive(Debug)]
 pub struct SetFull {
     mode: Mode,
-    /// What Maelstrom judges a run by besides.
+    /// The operation counts, by which Maelstrom also judges a run.
     stats: Stats,
     adding: Name,
-    /// Whether every read must find what was there before it began.
+    /// Whether every read must find the elements known before it began.
     is_linearizable: bool,
     open_reads: Pairing<Rc<Operation>>,
-    /// The values of the elements, which have the same numbers.
+    /// The values of the elements, numbered like `elements`.
     values: Interner,
     elements: Vec<Element>,
     reads: RecentReads,
-    /// Room for the values of reads that made an element known, which the results show.
+    /// The remaining budget for keeping the values of reads that made an element known, which the results show.
     room: usize,
     duplicates: BTreeMap<KeyId, Duplicate>,
     unexpected: BTreeMap<Value, Moment>,
-    /// The indices at which the final reads began that succeeded.
+    /// The invocation indices of the successful final reads.
     final_reads: Vec<u64>,
     malformed: Vec<(Moment, Value)>,
 }
@@ -62,15 +62,15 @@ pub struct SetFull {
 /// How many values of reads are kept for the results, in all. Beyond them, a read is shown with one element.
 const KEPT_VALUES: usize = 1 << 20;
 
-/// How many different elements that nobody added are kept, and how many answers that are no list.
+/// The most distinct unexpected elements that are kept, and the most answers that are not lists.
 const UNEXPECTED_LIMIT: usize = 4096;
 
 /// An element that one read contained several times.
 #[derive(Clone, Copy, Debug)]
 struct Duplicate {
-    /// How often, in the read that had it most often.
+    /// The highest number of copies in one read.
     count: u64,
-    /// That read's end.
+    /// The completion of that read.
     read: Moment,
 }
 
@@ -94,16 +94,15 @@ impl SetFull {
         }
     }
 
-    /// Elements are added by this function instead of `add`. The results call it `add` all the same, as
-    /// upstream's do.
+    /// Sets the function that adds elements, instead of `add`. The results still call it `add`, as upstream's do.
     #[must_use]
     pub fn adding_with(mut self, function: impl Into<Name>) -> Self {
         self.adding = function.into();
         self
     }
 
-    /// Demands that every read finds what was known before it began. Maelstrom measures in whole milliseconds, and so
-    /// allows what is stale for less.
+    /// Requires every read to find the elements known before it began. Maelstrom measures in whole milliseconds, and so
+    /// allows staleness below one millisecond.
     #[must_use]
     pub fn linearizable(mut self) -> Self {
         self.is_linearizable = true;
@@ -205,7 +204,7 @@ impl SetFull {
         }
     }
 
-    /// The read contains this element once more.
+    /// Counts one more copy of this element in the read.
     #[cold]
     fn note_duplicate(&mut self, number: KeyId, read: &Operation) {
         let element = &mut self.elements[number as usize];

@@ -3,10 +3,10 @@
 /// A vertex that does not exist.
 pub(crate) const NO_VERTEX: u32 = u32::MAX;
 
-/// A directed graph: the successors of each vertex stand in one row of one array.
+/// A directed graph: the successors of each vertex are one row of a shared array.
 ///
-/// Four bytes an edge and four a vertex, and a search that walks memory forwards: what makes a million
-/// transactions a matter of a second. Parallel edges are kept.
+/// It takes four bytes per edge and per vertex, and a search reads memory sequentially, so a million transactions take
+/// about a second. Parallel edges are kept.
 pub(crate) struct Digraph {
     offsets: Vec<u32>,
     targets: Vec<u32>,
@@ -50,8 +50,8 @@ impl Digraph {
     /// The component of each vertex, numbered so that every edge between two components goes from the greater
     /// number to the smaller.
     ///
-    /// Tarjan's algorithm (*Depth-First Search and Linear Graph Algorithms*, 1972) with a stack of its own: a
-    /// chain of millions of transactions is ordinary, and would overflow the thread's. `O(vertices + edges)`.
+    /// Tarjan's algorithm (*Depth-First Search and Linear Graph Algorithms*, 1972) with an explicit stack: chains of
+    /// millions of transactions are common, and would overflow the call stack. `O(vertices + edges)`.
     pub(crate) fn components(&self) -> Components {
         let count = self.vertex_count();
         // 0: not yet met. Otherwise the order of first visit, lowered to the least that the vertex can reach.
@@ -108,7 +108,7 @@ impl Digraph {
 pub(crate) struct Components {
     /// The number of each vertex's component.
     pub(crate) component_of: Vec<u32>,
-    /// How many there are.
+    /// The number of components.
     pub(crate) count: usize,
 }
 

@@ -1,23 +1,22 @@
 //! Transactions over registers, whose reads show one version and nothing of its history.
 //!
-//! Operations are `[:w key value]` and `[:r key value]`; nobody writes a value to a key twice, and a register
-//! starts as nil. A read of a value depends on its one writer (`wr`). Which of two versions came first, the
-//! other two dependencies need, must be inferred; see [`VersionOrders`].
+//! Operations are `[:w key value]` and `[:r key value]`. No value is written to a key twice, and a register starts as
+//! nil. A read of a value depends on its one writer (`wr`). The other two dependencies need the order of versions,
+//! which must be inferred; see [`VersionOrders`].
 //!
-//! What a transaction shows of a key to the outside is the first read, unless the transaction had touched the
-//! key before, and its last write. In the strict mode a later read of what another wrote makes a dependency
-//! too.
+//! For each key, a transaction's external operations are its first read, unless it had touched the key before, and its
+//! last write. In strict mode, a later read of another transaction's write also creates a dependency.
 //!
-//! In the strict mode, operations whose outcome is unknown count as writers too, and what the models promise
-//! is used in full:
+//! In strict mode, operations with an unknown outcome count as writers too, and the models' guarantees are used in
+//! full:
 //!
-//! - from read committed on, a transaction that has read from another overwrites what that one wrote;
+//! - from read committed up, a transaction that has read from another overwrites that transaction's writes;
 //! - `strong-session-snapshot-isolation` and what implies it make each key sequentially consistent,
 //!   `strong-snapshot-isolation` and what implies it make each key linearizable. Cycles that need the version
 //!   order which follows from that are named `-process` or `-realtime`;
 //! - monotonic atomic view, read atomic and causal consistency, which all stronger models imply, are decided
 //!   exactly, by [`weak`](super::weak);
-//! - what is open then is tried out: a model is broken if each order of the writes has a cycle that it forbids.
+//! - the remaining orders are searched: a model is violated if every order of the writes has a cycle that it forbids.
 
 mod judged;
 mod shown;
@@ -50,12 +49,12 @@ const PREFERENCE: [Relation; 5] =
 
 /// The checker of transactions over registers.
 ///
-/// What it reports is a violation. To decide snapshot isolation, serializability and what is between them is NP-complete
-/// (Biswas and Enea, OOPSLA 2019): where too many orders of the writes are possible, not all are tried, and the verdict
-/// has a finding of the kind `not-examined`. Up to causal consistency every history is decided.
+/// Every reported anomaly is a real violation. Deciding snapshot isolation, serializability and the models between them
+/// is NP-complete (Biswas and Enea, OOPSLA 2019). If too many orders of the writes are possible, not all are tried, and
+/// the verdict has a finding of the kind `not-examined`. Up to causal consistency, every history is decided.
 pub struct RwRegister {
     checker: TransactionChecker<Registers>,
-    /// What the order of versions is inferred from, besides what the models promise.
+    /// The sources from which the order of versions is inferred, besides the models' guarantees.
     orders: VersionOrders,
     is_maelstrom: bool,
 }
@@ -91,7 +90,7 @@ impl RwRegister {
         Self { checker, orders, is_maelstrom: false }
     }
 
-    /// Every register holds this value before it is written; otherwise nil.
+    /// Sets the value that every register holds before its first write; nil by default.
     #[must_use]
     pub fn with_initial(mut self, initial: Value) -> Self {
         self.checker.transactions.data.initial = initial;
@@ -159,8 +158,8 @@ impl RwRegister {
 }
 
 impl TransactionChecker<Registers> {
-    /// Finds what the options ask for and what these models forbid; the anomalies of the exact levels where
-    /// it finds nothing that is prohibited, or `exactly` as asked for.
+    /// Finds the anomalies that the options ask for or that `models` forbid. Checks the exact levels only if nothing
+    /// prohibited was found, or if `exactly` is set.
     fn judge(&mut self, orders: &VersionOrders, models: &[Model], exactly: bool) -> Result<(), Unusable> {
         self.transactions.finish();
         self.options.resolve(self.transactions.are_of_single_keys());
@@ -196,7 +195,7 @@ impl TransactionChecker<Registers> {
                 self.undecided = Some(self.ambiguity(reader, key));
             }
             let history = Judged::new(&self.transactions, &versions);
-            // Where something else is wrong, that says more.
+            // If another anomaly was found, it is more informative.
             let is_needed = exactly || !is_explained && !self.report.has_any_of(self.options.prohibited());
             if is_needed && !exact::report(&history, wanted, &mut self.report) && !self.options.are_searched()
             {
@@ -218,8 +217,8 @@ impl TransactionChecker<Registers> {
         Ok(found)
     }
 
-    /// The same, where the order of versions follows also from what the models promise of each key. A cycle
-    /// that is there only then needs the order of processes, or real time.
+    /// Like `judge_cycles`, but also infers the order of versions from the models' guarantees for each key. A cycle
+    /// that appears only then depends on process order or real time.
     fn judge_cycles_with(
         &mut self,
         versions: &mut Versions,
@@ -235,7 +234,7 @@ impl TransactionChecker<Registers> {
         if is_cyclic {
             return self.judge_cycles(versions, order).map(drop);
         }
-        // What is there without these orders is there with them.
+        // Every cycle that exists without these orders also exists with them.
         let mut with = self.cycles(versions, order)?;
         if with.cycles.is_empty() {
             with.report(&Judged::new(&self.transactions, versions), &mut self.report);
@@ -249,8 +248,8 @@ impl TransactionChecker<Registers> {
         Ok(())
     }
 
-    /// Looks for an order of the writes that explains everything, where the models forbid a cycle of one anti-dependency.
-    /// Returns whether there is one.
+    /// Searches for an order of the writes that explains the history, if the models forbid a cycle with one
+    /// anti-dependency. Returns whether there is one.
     fn decide_orders(
         &mut self,
         versions: &mut Versions,
@@ -301,7 +300,7 @@ impl TransactionChecker<Registers> {
             let Action::Read(read) = steps[position].action else { return None };
             let earlier = steps[..position].iter().rev().find(|step| step.key == steps[position].key)?;
             let expected = version(earlier).filter(|&expected| expected != read)?;
-            // The release of upstream that Maelstrom uses expects nothing of a read after one of nil.
+            // The upstream release that Maelstrom uses does not check a read that follows a read of nil.
             let is_excused = self.options.mode == Mode::Compat
                 && self.transactions.interner.element_value(expected).is_nil();
             (!is_excused).then_some((position, expected))
@@ -311,7 +310,7 @@ impl TransactionChecker<Registers> {
         self.transactions.report_internal(&mut self.report, transaction, position, expected);
     }
 
-    /// Looks for reads of what failed, was overwritten at once, came later or was never written.
+    /// Looks for reads of failed, intermediate, future or unwritten values.
     fn report_reads(&mut self, versions: &Versions) {
         let transactions = &self.transactions;
         let intermediate = transactions.intermediate_writes();
@@ -347,12 +346,12 @@ impl TransactionChecker<Registers> {
     }
 }
 
-/// What the models promise of the order of each key's versions.
+/// The models' guarantees about the order of each key's versions.
 struct Promised {
     orders: VersionOrders,
-    /// What it is called where there is no such order.
+    /// The anomaly to report if there is no such order.
     anomaly: Anomaly,
-    /// What a cycle needs that follows from it.
+    /// The scope of a cycle that depends on this order.
     scope: Scope,
 }
 

@@ -15,12 +15,12 @@ use super::time_order::{Epochs, process_edges, real_time_edges};
 use super::transactions::Span;
 use crate::{Mode, OperationKind, Value};
 
-/// What the search found.
+/// The result of the search.
 pub(crate) struct Cycles {
     pub(crate) cycles: Vec<Cycle>,
     /// Whether no transaction depends on another.
     pub(crate) is_empty: bool,
-    /// Whether some order of all transactions keeps every dependency, and the order of execution.
+    /// Whether some order of all transactions respects every dependency and the order of execution.
     pub(crate) have_order: bool,
 }
 
@@ -36,7 +36,7 @@ impl Cycles {
         self.is_empty = false;
     }
 
-    /// Adds what was found to a report that holds everything else already.
+    /// Adds the cycles to a report that already holds all other anomalies.
     pub(crate) fn report<V: InferredOrder>(&self, history: &Judged<'_, V>, report: &mut Report) {
         for cycle in &self.cycles {
             report.add(cycle.kind.anomaly(), || explain::case(history, cycle));

@@ -27,8 +27,8 @@ use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 /// # Ok::<(), glomers_check::HistoryError>(())
 /// ```
 ///
-/// Where all items are different, or only a few repeat, a history is decided in time proportional to its
-/// size. What else repeats is left to a search.
+/// If all items are distinct, or only a few repeat, a history is decided in linear time. Other histories are left to a
+/// search.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Log;
 

@@ -8,7 +8,7 @@ use compact_str::CompactString;
 use super::JsonError;
 use crate::{MAX_DEPTH, Name, Value, notation};
 
-/// What a JSON text is read as.
+/// Options for parsing JSON.
 #[derive(Clone, Copy)]
 pub(super) struct Options {
     /// The keys of the outermost object become keywords.
@@ -112,7 +112,7 @@ impl<'a> Parser<'a> {
         if self.is_empty(b']') {
             return Ok(Value::Vector(Vec::new()));
         }
-        // What is nested counts its own elements, so that no comma is counted twice.
+        // Count commas only up to the next bracket or string, so that nested arrays do not count them again.
         let rest = &self.text.as_bytes()[self.position..];
         let flat = &rest[..memchr::memchr3(b'[', b']', b'"', rest).unwrap_or(rest.len())];
         let mut items = Vec::with_capacity(memchr::memchr_iter(b',', flat).count() + 1);
@@ -207,14 +207,15 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Reads short integers that are followed by a comma, up to anything else, and returns where that begins. A read of a whole set has thousands.
+/// Reads a run of short integers, each followed by a comma, and returns the number of bytes consumed. A read of a whole
+/// set has thousands of them.
 #[inline(never)]
 fn short_integers(text: &[u8], items: &mut Vec<Value>) -> usize {
     let mut rest = text;
     while let Some(bytes) = rest.first_chunk() {
         rest = match short_integer(bytes) {
             Some((integer, length)) => {
-                // Unlike `push`, this makes the value in its place.
+                // Unlike `push`, this constructs the value in place.
                 items.extend(std::iter::once_with(|| Value::Int(integer.into())));
                 &rest[length..]
             }
@@ -239,7 +240,7 @@ fn short_integer(bytes: &[u8; 8]) -> Option<(u32, usize)> {
     None
 }
 
-/// The number of this text, if JSON writes numbers so. One that no double comes near is infinite.
+/// Parses a JSON number; `None` if the syntax is invalid. A number beyond the range of a double becomes infinite.
 fn number(text: &str) -> Option<Value> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let is_whole = |text: &str| is_digits(text) && (text.len() == 1 || !text.starts_with('0'));
@@ -277,7 +278,7 @@ mod tests {
 
     const OPTIONS: Options = Options { keyword_keys: false, repeated_keys: true };
 
-    /// What `serde_json` makes of a text, where both must agree: it rounds large integers.
+    /// Parses a text with `serde_json`. Not an oracle for large integers, which it rounds.
     fn oracle(text: &str) -> Option<Value> {
         fn of(json: serde_json::Value) -> Value {
             match json {
@@ -306,7 +307,7 @@ mod tests {
         fn serde_json_reads_the_same_from_texts_that_are_nearly_json(
             text in r#"([\[\]{},: ]|"[a-c\\nu"]{0,3}"|-?[0-9]{1,3}|[0-9]\.[0-9]|[0-9]e[0-9]|true|null){1,12}"#,
         ) {
-            // The sign of zero is kept by one of them only, and zero has one meaning.
+            // Only one of the parsers keeps the sign of zero, which makes no difference here.
             prop_assert_eq!(parse(&text, OPTIONS).ok(), oracle(&text.replace("-0", "0")).filter(|_| oracle(&text).is_some()), "{}", text);
         }
 

@@ -1,27 +1,24 @@
 //! A log to which no item is appended or put twice.
 //!
-//! A put begins a new *segment* of the history; the first segment begins with the empty log. If all items are
-//! different, a read's first item names the segment that it saw, and its items name, in order, the appends of
-//! that segment that came before it. All reads of one segment must be beginnings of the longest of them, and
-//! an append belongs to one segment only.
+//! A put begins a new *segment* of the history; the first segment begins with the empty log. If all items are distinct,
+//! a read's first item identifies the segment that it saw, and its items identify, in order, the earlier appends of
+//! that segment. All reads of one segment must be prefixes of the longest, and an append belongs to one segment only.
 //!
 //! So the history is that of a register whose values are the logs that were seen or passed through on the
 //! way: a put writes one blindly, and the append of the k-th item replaces the log of k-1 items, as a
 //! compare-and-set does.
 //!
-//! An append that no read saw can stand nowhere but after all reads and all seen appends of its segment. The
-//! same is true of a blind write of a value that is never read: it can stand between two segments, or after
-//! the last. So it is one. That no two operations write the same value holds by construction, and
-//! [`DistinctRegister`] decides.
+//! An append that no read saw can only be linearized after all reads and all seen appends of its segment. Likewise, a
+//! blind write of a value that is never read can only go between two segments, or after the last. So such an append is
+//! treated as a blind write. By construction no two operations write the same value, and [`DistinctRegister`] decides.
 //!
-//! Reads as text must be cut into items. That is unique if no item is the beginning of another.
+//! A read that returns a text must be split into items. The split is unique if no item is a prefix of another.
 //!
-//! If a few items are appended *more than once*, each place of an item in a segment is one of its appends,
-//! and no two places are the same one. An append that began after a read of the place had ended cannot be
-//! meant, nor one that ended before a read began that saw the segment without it. That mostly leaves one
-//! choice of appends. Where it leaves several, each makes of the history one whose items are different, and
-//! the history fits an order if one of these does. Segments whose first item leaves open which they are, and
-//! too many choices, are left to the search.
+//! If a few items are appended *more than once*, each place of an item in a segment belongs to a different one of its
+//! appends. An append is ruled out if it began after a read of the place had ended, or if it ended before the start of
+//! a read that saw the segment without the place. That usually leaves one choice of appends. If it leaves several, each
+//! choice gives a history with distinct items, and the original is linearizable if one of these is. Histories in which
+//! a first item does not identify its segment, or with too many choices, are left to the search.
 
 use rustc_hash::FxHashMap;
 
@@ -33,10 +30,10 @@ use crate::linear::monitor::{Monitor, NEVER, Timed};
 #[derive(Debug)]
 pub(super) struct LogMonitor;
 
-/// How often another append of the same item is tried.
+/// The most times that another append of the same item is tried.
 const CHOICES: usize = 64;
 
-/// For how many places of repeated items one is chosen.
+/// The most places of repeated items for which an append is chosen.
 const PLACES: usize = 1024;
 
 impl Monitor<LogAction> for LogMonitor {
@@ -68,17 +65,17 @@ impl Monitor<LogAction> for LogMonitor {
     }
 }
 
-/// The items that were appended or put, each with the call that did so, or the first of these.
+/// The items that were appended or put, each with the first call that wrote it.
 struct Items<'a> {
     calls: FxHashMap<&'a Value, usize>,
-    /// Under the first call: all calls with this item, if there are several.
+    /// For each repeated item: all of its calls, keyed by the first.
     twins: FxHashMap<usize, Vec<usize>>,
-    /// Those that are text, sorted, if reads are texts.
+    /// The items that are texts. Sorted if any read returns a text.
     texts: Vec<(&'a str, usize)>,
 }
 
 impl<'a> Items<'a> {
-    /// None if texts cannot be cut into items in one way only.
+    /// `None` if texts cannot be split into items unambiguously.
     fn new(calls: &[Timed<'a, LogAction>]) -> Option<Self> {
         let (mut by_item, mut twins) = (FxHashMap::default(), FxHashMap::default());
         let mut texts = Vec::new();
@@ -105,8 +102,7 @@ impl<'a> Items<'a> {
         Some(Self { calls: by_item, twins, texts })
     }
 
-    /// Whether no item was put and put or appended again, so that a read's first item says which segment it
-    /// saw.
+    /// Whether a read's first item identifies its segment: no item that was put is written a second time.
     fn first_items_tell_segments(&self, calls: &[Timed<'_, LogAction>]) -> bool {
         let is_put = |&call: &usize| matches!(calls[call].action, LogAction::Put(_));
         !self.twins.values().flatten().any(is_put)
@@ -114,8 +110,8 @@ impl<'a> Items<'a> {
 
     /// The item with which this text begins: its call and its length.
     fn first_of_text(&self, text: &str) -> Option<(usize, usize)> {
-        // Whatever sorts between an item and a text that begins with it begins with that item too; no item
-        // does.
+        // Any string that sorts between an item and a text starting with it also starts with that item, and no other
+        // item does.
         let place = self.texts.partition_point(|(item, _)| *item <= text).checked_sub(1)?;
         let (item, call) = self.texts[place];
         text.starts_with(item).then_some((call, item.len()))
@@ -176,7 +172,7 @@ impl<'a> Segment<'a> {
         }
     }
 
-    /// Finds the calls of the items. None if an item is nobody's, or texts and lists show different items.
+    /// Finds the calls of the items. `None` if no call wrote an item, or if texts and lists show different items.
     fn resolve(&mut self, items: &Items<'a>) -> Option<()> {
         let mut of_text = Vec::new();
         let mut end = 0;
@@ -195,7 +191,7 @@ impl<'a> Segment<'a> {
         agree.then_some(())
     }
 
-    /// The register's value when a read saw this, if these are the first items of the segment.
+    /// The register's value for a read that saw `seen`; `None` unless that is a prefix of the segment.
     fn value(&self, seen: Seen<'a>) -> Option<u32> {
         let count = match seen {
             Seen::Text(text) if self.text.starts_with(text) => self.ends.binary_search(&text.len()).ok()? + 1,
@@ -206,8 +202,8 @@ impl<'a> Segment<'a> {
     }
 }
 
-/// The call with which the segment of appends to the empty log begins: whichever it is, there is one such
-/// segment.
+/// Stands in for the first call of the segment that starts from the empty log. There is only one such segment,
+/// whichever append begins it.
 const FROM_EMPTY: usize = usize::MAX;
 
 /// What the reads showed.
@@ -250,12 +246,12 @@ impl<'a> Segments<'a> {
         Some(log)
     }
 
-    /// Whether the history fits an order: it is a register's.
+    /// Whether the history is linearizable, checked as the history of a register.
     fn fit(&self, calls: &[Timed<'_, LogAction>]) -> bool {
         self.register(calls).is_some_and(|register| register.is_linearizable())
     }
 
-    /// None if the reads show what no order explains.
+    /// The equivalent register history. `None` if no order explains the reads.
     fn register(&self, calls: &[Timed<'_, LogAction>]) -> Option<DistinctRegister> {
         let mut register = DistinctRegister::new();
         let mut add = |action, call: &Timed<'_, LogAction>| {
@@ -330,13 +326,13 @@ impl<'a> Segments<'a> {
                 places.push(Place { segment: number, place, twins });
             }
         }
-        // Where there is least to choose first, so that what cannot be is found early.
+        // Places with the fewest candidates come first, so that dead ends are found early.
         places.sort_by_key(|place| place.twins.len());
         places
     }
 }
 
-/// Where an item stands that was appended more than once.
+/// A place of an item that was appended more than once.
 struct Place {
     segment: usize,
     place: usize,
@@ -349,12 +345,12 @@ struct Choices<'a> {
     calls: &'a [Timed<'a, LogAction>],
     places: &'a [Place],
     chosen: Vec<usize>,
-    /// How many more are tried.
+    /// The number of tries left.
     left: usize,
 }
 
 impl Choices<'_> {
-    /// Whether one of the choices makes a history that fits an order. None is left if they were too many.
+    /// Whether some choice gives a linearizable history. If there are too many choices, `left` ends at zero.
     fn try_all(&mut self, log: &mut Segments<'_>) -> bool {
         let Some(Place { segment, place, twins }) = self.places.get(self.chosen.len()) else {
             return log.fit(self.calls);
