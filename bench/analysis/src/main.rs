@@ -1,8 +1,8 @@
 //! How long a run waits for its verdict once its last operation has ended, for each workload.
 //!
-//! Sixty seconds of a thousand operations a second are simulated on the bundled node of each workload. Their history is then shown to the
-//! checkers as the workbench shows it to them: one operation after the other while the run goes on, and the end when it is over. Only the
-//! end is what a person waits for.
+//! Sixty seconds of a thousand operations a second are simulated on the bundled node of each workload. The history is
+//! then fed to the checkers as the workbench does it: one operation at a time during the run, and a final step
+//! afterwards. The user waits only for the final step.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,7 @@ const SECONDS: u64 = 60;
 const RATE_HZ: f64 = 1000.0;
 const NODES: usize = 5;
 const CLIENTS: usize = 20;
-/// The median of so many counts.
+/// The number of measurements, of which the median is reported.
 const ROUNDS: usize = 5;
 
 fn main() -> Result<()> {
@@ -84,7 +84,7 @@ const RUNS: [(&str, Run); 10] = [
     ("unique-ids", |simulation| simulation.run(unique_ids::UniqueIdServer::router)),
 ];
 
-/// Shows a history to the checkers: how long that took while it went on, and how long after its end.
+/// Feeds a history to the checkers. Returns the time taken during the history, and after its end.
 fn analyse(workload: &str, outcome: &Outcome) -> Result<(Duration, Duration)> {
     let mut plan = Plan::new(workload, outcome.seed);
     plan.nodes = numbered_nodes(NODES);

@@ -1,4 +1,4 @@
-//! The checker of linearizability beside Porcupine.
+//! Compares the linearizability checker with Porcupine.
 
 use std::{
     collections::BTreeMap,
@@ -49,7 +49,7 @@ struct Subject {
     histories: Vec<History>,
 }
 
-/// A row of the table, of which the histories are made when its turn comes.
+/// A row of the table. Its histories are generated when it is measured.
 struct Row {
     name: String,
     object: Object,
@@ -61,7 +61,7 @@ impl Row {
         Self { name: name.into(), object, make: Box::new(move || Ok(vec![make()])) }
     }
 
-    /// Histories from these files, those without any operation left out.
+    /// Histories from these files, except those without operations.
     fn recorded(name: impl Into<String>, object: Object, paths: Vec<PathBuf>) -> Self {
         let make = move || paths.iter().filter_map(|path| read(path).transpose()).collect();
         Self { name: name.into(), object, make: Box::new(make) }
@@ -74,11 +74,11 @@ impl Row {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Object {
-    /// It holds this at first.
+    /// A register with this initial value.
     Register {
         initial: Option<i64>,
     },
-    /// The same by key, where each value is a pair of the key and the register's value.
+    /// Registers by key: each value is a pair of the key and the register's value.
     Registers,
     Counter,
     /// Texts by key.
@@ -98,7 +98,7 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
         }
         return Ok(());
     }
-    // First of all, since a new process counts the memory of the one that starts it.
+    // Measured first, since a new process counts the memory of its parent.
     let peaks = (0..rows.len()).map(|row| peak_mib(row, arguments)).collect::<Result<Vec<f64>>>()?;
     let mut peer = Peer::start(Path::new("bench/target/porcupine"));
     if let Err(error) = &peer {
@@ -113,7 +113,7 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
         let mut theirs = Vec::new();
         for _ in 0..arguments.rounds {
             ours.push(subject.decide());
-            // What it gave up once takes the whole limit every time.
+            // If Porcupine gave up once, it would take the whole limit in every round.
             if let Ok(peer) = &mut peer
                 && theirs.last().is_none_or(|run: &Run| run.unknown == 0)
             {
@@ -154,7 +154,7 @@ fn peak_mib(row: usize, arguments: &Arguments) -> Result<f64> {
     Ok(Usage::of(command.spawn()?, started)?.peak_rss_mib())
 }
 
-/// What deciding a subject came to.
+/// The outcome of checking a subject.
 #[derive(Clone, Copy)]
 struct Run {
     seconds: f64,
@@ -392,7 +392,7 @@ impl Peer {
                 Object::Queue => "queue",
                 Object::Set => "set",
             };
-            // Its register begins empty: the same as if the initial value had been written before all else.
+            // Porcupine's register starts empty, so the initial value becomes a write before all other operations.
             let initial = match subject.object {
                 Object::Register { initial: Some(initial) } => Some(AskedCall {
                     begin: 0,
@@ -425,7 +425,7 @@ impl Drop for Peer {
     }
 }
 
-/// The operations that may have happened, each with its beginning and end on one line of events, from 1.
+/// The operations that may have happened, each with the positions of its invocation and completion, counted from 1.
 fn calls(history: &History) -> impl Iterator<Item = AskedCall> {
     let mut open: BTreeMap<Process, (u64, &Operation)> = BTreeMap::new();
     let mut calls = Vec::new();
@@ -459,7 +459,7 @@ fn call(invoked: &Operation, begin: u64, end: Option<(u64, &Operation)>) -> Aske
         other => other.to_string(),
     };
     let returned = end.map_or(&invoked.value, |(_, operation)| &operation.value);
-    // Of one of many registers, each value comes with its key.
+    // With several registers, each value comes with its key.
     let keyed = |value: &Value| match (invoked.f.as_str(), value.as_sequence()) {
         ("read" | "write", Some([key, value])) => Some((key.as_int()? as u64, value.clone())),
         _ => None,

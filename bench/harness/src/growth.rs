@@ -1,4 +1,4 @@
-//! What each checker takes as histories grow: a table, and a plot with both axes logarithmic.
+//! How each checker's time grows with the history: a table, and a log-log plot.
 
 use std::{fmt::Write as _, path::PathBuf, time::Instant};
 
@@ -47,7 +47,7 @@ const SUBJECTS: [Subject; 11] = [
     },
     Subject {
         name: "texts by key",
-        // Every read has its whole text, so that the history itself grows with the square.
+        // Every read returns the whole text, so the history itself grows quadratically.
         history: |operations| histories::texts((operations, 10, operations / 100, 300, 0, 0, None)),
         checker: || Box::new(Linearizability::new(Keyed::new(Log))),
     },
@@ -143,7 +143,7 @@ fn decide(subject: &Subject, history: &History) -> Result<f64> {
     Ok(seconds)
 }
 
-/// The power of the size with which the time grew between the last two sizes.
+/// The exponent of the time's growth between the last two sizes.
 fn power(points: &[Point]) -> Option<f64> {
     let [.., before, last] = points else { return None };
     Some((last.seconds / before.seconds).ln() / (last.operations / before.operations).ln())
@@ -159,7 +159,7 @@ const TOP: f64 = 20.0;
 const WIDTH: f64 = 520.0;
 const HEIGHT: f64 = 360.0;
 
-/// Colours that differ for those too who do not see all colours (Okabe and Ito).
+/// Colours that colour-blind readers can distinguish (Okabe and Ito).
 const COLOURS: [&str; SUBJECTS.len()] = [
     "#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#7f7f7f", "#a6761d", "#6a3d9a",
     "#b2182b", "#35978f",

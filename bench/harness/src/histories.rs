@@ -14,7 +14,7 @@ pub(crate) fn register(clients: u64, operations: u64, values: u64, crashes_per_m
     stale_register(clients, operations, values, crashes_per_mille, 0)
 }
 
-/// The same, where so many of a thousand reads are stale.
+/// Like `register`, with a given number of stale reads per thousand.
 pub(crate) fn stale_register(
     clients: u64,
     operations: u64,
@@ -26,8 +26,8 @@ pub(crate) fn stale_register(
     objects::RegisterClients { clients, values, stale_per_mille }.history()
 }
 
-/// Linearizable texts: operations, clients, keys; of a thousand so many gets, puts and crashes; and the number of the
-/// first read that is stale, if one is.
+/// Linearizable texts: operations, clients, keys; gets, puts and crashes per thousand; and the number of the first
+/// stale read, if any.
 pub(crate) fn texts(
     (operations, clients, keys, gets_per_mille, puts_per_mille, crashes_per_mille, stale_read): (
         u64,
@@ -58,13 +58,13 @@ pub(crate) fn lists(transactions: usize) -> History {
     History::new(transactions::Workload::new(transactions::Data::Lists, transactions).history())
 }
 
-/// The same where one of five reads is stale.
+/// Like `lists`, but one read in five is stale.
 pub(crate) fn stale_lists(transactions: usize) -> History {
     let workload = transactions::Workload::new(transactions::Data::Lists, transactions);
     History::new(transactions::Workload { stale_percent: 20, ..workload }.history())
 }
 
-/// The same with registers.
+/// Like `lists`, with registers.
 pub(crate) fn registers(transactions: usize) -> History {
     History::new(transactions::Workload::new(transactions::Data::Registers, transactions).history())
 }
@@ -176,7 +176,7 @@ pub(crate) fn sums(operations: u64) -> History {
     entries.zip(0..).map(|(entry, index)| entry.at(index, index * 1_000)).collect()
 }
 
-/// Registers of which each is written, read and written again.
+/// Registers that are each written, read and written again.
 pub(crate) fn registers_by_key(keys: u64) -> History {
     in_turn((0..keys).flat_map(|key| {
         let pair = |value: Value| Value::Vector(vec![Value::from(key), value]);
@@ -202,7 +202,7 @@ fn at_once(
     entries.zip(0..).map(|(entry, index)| entry.at(index, index * 1_000)).collect()
 }
 
-/// Operations none of which overlaps another, with what each returns.
+/// Sequential operations, each with its result.
 fn in_turn(operations: impl Iterator<Item = (Operation, Value)>) -> History {
     let entries =
         operations.flat_map(|(begin, value)| [begin.clone(), begin.completed(OperationKind::Ok, value)]);

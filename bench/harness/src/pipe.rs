@@ -17,7 +17,7 @@ use crate::{
     usage::Usage,
 };
 
-/// As much as a pipe holds.
+/// The capacity of a pipe.
 const PIPE_BYTES: usize = 64 * 1024;
 
 #[derive(Args)]
@@ -33,17 +33,17 @@ pub(crate) struct Arguments {
 struct Peer {
     name: &'static str,
     program: &'static str,
-    /// It is sent one request in so many, so that a slow one does not take all day.
+    /// The node gets `1 / share` of the requests, so that a slow one does not take all day.
     share: u64,
 }
 
-/// To which the others are compared.
+/// The node that the others are compared with.
 const OURS: &str = "glomers-node";
 
 const PEERS: [Peer; 4] = [
     Peer { name: OURS, program: "bench/target/dist/echo", share: 1 },
     Peer { name: "Maelstrom's Go library", program: "bench/target/go-echo", share: 10 },
-    // It reads faster than it answers and holds what waits: all the requests would take gigabytes.
+    // It reads faster than it answers and buffers the backlog: all the requests would take gigabytes.
     Peer { name: "maelstrom-node crate", program: "bench/target/release/maelstrom-node-echo", share: 10 },
     Peer { name: "bare loop", program: "bench/target/release/bare-echo", share: 1 },
 ];
@@ -133,7 +133,7 @@ fn run(program: &Path, requests: u64) -> Result<Run> {
             let writer = scope.spawn(|| write_echoes(&mut input, requests).and_then(|()| input.flush()));
             let read = read_answers(&mut output, requests);
             if read.is_err() {
-                // Or the writer would wait for a reader that has given up.
+                // Otherwise the writer would wait for a reader that has given up.
                 child.kill()?;
             }
             let written = writer.join().expect("writing does not panic");
@@ -141,7 +141,7 @@ fn run(program: &Path, requests: u64) -> Result<Run> {
             Ok(written?)
         })
     })();
-    // Its end of input, at which a node ends.
+    // A node exits at the end of its input.
     drop(input);
     drop(output);
     let usage = Usage::of(child, started)?;

@@ -9,7 +9,7 @@ use serde::Deserialize;
 /// The first request's number: init has the one before it.
 const FIRST: u64 = 2;
 
-/// One reply in so many is parsed whole. A prime, so that it falls in with no rhythm of the peer's.
+/// One reply in this many is parsed in full. A prime, so that it does not coincide with any period of the peer.
 const SAMPLE: u64 = 997;
 
 pub(crate) fn write_init(out: &mut impl Write) -> io::Result<()> {
@@ -54,7 +54,7 @@ impl Answers {
         self.left
     }
 
-    /// Takes a reply; an error where it answers nothing that is open, or where a sampled one is no echo of its request.
+    /// Records a reply. Fails if it answers no open request, or if a sampled reply does not echo its request.
     pub(crate) fn take(&mut self, line: &[u8]) -> Result<()> {
         let msg_id =
             in_reply_to(line).with_context(|| format!("a line that answers nothing: {}", shown(line)))?;
@@ -98,7 +98,7 @@ fn parse(line: &[u8]) -> Result<Reply> {
     serde_json::from_slice(line).with_context(|| format!("no reply in Maelstrom's form: {}", shown(line)))
 }
 
-/// The request's number, found without parsing: the harness must be faster than whom it measures.
+/// The request's number, found without parsing: the harness must be faster than the node it measures.
 fn in_reply_to(line: &[u8]) -> Option<u64> {
     const KEY: &[u8] = b"\"in_reply_to\":";
     let start = memmem::find(line, KEY)? + KEY.len();

@@ -27,13 +27,13 @@ impl Table {
     }
 }
 
-/// Sorts runs by a figure and returns the one in the middle: the upper one of two.
+/// Sorts runs by a figure and returns the median; the upper one for an even count.
 pub(crate) fn median_by<T: Copy>(runs: &mut [T], figure: impl Fn(&T) -> f64) -> T {
     runs.sort_by(|left, right| figure(left).total_cmp(&figure(right)));
     runs[runs.len() / 2]
 }
 
-/// A count to the nearest whole, with its thousands set apart.
+/// A count rounded to an integer, with thousands separators.
 pub(crate) fn number(count: f64) -> String {
     let digits = format!("{count:.0}");
     let mut text = String::new();
@@ -46,7 +46,7 @@ pub(crate) fn number(count: f64) -> String {
     text
 }
 
-/// How many times as good, to two figures or to one decimal.
+/// Formats a ratio: with two decimals below ten, otherwise with none.
 pub(crate) fn ratio(times: f64) -> String {
     if times < 10.0 { format!("{times:.2}×") } else { format!("{times:.0}×") }
 }

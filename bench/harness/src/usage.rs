@@ -1,4 +1,4 @@
-//! What a program took, from the kernel's own books.
+//! A program's resource usage, as the kernel accounts it.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use nix::{
 };
 use wait4::Wait4;
 
-/// What a program took from its start to its end.
+/// A program's resource usage from start to exit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Usage {
     /// User and system time of the program and of all children that it waited for.
@@ -23,9 +23,9 @@ pub(crate) struct Usage {
     pub(crate) system_cpu: Duration,
     /// The part of `cpu` that the program took itself, exact to the kernel's tick (10 ms).
     pub(crate) own_cpu: Duration,
-    /// The resident set of the largest process among them, at its largest.
+    /// The peak resident set of the largest of these processes.
     ///
-    /// A child begins with its parent's mark until it replaces the parent's program by its own, so the harness keeps itself small.
+    /// A child inherits its parent's peak until it calls `exec`, so the harness keeps itself small.
     pub(crate) peak_rss_bytes: u64,
     pub(crate) wall: Duration,
     pub(crate) status: ExitStatus,
@@ -55,7 +55,7 @@ impl Usage {
         self.peak_rss_bytes as f64 / f64::from(1 << 20)
     }
 
-    /// How the program ended, where that is worth a word.
+    /// How the program ended, if that is worth mentioning.
     pub(crate) fn ending(&self) -> String {
         match (self.status.code(), self.status.signal()) {
             (Some(0), _) => "valid".to_owned(),

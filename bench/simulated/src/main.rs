@@ -1,6 +1,7 @@
-//! The echo test under virtual time, as a program of its own so that its time and memory can be told from the harness's.
+//! The echo test under virtual time. It is a separate program so that its time and memory are measured apart from the
+//! harness's.
 //!
-//! `simulated-echo SECONDS` runs the test for so many virtual seconds and prints how many operations there were.
+//! `simulated-echo SECONDS` runs the test for that many virtual seconds and prints the number of operations.
 
 use std::{env, process::ExitCode, time::Duration};
 

@@ -1,4 +1,4 @@
-//! The text formats: told apart, read entry by entry, and refused by line.
+//! The text formats: their detection, reading entry by entry, and errors with line numbers.
 
 use std::io::{self, BufReader, Read};
 
@@ -357,12 +357,12 @@ fn compressed_files_are_read() {
     let zstd = zstd::encode_all(text.as_bytes(), 1).unwrap();
     for bytes in [&gzip, &zstd] {
         assert_eq!(Reader::new(&bytes[..]).unwrap().map(Result::unwrap).count(), 20_000);
-        // So much of it may be missing that not even the beginning can be decompressed.
+        // So much may be missing that not even the beginning can be decompressed.
         assert!(
             Reader::new(&bytes[..bytes.len() / 2]).map_or(true, |cut| matches!(cut.last(), Some(Err(_))))
         );
     }
-    // Two files after another are one.
+    // Two concatenated files read as one.
     let two = [gzip.clone(), gzip].concat();
     assert_eq!(Reader::new(&two[..]).unwrap().count(), 40_000);
 }

@@ -1,4 +1,4 @@
-//! The checkers of Jepsen's own tests: against definitions tried out in every order, and on what each must
+//! The checkers of Jepsen's own tests: compared with brute-force definitions, and run on histories that each must
 //! reject.
 
 use std::hash::Hash;
@@ -160,7 +160,7 @@ proptest! {
         let verdict = check(&history, Comments::new(Mode::Strict));
         prop_assert_eq!(verdict.validity, expected, "{:?}", verdict.findings);
         prop_assert!(expected == Valid || !verdict.findings.is_empty());
-        // Jepsen looks at less, and never refuses what is right.
+        // Jepsen checks less, and never rejects a correct history.
         let compat = check(&history, Comments::new(Mode::Compat)).validity;
         prop_assert!(compat == Valid || expected != Valid);
     }
@@ -308,12 +308,12 @@ fn what_a_counter_must_not_show() {
     ] {
         assert_verdicts(&calls(&[add, (1, then.0, "nil", "ok", then.1)]), Counter::new, strict, compat);
     }
-    // An addition that failed is in no sum, and one of unknown outcome in some.
+    // A failed addition is in no sum, and one of unknown outcome may be.
     let read = |value| (2, "read", "nil", "ok", value);
     assert_verdicts(&calls(&[(0, "add", "2", "fail", "2"), read("2")]), Counter::new, Invalid, Invalid);
     assert_verdicts(&calls(&[(0, "add", "2", "info", "2"), read("2")]), Counter::new, Valid, Valid);
     assert_verdicts(&calls(&[(0, "add", "2", "info", "2"), read("1")]), Counter::new, Invalid, Valid);
-    // It does not go back, unless something was subtracted.
+    // The counter does not decrease, unless something was subtracted.
     let unknown = (0, "add", "2", "info", "2");
     assert_verdicts(
         &calls(&[unknown, read("2"), (1, "read", "nil", "ok", "0")]),
@@ -393,7 +393,7 @@ fn what_queues_must_not_do() {
     let lost = [enqueue("1", "ok"), enqueue("2", "ok"), drain("[2]")];
     assert_verdicts(&calls(&lost), UnorderedQueue::new, Valid, Valid);
     assert_verdicts(&calls(&lost), TotalQueue::new, Invalid, Invalid);
-    // Where an element can be elsewhere, it is not known to be lost.
+    // An element that may be elsewhere is not known to be lost.
     assert_verdicts(&calls(&lost[..2]), TotalQueue::new, Unknown, Invalid);
     let crashed = |f| (2, f, "nil", "info", "nil");
     assert_verdicts(

@@ -1,4 +1,4 @@
-//! Registers whose histories are long, or most of whose clients never learn what became of their operations: each has a verdict.
+//! Register histories that are long, or in which most outcomes are unknown: each gets a verdict.
 
 use glomers_check::linear::models::Register;
 use glomers_check::linear::{Budget, Linearizability};
@@ -36,7 +36,7 @@ fn stale_reads_among_hundreds_of_crashed_operations_are_found() {
     }
 }
 
-/// The first search gives up in the middle of each of these. To begin anew takes more steps than there are.
+/// The first search gives up in the middle of each of these. Starting over would exceed the budget of steps.
 #[test]
 fn what_an_order_was_found_for_is_not_searched_again() {
     let budget = Budget::default().with_depth_first_steps(40_000);

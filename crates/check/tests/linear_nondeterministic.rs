@@ -1,5 +1,4 @@
-//! Objects that may go on in more than one way: random ones, against the definition of linearizability on
-//! their tables.
+//! Random nondeterministic objects, checked against the definition of linearizability on their transition tables.
 
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
@@ -26,7 +25,7 @@ impl Table {
         Self((0..INPUTS * OUTPUTS * STATES).map(|_| row(random)).collect())
     }
 
-    /// Without an output, whatever may be returned.
+    /// The possible next states. Without an output, those of every output.
     fn after(&self, state: u8, input: u8, output: Option<u8>) -> impl Iterator<Item = u8> {
         let outputs = output.map_or(0..OUTPUTS, |output| output..output + 1);
         outputs.flat_map(move |output| {

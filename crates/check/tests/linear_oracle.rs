@@ -38,8 +38,8 @@ fn agree<M: Model + 'static>(model: &M, object: &impl Object, history: &History)
     })
 }
 
-/// The verdict on a history that fits an order or does not. Where no outcome is known, or a set was only added to, nothing
-/// was judged.
+/// The expected verdict on a history, given whether it is linearizable. If no outcome is known, or a set was only added
+/// to, nothing was judged.
 fn expected(history: &History, fits: bool, adds_only: bool) -> Validity {
     let is_known = |entry: &Operation| matches!(entry.kind, OperationKind::Ok | OperationKind::Fail);
     let is_judged = history.operations().iter().any(is_known) && !adds_only;
@@ -64,7 +64,7 @@ fn register_operation(drawn: &Drawn, key: Option<u8>) -> Operation {
     }
 }
 
-/// What upstream makes of a history: failed operations and reads of nil do not count.
+/// A history as upstream sees it: failed operations and reads of nil do not count.
 fn as_upstream_sees_it(history: &History) -> History {
     let entries = history.operations().iter().map(|entry| {
         let tells_nothing =

@@ -1,4 +1,4 @@
-//! What the search leaves out changes no verdict: random automata with true hints, against their tables.
+//! Pruning the search changes no verdict: random automata with true hints, against their tables.
 //!
 //! Each automaton is a table of steps, over one or two components of a state. Its hints are worked out from
 //! the table, and some are withheld. The definition of linearizability is tried out by brute force on the
@@ -122,7 +122,7 @@ impl Random {
         (0..states).map(|state| step(self, state)).collect()
     }
 
-    /// What is true of an action, or now and then less.
+    /// The true effect of an action, or occasionally a weaker claim.
     fn true_effect(&mut self, rows: &[Option<Row>], components: usize, decomposes: bool) -> Effect {
         let mut concerned = rows.iter().flatten();
         let row = concerned.next().expect("each action concerns something");
@@ -213,7 +213,7 @@ fn random_automata_have_the_verdicts_of_their_tables() {
             verdict.results
         );
     }
-    // So that the cases are worth something.
+    // Checks that the random cases are varied enough to be useful.
     assert!(
         count < 1_000 || (valid * 5 > count && valid * 20 < 19 * count && crashed * 6 > count),
         "{valid} {crashed}"
@@ -377,7 +377,7 @@ fn rule_8_does_not_end_a_write_at_once() {
 #[test]
 fn rule_6_spares_a_crashed_put_only_for_what_always_leads_there() {
     let log = |text: &str| validity(&Log, &History::from_edn(text).expect("a history"));
-    // An append of 1 leads from the empty log where the crashed put of 1 does, and is needed after it.
+    // From the empty log, an append of 1 leads to the same state as the crashed put of 1, and is needed after it.
     let repeated =
         "{:type :invoke, :process 0, :f :put, :value 1} {:type :info, :process 0, :f :put, :value 1}
         {:type :invoke, :process 1, :f :append, :value 1} {:type :invoke, :process 2, :f :read}

@@ -1,4 +1,4 @@
-//! What the checker of linearizability says, in words and in results.
+//! The sentences and results of the linearizability checker.
 
 use glomers_check::linear::models::{Keyed, Log, Mutex, Queue, Register, Set};
 use glomers_check::linear::{Budget, DistinctAction, DistinctRegister, Linearizability, WrittenTwice};
@@ -67,7 +67,7 @@ fn of_several_keys_the_first_violation_of_the_history_comes_first() {
     let operations: Vec<&[u64]> = verdict.findings.iter().map(|finding| &*finding.operations).collect();
     assert_eq!(operations, [[1, 3], [0, 5]]);
 
-    // With the keys in one object the first violation is the only one that is told.
+    // With the keys in one object, only the first violation is reported.
     let map = Keyed::new(Register::new(Value::Nil, Mode::Strict));
     let keyed = TWO_KEYS_BREAK.lines().map(|line| {
         let (begin, rest) = line.split_once('[').expect("a value");
@@ -104,7 +104,7 @@ fn a_counterexample_shows_the_end_of_an_order_that_fits() {
         let index = operations.len() as u64;
         operations.push(Operation { kind, ..Operation::invoke(client, f, value) }.at(index, 0));
     };
-    // A write that nobody sees, since it is overwritten at once, and one whose outcome only a read tells.
+    // A write that is overwritten before any read, and one whose outcome only a read reveals.
     entry(7, "write", 70.into(), OperationKind::Invoke);
     entry(7, "write", 70.into(), OperationKind::Info);
     for value in 0..6_i64 {
@@ -205,7 +205,7 @@ fn any_number_of_operations_may_be_open_at_the_same_time() {
 
 #[test]
 fn clients_that_begin_together_take_few_steps() {
-    // The search depth first may take 4 steps for each entry and these, and no other search follows.
+    // The depth-first search may take 4 steps for each entry plus these, and no other search follows.
     let budget = Budget::default().with_depth_first_steps(100).with_steps(0);
     let read = |f: &str, seen: u64| {
         let begin = Operation::invoke(0, f, ());

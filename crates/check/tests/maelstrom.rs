@@ -136,7 +136,7 @@ fn logs_have_upstreams_anomalies_counts_and_lag() {
             };
             assert_eq!(our_count, their_count, "{key} of {name}");
             let (our_errors, their_errors) = (ours.get("errs").unwrap(), theirs.get("errs").unwrap());
-            // Of more cases than are shown, equally grave ones are chosen at random.
+            // If there are more cases than are shown, equally severe ones are chosen at random.
             if their_count == &Value::from(as_bag(their_errors).len()) {
                 assert_eq!(as_bag(our_errors), as_bag(their_errors), "{key} of {name}");
             } else {

@@ -36,7 +36,7 @@ const SEEDS: &[&str] = &[
     "{:type :invoke :process 0 :f :read} {:type :ok :process 0 :f :read :value {0 50 1 50}} {:type :invoke :process 0 :f :read} {:type :ok :process 0 :f :read :value #{1 2}}",
 ];
 
-/// What is put in at random: whatever means something to one of the readers.
+/// The tokens that are inserted at random: everything that is significant to one of the readers.
 const TOKENS: &[&str] = &[
     "{",
     "}",
@@ -110,7 +110,7 @@ fn mutated(rng: &mut ChaCha8Rng, seeds: &[Vec<u8>]) -> Vec<u8> {
     bytes
 }
 
-/// Reads the file as everything that it may be, and shows what was read to these checkers. Returns the outcome in a word.
+/// Reads the file in every possible format, and feeds the result to these checkers. Returns the outcome in a word.
 fn read(bytes: &[u8], mut checkers: Vec<Box<dyn Checker>>) -> &'static str {
     let _ = otlp::read(bytes, &otlp::Mapping::default()).map_err(|error| error.to_string());
     let _ =

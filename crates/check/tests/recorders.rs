@@ -1,5 +1,5 @@
-//! Histories as recorders write them, whose entries don't stand in the order of the events, or whose clients go on after an
-//! operation of unknown outcome. The verdict is that of the definition, tried out by brute force, in every format.
+//! Histories as recorders write them: with entries out of event order, or with clients that continue after an operation
+//! of unknown outcome. In every format, the verdict must match the brute-force definition.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ fn expected(entries: &[Operation]) -> Validity {
     }
 }
 
-/// The same operations by few clients, each of which goes on whatever came of its last one.
+/// The same operations by few clients, each of which continues whatever the outcome of its last operation.
 fn by_few_clients(entries: &[Operation]) -> Vec<Operation> {
     let mut busy: BTreeMap<u64, Process> = BTreeMap::new();
     let mut client_of: BTreeMap<Process, u64> = BTreeMap::new();
@@ -68,7 +68,7 @@ const FORMATS: [fn(&[Operation]) -> String; 4] = [
 
 fn json(entry: &Operation) -> String {
     let Operation { time_ns, process, kind, f, value, error, .. } = entry;
-    // What a refusal tells is in its error.
+    // A refusal carries its information in its error.
     let error = error.as_ref().map_or_else(String::new, |error| format!(r#","error":{}"#, error.to_json()));
     let value = value.to_json();
     format!(r#"{{"time":{time_ns},"type":"{kind}","process":{process},"f":"{f}","value":{value}{error}}}"#)
@@ -121,7 +121,7 @@ fn clients_that_go_on_after_an_unknown_outcome_are_judged() {
     });
 }
 
-/// A beginning that is missing makes no correct history invalid, and no violation that does not need it unknown.
+/// A missing invocation makes no correct history invalid, and leaves no violation unknown that does not depend on it.
 #[test]
 fn what_lacks_a_beginning_is_blamed_only_for_what_came_before() {
     try_cases(300, (drawn(7), any::<prop::sample::Index>()), |(drawn, lost)| {
@@ -139,7 +139,7 @@ fn what_lacks_a_beginning_is_blamed_only_for_what_came_before() {
             before.insert(0, begin.clone());
             before.push(begin.completed(OperationKind::Info, begin.value.clone()));
         }
-        // What had not ended by then may have any outcome.
+        // Operations that had not completed by then may have any outcome.
         let open: Vec<Operation> = before
             .iter()
             .filter(|entry| entry.is_invoke())

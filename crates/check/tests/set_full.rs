@@ -51,7 +51,7 @@ fn every_final_read_has_what_was_known_before() {
     insta::assert_snapshot!(verdict.findings[0].sentence, @"Element 7 is lost: it was there at operation 1 (process 0, 0.001 s), and the read begun at operation 2 (process 1, 0.002 s) did not find it. Other final reads did.");
     // Maelstrom looks at the read that began last.
     assert_eq!(compat(&lines).validity, Validity::Valid);
-    // What became known only during the final reads may be missing from some.
+    // An element that became known only during the final reads may be missing from some of them.
     let late = [&ADDED[..1], &BEGINS, &ADDED[1..], &ENDS].concat();
     assert_eq!(strict(&late).validity, Validity::Valid);
 }
@@ -153,8 +153,7 @@ fn nothing_found_is_unknown() {
 enum Step {
     Add(u8, i64),
     Read(u8),
-    /// The process ends what it does; a read with those elements, of all that were added, that the bits
-    /// choose.
+    /// The process completes its operation. A read returns the added elements that the bits select.
     End(u8, OperationKind, u32),
 }
 

@@ -1,4 +1,4 @@
-//! Verdicts of upstream on transactions, agreed with one by one.
+//! Our verdicts on transactions agree with upstream's, case by case.
 
 mod support;
 
@@ -133,8 +133,8 @@ fn every_recorded_run_of_maelstrom_has_its_verdict() {
         };
         let (ours, mut theirs) = (parts(&verdict.results), parts(&theirs));
         if name == "rw-hat-as-serializable" {
-            // Upstream ran out of time in components that it then shows any cycle of: here one of a kind that
-            // others it found imply. Which one depends on the clock and on hashes.
+            // When upstream runs out of time in a component, it shows an arbitrary cycle: here one of a kind that its
+            // other findings imply. Which one depends on the clock and on hashes.
             theirs.1.retain(|anomaly| anomaly != "G-nonadjacent-item-realtime");
         }
         if ours != theirs {

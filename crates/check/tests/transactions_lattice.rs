@@ -62,7 +62,7 @@ fn histories(
                 ..usual
             };
             let mut history = workload.history();
-            // What ended last with an unknown outcome never ends.
+            // Trailing operations of unknown outcome never complete.
             while history.pop_if(|last| last.kind == OperationKind::Info).is_some() {}
             (data, history)
         },
@@ -145,12 +145,13 @@ const STRONGER: [Definition; 9] = [
     ("view-serializable", |transactions| transactions.are_serializable(Keeps::Nothing)),
 ];
 
-/// What a definition explains is valid, and nothing else is. The verdict is unknown where nothing depends on anything; where
-/// values repeat, so that a written nil looks like the beginning; and where only a stronger model could show that it holds.
+/// A history is valid exactly if it meets the definition. The verdict is unknown if there are no dependencies; if
+/// values repeat, so that a written nil looks like the initial state; and if only a stronger model could show that the
+/// level holds.
 fn agree(data: Data, history: &[Operation], repeats: bool) -> Result<(), TestCaseError> {
     let transactions = Transactions::of(history);
     let weaker = WEAKER.iter().filter(|_| !repeats && transactions.are_consistent());
-    // Registers do not show what was written over what, so that any order will do where only that counts.
+    // Registers do not show which write overwrote which, so any order satisfies a level that checks only that.
     let weaker = weaker.skip(usize::from(data == Data::Registers));
     for (name, definition) in weaker.chain(&STRONGER) {
         let verdict = run(history, checker(data, model(name)));

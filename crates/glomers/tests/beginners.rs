@@ -1,5 +1,5 @@
-//! The mistakes that nodes are most often written with, and what the workbench says of each: real programs in Python, Go and Rust, each
-//! with one bug. The table in `docs/src/what-nodes-get-wrong.md` is held equal to this one.
+//! The most common mistakes in nodes, and what the workbench says about each: real programs in Python, Go and Rust,
+//! each with one bug. The table in `docs/src/what-nodes-get-wrong.md` is checked against this one.
 
 #[expect(dead_code, reason = "each of the test programs uses a part of it")]
 mod support;
@@ -8,7 +8,7 @@ use std::{fs, path::Path, sync::Mutex};
 
 use support::{Sandbox, compile, requirements::is_installed};
 
-/// How many runs go on at once: most of them wait for a time-out.
+/// The number of concurrent runs. Most of them wait for a time-out.
 const PARALLEL_RUNS: usize = 8;
 
 /// A correct node, whose functions each Python program below replaces by wrong ones.
@@ -53,14 +53,14 @@ enum Language {
     Rust,
 }
 
-/// A bug and what is said of it.
+/// A bug and the expected output.
 struct Case {
     bug: &'static str,
     language: Language,
     /// `-w` and what differs from the usual options.
     options: &'static str,
     program: &'static str,
-    /// What the output contains. The first stands in the table.
+    /// Texts that the output contains. The first appears in the table.
     said: &'static [&'static str],
 }
 
@@ -404,7 +404,7 @@ fn build(case: &Case, sandbox: &Sandbox) -> &'static str {
     "node"
 }
 
-/// What should have been said of a program and was not.
+/// The expected output that is missing for a program.
 fn what_is_missing(case: &Case) -> Option<String> {
     let sandbox = Sandbox::new();
     let usual = "--node-count 1 --time-limit 1 --rate 20 --recovery-time 0";
@@ -440,7 +440,7 @@ fn every_bug_is_named_in_words() {
     assert!(failures.is_empty(), "{} of {}:\n\n{}", failures.len(), CASES.len(), failures.join("\n\n"));
 }
 
-/// The page's table. With `GLOMERS_UPDATE_DOCS` set it is written anew.
+/// Checks the page's table, or rewrites it if `GLOMERS_UPDATE_DOCS` is set.
 #[test]
 fn the_table_of_the_book_is_this_one() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/what-nodes-get-wrong.md");

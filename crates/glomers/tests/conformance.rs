@@ -1,4 +1,4 @@
-//! Beside upstream: nodes that were written for it run unchanged, and the results have its keys.
+//! Compatibility with upstream: nodes that were written for it run unchanged, and the results have its keys.
 
 #[expect(dead_code, reason = "each of the test programs uses a part of it")]
 mod support;
@@ -40,8 +40,8 @@ fn an_echo_run_has_the_recorded_keys_in_the_recorded_order() {
     assert_eq!(shape_of(&sandbox.read("results.edn")), shape_of(&recorded));
 }
 
-/// Every path of keys below a value, whatever its lists hold: `:anomalies :G1a :writer :error`. Keys that are no keywords, such as those of a
-/// register, are all alike.
+/// Every path of keys below a value, whatever its lists hold: `:anomalies :G1a :writer :error`. Keys that are not
+/// keywords, such as those of a register, are treated alike.
 fn key_paths(value: &Value, path: &str, out: &mut BTreeSet<String>) {
     match value {
         Value::Map(entries) => {

@@ -265,7 +265,7 @@ fn the_regular_expression_for_shiviz_matches_every_line_and_clocks_never_go_back
         let own = |clock: &BTreeMap<String, u64>| clock.get(&parts["host"]).copied().unwrap_or_default();
         assert_eq!(own(&clock), own(&before) + 1, "each event of a host has its number: {line}");
         assert!(before.iter().all(|(host, count)| clock.get(host) >= Some(count)), "{line}");
-        // A host knows of others no more than has happened there.
+        // A host's vector clock is never ahead of another host's own count.
         for (host, count) in clock.iter().filter(|(host, _)| **host != parts["host"]) {
             assert!(clocks.get(host).is_some_and(|known| known[host] >= *count), "{line}");
         }
@@ -290,7 +290,7 @@ fn an_exported_run_has_the_same_verdict_whatever_a_collector_does_to_it() {
         let verdict = |ended: &Ended| {
             let mut results: Value = serde_json::from_str(&ended.stdout).expect("it is JSON");
             let map = results.as_object_mut().expect("results are a map");
-            // What they must not have in common: where they stand, and the names of spans.
+            // Remove the fields that may differ: the file, and the names of spans.
             assert!(map.remove("file").is_some() && map.remove("reason").is_some());
             let findings = map["findings"].as_array_mut().expect("findings are a list");
             findings.retain(|finding| !finding.to_string().contains("In the trace: "));
@@ -312,7 +312,7 @@ fn an_exported_run_has_the_same_verdict_whatever_a_collector_does_to_it() {
         sandbox.write("regrouped", format!("{}\n{}\n", group(batches), group(half)));
         let regrouped = sandbox.glomers("check --otlp regrouped --format json");
         assert_eq!(verdict(regrouped.expect_code(code)), verdict(&of_run));
-        // What a collector drops is missed.
+        // Spans that a collector drops are noticed as missing.
         let without = text.lines().filter(|line| !line.contains(":index 4,")).collect::<Vec<_>>().join("\n");
         sandbox.write("dropped", without);
         let missed = sandbox.glomers("check --otlp dropped");

@@ -99,7 +99,7 @@ fn a_life_after_a_kill_is_repeated_too() {
     refused.expect_code(254).expect_noted(&["so there is no start 999"]);
 }
 
-/// What the node had kept in its files, its earlier lives write again.
+/// Replaying the node's earlier lives recreates its files.
 #[test]
 fn a_life_that_goes_on_from_files_is_repeated_after_those_before_it() {
     if !is_installed("python3", "--version") {
@@ -120,7 +120,7 @@ fn a_debugger_gets_the_program_and_its_lines() {
     replay(&sandbox, "--input-file lines.txt").expect_code(0);
     let lines = fs::read_to_string(sandbox.path().join("lines.txt")).expect("it was written");
     assert!(lines.starts_with("{\"id\":") && lines.contains("\"type\":\"init\""), "{lines}");
-    // Not a debugger, but in its place: the program behind it reads the lines and answers them.
+    // A stand-in for a debugger: the program that it starts reads the lines and answers them.
     let debug = |command: &str| sandbox.run(sandbox.command("replay --node n1 --exec").arg(command));
     let ended = debug("env A=b");
     ended.expect_code(0).expect_said(&["init_ok", "echo_ok"]);

@@ -93,7 +93,8 @@ fn a_python_node_finds_its_files_after_a_kill() {
     ended.expect_code(1).expect_said(&["is lost"]);
 }
 
-/// A node whose counter begins anew breaks an assertion of its own. Under virtual time that is seen at once, in real time when the node ends.
+/// A node whose counter restarts violates its own assertion. Under virtual time that is seen at once, in real time when
+/// the node ends.
 fn assert_own_assertion_is_heard(program: &Path) {
     let broken = "broke an assertion of its own: \"the counter grows\" was false at ";
     for options in ["--time-limit 1", "--time-limit 1 --fail-fast --virtual"] {

@@ -24,7 +24,7 @@ fn example(name: &str) -> PathBuf {
     workbench_program().with_file_name("examples").join(name)
 }
 
-/// Builds one of the book's nodes; none where there is no Go.
+/// Builds one of the book's nodes; `None` if Go is not installed.
 fn node(sandbox: &Sandbox, name: &str) -> Option<String> {
     if !is_installed("go", "version") {
         return None;
@@ -39,7 +39,7 @@ fn run(sandbox: &Sandbox, workbench: &Path, line: &str) -> Ended {
     sandbox.run(&mut sandbox.workbench(workbench, line))
 }
 
-/// The command that a run proposes: this one, with what it says behind it.
+/// The command of this name that a run suggests, with its arguments.
 fn proposed(ended: &Ended, command: &str) -> String {
     let words = ended.stdout.lines().find_map(|line| Some(line.split_once(&format!(" {command} "))?.1));
     format!("{command} {}", words.unwrap_or_else(|| panic!("no {command} in\n{}", ended.stdout)))

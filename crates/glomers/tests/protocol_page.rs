@@ -1,4 +1,4 @@
-//! The conversation on the protocol page is one that a node has.
+//! The conversation on the protocol page matches that of a real node.
 
 #[expect(dead_code, reason = "each of the test programs uses a part of it")]
 mod support;

@@ -1,4 +1,4 @@
-//! Programs that fork, exec, die, spin, or do what virtual time does not cover: each works, or gets a sentence.
+//! Programs that fork, exec, die, spin, or do what virtual time does not cover: each works, or gets an explanation.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 #[cfg(test)]
@@ -96,7 +96,7 @@ fn pipes_and_semaphores_between_processes_work() {
 
 #[test]
 fn a_writer_that_the_kernel_keeps_waiting_is_seen_to_go_on() {
-    // On a busy machine, where what is asleep at one look and at the next may have run in between.
+    // On a busy machine, a thread that is asleep at two checks may have run in between.
     let is_done = Arc::new(AtomicBool::new(false));
     for _ in 0..4 {
         let is_done = Arc::clone(&is_done);

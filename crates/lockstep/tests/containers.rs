@@ -13,8 +13,8 @@ use seccompiler::{
 };
 use support::{SECOND_NS, behaviour, race, run, run_with, static_behaviour, waiting, within_limit};
 
-/// Refuses to this thread and all that it starts what Docker's own profile refuses of the calls that supervision makes. With the capability
-/// SYS_PTRACE a container may copy descriptors.
+/// Denies this thread and its descendants those system calls of supervision that Docker's default profile denies. With
+/// the capability SYS_PTRACE a container may copy descriptors.
 #[expect(unsafe_code, reason = "no safe function asks for a personality")]
 fn enter_container(has_capability: bool) {
     let flag = libc::ADDR_NO_RANDOMIZE as u64;
@@ -53,7 +53,7 @@ fn addresses_are_those_of_elsewhere() {
     }
 }
 
-/// What programs print that wait for files, signals, locks and each other.
+/// The output of programs that wait for files, signals, locks and each other.
 fn outputs() -> Vec<String> {
     let behaviours =
         ["timeouts", "timers", "pipes", "programs", "signal-restarts", "network", "exec-beside-threads"];

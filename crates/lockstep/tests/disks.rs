@@ -1,4 +1,4 @@
-//! A loss of power leaves of a program's files what it had synced, by whichever call.
+//! After a power loss, a program's files hold what it had synced, by whichever call.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 #[cfg(test)]

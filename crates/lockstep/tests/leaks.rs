@@ -1,4 +1,5 @@
-//! Nothing is left of a program: no process, no zombie, no descriptor. In a file of its own, since it looks at all children of the process.
+//! A program leaves nothing behind: no process, zombie or descriptor. This test has its own file, since it inspects all
+//! children of the process.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 #[cfg(test)]

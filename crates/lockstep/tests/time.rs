@@ -1,4 +1,4 @@
-//! What a program sees of time is what its caller says.
+//! A program sees the time that its caller sets.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 #[cfg(test)]

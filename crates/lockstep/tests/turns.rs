@@ -12,7 +12,7 @@ use support::{Run, SECOND_NS, behaviour, interleaved, race, run, run_with, stati
 const RUNS: usize = 6;
 const INPUTS: [(u64, &str); 2] = [(6 * SECOND_NS, "early\n"), (60 * SECOND_NS, "late\n")];
 
-/// Six runs with one seed are one run; five seeds are several.
+/// Six runs with one seed are identical; five seeds give several different runs.
 fn assert_seed_decides(language: &'static str, expected_lines: &'static [&'static str]) {
     within_limit(move || {
         let Some(program) = race(language) else { return };

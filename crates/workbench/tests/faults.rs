@@ -1,5 +1,5 @@
-//! Every fault on nodes that talk to each other: that it does what it says, is healed, and is told in the history; that the same seed
-//! draws the same; and that no fault shifts another's draws.
+//! Every fault, on nodes that talk to each other: it does what it says, is healed, and is recorded in the history. The
+//! same seed gives the same faults, and no fault shifts another's random draws.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -64,7 +64,7 @@ fn run(faults: &[&str], seed: u64) -> Outcome {
     simulation(faults, seed).run(Gossip::router)
 }
 
-/// What the journal tells of a run's faults.
+/// The traces of a run's faults in its journal.
 #[derive(Debug, Default)]
 struct Traces {
     cut: usize,
@@ -161,7 +161,7 @@ fn every_fault_of_the_network_does_what_it_says_and_nothing_else() {
 
 #[test]
 fn slow_links_keep_their_order() {
-    // Once the links are slow no more, what is sent overtakes what is under way: here that never comes.
+    // When links stop being slow, new messages overtake those in flight. Here the fault never ends.
     let traces = traces(&simulation(&["slow"], 3).nemesis(&["slow"], 100 * TIME_LIMIT).run(Gossip::router));
     assert_eq!(traces.rules_installed, 1);
     assert!(traces.late > 200 && traces.overtaken * 100 < traces.late, "{traces:?}");
@@ -219,7 +219,7 @@ fn all_faults_together_stay_clean_and_are_healed() {
             .map(|(_, lives)| lives)
             .sum();
         assert_eq!(lives, 5 + traces.killed.len(), "seed {seed}: a node was left dead");
-        // Whoever was killed while paused need not be resumed.
+        // A node that was killed while paused need not be resumed.
         assert!(traces.resumed.len() <= traces.paused.len());
         for node in &traces.paused {
             let is_over = traces.resumed.contains(node) || traces.killed.contains(node);
@@ -370,7 +370,7 @@ struct ReadOk {
 messages! { "add" Add => "add_ok" AddOk; "read" Read => "read_ok" ReadOk; }
 
 impl Keeper {
-    /// Whoever starts again first cuts off what a crash has left half written. It was never acknowledged.
+    /// A restarted node first truncates a write that a crash left half done. That write was never acknowledged.
     fn router(node: Node, is_careful: bool) -> Router<Self> {
         let storage = node.storage();
         let bytes = storage.read("elements").expect("memory can be read").unwrap_or_default();

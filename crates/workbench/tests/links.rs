@@ -1,5 +1,5 @@
-//! Links that keep their order: a node that relies on it is right with them and wrong without, and one that ignores a broken connection is
-//! wrong as soon as there is one.
+//! Ordered links. A node that relies on the order is correct with them and wrong without. A node that ignores broken
+//! connections is wrong as soon as one breaks.
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
@@ -64,7 +64,7 @@ fn counter(links: LinkOrder) -> Simulation {
         .links(links)
 }
 
-/// The same with all that can go wrong between nodes that live.
+/// The same test with every fault that can occur between live nodes.
 fn in_trouble(links: LinkOrder) -> Simulation {
     let faults = ["partition", "one-way", "loss", "flaky", "duplication", "reordering", "slow", "pause"];
     counter(links).nemesis(&faults, Duration::from_secs(2))

@@ -1,4 +1,4 @@
-//! The node in small clusters in virtual time: who tells whom what, and what happens when somebody can't be reached.
+//! The node in small clusters in virtual time: which messages it sends, and what happens when a node can't be reached.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ use glomers_node::{
 
 type State = BTreeMap<String, Box<RawValue>>;
 
-/// Shows everybody the oldest state that it may, whenever it may, and loses the first answer to each change.
+/// Shows each client the oldest state that it may, and loses the first answer to each change.
 #[derive(Clone)]
 struct Adversary {
     states: Rc<RefCell<Vec<State>>>,
@@ -33,7 +33,7 @@ impl Adversary {
         Router::new(self.clone()).on_from(Self::read).on_from(Self::write).on_from(Self::cas)
     }
 
-    /// Carries out a request on the state last shown where it changes nothing there, else on the newest.
+    /// Applies a request to the state last shown if it changes nothing there, otherwise to the newest.
     fn act(&self, client: NodeId, effect: impl Fn(&State) -> Effect) -> Result<(), RpcError> {
         let mut states = self.states.borrow_mut();
         let mut shown = self.shown.borrow_mut();

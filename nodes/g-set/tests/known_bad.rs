@@ -15,7 +15,7 @@ struct Careless {
 
 #[derive(Clone, Copy)]
 enum Habit {
-    /// Acknowledges what stands in no journal.
+    /// Acknowledges elements that are in no journal.
     KeepsAllInMemory,
     /// Shows an element as often as it was added, to whichever node.
     CountsTwins,
@@ -121,7 +121,7 @@ fn a_failure_is_shrunk_to_what_it_needs() {
     let (before, after) = found.turning_point().expect("without the kill nothing is lost");
     assert!(after.event.as_deref().is_some_and(|event| event.contains("is killed")), "{found}");
     assert_eq!((before.failed, after.failed), (0, TRIES), "{found}");
-    // No chance of the network helps against this one.
+    // This one fails whatever the network's random choices are.
     assert_eq!(when_inevitable(&dropped, Habit::DropsSome).turning_point(), None);
 }
 

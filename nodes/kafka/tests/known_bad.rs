@@ -19,15 +19,15 @@ struct Careless {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Habit {
-    /// Acknowledges now and then what it does not keep.
+    /// Occasionally acknowledges a message without keeping it.
     Forgets,
-    /// Appends now and then a message twice.
+    /// Occasionally appends a message twice.
     Doubles,
-    /// Puts a message now and then where nobody looks any more: below what has been polled.
+    /// Occasionally puts a message below the offsets already polled, where no client looks any more.
     FillsGaps,
-    /// Shows now and then the messages of a poll in the wrong order.
+    /// Occasionally returns the messages of a poll in the wrong order.
     Reorders,
-    /// Lets a client that subscribes begin with what is sent from then on, not with what nobody has processed.
+    /// Starts a new subscriber at the end of the log, not at the first unprocessed message.
     SkipsToTheEnd,
     /// Carries out the steps of a transaction one after the other: it polls what it has just sent.
     TransactsStepByStep,
@@ -117,7 +117,7 @@ impl Careless {
         Ok(TxnOk { msgs, offsets })
     }
 
-    /// Everybody gets every key, which a group may do.
+    /// Every client gets every key, which a group may do.
     async fn subscribe(&self, request: Subscribe) -> Result<SubscribeOk, RpcError> {
         let (logs, committed) = (self.logs.borrow(), self.committed.borrow());
         let next = |key: String| {
@@ -142,7 +142,7 @@ fn run(habit: Habit, node_count: usize) -> Outcome {
     simulation(node_count).run(move |node| Careless::router(node, habit))
 }
 
-/// The run is invalid, and it is said why in these words.
+/// Asserts that the run is invalid, and that the reason has these words.
 #[track_caller]
 fn assert_caught(outcome: &Outcome, words: &[&str]) {
     assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);

@@ -15,7 +15,7 @@ fn raw(text: &str) -> Box<RawValue> {
 
 fn cluster(names: &[&str]) -> Cluster {
     let mut cluster = Cluster::new(names, LinKvServer::router);
-    // Long enough to found, and for the followers to hear of it.
+    // Long enough to found the cluster, and for the followers to hear of it.
     cluster.advance(Duration::from_millis(300));
     cluster
 }
@@ -106,6 +106,6 @@ fn an_operation_costs_few_messages() {
     let mut cluster = cluster(&["n1", "n2", "n3", "n4", "n5"]);
     let before = cluster.sent_count();
     write(&mut cluster, "n1", "1").unwrap();
-    // The request, four appends, their four answers, and the reply. The answers behind a majority may be on their way.
+    // The request, four appends, their four answers, and the reply. Answers beyond a majority may still be in flight.
     assert!(cluster.sent_count() - before <= 10, "{}", cluster.sent_count() - before);
 }

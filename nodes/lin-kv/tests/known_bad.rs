@@ -1,4 +1,4 @@
-//! Stores that look well and are not: the checker must say so, and name the operations.
+//! Stores that look correct but are not: the checker must say so, and name the operations.
 
 use std::{
     cell::RefCell,
@@ -36,7 +36,7 @@ struct Succeeded {}
 
 messages! { "replicate" Replicate => "replicated" Replicated; "succeed" Succeed => "succeeded" Succeeded; }
 
-/// What is wrong with it.
+/// The store's bug.
 #[derive(Clone, Copy, PartialEq)]
 enum Fault {
     /// Every node answers reads from its own copy, which may be older than what others have seen.

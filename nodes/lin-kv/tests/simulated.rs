@@ -6,7 +6,7 @@ use glomers_node::{Node, Router};
 use glomers_workbench::{LatencyDistribution, Outcome, Simulation, Value, nemeses, plan::KillStorage, seeds};
 use lin_kv::{LinKvServer, log::Promise, raft::Tuning};
 
-/// Nodes that take snapshots all the time, so that whoever was away needs one.
+/// Nodes that take snapshots all the time, so that a node that was away needs one.
 const HASTY: Tuning = Tuning { snapshot_at: 8, kept_entries: 2, ..Tuning::DEFAULT };
 
 fn hasty(node: Node) -> Router<LinKvServer> {
@@ -25,7 +25,7 @@ fn under(faults: &[&str]) -> Simulation {
     cluster(5).latency(10.0, LatencyDistribution::Exponential).nemesis(faults, Duration::from_secs(2))
 }
 
-/// Nodes are killed, these at a time, and a kill leaves this of their storage.
+/// A test with kills: `nodes` says which nodes are killed at a time, and `left` what remains of their storage.
 fn killed(faults: &[&str], nodes: &str, left: KillStorage) -> Simulation {
     under(faults).setting("nemesis-kill-nodes", nodes).kill_storage(left)
 }
@@ -36,8 +36,8 @@ fn is_linearizable(outcome: &Outcome) -> bool {
     workload.is_some_and(|validity| *validity != Value::Bool(false))
 }
 
-/// Runs many seeds. Every run must be linearizable, and all together must have got something done; in some the faults leave no majority for
-/// long.
+/// Runs many seeds. Every run must be linearizable. Progress is required only of all runs together, since in some the
+/// faults leave no majority for long.
 #[track_caller]
 fn check(simulation: &Simulation) {
     let seeds = seeds(20);
@@ -107,7 +107,7 @@ fn registers_are_linearizable_under_everything() {
     check(&killed(&faults, "some", KillStorage::Torn).setting("deletes", "0.3"));
 }
 
-/// The disk matters: without the syncs, the checker finds what a machine forgets that loses power.
+/// The disk matters: without the syncs, the checker finds the entries that a power loss destroys.
 #[test]
 fn a_missing_sync_before_entries_are_acknowledged_is_found() {
     let tuning = Tuning { unsafe_no_fsync: &[Promise::Entries], ..HASTY };
@@ -117,7 +117,8 @@ fn a_missing_sync_before_entries_are_acknowledged_is_found() {
     assert!(found.is_some(), "100 runs in which entries are not synced are linearizable");
 }
 
-/// A node whose disk fails takes part no more, and says why. The others go on, unless it was needed to found the cluster.
+/// A node whose disk fails stops taking part, and says why. The others continue, unless it was needed to found the
+/// cluster.
 #[test]
 fn a_disk_may_fail() {
     for (calls, kind, least_ok) in

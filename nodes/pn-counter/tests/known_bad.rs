@@ -7,7 +7,7 @@ use glomers_workbench::{Outcome, Simulation, Validity};
 use pn_counter::{Add, AddOk, Read, ReadOk};
 use serde::{Deserialize, Serialize};
 
-/// Tells the others what to add, again and again until they answer: whoever has added and can't say so adds once more.
+/// Resends each addition to the other nodes until they answer. A node whose answer is lost adds it again.
 struct Repeating {
     node: Node,
     total: Cell<i64>,

@@ -1,4 +1,4 @@
-//! A database that looks well and is not: the checker must say so, and name the transactions.
+//! A database that looks correct but is not: the checker must say so, and name the transactions.
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 

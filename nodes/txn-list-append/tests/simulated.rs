@@ -14,8 +14,8 @@ fn cluster(seed: u64) -> Simulation {
         .seed(seed)
 }
 
-/// Runs many seeds with these faults. Every run must be valid, and all together must have got something done; in some the faults take all
-/// nodes away for long.
+/// Runs many seeds with these faults. Every run must be valid. Progress is required only of all runs together, since in
+/// some the faults take all nodes down for long.
 fn check_under(faults: &[&str], adapt: impl Fn(Simulation) -> Simulation) {
     let seeds = seeds(20);
     let mut total_ok = 0.0;
@@ -47,7 +47,7 @@ fn transactions_are_strictly_serializable_under_partitions() {
 
 #[test]
 fn transactions_are_strictly_serializable_on_a_bad_network() {
-    // Kills let a doubled request reach another life than the one that it was for.
+    // With kills, a duplicated request may reach a later life of its node.
     let faults = ["kill", "loss", "duplication", "reordering", "one-way"];
     check_under(&faults, |cluster| cluster.setting("nemesis-kill-nodes", "one"));
 }

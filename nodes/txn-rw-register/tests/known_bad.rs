@@ -16,11 +16,11 @@ struct Careless {
 
 #[derive(Clone, Copy)]
 enum Habit {
-    /// Writes where everybody can see it, and goes on.
+    /// Makes each write visible to all transactions at once, and continues.
     WritesAtOnce,
-    /// The same, and gives up a transaction now and then, without undoing what it wrote.
+    /// Like `WritesAtOnce`, but occasionally aborts a transaction without undoing its writes.
     KeepsWhatWasAborted,
-    /// Keeps its writes for itself until the end, and then makes them one by one.
+    /// Buffers its writes until the end, and then applies them one by one.
     EndsOneByOne,
 }
 

@@ -35,7 +35,7 @@ fn assert_level(level: Level, seed: u64, history: Vec<Operation>) {
     assert_eq!(verdict.validity, Validity::Valid, "seed {seed}: {:?}", verdict.findings);
 }
 
-/// The same transactions as if each came from a client of its own: what is promised to a client over several transactions no longer counts.
+/// The same transactions, each from a separate client, so that session guarantees no longer apply.
 fn without_sessions(outcome: &Outcome) -> Vec<Operation> {
     let mut clients = BTreeMap::new();
     let mut history = outcome.history.clone();

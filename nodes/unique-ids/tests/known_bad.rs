@@ -6,7 +6,7 @@ use glomers_node::{Node, Router, RpcError};
 use glomers_workbench::{Outcome, Simulation, Validity};
 use unique_ids::{Generate, GenerateOk};
 
-/// Counts, and begins again at nothing when it is started again.
+/// Counts, and starts from zero again after a restart.
 struct Forgetful {
     node: Node,
     given_out: Cell<u64>,

@@ -7,7 +7,7 @@ use std::io::{self, Read, Write, stdin, stdout};
 
 use memchr::{memchr, memmem, memrchr};
 
-/// As much as a pipe holds: one read drains it.
+/// The capacity of a pipe: one read drains it.
 const CHUNK_BYTES: usize = 64 * 1024;
 
 fn main() -> io::Result<()> {
@@ -55,7 +55,7 @@ fn answer(line: &[u8], replies: &mut Vec<u8>) {
     replies.extend_from_slice(b"}}\n");
 }
 
-/// What stands between `key` and the next `end`.
+/// The bytes between `key` and the next `end`.
 fn span<'line>(line: &'line [u8], key: &[u8], end: u8) -> Option<&'line [u8]> {
     let start = memmem::find(line, key)? + key.len();
     let length = memchr(end, &line[start..])?;

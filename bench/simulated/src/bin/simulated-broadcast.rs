@@ -11,7 +11,7 @@ use std::{
 use broadcast::{BroadcastServer, Settings};
 use glomers_workbench::{LatencyDistribution, Simulation};
 
-/// As in the workbench: a message takes some twenty pieces of memory.
+/// The workbench's allocator: a message takes some twenty allocations.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

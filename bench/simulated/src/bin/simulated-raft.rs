@@ -1,7 +1,8 @@
-//! Raft under every fault at once, as a night's run.
+//! Raft under every fault at once, as a nightly run.
 //!
-//! `simulated-raft SEEDS [FIRST]` runs `lin-kv` once with each seed on all CPUs, prints the report and how many seeds a minute that was, and fails if
-//! a run is invalid. Nodes take a snapshot every few entries, so that whoever was away needs one, and a kill tears what was not synced.
+//! `simulated-raft SEEDS [FIRST]` runs `lin-kv` once with each seed on all CPUs, prints the report and the seeds per
+//! minute, and fails if a run is invalid. Nodes take a snapshot every few entries, so that a node that was away needs
+//! one, and a kill tears writes that were not synced.
 
 use std::{env, process::ExitCode, time::Instant};
 

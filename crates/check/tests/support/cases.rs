@@ -13,8 +13,7 @@ const CASES: &str = "GLOMERS_CASES";
 /// The seed of the first case; the next ones count on from there. It is 0 otherwise.
 const FIRST_CASE: &str = "GLOMERS_FIRST_CASE";
 
-/// Tries so many cases of what the strategy draws. The first that fails is made smaller, and told with its
-/// seed.
+/// Tries `count` cases that the strategy draws. The first that fails is shrunk, and reported with its seed.
 pub(crate) fn try_cases<S: Strategy>(count: u64, strategy: S, test: impl Fn(S::Value) -> TestCaseResult) {
     for case in numbers(count) {
         let mut seed = [0; 32];
@@ -34,7 +33,7 @@ pub(crate) fn try_cases<S: Strategy>(count: u64, strategy: S, test: impl Fn(S::V
     }
 }
 
-/// The seeds of so many cases, or of as many as were asked for. A line says which: `bench/soak` adds them up.
+/// The seeds of `count` cases, or of as many as were asked for. Prints a line about them, which `bench/soak` adds up.
 pub(crate) fn numbers(count: u64) -> Range<u64> {
     let first = number(FIRST_CASE).unwrap_or(0);
     let count = number(CASES).unwrap_or(count);

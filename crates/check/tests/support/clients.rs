@@ -44,8 +44,9 @@ struct Underway {
 }
 
 impl Clients {
-    /// The history of what they do. `ask` makes an operation for a client, given how many came before. `perform` does it at
-    /// a random moment between its beginning and its end, and returns what the client sees; none if it is refused.
+    /// Generates the clients' history. `ask` makes an operation for a client, given how many came before. `perform`
+    /// applies it at a random moment between its invocation and completion, and returns the result; `None` if it is
+    /// refused.
     pub(crate) fn history(
         &self,
         mut ask: impl FnMut(&mut Random, u64, u64) -> Operation,
@@ -154,7 +155,7 @@ impl RegisterClients {
 #[derive(Clone, Copy)]
 pub(crate) struct TextOperations {
     pub(crate) keys: u64,
-    /// Of a thousand operations, so many read and so many put; the others append.
+    /// Reads and puts per thousand operations; the others append.
     pub(crate) gets_per_mille: u64,
     pub(crate) puts_per_mille: u64,
     /// The number of a read that misses the last item, so that the history is not linearizable.
@@ -206,7 +207,7 @@ pub(crate) fn logs(clients: u64, operations_each: u64) -> History {
     texts(&clients, operations)
 }
 
-/// Clients of a queue: as many enqueue values that all differ as dequeue. Linearizable.
+/// Clients of a queue, with as many enqueues of distinct values as dequeues. Linearizable.
 pub(crate) fn queue(clients: &Clients) -> History {
     let mut queue = VecDeque::new();
     clients.history(

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use glomers_check::{Operation, OperationKind, Process, Value};
 
-/// What an order has to keep.
+/// The constraints that an order must respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keeps {
     Nothing,
     /// The order of each process.
     Sessions,
-    /// That a transaction which ended comes before one that began later.
+    /// A transaction that ended comes before one that began later.
     RealTime,
 }
 
@@ -38,7 +38,7 @@ type State = Vec<Value>;
 struct Transaction {
     process: Process,
     begun: usize,
-    /// None where the outcome is unknown, so that it may be left out, and nothing it read is known.
+    /// `None` if the outcome is unknown: the transaction may be left out, and its reads are unknown.
     ended: Option<usize>,
     /// What it wrote to each key: all elements of a list, the last value of a register.
     writes: BTreeMap<Value, State>,
@@ -51,7 +51,7 @@ struct Transaction {
 /// The transactions of a history.
 pub(crate) struct Transactions {
     all: Vec<Transaction>,
-    /// What anybody tried to write to each key.
+    /// Every attempted write to each key.
     attempted: BTreeMap<Value, State>,
     is_list: bool,
 }
@@ -107,10 +107,10 @@ impl Transactions {
         })
     }
 
-    /// Whether each can be executed on the state that some first ones of those committed before it left, none
-    /// of the others of which wrote a key that it writes.
+    /// Whether each transaction can be executed on a snapshot, a prefix of the earlier commits, such that no commit
+    /// since that snapshot wrote a key that it writes.
     pub(crate) fn are_snapshot_isolated(&self, keeps: Keeps) -> bool {
-        // Commits may be in another order than the beginnings, so that only the snapshots have to keep it.
+        // Transactions may commit in a different order than they began, so only the snapshots must respect `keeps`.
         self.any_order(Keeps::Nothing, &mut |order| {
             let states = self.states(order);
             order.iter().enumerate().all(|(commit, &this)| {
@@ -126,8 +126,8 @@ impl Transactions {
         })
     }
 
-    /// Whether in some order of commits every read is of a version that was committed before, and that none of those whom
-    /// its transaction sees has overwritten.
+    /// Whether, in some commit order, every read returns a version that was committed earlier, and that no transaction
+    /// visible to the reader has overwritten.
     pub(crate) fn are_seen(&self, sees: Sees, keeps: Keeps) -> bool {
         self.any_order(keeps, &mut |order| {
             let states = self.states(order);
@@ -181,7 +181,7 @@ impl Transactions {
                 let among = |some: &State| -> State {
                     seen.iter().filter(|one| some.contains(one)).cloned().collect()
                 };
-                // Whatever became of a transaction, its own appends stand in its order.
+                // Whatever its outcome, a transaction's own appends appear in its order.
                 let mut written = self.all.iter().filter_map(|transaction| transaction.writes.get(key));
                 let committed = last.get(key).cloned().unwrap_or_default();
                 seen.iter().enumerate().all(is_new)
@@ -224,8 +224,8 @@ impl Transactions {
         !is_contradictory && reads.iter().all(|(key, seen)| state.get(key).unwrap_or(&self.initial()) == seen)
     }
 
-    /// For each read the place of the transaction that left what it saw; none for the beginning. Nothing if a read saw
-    /// what was in none of these states.
+    /// For each read, the position of the transaction that wrote what it saw; `None` for the initial state. Returns
+    /// `None` if a read matches none of these states.
     fn sources(&self, this: usize, states: &[BTreeMap<Value, State>]) -> Option<Vec<Option<usize>>> {
         let source =
             |(key, seen): &(Value, State)| match states.iter().position(|state| state.get(key) == Some(seen))
@@ -236,8 +236,8 @@ impl Transactions {
         self.all[this].reads.iter().map(source).collect()
     }
 
-    /// Whether some order of all that committed, and of some of those that may have, keeps what it has to and
-    /// suits.
+    /// Whether some order of all committed transactions, and of some that may have committed, respects `keeps` and
+    /// satisfies `suits`.
     fn any_order(&self, keeps: Keeps, suits: &mut dyn FnMut(&[usize]) -> bool) -> bool {
         let unknown: Vec<usize> = (0..self.all.len()).filter(|&one| self.all[one].ended.is_none()).collect();
         (0..1_usize << unknown.len()).any(|left_out| {
@@ -281,7 +281,7 @@ impl Transactions {
 }
 
 impl Transaction {
-    /// Takes in what a read showed, without the transaction's own writes.
+    /// Records the result of a read, without the transaction's own writes.
     fn read(&mut self, key: Value, value: Value) {
         let own = self.writes.get(&key);
         match (value, own) {
@@ -289,7 +289,7 @@ impl Transaction {
                 let own = own.map_or(&[][..], Vec::as_slice);
                 let before = seen.strip_suffix(own);
                 self.is_contradictory |= before.is_none();
-                // Behind what others appended, its own appends.
+                // Its own appends follow those of other transactions.
                 let others = before.filter(|before| !before.iter().any(|element| own.contains(element)));
                 seen.truncate(others.unwrap_or(&seen).len());
                 self.reads.push((key, seen));

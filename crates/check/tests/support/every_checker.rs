@@ -10,7 +10,7 @@ use glomers_check::{
     txn::{ListAppend, Model, Options, RwRegister, VersionOrders, weak::Level},
 };
 
-/// So many steps take well below a second.
+/// This many steps take well below a second.
 const STEPS: u64 = 100_000;
 
 /// All checkers, in every mode that they have.

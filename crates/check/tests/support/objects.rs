@@ -11,10 +11,10 @@ mod orders;
 
 /// An object that does one operation after the other.
 pub(crate) trait Object: Clone + Eq + Hash {
-    /// Does what the operation asks for, and returns its value; or refuses, and stays as it was.
+    /// Applies the operation and returns its value, or refuses it and stays unchanged.
     fn call(&mut self, operation: &Operation) -> Option<Value>;
 
-    /// Whether a refusal tells what the state was not.
+    /// Whether a refusal rules out some states.
     fn refusals_tell(&self) -> bool {
         false
     }
@@ -43,7 +43,7 @@ pub(crate) struct Drawn {
     pub(crate) other: u8,
     /// Most succeed; 0 and 1 end unknown, without and with effect.
     pub(crate) fate: u8,
-    /// Whether to report something else than what happened.
+    /// Whether to report a wrong result.
     pub(crate) lie: bool,
 }
 
@@ -106,7 +106,7 @@ pub(crate) fn play(
             }
             (Some(result), _) => begin.completed(OperationKind::Ok, result.clone()),
         };
-        // What happens although its outcome is unknown may do so long after its client gave up.
+        // An operation of unknown outcome may take effect long after its client gave up.
         let end_time = if drawn.fate == 1 {
             u32::from(drawn.begin) * 1000 + 500
         } else {
@@ -134,7 +134,7 @@ enum Outcome<'a> {
     Unknown,
 }
 
-/// Whether the entries up to this index fit one order. What has not ended by then may be left out.
+/// Whether the entries up to this index are linearizable. Operations still open by then may be left out.
 pub(crate) fn fits<O: Object>(object: &O, history: &History, until: u64) -> bool {
     let entries = history.operations();
     let begins = entries.iter().filter(|entry| entry.is_invoke() && entry.index <= until);

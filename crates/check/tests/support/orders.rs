@@ -17,7 +17,8 @@ pub(crate) fn some_order_fits<S: Clone + Eq + Hash, After: IntoIterator<Item = S
     rest_fits(initial, 0, calls, step, &mut FxHashSet::default())
 }
 
-/// The same once the calls whose bit is in `done` have led to this state. The rest is the same for every order of these.
+/// Like `some_order_fits`, after the calls whose bit is in `done` have led to this state. Their order does not affect
+/// the rest.
 fn rest_fits<S: Clone + Eq + Hash, After: IntoIterator<Item = S>>(
     state: &S,
     done: u32,

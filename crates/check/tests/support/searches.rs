@@ -1,11 +1,11 @@
-//! Each search of linearizability by itself, so that none hides what another does wrong.
+//! Runs each linearizability search separately, so that none hides the mistakes of another.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use glomers_check::History;
 use glomers_check::linear::Budget;
 
-/// Budgets under which different searches decide: as it comes, and without the search depth first, which finds most
+/// Budgets under which different searches decide: the default, and one without the depth-first search, which finds most
 /// orders before an exact search begins.
 pub(crate) fn budgets() -> [Budget; 2] {
     [Budget::default(), Budget::default().with_depth_first_steps(0)]

@@ -1,5 +1,5 @@
-//! Histories of a database that runs each transaction at one moment between its invocation and its
-//! completion, so that they are strictly serializable; unless it is to make mistakes.
+//! Histories of a database that runs each transaction at one moment between its invocation and its completion. They are
+//! strictly serializable, unless mistakes are requested.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ impl Workload {
         let mut states: BTreeMap<i64, Vec<i64>> = BTreeMap::new();
         let mut open: BTreeMap<u64, (Operation, Option<Value>)> = BTreeMap::new();
         let mut operations = Vec::new();
-        // A client that crashed goes on as another process.
+        // A client that crashed continues as another process.
         let mut crashes = vec![0; self.clients as usize];
         let mut invoked = 0;
         while invoked < self.transactions || !open.is_empty() {
@@ -122,7 +122,7 @@ impl Workload {
                             .completed(OperationKind::Info, operation.value.clone())
                             .at(index, index * 1_000),
                     );
-                    // Nobody waits for it any more, but it may still run, or have run.
+                    // The client has stopped waiting, but the transaction may still run, or have run.
                     if executed.is_none() && below(2) == 0 {
                         self.execute(&mut states, &operation.value, &mut below);
                     }

@@ -40,7 +40,7 @@ const SHORTER: [(&str, &str); 5] = [
     ("--node-count 5 --time-limit 20 --nemesis", "--node-count 3 --time-limit 2 --recovery-time 1 --nemesis"),
 ];
 
-/// Stands between what two commands print.
+/// Separates the output of two commands.
 const MARK: &str = "=== the next command";
 
 /// A command and what the page shows below it.
@@ -74,8 +74,8 @@ struct Said {
     status: String,
 }
 
-/// Runs the commands of all pages, each page in a directory of its own, and returns how many there were. A page whose commands are also the
-/// first ones of another is compared with what these have said.
+/// Runs the commands of all pages, each page in its own directory, and returns their number. A page whose commands are
+/// a prefix of another's is compared with the output of that run.
 pub(crate) fn check(pages: &[Page]) -> usize {
     let is_run = |step: &Step<'_>| !NOT_RUN.iter().any(|(part, _)| step.command.contains(part));
     let mut pages: Vec<(&Page, Vec<Step<'_>>)> =
@@ -125,7 +125,7 @@ fn run(commands: &[String]) -> Vec<Said> {
     let echo = program("echo");
     let programs = Path::new(&echo).parent().expect("a program lies in a directory").display();
     let path = std::env::var("PATH").unwrap_or_default();
-    // Behind the others, since `echo` is a node of ours.
+    // Last in the path, since one of our nodes is called `echo`.
     shell.arg("-c").arg(&script).current_dir(sandbox.path()).env("PATH", format!("{path}:{programs}"));
     shell.env_remove("GLOMERS_LOG").env_remove("MAKEFLAGS").env_remove("MAKELEVEL");
     let ended = sandbox.run(&mut shell);
@@ -153,7 +153,7 @@ impl Step<'_> {
     }
 }
 
-/// What a page shows, as an expression for what is printed.
+/// A regular expression for the output that a page shows.
 fn pattern(shown: &[&str]) -> Regex {
     let number = Regex::new(r"\d[\d,.]*").expect("an expression");
     let lines = shown.iter().filter(|line| !line.trim().is_empty()).map(|line| {
@@ -168,7 +168,7 @@ fn pattern(shown: &[&str]) -> Regex {
     Regex::new(&text).expect("an escaped text is an expression")
 }
 
-/// What the pages take for granted: a node of one's own, called `my-node`, and the book's histories.
+/// Creates what the pages assume: the reader's node, called `my-node`, and the book's histories.
 fn prepare(directory: &Path) {
     let levels = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/levels");
     std::os::unix::fs::symlink(levels, directory.join("levels")).expect("writable");
@@ -181,7 +181,7 @@ fn prepare(directory: &Path) {
     }
 }
 
-/// An exception that no page needs any longer hides the next mistake.
+/// Fails on an exception that no page needs any longer, since it could hide a later mistake.
 pub(crate) fn assert_exceptions_are_used(pages: &[Page]) {
     let commands: Vec<String> = pages.iter().flat_map(steps).map(|step| step.command).collect();
     for (part, reason) in NOT_RUN {

@@ -2,8 +2,9 @@
 
 use std::{fs, path::Path};
 
-/// The text that a name means. `src/echo.rs` is the whole file, and `src/echo.rs: async fn echo` the item that begins on the first line with
-/// that text, with its comment. In `src/kafka.rs: impl OffByOne > async fn poll` the second text is looked for below the first.
+/// The text that a name refers to. `src/echo.rs` is the whole file, and `src/echo.rs: async fn echo` the item that
+/// begins on the first line with that text, with its comment. In `src/kafka.rs: impl OffByOne > async fn poll` the
+/// second text is searched for below the first.
 pub(crate) fn find(root: &Path, name: &str) -> String {
     let (path, item) = name.split_once(": ").unwrap_or((name, ""));
     let text = fs::read_to_string(root.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"));

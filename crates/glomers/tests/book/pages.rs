@@ -54,7 +54,7 @@ impl Page {
         })
     }
 
-    /// Where its links lead. What stands in backticks is no link.
+    /// The targets of the page's links, ignoring text in backticks.
     pub(crate) fn links(&self) -> impl Iterator<Item = &str> {
         self.prose().flat_map(|line| {
             line.match_indices("](").filter_map(|(place, _)| {
@@ -70,7 +70,7 @@ impl Page {
         self.prose().filter_map(|line| line.strip_prefix("<!-- ")?.strip_suffix(" -->"))
     }
 
-    /// Whether it has what only mdBook resolves: elsewhere a reader would see the instruction.
+    /// Whether the page has directives that only mdBook resolves. Elsewhere a reader would see them verbatim.
     pub(crate) fn needs_mdbook(&self) -> bool {
         self.text.contains("{{#")
     }

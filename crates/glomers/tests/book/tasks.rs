@@ -12,8 +12,8 @@ pub(crate) fn is_mark(comment: &str) -> bool {
     comment.starts_with("task ") || END.contains(comment)
 }
 
-/// Holds the tasks on the page equal to those of the program. With `GLOMERS_UPDATE_DOCS` set, writes them anew. Challenges of one workload have
-/// the same messages, which the first one shows.
+/// Checks that the tasks on the page equal those of the program, or rewrites them if `GLOMERS_UPDATE_DOCS` is set.
+/// Challenges of one workload have the same messages, which the first one shows.
 pub(crate) fn check(path: &Path) {
     let mut page = fs::read_to_string(path).expect("the page is there");
     let mut workload = "";

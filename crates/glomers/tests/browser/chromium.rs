@@ -21,7 +21,7 @@ pub(crate) struct Browser {
 pub(crate) struct Visit<'a> {
     /// An expression that holds when the page is ready.
     pub(crate) until: &'a str,
-    /// Asked for then.
+    /// An expression to evaluate once the page is ready.
     pub(crate) then: &'a str,
     pub(crate) width: u32,
     pub(crate) is_dark: bool,
@@ -70,7 +70,7 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // The end of its input is the sign to end.
+        // It exits at the end of its input.
         self.visits = None;
         let _ = self.child.wait();
     }

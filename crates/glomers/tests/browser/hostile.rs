@@ -1,8 +1,10 @@
-//! What a node may say, in every place where it may say something: none of it becomes markup, a script, or text that reads backwards.
+//! Hostile text from a node, in every place where a node can put text: none of it becomes markup, a script, or text
+//! that reads backwards.
 
 use super::*;
 
-/// It answers wrongly, and says in every place what would end a script, a text or an attribute, or change what a person reads.
+/// A node that answers wrongly, and everywhere prints text that would end a script, a string or an attribute, or change
+/// what a person reads.
 const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 evil = "</script><script>document.title='owned'</script><img src=x onerror=\"document.title='owned'\"><!--\u2028\u2029'`${document.title='owned'}\\ \u202eback \x1b[2J\x07"

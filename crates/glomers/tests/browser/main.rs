@@ -1,4 +1,4 @@
-//! The pages in a browser: what they show of real runs, that nothing on them fails, and that everybody can use them.
+//! The pages in a browser: what they show of real runs, that nothing on them fails, and that they are accessible.
 //!
 //! A browser takes longer to start than a page to open, so there are few tests here, each with many visits.
 
@@ -31,7 +31,8 @@ const DRAWN: &str = "performance.getEntriesByName('drawn').length > 0 && documen
 
 const VISIT: Visit<'_> = Visit { until: "true", then: "null", width: 1280, is_dark: false, script: None };
 
-/// One test at a time: what a browser leaves for a moment is taken for something that a run has left. None where no browser is installed.
+/// Runs one test at a time: a browser's lingering processes would be mistaken for leftovers of a run. `None` if no
+/// browser is installed.
 fn turn() -> Option<MutexGuard<'static, ()>> {
     static TURN: Mutex<()> = Mutex::new(());
     let is_there = ["chromium", "node", "python3"].iter().all(|program| is_installed(program, "--version"));
@@ -56,7 +57,7 @@ fn axe() -> Option<PathBuf> {
 /// Wide and light, and narrow and dark.
 const SCREENS: [(u32, bool); 2] = [(1280, false), (400, true)];
 
-/// Fails where axe finds an obstacle on a page, and where the page is wider than the screen.
+/// Fails if axe finds an accessibility problem on a page, or if the page is wider than the screen.
 fn assert_no_obstacles(browser: &mut Browser, address: &str, until: &str, screens: &[(u32, bool)]) {
     let Some(axe) = axe() else { return };
     let then = "axe.run().then(({ violations }) => ({
@@ -84,7 +85,7 @@ fn page_of_last(sandbox: &Sandbox, workload: &str) -> String {
     format!("/runs/{workload}/{}", directory.file_name().expect("it has a name").to_string_lossy())
 }
 
-/// A node that keeps everything to itself, which no workload forgives.
+/// A node that shares nothing with its peers, which fails every workload.
 const LOCAL: &str = include_str!("local.py");
 
 #[test]

@@ -1,4 +1,4 @@
-//! Runs that are going on, or did not end as they should, and directories that are no longer whole.
+//! Runs that are in progress or ended abnormally, and directories that are damaged.
 
 use std::{fs::Permissions, os::unix::fs::PermissionsExt, path::Path};
 
@@ -57,7 +57,7 @@ fn a_run_has_a_page_however_it_ended() {
     let mut browser = Browser::start();
     let at = |page: &str| format!("http://{}{page}", server.address);
 
-    // While it goes on, the page grows by itself.
+    // During the run, the page grows by itself.
     let then = "(async () => {
         const count = () => document.querySelector('[data-part=history-count]').textContent;
         const before = count();
@@ -90,7 +90,7 @@ fn a_run_has_a_page_however_it_ended() {
         assert!(shown[2].as_str().is_some_and(|found| found.contains(text)), "{page}: {shown}");
     }
 
-    // Of so many messages there are densities rather than arrows.
+    // This many messages are drawn as densities rather than arrows.
     let then = "(async () => {
         const part = (name) => document.querySelector(`[data-part=${name}]`);
         part('panes').dispatchEvent(new KeyboardEvent('keydown', { key: '+' }));

@@ -9,7 +9,7 @@ use nix::sys::signal::Signal;
 
 use super::support::{Sandbox, send};
 
-/// A check of what nobody ever finishes writing.
+/// A check of an input that never ends.
 fn endless(sandbox: &Sandbox, options: &str) -> (Child, ChildStdin) {
     let mut command = sandbox.command(format!("check --checker register {options} -"));
     let mut child = command.stdin(Stdio::piped()).spawn().expect("the workbench starts");
@@ -30,7 +30,7 @@ fn endless(sandbox: &Sandbox, options: &str) -> (Child, ChildStdin) {
 fn an_interrupt_ends_a_long_check() {
     let sandbox = Sandbox::new();
     let (child, _stdin) = endless(&sandbox, "");
-    // It has read all that the pipe does not hold, so that it watches for signals.
+    // It has read all that does not fit in the pipe, so it is already watching for signals.
     send(&child, Signal::SIGINT);
     sandbox.wait(child).expect_code(130).expect_said(&["interrupted"]);
 }

@@ -65,7 +65,7 @@ fn elles_cases_have_their_recorded_verdicts() {
     let cases = edn::read(&fs::read_to_string(folder.join("cases.edn")).expect("cases")).expect("EDN");
     for (number, case) in cases.as_sequence().expect("a list").iter().enumerate() {
         let given = case.get("opts").and_then(Value::as_map).expect("options");
-        // What else Elle can be asked for, the command does not offer.
+        // The command does not offer Elle's other options.
         let is_plain = given.iter().all(|(key, _)| key.as_keyword() == Some("consistency-models"));
         let is_register = case.get("kind").and_then(Value::as_keyword) != Some("la");
         if !is_plain || is_register || validity_of(case).is_none() {

@@ -1,4 +1,4 @@
-//! The command line as a script sees it: exit statuses, and what stands on stdout.
+//! The command line as a script sees it: exit statuses and stdout.
 //!
 //! - `signals`: the end by a signal. `output`: disks and pipes that can't be written. `help`: the manual and the completions.
 
@@ -76,7 +76,7 @@ fn mistakes_in_the_arguments_exit_with_254_and_say_what_was_meant() {
     }
 }
 
-/// What people type by habit: the line, its exit status, and what is said. `…` stands for options that make a run short.
+/// What people type by habit: the line, its exit status, and its output. `…` stands for options that make a run short.
 const TYPED: [(&str, i32, &str); 25] = [
     ("test echo ./echo …", 0, " test --workload echo --bin ./echo --time-limit"),
     ("test echo --bin ./echo …", 0, " test --workload echo --bin ./echo --time-limit"),
@@ -122,7 +122,7 @@ fn what_people_type_by_habit_runs_what_they_meant_or_names_it() {
     sandbox.write_program("windows.sh", "#!/usr/bin/env sh\r\n");
     for (line, code, said) in TYPED {
         let line = line.replace('…', "--time-limit 0.2 --recovery-time 0 --seed 1");
-        // A blank that does not break the line is part of a word.
+        // A non-breaking space is part of a word.
         let words = line.split(' ').map(|word| word.replace('\u{a0}', " "));
         let ended = sandbox.run(sandbox.command("").args(words));
         let all = format!("{}{}", ended.stdout, ended.stderr);

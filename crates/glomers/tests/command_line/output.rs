@@ -63,7 +63,7 @@ fn output_that_cannot_be_written_is_an_error_and_not_a_panic() {
         let ended = sandbox.run(sandbox.command(line).stdout(full()));
         ended.expect_code(255).expect_noted(&["can't write to stdout"]);
     }
-    // Nobody can be told, but the run goes on to its verdict.
+    // The error can't be reported, but the run continues to its verdict.
     let ended = sandbox.run(sandbox.command(echo_test("--time-limit 1")).stderr(full()));
     ended.expect_code(0).expect_said(&["Everything looks good!"]);
 }

@@ -59,7 +59,7 @@ fn a_second_interrupt_ends_at_once_and_leaves_nothing_behind() {
     sandbox.write_program("talkative", "#!/bin/sh\nyes >&2\n");
     let mut command = sandbox.command("test -w echo --node-count 1 --log-stderr --bin ./talkative");
     let mut child = command.spawn().expect("the workbench starts");
-    // Nobody reads the workbench's stderr, so that it never comes to an orderly end.
+    // Nothing reads the workbench's stderr, so it can never exit in an orderly way.
     let log = sandbox.run_directory().join("node-logs/n0.log");
     assert!(eventually(|| fs::metadata(&log).is_ok_and(|log| log.len() > 1 << 20)));
     let mut has_ended = || {

@@ -1,6 +1,6 @@
 //! The workbench is killed (SIGKILL) at some moment of a run: nothing outlives it, and its run directory opens.
 //!
-//! `GLOMERS_KILLS=60` kills it so many times.
+//! `GLOMERS_KILLS=60` sets the number of kills.
 
 use std::{
     collections::BTreeSet,

@@ -1,4 +1,5 @@
-//! Kinds of hostile nodes: each gets a verdict that names the cause, ends in time and within its bounds, and leaves a directory that opens.
+//! Kinds of hostile nodes: each gets a verdict that names the cause, ends in time and within its bounds, and leaves a
+//! directory that opens.
 
 use std::{
     fs::{self, File},
@@ -12,7 +13,7 @@ use std::{
 
 use crate::support::{Sandbox, eventually_within, hostile};
 
-/// The exit status of a run with each kind, and what is said of it.
+/// The exit status of a run with each kind, and its expected output.
 const SAID: &[(&str, i32, &[&str])] = &[
     ("none", 0, &["Everything looks good!", "all of them ok"]),
     ("answer-init-twice", 1, &["n0", "init", "twice"]),
@@ -53,7 +54,7 @@ const SAID: &[(&str, i32, &[&str])] = &[
     ("wrong-shape", 1, &["`echo` is missing", "its answer was not accepted: `echo` is missing"]),
 ];
 
-/// Kinds of which neither the status nor the words matter.
+/// Kinds for which neither the status nor the output matters.
 const SURVIVED: &[&str] = &[
     "blank-lines",
     "block-signals",
@@ -84,7 +85,7 @@ const SURVIVED: &[&str] = &[
     "zombies",
 ];
 
-/// So many at once: most of the time each waits.
+/// The number of concurrent runs. Each mostly waits.
 const AT_ONCE: usize = 12;
 /// Init may take 10 s, a set-up, the last operation and a final one 5 s each: a run that takes longer than this hangs.
 const HANG: Duration = Duration::from_secs(60);
@@ -117,7 +118,7 @@ fn every_kind_ends_in_time_within_its_bounds_and_leaves_nothing() {
 fn try_out(kind: &str, expected: Option<i32>, said: &[&str]) -> Vec<String> {
     let sandbox = Sandbox::new();
     let mut command = sandbox.command(hostile(kind, "--time-limit 0.5 --recovery-time 0 --log-stderr"));
-    // Files, because nobody reads a pipe while the run goes on.
+    // Files, because nothing would read a pipe during the run.
     let (out, err) = (sandbox.path().join("out"), sandbox.path().join("err"));
     command.stdout(File::create(&out).expect("writable")).stderr(File::create(&err).expect("writable"));
     let (code, peak_kib) = watch(command.spawn().expect("the workbench starts"));

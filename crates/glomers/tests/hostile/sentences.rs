@@ -1,4 +1,4 @@
-//! Kinds of hostile nodes of which more is looked at than the verdict: the history, the results, the log, the trail.
+//! Hostile nodes for which more than the verdict is checked: the history, the results, the log, the trail.
 
 use std::{fs, process::Stdio};
 
@@ -19,7 +19,7 @@ fn run(misdeed: &str, options: &str) -> (Sandbox, Ended) {
 fn a_node_that_dies_at_once_is_named_with_its_status_and_last_words() {
     let (_, ended) = run("die-at-once", "");
     ended.expect_said(&["n0", "status 3", "I can't go on."]);
-    // There was no operation, so that nothing is to be said of operations.
+    // There was no operation, so the output must not mention operations.
     let is_silent = !ended.stdout.contains("Maelstrom") && !ended.stdout.contains("No echo succeeded");
     assert!(is_silent, "{}", ended.stdout);
 }

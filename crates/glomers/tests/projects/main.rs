@@ -68,8 +68,8 @@ fn assert_project_works(sandbox: &Sandbox, language: &str) {
     make(sandbox, &project, "test").expect_code(0).expect_said(&["all of them ok"]);
 }
 
-/// The nodes that projects begin with are right under partitions, with one seed or as many as `GLOMERS_SEEDS` says. `program` is a path for
-/// a node of [`NODES`].
+/// Asserts that the projects' starter nodes are correct under partitions, with one seed or as many as `GLOMERS_SEEDS`
+/// says. `program` gives the path for a node of [`NODES`].
 fn assert_nodes_work(sandbox: &Sandbox, program: impl Fn(&str, &str) -> PathBuf) {
     let seeds = glomers_workbench::seeds(1);
     let valid = format!(": {} valid, 0 invalid, 0 unknown", seeds.end - seeds.start);
@@ -97,7 +97,7 @@ fn in_python() {
         let sandbox = Sandbox::new();
         assert_project_works(&sandbox, "python");
         assert_unsolved_project_works(&sandbox, "python", "broadcast.py", PYTHON);
-        // What came with Glomers is nobody's solution, and what a learner wrote counts wherever it lies.
+        // A bundled node does not count as a solution, and a learner's node counts wherever it is.
         let said = ["only the example", "Solved: 1 of 14.", "Next is 1, Echo"];
         sandbox.glomers("challenge").expect_code(0).expect_said(&said);
         assert_nodes_work(&sandbox, |_, name| templates("python").join(format!("{name}.py")));
@@ -196,7 +196,7 @@ fn in_java_unsolved() {
     }
 }
 
-/// Holds a file that other tests build equal to what a project has.
+/// Asserts that a file which other tests build equals the project's.
 #[track_caller]
 fn assert_built(path: &Path, text: &str) {
     if std::env::var_os("GLOMERS_UPDATE_DOCS").is_some() {
@@ -218,7 +218,7 @@ fn in_rust() {
         // Cargo finds the libraries in the clone that the project links to. The versions of all others are those that are here.
         let lock = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.lock");
         fs::copy(lock, project.join("Cargo.lock")).expect("writable");
-        // The tree is that of this platform: nobody has fetched the crates of others.
+        // Only this platform's tree: the crates of other platforms have not been fetched.
         let tree = Command::new(env!("CARGO"))
             .args(["tree", "--offline"])
             .current_dir(&project)
@@ -278,7 +278,7 @@ fn every_challenge_has_an_unsolved_project_with_a_handler_for_each_of_its_messag
             }
         }
         let solved = new_project(&sandbox, "python", number);
-        // What nodes say to each other is part of the solution.
+        // Messages between nodes are part of the solution.
         let asked: Vec<String> = handlers(&solved).into_iter().filter(|name| name != "tell").collect();
         let mut found = handlers(&sandbox.path().join(format!("python-{number}-unsolved")));
         found.sort_by_key(|name| asked.iter().position(|other| other == name));
@@ -316,7 +316,7 @@ fn nothing_is_written_over_and_what_is_no_clone_is_refused() {
     sandbox.glomers("new other --clone /usr").expect_code(254).expect_noted(&["no clone of Glomers"]);
 }
 
-/// People name directories after challenges, which are then meant. Packages can't have such names.
+/// People name directories after challenges, which then selects the challenge. Packages can't have such names.
 #[test]
 fn any_directory_can_hold_a_project() {
     let sandbox = Sandbox::new();

@@ -1,5 +1,5 @@
-//! A wrong program for each challenge, with a mistake that first attempts often have: the first sentence of the report names it, or the reasons for
-//! a missed limit do. The tests of the web page use the same files.
+//! A wrong program for each challenge, with a mistake that is common in first attempts. The report names it, in its
+//! first sentence or in the reasons for a missed limit. The tests of the web page use the same files.
 
 use std::{fmt::Write, fs, path::PathBuf};
 

@@ -21,7 +21,7 @@ fn section<'a>(text: &'a str, name: &str) -> impl Iterator<Item = &'a str> {
     section[..end].lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
 }
 
-/// The lists of a section of `names.txt`, by what stands before the colon.
+/// The lists of a section of `names.txt`, keyed by the text before the colon.
 fn lists(name: &str) -> Vec<(&'static str, Vec<&'static str>)> {
     let mut lists: Vec<(&str, Vec<&str>)> = Vec::new();
     for line in section(NAMES, name) {
@@ -37,7 +37,8 @@ fn lists(name: &str) -> Vec<(&'static str, Vec<&'static str>)> {
     lists
 }
 
-/// A folder with the files, a valid run `right` and an invalid one `wrong`. None where programs can't run under virtual time.
+/// A folder with the files, a valid run `right` and an invalid one `wrong`. `None` if programs can't run under virtual
+/// time.
 fn prepared() -> Option<Sandbox> {
     if !has_virtual_time() || !is_installed("python3", "--version") {
         return None;

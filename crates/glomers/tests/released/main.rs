@@ -4,7 +4,8 @@
 //! - `stores`: runs, sweeps, replays and the disks of nodes.
 //! - `command_lines`: command lines with their exit statuses, options, and the names that scripts read.
 //!
-//! Versions are named by their commits. What fails here is mended in the program, not in the test. Only a result that was wrong may change.
+//! Versions are named by their commits. Fix a failure here in the program, not in the test. Only a result that was
+//! wrong may change.
 
 #![expect(clippy::unwrap_used, reason = "what fails in a program of a user's fails its test")]
 

@@ -34,7 +34,7 @@ pub(crate) fn kept(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(path)
 }
 
-/// Copies a directory: what is opened may be written to.
+/// Copies a directory, since opening a run may write to it.
 pub(crate) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
@@ -43,7 +43,7 @@ pub(crate) fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Whether all that was there is there; new keys may come. Sentences may be worded better.
+/// Asserts that `new` has everything in `old`. Keys may be added, and sentences reworded.
 fn assert_includes(new: &Value, old: &Value, place: &str) {
     match old {
         Value::Object(old) => {
@@ -57,7 +57,7 @@ fn assert_includes(new: &Value, old: &Value, place: &str) {
     }
 }
 
-/// What is judged anew from the history alone, if there is one.
+/// The results that are recomputed from the history alone, if there is one.
 fn judged(results: &Value) -> Value {
     if results.pointer("/stats/count") == Some(&0.into()) {
         return Value::Null;
@@ -104,7 +104,7 @@ messages! {
     "read" struct ReadSet {} => "read_ok" struct Elements { value: Vec<u64> };
 }
 
-/// A set that takes nothing in.
+/// A set that stores nothing.
 struct Forgetful;
 
 impl Forgetful {

@@ -1,4 +1,4 @@
-//! What the tests of real processes share: programs to run, a scratch store, and the certainty that nothing is left behind.
+//! Helpers for tests with real processes: programs to run, a scratch store, and a check that nothing is left behind.
 
 #[path = "../../../../tests/requirements.rs"]
 pub(crate) mod requirements;
@@ -41,7 +41,8 @@ pub(crate) fn hostile(misdeed: &str, options: &str) -> String {
     format!("test -w echo --bin {} {always} {options} -- {misdeed}", program("hostile"))
 }
 
-/// The `glomers` program, which an interrupt ends even where this process ignores them, as a shell's job in the background does.
+/// The `glomers` program. An interrupt ends it even if this process ignores interrupts, as a shell's background job
+/// does.
 pub(crate) fn workbench_program() -> &'static Path {
     static HEEDED: OnceLock<()> = OnceLock::new();
     HEEDED.get_or_init(|| {
@@ -50,7 +51,7 @@ pub(crate) fn workbench_program() -> &'static Path {
             .lines()
             .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
         if ignored.is_some_and(|ignored| ignored >> (SIGINT - 1) & 1 == 1) {
-            // A program that is started inherits what is ignored, and not what is caught.
+            // A child inherits ignored signals, but not signal handlers.
             signal_hook::flag::register(SIGINT, Arc::default()).expect("an interrupt can be caught");
         }
     });
@@ -73,7 +74,7 @@ pub(crate) fn build(what: &[&str]) {
     assert!(status.success(), "what the tests need could not be built");
 }
 
-/// Runs a compiler with a command line, whose words have blanks between them. Where it fails, the error is what it says.
+/// Runs a compiler with a space-separated command line. On failure, the error is the compiler's output.
 ///
 /// Programs in Go have no cgo: with it, Antithesis's library claims something about its platform that is false here.
 pub(crate) fn compile(directory: &Path, line: &str) -> Result<(), String> {
@@ -94,7 +95,7 @@ pub(crate) struct Sandbox {
     mark: String,
 }
 
-/// What came of it.
+/// The outcome of a command.
 pub(crate) struct Ended {
     pub(crate) code: Option<i32>,
     pub(crate) stdout: String,
@@ -104,7 +105,7 @@ pub(crate) struct Ended {
 impl Sandbox {
     pub(crate) fn new() -> Self {
         static COUNT: AtomicU64 = AtomicU64::new(0);
-        // Whatever outlives a workbench becomes a child of this program, whatever it has done to hide.
+        // Any process that outlives a workbench becomes a child of this program, however it tries to hide.
         nix::sys::prctl::set_child_subreaper(true).expect("Linux has this");
         let mark = format!("{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
         Self { scratch: tempfile::tempdir().expect("a scratch directory"), mark }
@@ -142,12 +143,12 @@ impl Sandbox {
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("it is ours");
     }
 
-    /// `glomers` with a command line, whose words have blanks between them. Its processes and theirs all carry this sandbox's mark.
+    /// `glomers` with a space-separated command line. All of its descendants carry this sandbox's mark.
     pub(crate) fn command(&self, line: impl AsRef<str>) -> Command {
         self.workbench(workbench_program(), line)
     }
 
-    /// The same for another program with the command line of `glomers`.
+    /// Like `command`, for another program with the command line of `glomers`.
     pub(crate) fn workbench(&self, program: &Path, line: impl AsRef<str>) -> Command {
         let mut command = Command::new(program);
         command.args(line.as_ref().split_ascii_whitespace()).current_dir(self.path());
@@ -222,7 +223,7 @@ impl From<Output> for Ended {
 }
 
 impl Ended {
-    /// Asserts the exit status, and shows everything if it is another.
+    /// Asserts the exit status, and shows all output if it differs.
     #[track_caller]
     pub(crate) fn expect_code(&self, code: i32) -> &Self {
         assert_eq!(self.code, Some(code), "\n--- stdout\n{}\n--- stderr\n{}", self.stdout, self.stderr);
@@ -278,7 +279,7 @@ fn adopted_processes() -> Vec<i32> {
     let is_adopted =
         |child: &i32| getsid(Some(Pid::from_raw(*child))).is_ok_and(|session| Ok(session) != own_session);
     let adopted = children.into_iter().filter(is_adopted);
-    // One that has ended is not left; waiting for it takes it off the list.
+    // A process that has ended is not a leftover; reaping it takes it off the list.
     adopted
         .filter(|child| {
             let ended = waitpid(Pid::from_raw(*child), Some(WaitPidFlag::WNOHANG));
@@ -297,7 +298,7 @@ pub(crate) fn eventually(holds: impl FnMut() -> bool) -> bool {
     eventually_within(Duration::from_secs(10), holds)
 }
 
-/// Waits until something holds, for at most so long.
+/// Waits until a condition holds, for at most `limit`.
 #[expect(clippy::disallowed_methods, reason = "other processes tell nobody when they are gone")]
 pub(crate) fn eventually_within(limit: Duration, mut holds: impl FnMut() -> bool) -> bool {
     let end = std::time::Instant::now() + limit;

@@ -1,4 +1,4 @@
-//! What holds for the whole repository and can be read off its files.
+//! Rules for the whole repository that can be checked from its files.
 
 mod modules;
 
@@ -63,7 +63,7 @@ fn every_crate_keeps_to_its_edges() {
     }
 }
 
-/// The crates whose modules may form no circles.
+/// The crates whose modules must not form cycles.
 const CRATES: [&str; 7] = ["protocol", "node", "check", "lockstep", "world", "workbench", "glomers"];
 
 /// Which modules use which, in every folder: the text that `--nocapture` prints.
@@ -103,7 +103,8 @@ fn sources(directory: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// A journal may be damaged: only `Journal` reads one, which gives the damage to its reader. The history follows one that still grows.
+/// A journal may be damaged, so only `Journal`, which reports the damage, may read one. The exception is the history,
+/// which follows a journal that is still growing.
 #[test]
 fn no_damage_of_a_journal_is_swallowed() {
     let sources = sources(&root().join("crates/glomers/src"));

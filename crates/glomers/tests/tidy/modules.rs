@@ -1,5 +1,5 @@
-//! Which modules of a crate use which: the sources are parsed, every path is resolved to the module that it names, and among the modules of
-//! one folder no circle may remain.
+//! The module graph of a crate. The sources are parsed and every path is resolved to its module. The modules of one
+//! folder must not form a cycle.
 //!
 //! `cargo test -p glomers --test tidy -- --nocapture module_graph` prints the graph of every crate.
 
@@ -20,7 +20,7 @@ pub(crate) struct Modules {
     mentions: BTreeMap<ModulePath, BTreeSet<ModulePath>>,
 }
 
-/// Siblings that use each other in a circle, each with the next.
+/// A cycle of sibling modules, each of which uses the next.
 pub(crate) type Circle = Vec<String>;
 
 impl Modules {
@@ -48,7 +48,7 @@ impl Modules {
         edges
     }
 
-    /// The circles among siblings, the shortest from each module that lies on one.
+    /// The cycles among siblings: the shortest from each module that lies on one.
     pub(crate) fn circles(&self) -> Vec<(ModulePath, Circle)> {
         let mut circles = Vec::new();
         for (folder, edges) in self.edges() {

@@ -1,5 +1,5 @@
-//! A sweep that several processes share: every file of the page about it is carried out as its engine would, and the merged report is that of
-//! one process.
+//! A sweep that is sharded across processes. Every file on the page about sharding is run as its engine would run it,
+//! and the merged report must equal that of a single process.
 
 use std::{fs, os::unix::fs::MetadataExt, path::Path};
 
@@ -155,8 +155,8 @@ fn slurm_goes_on_after_a_task_was_killed() {
     let expected = report_of_one_process(&sandbox);
     fs::write(sandbox.path().join("page.sh"), page_file("slurm.sh")).expect("writable");
     let cluster = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/virtual_time/slurm-cluster.sh");
-    // Slurm waits two minutes before it starts a task again, unless it is told not to. On a busy machine `squeue` may fail, or miss a job that is being
-    // put back into the queue.
+    // By default, Slurm waits two minutes before it restarts a task. On a busy machine `squeue` may fail, or miss a job
+    // that is being requeued.
     let commands = "finish() {
             idle=0
             for try in $(seq 600); do

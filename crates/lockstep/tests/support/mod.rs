@@ -49,7 +49,7 @@ pub fn static_behaviour(name: &str) -> Program {
     Program::new(STATIC.get_or_init(|| compile("behaviours.c", "behaviours-static", options))).argument(name)
 }
 
-/// The same of `waits.c`.
+/// Like `behaviour`, for `waits.c`.
 pub fn waiting(name: &str) -> Program {
     static WAITS: OnceLock<PathBuf> = OnceLock::new();
     Program::new(WAITS.get_or_init(|| compile("waits.c", "waits", &[]))).argument(name)
@@ -68,7 +68,7 @@ fn build(tool: &str, arguments: &[&str]) -> Option<()> {
     status.is_ok_and(|status| status.success()).then_some(())
 }
 
-/// A Go program by the name of its file, or `None`, said aloud, where Go is not installed.
+/// A Go program by the name of its file. If Go is not installed, says so and returns `None`.
 pub fn go_program(name: &str) -> Option<Program> {
     let built = BUILT.path().join(name);
     let source = source(&format!("{name}.go"));
@@ -80,7 +80,7 @@ pub fn go_program(name: &str) -> Option<Program> {
     program
 }
 
-/// The racing program of a language, or `None`, said aloud, where its runtime is not installed.
+/// The racing program of a language. If its runtime is not installed, says so and returns `None`.
 pub fn race(language: &str) -> Option<Program> {
     let path = |name: &str| source(name).into_os_string().into_string().unwrap();
     let built = |name: &str| BUILT.path().join(name).into_os_string().into_string().unwrap();
@@ -118,7 +118,7 @@ pub fn run_with(program: &Program, inputs: &[(u64, &str)]) -> Run {
     try_run(program, inputs).unwrap()
 }
 
-/// The same with nothing but end-of-file at the start.
+/// Like `run_with`, with nothing but end-of-file at the start.
 pub fn run(program: &Program) -> Run {
     run_with(program, &[])
 }
@@ -155,7 +155,7 @@ pub fn try_run(program: &Program, inputs: &[(u64, &str)]) -> Result<Run, StepErr
     })
 }
 
-/// The processes that this one is the parent of, or has inherited, zombies among them.
+/// The children of this process, including adopted ones and zombies.
 pub fn children() -> Vec<String> {
     let own = std::process::id().to_string();
     let stats = fs::read_dir("/proc")

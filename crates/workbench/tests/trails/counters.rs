@@ -1,4 +1,4 @@
-//! Counters of which a part is left out.
+//! Counters that miss some additions.
 
 use std::{cell::Cell, time::Duration};
 
@@ -13,7 +13,7 @@ messages! {
     "read" struct Read {} => "read_ok" struct ReadOk { value: i64 };
 }
 
-/// Counts for itself, and tells nobody.
+/// Counts locally, and informs no other node.
 struct Counter {
     sum: Cell<i64>,
 }
@@ -77,7 +77,7 @@ messages! {
     "told" struct Told { delta: i64 } => "told_ok" struct ToldOk {};
 }
 
-/// Sends the others what is added to it until they confirm it, and adds whatever they send.
+/// Resends its additions to the other nodes until they confirm them, and adds whatever they send.
 struct Resent {
     node: Node,
     sum: Cell<i64>,
@@ -143,7 +143,7 @@ fn nodes_that_are_killed_with_the_sum_in_memory() {
     assert!(told.contains("n0 was killed at ") && told.contains("only in memory was lost"), "{told}");
 }
 
-/// Keeps the sum under one key of `lin-kv`, and takes a change without an answer for one that was not made.
+/// Keeps the sum under one key of `lin-kv`, and assumes that an unanswered change was not applied.
 struct Repeated {
     node: Node,
 }
@@ -217,7 +217,8 @@ fn additions_that_overlap_at_one_node() {
     assert!(told.contains("n0 acknowledged 12 in all") && told.contains("at the same time"), "{told}");
 }
 
-/// Keeps what each node was given under a key of its own. Before it reads them, it writes another key, so that `seq-kv` shows it the newest state.
+/// Keeps each node's additions under a separate key. Before it reads them, it writes another key, so that `seq-kv`
+/// shows it the newest state.
 struct Parts {
     node: Node,
 }

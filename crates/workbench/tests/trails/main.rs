@@ -1,4 +1,5 @@
-//! Nodes that are known to be bad, one for each of ten usual causes, and the text by which somebody who knows nothing but it finds the cause.
+//! Known-bad nodes, one for each of ten common causes, and the trail that leads a reader to the cause without other
+//! help.
 //!
 //! - `sets`: nodes that gossip a set of messages: they forget to, do it once, count twice, lose all when they are killed, acknowledge
 //!   before they store, or wait for a slow hub.
@@ -6,8 +7,8 @@
 //! - `limits`: nodes that send too much, or too slowly.
 //! - `logs`: a log that is not in order. `requests`: a request that a fault lost.
 //!
-//! The tenth, an answer that goes to another client, the node library does not allow: it is told of a journal that is written by hand, beside
-//! the trails themselves, and of a real program among the hostile nodes.
+//! The node library does not allow the tenth, a reply to the wrong client. It is tested on a hand-written journal, in
+//! the trail module's own tests, and on a real program among the hostile nodes.
 
 mod counters;
 mod limits;

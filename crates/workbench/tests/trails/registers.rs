@@ -20,7 +20,7 @@ messages! {
 enum Habit {
     /// Answers a read from its own copy, which may be old.
     ReadsItsCopy,
-    /// Takes itself for the leader when it has not heard from the leader, with no word from a majority.
+    /// Assumes leadership when it has not heard from the leader, without the votes of a majority.
     LeadsAlone,
 }
 

@@ -1,4 +1,4 @@
-//! What is said beside the verdict, and what Maelstrom's clients make of errors.
+//! The remarks that accompany the verdict, and how Maelstrom's clients treat errors.
 
 use std::time::Duration;
 

@@ -66,7 +66,7 @@ enum Habit {
     GoesBack,
     /// Every fifth send is refused, and stored all the same.
     Lies,
-    /// A poll shows something that nobody sent.
+    /// A poll shows a message that was never sent.
     Invents,
     /// Messages are acknowledged; no poll ever shows one.
     Silent,
@@ -230,11 +230,11 @@ fn in_the_end_every_client_begins_anew_and_polls_all() {
             .expect("a crash comes first");
         assert_eq!(crashed.kind, OperationKind::Info);
     }
-    // Nobody goes on when there is nothing left to see.
+    // The clients stop when there is nothing left to see.
     assert!(outcome.virtual_time < Duration::from_secs(25), "{:?}", outcome.virtual_time);
 }
 
-/// What the final polls have to see is known from the operations before them, also where these come from a list.
+/// The earlier operations determine what the final polls must see, even if they come from a list.
 #[test]
 fn a_run_that_is_repeated_from_its_operations_also_polls_all_in_the_end() {
     let replay = run(&busy("kafka", 3), Habit::Correct).replay;

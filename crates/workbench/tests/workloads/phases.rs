@@ -104,7 +104,7 @@ fn an_expectation_that_is_missed_makes_a_run_invalid_and_names_the_figure() {
 #[test]
 fn a_run_may_end_at_the_first_violation() {
     let simulation = busy("broadcast", 5).setting("topology", "line").availability(AvailabilityGoal::Total);
-    // Nobody answers a broadcast, so that the first one is the violation.
+    // No node answers a broadcast, so the first one is the violation.
     let (whole, _) = run(&simulation, false);
     let (short, _) = run(&simulation.fail_fast(), false);
     assert_eq!((whole.validity, short.validity), (Validity::Invalid, Validity::Invalid));

@@ -1,4 +1,4 @@
-//! Orders of messages that hardly ever come by themselves.
+//! Message orders that hardly ever occur by chance.
 
 use std::{cell::RefCell, collections::BTreeSet, time::Duration};
 
@@ -11,8 +11,8 @@ messages! {
     "around" struct Around { number: u64, last: NodeId };
 }
 
-/// For each request a node tells the one before it in the ring, and sends the same news around the other way. It takes for granted that the direct
-/// way is faster.
+/// For each request, a node notifies its predecessor in the ring, and sends the same news around the other way. It
+/// assumes that the direct way is faster.
 struct Ring {
     node: Node,
     heard: RefCell<BTreeSet<u64>>,

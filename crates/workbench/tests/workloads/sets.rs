@@ -41,7 +41,7 @@ enum Habit {
     Forgets,
     /// A read shows its first element twice.
     Repeats,
-    /// A read shows something that nobody sent.
+    /// A read shows an element that was never sent.
     Invents,
 }
 

@@ -224,7 +224,7 @@ pub(crate) fn add_client(world: &mut World, id: &str) -> HostIndex {
     world.add_local(NodeId::from(id), HostRole::Client, core)
 }
 
-/// What nodes of virtual worlds are.
+/// The kind of node in virtual worlds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum NodeKind {
     /// Cores.

@@ -1,5 +1,4 @@
-//! Processes that break the protocol: each gets a violation that a newcomer understands, and the world
-//! goes on.
+//! Processes that break the protocol: each gets a violation that a newcomer understands, and the world keeps running.
 
 use std::time::Duration;
 
@@ -20,7 +19,7 @@ fn with_program_under(options: WorldOptions, script: &str) -> Cluster {
     cluster
 }
 
-/// Runs a script until there are so many violations, and returns them as sentences.
+/// Runs a script until there are `count` violations, and returns them as sentences.
 fn violations_of(script: &str, count: usize) -> Vec<String> {
     let mut cluster = with_program(script);
     cluster.turn_until(|world| world.protocol_violations().kept().len() >= count);
@@ -255,7 +254,7 @@ fn a_message_without_its_newline_is_named_once() {
         );
         assert!(violations[0].contains("hello"), "{violations:?}");
     }
-    // Half a message is nobody's fault while the node lives, and a message whose newline comes late is a message.
+    // Half a message is no violation while the node lives, and a message whose newline comes late is valid.
     let mut cluster = with_program(&format!(
         "printf '%s' '{message}'; sleep 0.2; echo; printf '{{\"src\":'; exec sleep 60"
     ));
@@ -387,7 +386,8 @@ fn nodes_that_answer_each_other_without_end_are_named_under_virtual_time() {
     assert!(cluster.nodes.iter().all(|node| !cluster.world.is_alive(*node)));
 }
 
-/// Nodes may forward a request under its client's name, as Maelstrom's demo of Raft does: whoever answers then answers the client.
+/// Nodes may forward a request under its client's name, as Maelstrom's Raft demo does: the reply then goes to the
+/// client.
 #[test]
 fn a_message_under_another_name_is_delivered_under_it_journalled_and_mentioned_once() {
     let script = r#"

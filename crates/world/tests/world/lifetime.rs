@@ -12,7 +12,7 @@ use glomers_world::Journal;
 
 use crate::cluster::{Cluster, real, role_command};
 
-/// Writes its own number, its child's, and that of a daemon's (a grandchild with a session of its own and no parent) to `pids`.
+/// Writes to `pids` its own process id, its child's, and a daemon's (a grandchild with its own session and no parent).
 const FAMILY: &str = r#"
     sleep 1000 & child=$!
     (setsid sh -c 'echo $$ > daemon; exec sleep 1000' >/dev/null 2>&1 &)
@@ -194,7 +194,7 @@ fn host_role() {
     tell_and_wait(cluster, &pids);
 }
 
-/// Kills a process that holds a world as soon as it has said which processes belong to that, and waits for their end.
+/// Kills a process that holds a world as soon as it has listed that world's processes, and waits for them to end.
 fn kill_host_of(role: &str) {
     let mut host = Command::new("/bin/sh")
         .args(["-c", &role_command(role)])
@@ -237,7 +237,7 @@ fn a_byte_written_before_the_wait_ends_it_too() {
     let mut cluster = Cluster::without_nodes(real(), Journal::in_memory());
     let handle = cluster.world.wake_handle().expect("the system has a pipe");
     let descriptor = handle.to_descriptor().expect("the system has a descriptor");
-    // A signal handler does no more than this, and between two turns nobody waits.
+    // A signal handler does no more than this, and between two turns nothing is waiting.
     fs::File::from(descriptor).write_all(b"x").expect("the pipe has room");
     let outcome = cluster.world.turn(glomers_node::Time::MAX).expect("memory takes the journal").outcome;
     assert_eq!(outcome, glomers_world::TurnOutcome::Woken);

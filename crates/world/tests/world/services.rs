@@ -154,7 +154,7 @@ fn a_service_draws_from_a_stream_of_its_own() {
                 cluster.ask("lww-kv", write()).expect("a write always succeeds");
             }
             cluster.ask("seq-kv", write()).expect("a write always succeeds");
-            // Whoever comes for the first time may be shown any state.
+            // A new client may be shown any state.
             let writer = cluster.client;
             cluster.client = add_bystander(&mut cluster, &format!("n{count}"));
             answers.push(cluster.ask("seq-kv", Read { key: raw("x") }).map(|reply| reply.value.to_string()));
@@ -330,7 +330,7 @@ fn garbage_is_refused_with_a_reason_and_never_passed_over() {
         r#""in_reply_to":2,"code":12"#,
         r#""in_reply_to":"three","code":12,"text":"expected `type` to be a string, found an array"#,
         r#""in_reply_to":4,"code":20,"text":"key null does not exist"#,
-        // What is missing is null, as with Maelstrom.
+        // A missing field is null, as in Maelstrom.
         r#""type":"write_ok","in_reply_to":5"#,
         r#""type":"cas_ok","in_reply_to":6"#,
         r#""in_reply_to":7,"code":10,"text":"lin-kv does not know `delete`"#,

@@ -1,6 +1,6 @@
 //! The challenges under virtual time, with their targets, and with everything that can go wrong.
 //!
-//! `GLOMERS_SEEDS` says how many seeds the tests with faults run; a few unless told.
+//! `GLOMERS_SEEDS` sets how many seeds the tests with faults run; a few by default.
 
 use std::time::Duration;
 
@@ -90,7 +90,7 @@ fn a_sparing_node_that_copies_loses_nothing_acknowledged_as_long_as_no_two_die_a
     for seed in seeds(20) {
         let simulation = troubled(seed, &[]).nemesis(&["kill"], Duration::from_secs(3));
         let outcome = simulation.setting("nemesis-kill-nodes", "one").run(node(settings(COPIED)));
-        // A read may show what dies with its only two holders before anybody was told that it is safe.
+        // A read may show a value that is lost with its only two holders before it was acknowledged.
         assert_eq!(acknowledged_and_lost(&outcome), [], "seed {seed}: {}", outcome.sentence);
     }
 }

@@ -29,10 +29,10 @@ struct JoinedOk {}
 
 messages! { "pass" Pass; "joined" Joined => "joined_ok" JoinedOk; }
 
-/// What is wrong with a server that sends every value to everybody once.
+/// The bug of a server that sends every value to all nodes once.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
-    /// It tells nobody.
+    /// It forwards nothing.
     KeepsToItself,
     /// It does not ask whether what it sent arrived.
     NeverRepeats,
@@ -40,7 +40,7 @@ enum Fault {
     AddsTwice,
     /// It says that a new member belongs to the cluster, and tells it nothing.
     ForgetsMembers,
-    /// Of an object it only keeps the field that it knows.
+    /// It keeps only the known field of an object.
     KeepsIdOnly,
 }
 
@@ -71,7 +71,7 @@ impl BadServer {
         Ok(AddMemberOk {})
     }
 
-    /// What the new member has missed comes first.
+    /// First sends the new member the values that it has missed.
     async fn joined(&self, request: Joined) -> Result<JoinedOk, RpcError> {
         if self.fault != Fault::ForgetsMembers {
             for message in &*self.messages.borrow() {

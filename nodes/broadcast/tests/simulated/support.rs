@@ -17,7 +17,7 @@ pub(crate) fn large() -> Simulation {
     small(25).rate_hz(100.0).latency(100.0, LatencyDistribution::Constant)
 }
 
-/// What stands for the node's program.
+/// The in-process equivalent of the node's program.
 pub(crate) fn node(settings: Settings) -> impl Fn(Node) -> Router<BroadcastServer> + Clone + 'static {
     move |node| BroadcastServer::router(node, settings)
 }
