@@ -8,6 +8,7 @@
 //! - `recorder`: compresses and writes, on its own thread if the platform has threads.
 //! - `reader`: [`JournalReader`].
 
+mod encoding;
 mod frame;
 mod packing;
 mod reader;
@@ -22,6 +23,8 @@ mod tests;
 use std::fmt;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use encoding::append_encoded;
 pub use reader::{JournalReadError, JournalReader};
 pub use record::{Entry, Record};
 pub use recorder::JournalError;

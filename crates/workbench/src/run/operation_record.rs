@@ -1,31 +1,24 @@
 //! How operations are recorded in the journal: among the messages, in the one order of the run.
 
 use glomers_check::{Operation, Value};
-use glomers_world::journal::{Entry, JournalReadError, JournalReader};
-use postcard::ser_flavors::Flavor;
-use serde::Serialize;
+use glomers_world::journal::{Entry, JournalReadError, JournalReader, append_encoded};
 
 /// Appends an operation to `out` in the journal's format, which is its postcard encoding.
 pub fn encode(operation: &Operation, out: &mut Vec<u8>) {
     let Operation { index, time_ns, kind, process, f, value, error, extra } = operation;
-    append(&(index, time_ns, kind, process, f), out);
+    append_encoded(&(index, time_ns, kind, process, f), out);
     match value {
         Value::Vector(elements) => append_elements(elements, out),
-        value => append(value, out),
+        value => append_encoded(value, out),
     }
-    append(&(error, extra), out);
-}
-
-fn append(part: &impl Serialize, out: &mut Vec<u8>) {
-    postcard::serialize_with_flavor(part, Append(out))
-        .expect("an operation has no part that postcard can't write");
+    append_encoded(&(error, extra), out);
 }
 
 /// Appends a vector. A read may hold thousands of small integers, which would take postcard most of a simulation's time.
 fn append_elements(elements: &[Value], out: &mut Vec<u8>) {
     const VECTOR: u8 = 8;
     const INTEGER: u8 = 2;
-    append(&(VECTOR, elements.len()), out);
+    append_encoded(&(VECTOR, elements.len()), out);
     for element in elements {
         let small = element.as_int().and_then(|integer| u16::try_from(integer).ok());
         match small {
@@ -34,37 +27,8 @@ fn append_elements(elements: &[Value], out: &mut Vec<u8>) {
             Some(integer @ 64..8192) => {
                 out.extend_from_slice(&[INTEGER, (integer << 1) as u8 | 1 << 7, (integer >> 6) as u8]);
             }
-            _ => append(element, out),
+            _ => append_encoded(element, out),
         }
-    }
-}
-
-/// Appends postcard's output. Most of it comes a byte or two at a time, for which a variable-length copy is slow: a
-/// read may hold thousands of small integers.
-struct Append<'a>(&'a mut Vec<u8>);
-
-impl Flavor for Append<'_> {
-    type Output = ();
-
-    #[inline]
-    fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
-        match *data {
-            [first] => self.0.push(first),
-            [first, second] => self.0.extend_from_slice(&[first, second]),
-            [first, second, third] => self.0.extend_from_slice(&[first, second, third]),
-            _ => self.0.extend_from_slice(data),
-        }
-        Ok(())
-    }
-
-    #[inline]
-    fn try_push(&mut self, data: u8) -> postcard::Result<()> {
-        self.0.push(data);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
     }
 }
 

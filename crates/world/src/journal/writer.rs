@@ -1,9 +1,9 @@
 //! Numbers and encodes records, and hands full frames to the sink.
 
 use glomers_node::Time;
-use postcard::ser_flavors::Flavor;
 use xxhash_rust::xxh3::Xxh3Default;
 
+use super::encoding::append_encoded;
 use super::frame::FrameHeader;
 use super::recorder::{Frame, JournalError};
 use super::wire::{Name, WireEntry, WireRecord};
@@ -92,9 +92,7 @@ impl JournalWriter {
         let elapsed_ns = now.as_ns().saturating_sub(self.last_time.as_ns());
         self.last_time = self.last_time.max(now);
         self.record_count += 1;
-        let record = WireRecord { elapsed_ns, entry };
-        postcard::serialize_with_flavor(&record, Append(&mut self.frame))
-            .expect("a record has no sequence of unknown length, the one thing postcard refuses");
+        append_encoded(&WireRecord { elapsed_ns, entry }, &mut self.frame);
         if self.dropped_bytes + self.frame.len() >= FRAME_BYTES {
             self.flush();
         } else if self.frame.len() >= HASHED_BYTES && matches!(self.sink, Sink::Nowhere) {
@@ -182,26 +180,5 @@ impl JournalWriter {
         self.record_count = 0;
         self.names.frame += 1;
         self.names.count = 0;
-    }
-}
-
-/// Appends to a frame.
-struct Append<'a>(&'a mut Vec<u8>);
-
-impl Flavor for Append<'_> {
-    type Output = ();
-
-    fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(data);
-        Ok(())
-    }
-
-    fn try_push(&mut self, data: u8) -> postcard::Result<()> {
-        self.0.push(data);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
     }
 }
