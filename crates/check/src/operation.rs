@@ -1,6 +1,6 @@
 //! Operations: the requests of clients and their outcomes.
 
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use serde::{Deserialize, Serialize};
 
@@ -187,7 +187,10 @@ impl Operation {
     /// assert_eq!(write.to_text_line(), "0\t:info\t:write\t5\tlost");
     /// ```
     pub fn to_text_line(&self) -> String {
-        let mut line = format!("{}\t:{}\t:{}\t{}", self.process, self.kind, self.f, self.value);
+        const USUAL_BYTES: usize = 128;
+        let mut line = String::with_capacity(USUAL_BYTES);
+        write!(line, "{}\t:{}\t:{}\t{}", self.process, self.kind, self.f, self.value)
+            .expect("a string takes any text");
         match &self.error {
             None => {}
             // Upstream prints a string error without quotes.

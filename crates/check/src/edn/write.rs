@@ -16,7 +16,7 @@ impl Display for Value {
             Self::Float(value) => write_float(formatter, *value),
             Self::Number(number) => formatter.write_str(number.as_str()),
             Self::String(text) => write_string(formatter, text),
-            Self::Keyword(name) => write!(formatter, ":{name}"),
+            Self::Keyword(name) => formatter.write_char(':').and_then(|()| formatter.write_str(name)),
             Self::Symbol(name) => formatter.write_str(name),
             Self::List(items) => write_items(formatter, "(", items, ")"),
             Self::Vector(items) => write_items(formatter, "[", items, "]"),
@@ -24,8 +24,12 @@ impl Display for Value {
             Self::Map(entries) => {
                 formatter.write_char('{')?;
                 for (index, (key, value)) in entries.iter().enumerate() {
-                    let comma = if index == 0 { "" } else { ", " };
-                    write!(formatter, "{comma}{key} {value}")?;
+                    if index > 0 {
+                        formatter.write_str(", ")?;
+                    }
+                    key.fmt(formatter)?;
+                    formatter.write_char(' ')?;
+                    value.fmt(formatter)?;
                 }
                 formatter.write_char('}')
             }

@@ -5,7 +5,7 @@
 //! full speed writes a gigabyte a minute; the journal has all of them.
 
 use std::{
-    fmt,
+    fmt::{self, Write as _},
     fs::File,
     io::{self, BufWriter, Read, Write},
     path::{Path, PathBuf},
@@ -53,7 +53,7 @@ pub(crate) struct Collected {
     pub(crate) messages: Messages,
 }
 
-/// What follows the journal: a thread, where there is one.
+/// Follows the journal, on its own thread if the platform has threads.
 #[derive(Debug)]
 pub(crate) struct HistoryFollower {
     directory: RunDirectory,
@@ -91,7 +91,7 @@ impl HistoryFollower {
     }
 }
 
-/// How far the journal has been read, and what came of it.
+/// The position in the journal, and the results so far.
 struct Follower {
     records: JournalReader<GrowingFile>,
     history: HistoryFiles,
@@ -110,7 +110,7 @@ impl Follower {
         })
     }
 
-    /// Reads until the journal ends, the files are full, or this is true.
+    /// Reads until the journal ends, the files are full, or `is_enough` returns true.
     fn read_until(&mut self, is_enough: impl Fn() -> bool) -> Result<(), HistoryError> {
         while !self.history.is_full()
             && !is_enough()
@@ -164,6 +164,8 @@ impl Read for GrowingFile {
 struct HistoryFiles {
     edn: BufWriter<File>,
     text: BufWriter<File>,
+    /// A buffer for the next line of `history.edn`.
+    line: String,
     path: PathBuf,
     count: u64,
     limit: u64,
@@ -176,7 +178,8 @@ impl HistoryFiles {
                 .map(|file| BufWriter::with_capacity(WRITE_BYTES, file))
                 .map_err(|error| StoreError::new("create", path, error))
         };
-        Ok(Self { edn: create(edn)?, text: create(text)?, path: edn.to_owned(), count: 0, limit })
+        let path = edn.to_owned();
+        Ok(Self { edn: create(edn)?, text: create(text)?, line: String::new(), path, count: 0, limit })
     }
 
     fn is_full(&self) -> bool {
@@ -185,17 +188,19 @@ impl HistoryFiles {
 
     fn write(&mut self, operation: &Operation) -> Result<(), StoreError> {
         self.count += 1;
-        // Formatted in memory: a file would be asked for each piece of a line whether it could be written.
-        let (edn, text) = if self.count <= self.limit {
-            (operation.to_string(), operation.to_text_line())
+        self.line.clear();
+        // Formatted in memory first, which is quicker than writing each piece of the line to the file.
+        let text = if self.count <= self.limit {
+            write!(self.line, "{operation}").expect("a string takes any text");
+            operation.to_text_line()
         } else {
-            let note = format!(
+            self.line = format!(
                 "; {} entries are written here. The journal has all: `glomers check` reads it, and --history-limit raises the limit.",
                 self.limit
             );
-            (note.clone(), note)
+            self.line.clone()
         };
-        let written = writeln!(self.edn, "{edn}").and_then(|()| writeln!(self.text, "{text}"));
+        let written = writeln!(self.edn, "{}", self.line).and_then(|()| writeln!(self.text, "{text}"));
         written.map_err(|error| StoreError::new("write", &self.path, error))
     }
 
