@@ -23,6 +23,10 @@ pub(crate) fn string(text: &str, allows_controls: bool) -> Result<(CompactString
             return Err(StringError { place: text.len(), reason: "the text ends within a string" });
         };
         position += plain;
+        if position == plain && rest.as_bytes()[plain] == b'"' {
+            // Most strings have no escape.
+            return Ok((CompactString::new(&rest[..plain]), position + 1));
+        }
         string.push_str(&rest[..plain]);
         match rest.as_bytes()[plain] {
             b'"' => return Ok((string, position + 1)),
