@@ -18,9 +18,9 @@ use crate::world::turn::TurnOutcome;
 
 /// At most this many planned events are handled in a turn before the processes are looked at again.
 const MAX_PLANNED_PER_TURN: usize = 4096;
-/// A process begins with the first messages of a turn while the world still makes the others: they are written as soon as there are this many.
-/// Each further part is [`EARLY_GROWTH`] times as large, so that a turn with many messages has few writes.
-const FIRST_EARLY_COUNT: usize = 4;
+/// Once this many messages wait for a process, they are written, so that it works while the world makes the others. Each
+/// further batch of the turn is [`EARLY_GROWTH`] times as large. A smaller batch would not pay for waking the process.
+const FIRST_EARLY_COUNT: usize = 16;
 const EARLY_GROWTH: usize = 4;
 /// At most this much is read from one process in a turn, so that one that floods cannot starve the others.
 const READ_BYTES: usize = 256 << 10;
@@ -28,7 +28,7 @@ const READ_BYTES: usize = 256 << 10;
 /// microseconds, and being woken costs more than that.
 const SPIN_POLLS: usize = 32;
 
-/// What only a world in real time has.
+/// The state that only a world in real time needs.
 #[derive(Debug, Default)]
 pub(crate) struct RealTime {
     /// The processes that live, in the order in which they were started.
@@ -122,7 +122,7 @@ impl World {
     }
 
     /// Waits for the processes until the given time, or for a moment only where something was delivered, which the user may have
-    /// waited for. Lists what they are ready for: output before exits, so that a node's last words are heard.
+    /// waited for. Lists what they are ready for: output before exits, so that a node's last lines are read.
     fn wait(&self, until: Time, has_delivered: bool) -> Result<Vec<Readiness>, Errno> {
         let capacity = self.real_time.processes.len() * 3 + 1;
         let (mut descriptors, mut meanings) = (Vec::with_capacity(capacity), Vec::with_capacity(capacity));
@@ -197,7 +197,7 @@ impl World {
         self.programs.ready = ready;
     }
 
-    /// Writes what a process has yet to read, if that is enough to begin with.
+    /// Writes a process's pending input before the end of the turn, if it is a full batch.
     pub(crate) fn write_early(&mut self, host: HostIndex) {
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };
         let Engine::Process(process) = &mut program.engine else { return };
@@ -225,14 +225,14 @@ impl World {
         }
     }
 
-    /// Looks whether processes have ended.
+    /// Checks whether processes have exited.
     pub(crate) fn notice_exits(&mut self) {
         for host in self.real_time.processes.clone() {
             self.read_reports(host);
         }
     }
 
-    /// Takes in what a process's guard reports: that its log has ended, or that the process has ended by itself.
+    /// Handles the reports of a process's guard: its log has ended, or the process has exited.
     fn read_reports(&mut self, host: HostIndex) {
         let Some(process) = self.hosts[host.slot()].process_mut() else { return };
         let (end, violation) = (process.read_reports(), process.take_violation());
@@ -240,14 +240,14 @@ impl World {
             self.violation(host, violation);
         }
         if let Some(status) = end {
-            // After its last words.
+            // Its remaining output comes first.
             self.drain_output(host);
             self.real_time.processes.retain(|process| *process != host);
             self.bury(host, status);
         }
     }
 
-    /// Kills one process, and takes in its last words.
+    /// Kills one process, and reads its remaining output.
     pub(crate) fn end_process(&mut self, host: HostIndex) {
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };
         let Engine::Process(process) = &mut program.engine else { return };
@@ -262,7 +262,7 @@ impl World {
         self.real_time.processes.retain(|process| *process != host);
     }
 
-    /// Kills all processes. What they still had to say is lost, apart from their assertions.
+    /// Kills all processes. Their remaining output is lost, apart from their assertions.
     pub(crate) fn kill_processes(&mut self) {
         let ending = std::mem::take(&mut self.real_time.processes);
         // All are asked before the first is waited for: however many guards are slow, the end takes no longer than one.
