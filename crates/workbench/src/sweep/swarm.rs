@@ -145,7 +145,8 @@ fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
     (allows_stragglers && limit_ms > 0.0).then_some(limit_ms)
 }
 
-/// Whether nothing else shows that the nodes recover. Those that have lost their disks need not.
+/// Whether the run needs a calm period at its end, because it has no final reads to show that the nodes recover. Nodes
+/// that have lost their disks need not recover.
 fn must_show_recovery(plan: &Plan) -> bool {
     let workload = workloads::of(plan).map(|definition| (definition.build)(plan));
     plan.nemesis_kill_storage != KillStorage::Lost

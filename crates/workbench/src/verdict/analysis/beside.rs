@@ -19,7 +19,7 @@ const BATCH_AGE_NS: u64 = 10_000_000;
 /// How many batches may wait before the run waits too. Bounds the memory of a run that is faster than its checkers.
 const WAITING_BATCHES: usize = 64;
 
-/// A thread with the checkers of a run, and what it has yet to be given.
+/// The checkers' thread, and the batch that is being filled for it.
 pub(super) struct Beside {
     /// None once the run has ended.
     batches: Option<SyncSender<Vec<Seen>>>,
@@ -59,7 +59,7 @@ impl Beside {
         }
     }
 
-    /// Has the checkers come to their verdicts, while the run's processes are ended.
+    /// Lets the checkers compute their verdicts while the run's processes are stopped.
     pub(super) fn end(&mut self) {
         self.hand_over();
         self.batches = None;
@@ -76,7 +76,7 @@ impl Beside {
         let batch = std::mem::replace(&mut self.batch, spare);
         self.begun_ns = None;
         if let Some(batches) = &self.batches {
-            // Only a thread that has panicked takes nothing more; the end of the run says so.
+            // This fails only if the thread has panicked, which `finish` reports.
             let _ = batches.send(batch);
         }
     }
