@@ -405,6 +405,10 @@ impl<'a> Runner<'a> {
         if let Some((at, seed)) = self.reseeding {
             if self.world.now() >= at {
                 self.world.reseed_network(seed);
+                // Explicit delays would repeat the old run whatever the seed.
+                if self.plan.delays.is_some() {
+                    self.world.set_delivery_order(self.plan.schedule.order(seed, self.plan.latency));
+                }
                 self.reseeding = None;
             } else {
                 until = until.min(at);
