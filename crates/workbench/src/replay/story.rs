@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use glomers_check::{Operation, OperationKind, Process};
+use glomers_world::LinkDelay;
 
 use crate::{
     assignment::Assignment,
@@ -11,8 +12,11 @@ use crate::{
     text::{self, QUOTE_CHARS},
 };
 
-/// The operations and faults of a run as numbered steps, in the order in which they began. Each operation comes with
-/// its outcome. Beyond 60 steps, those in the middle are replaced by their count.
+/// More explicit delays than this are the record of a run, and not what a shrink found to matter.
+const MAX_DELAYS: usize = 12;
+
+/// The operations, faults and explicit delays of a run as numbered steps, in the order in which they began. Each
+/// operation comes with its outcome. Beyond 60 steps, those in the middle are replaced by their count.
 pub fn story(plan: &Plan, history: &[Operation]) -> String {
     const MAX_STEPS: usize = 60;
     let steps = steps(plan, history);
@@ -32,9 +36,19 @@ fn steps(plan: &Plan, history: &[Operation]) -> Vec<String> {
     let mut open: BTreeMap<Process, (usize, u64)> = BTreeMap::new();
     let mut asked: Option<&str> = None;
     let mut assignment = Assignment::new(plan);
+    let delays = plan.delays.iter().filter(|delays| delays.len() <= MAX_DELAYS).flatten();
+    let mut delays: Vec<&LinkDelay> = delays.map(|delay| &delay.0).collect();
+    delays.sort_by_key(|delay| delay.at);
+    let mut delays = delays.into_iter().peekable();
     for operation in history {
+        while let Some(LinkDelay { at, src, dest, delay }) =
+            delays.next_if(|delay| delay.at < Duration::from_nanos(operation.time_ns))
+        {
+            let [at, delay] = [at, delay].map(|time| Span(truncated(time.as_nanos() as u64)));
+            steps.push(format!("{at}: from now on, messages from {src} to {dest} take {delay}"));
+        }
         assignment.observe(operation);
-        let at = Span(milliseconds(operation.time_ns));
+        let at = Span(truncated(operation.time_ns));
         let value = text::excerpt(&operation.value.to_string(), QUOTE_CHARS);
         match operation.process {
             Process::Client(process) if operation.kind == OperationKind::Invoke => {
@@ -46,7 +60,7 @@ fn steps(plan: &Plan, history: &[Operation]) -> Vec<String> {
             }
             Process::Client(_) => {
                 let Some((step, began_ns)) = open.remove(&operation.process) else { continue };
-                let after = Span(milliseconds(operation.time_ns - began_ns));
+                let after = Span(truncated(operation.time_ns - began_ns));
                 let outcome = match (operation.kind, &operation.error) {
                     (OperationKind::Ok, _) if operation.value.is_nil() => "ok".to_owned(),
                     (OperationKind::Ok, _) => format!("ok, {value}"),
@@ -68,6 +82,6 @@ fn steps(plan: &Plan, history: &[Operation]) -> Vec<String> {
 }
 
 /// Truncates to microseconds: smaller differences only reflect how long messages take to be noticed.
-fn milliseconds(ns: u64) -> Duration {
+fn truncated(ns: u64) -> Duration {
     Duration::from_micros(ns / 1_000)
 }

@@ -56,6 +56,24 @@ fn what_is_wrong_is_named_with_its_line() {
 }
 
 #[test]
+fn a_story_has_the_delays_that_a_shrink_left() {
+    let read = Operation::invoke(0, "read", ()).at(0, 0);
+    let history = [read.clone(), read.completed(OperationKind::Ok, ()).at(1, 3_000_000_000)];
+    let told = |count| {
+        let delays = (1..=count).map(|at| format!("at {at}ms lin-kv to n0 takes 2.478331736s\n"));
+        let replay: Replay =
+            format!("{PLAN}\n{}", delays.collect::<String>()).parse().expect("it is a replay");
+        story(replay.plan(), &history)
+    };
+    assert!(
+        told(1).ends_with("  2. 1ms: from now on, messages from lin-kv to n0 take 2.478331s\n"),
+        "{}",
+        told(1)
+    );
+    assert_eq!(told(100).lines().count(), 1);
+}
+
+#[test]
 fn a_story_has_the_outcome_of_each_operation_and_the_faults() {
     let plan: Replay = PLAN.parse().expect("it is a replay");
     let add = Operation::invoke(3, "add", 5).at(0, 1_000_000);
