@@ -1,10 +1,12 @@
 //! An operation: its requests, the replies, and what became of both.
 //!
 //! - `exchange`: what a node sent to others and got from them between a request and its reply.
+//! - `unconfirmed`: the node's writes to services whose replies it has not received.
 //! - `conclusions`: the conclusions drawn from these messages.
 
 mod conclusions;
 mod exchange;
+mod unconfirmed;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -15,6 +17,7 @@ use glomers_world::journal::{Entry, Record};
 use serde_json::{Map, Value};
 
 use exchange::Exchange;
+use unconfirmed::UnconfirmedWrites;
 
 use super::{
     Place, QUOTE_CHARS, SLOW, Step,
@@ -60,6 +63,7 @@ struct Request {
     /// When the reply went to another client by mistake, and to which.
     misdirected: Option<(Time, NodeId)>,
     exchange: Exchange,
+    unconfirmed: UnconfirmedWrites,
     /// The last stale reply of `seq-kv` to the node.
     stale: Option<Text>,
     /// For each followed value, whether the request names its key.
@@ -297,6 +301,7 @@ impl FollowedOperation {
             reply: None,
             misdirected: None,
             exchange: Exchange::default(),
+            unconfirmed: UnconfirmedWrites::default(),
             stale: None,
             names_key: spreads.iter().map(names_key).collect(),
         });
@@ -353,7 +358,9 @@ impl FollowedOperation {
         let kind = body.get("type").and_then(Value::as_str).unwrap_or_default();
         if *src == request.node && request.delivered.is_some() {
             request.exchange.sent(place, message, kind, dest);
+            request.unconfirmed.observe(sent, kind, body);
         } else if *dest == request.node {
+            request.unconfirmed.observe(sent, kind, body);
             request.stale = sent.stale.cloned().or(request.stale.take());
             self.in_flight.insert(message, (kind.to_owned(), src.clone()));
             if self.in_flight.len() > MAX_IN_FLIGHT {
@@ -366,6 +373,7 @@ impl FollowedOperation {
         if let Some((kind, src)) = self.in_flight.remove(&message) {
             if let Some(request) = self.requests.last_mut().filter(|request| request.reply.is_none()) {
                 request.exchange.received(place, message, &kind, &src);
+                request.unconfirmed.delivered(message);
             }
         } else if let Some(request) = self.requests.iter_mut().find(|request| request.message == message) {
             request.delivered.get_or_insert(place);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_check::{Finding, Operation, OperationKind, Process, Subject, Value};
+use glomers_check::{Finding, Operation, OperationKind, Process, Subject, Value, txn::Anomaly};
 use glomers_world::journal::{Entry, Record};
 
 use super::{additions::Additions, value::CarriedValue};
@@ -33,6 +33,8 @@ pub(super) struct Subjects {
     pub(super) window: Option<(u64, u64)>,
     /// The index of a write that failed, and that of the read which returned what it wrote.
     pub(super) denied: Option<(u64, u64)>,
+    /// Whether the finding is that an operation took effect twice.
+    pub(super) is_applied_twice: bool,
     /// How many more operations and values the finding names.
     pub(super) left_out: usize,
 }
@@ -113,6 +115,7 @@ impl Subjects {
             counter_read,
             window,
             denied: is_denied,
+            is_applied_twice: finding.kind.as_deref() == Some(Anomaly::DUPLICATE_ELEMENTS.name()),
             left_out,
         }
     }

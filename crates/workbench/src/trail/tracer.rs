@@ -96,6 +96,8 @@ struct Tracer {
     split: Option<Text>,
     /// See [`Subjects::denied`].
     denied: Option<(u64, u64)>,
+    /// See [`Subjects::is_applied_twice`].
+    is_applied_twice: bool,
     nodes: BTreeSet<NodeId>,
     /// Messages between nodes that hold the key of a value and nothing else, such as `forget`. Keeps the last for each
     /// receiver, sender and type.
@@ -145,6 +147,7 @@ impl Tracer {
             removals: BTreeMap::new(),
             split: None,
             denied: subjects.denied,
+            is_applied_twice: subjects.is_applied_twice,
             nodes: BTreeSet::new(),
             remarks: BTreeMap::new(),
             faults: BTreeMap::new(),
@@ -357,6 +360,9 @@ impl Tracer {
         let removals = self.removals.iter();
         let mut conclusions: Vec<Text> =
             removals.map(|(number, overwrite)| overwrite.removal_of(self.spreads[*number].name())).collect();
+        if self.is_applied_twice {
+            conclusions.extend(self.operations.iter().find_map(FollowedOperation::abandoned_write));
+        }
         // For a register, the requests explain an overlap better.
         conclusions.extend(self.pairs().find_map(|(one, other)| one.overlap(other)));
         conclusions.extend(self.pairs().find_map(|(one, other)| one.overtaking(other)));

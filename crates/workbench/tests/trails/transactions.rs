@@ -1,8 +1,9 @@
-//! Transactions on copies that follow later.
+//! Transactions on copies that follow later, and on lists in `lin-kv`.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
-use glomers_node::{Node, NodeId, Router, RpcError, messages};
+use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
+use glomers_workbench::Simulation;
 
 use super::{plan, run_plan, told};
 
@@ -68,4 +69,52 @@ fn transactions_that_do_not_see_each_other() {
                   at 2s client 2 txn [[:r 1 nil] [:r 2 nil]]\n";
     let outcome = run_plan(&plan, script, Copy::router);
     insta::assert_snapshot!(told(&outcome));
+}
+
+/// Keeps each list under its key in `lin-kv`, and repeats a compare-and-set after any error.
+struct Retrying {
+    node: Node,
+}
+
+impl Retrying {
+    fn router(node: Node) -> Router<Self> {
+        Router::new(Self { node }).on(Self::transact)
+    }
+
+    async fn transact(&self, Transaction { mut txn }: Transaction) -> Result<TransactionOk, RpcError> {
+        let [(_, key, value)] = &mut txn[..] else {
+            return Err(RpcError::new(ErrorCode::NOT_SUPPORTED, "a transaction has one step here"));
+        };
+        let store = self.node.lin_kv();
+        loop {
+            let list: Vec<u64> = store.read_or(*key, Vec::new()).await?;
+            let Read::Value(Some(element)) = *value else {
+                *value = Read::List(list);
+                break;
+            };
+            if store.cas_or_create(*key, &list, [&list[..], &[element]].concat()).await.is_ok() {
+                break;
+            }
+        }
+        Ok(TransactionOk { txn })
+    }
+}
+
+/// The reply to the first compare-and-set comes after the node's timeout of a second.
+const LATE_REPLY: &str = "at 0s client 0 txn [[:append 1 5]]\nat 2s client 1 txn [[:r 1 nil]]\n\
+                          at 0s n0 to lin-kv takes 10ms\nat 15ms lin-kv to n0 takes 3s\nat 500ms lin-kv to n0 takes 1ms\n";
+
+#[test]
+fn an_append_that_is_repeated_after_a_timeout() {
+    insta::assert_snapshot!(told(&run_plan(&plan("txn-list-append"), LATE_REPLY, Retrying::router)));
+}
+
+#[test]
+fn a_failure_by_a_late_reply_is_inevitable_only_once_that_is_sent() {
+    let json = serde_json::to_string(&plan("txn-list-append")).expect("a plan is JSON");
+    let replay = Simulation::replay(&format!("plan {json}\n{LATE_REPLY}"));
+    let found = replay.when_inevitable(Retrying::router).expect("the run fails");
+    let (before, after) = found.turning_point().expect("with other delays the run is valid");
+    assert_eq!((before.failed, after.failed), (0, 10));
+    assert!(after.event().contains("lin-kv sends cas_ok to n0"), "{found}");
 }

@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::lists::Lists;
+use rustc_hash::FxHashSet;
+
+use super::lists::{Lists, Prefix};
 use super::versions::Versions;
 use crate::interner::{ElementId, KeyId, NO_ELEMENT};
 use crate::txn::anomaly::Anomaly;
 use crate::txn::reads::Read;
 use crate::txn::report::Case;
 use crate::txn::transaction_checker::TransactionChecker;
-use crate::txn::transactions::{Action, TransactionId};
+use crate::txn::transactions::{Action, TransactionId, Transactions};
 use crate::{Mode, Piece, Subject, Value, text};
 
 impl TransactionChecker<Lists> {
@@ -38,7 +40,13 @@ impl TransactionChecker<Lists> {
                     let fault = format!(
                         "in which some elements stand more often than they were appended: {duplicates}"
                     );
-                    transactions.wrong_read(transaction, position, fault, [("duplicates", duplicates)])
+                    let mut case =
+                        transactions.wrong_read(transaction, position, fault, [("duplicates", duplicates)]);
+                    let appender = appender_of_duplicate(transactions, step.key, prefix);
+                    if let Some(appender) = appender.filter(|&appender| appender != transaction) {
+                        case.operations.insert(0, transactions.span(appender).index);
+                    }
+                    case
                 });
             }
         }
@@ -141,4 +149,18 @@ impl TransactionChecker<Lists> {
             });
         }
     }
+}
+
+/// The transaction that appended the first element which a list has twice.
+fn appender_of_duplicate(
+    transactions: &Transactions<Lists>,
+    key: KeyId,
+    list: Prefix,
+) -> Option<TransactionId> {
+    let mut seen = FxHashSet::default();
+    let &duplicate = transactions.data.elements(key, list).iter().find(|&&element| !seen.insert(element))?;
+    transactions.ids().find(|&transaction| {
+        let mut steps = transactions.micro_operations(transaction).iter();
+        steps.any(|step| matches!(step.action, Action::Write(element) if element == duplicate))
+    })
 }

@@ -4,6 +4,7 @@ use glomers_check::{OperationKind, Piece, Text, text};
 
 use super::{
     super::{
+        SLOW,
         sentences::{name, seconds},
         spread::Spread,
     },
@@ -42,6 +43,26 @@ impl FollowedOperation {
             Piece::operation(write.index),
             seconds(failed)
         ))
+    }
+
+    /// Reports that the node answered without waiting for the reply to an old write. That write took effect, so a retry
+    /// applies the operation twice.
+    pub(in super::super) fn abandoned_write(&self) -> Option<Text> {
+        let Request { node, unconfirmed, reply, .. } = self.requests.last()?;
+        let (write, answered) = (unconfirmed.oldest()?, reply.as_ref()?.time);
+        (answered.since(write.sent) >= SLOW).then(|| {
+            text!(
+                "The {} that {} sent to {} at {} took effect, but its reply had not arrived when {} answered {} at {}. Usual cause: \
+                 the node repeated the write after a timeout. A request that timed out may have succeeded: answer with error 0 (timeout).",
+                write.kind.as_str(),
+                name(node),
+                name(&write.service),
+                seconds(write.sent),
+                name(node),
+                Piece::operation(self.index),
+                seconds(answered)
+            )
+        })
     }
 
     /// `it`, or the operation by its index, where the trail has several.

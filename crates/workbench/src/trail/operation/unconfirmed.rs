@@ -1,0 +1,53 @@
+//! Writes to a service that took effect, although their node has not received the reply.
+
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use serde_json::{Map, Value};
+
+use super::{MAX_IN_FLIGHT, Sent};
+use crate::trail::stored::is_store;
+
+/// The writes of one node that await their replies, the oldest first.
+#[derive(Default)]
+pub(super) struct UnconfirmedWrites(Vec<Write>);
+
+pub(super) struct Write {
+    /// `cas` or `write`.
+    pub(super) kind: String,
+    pub(super) service: NodeId,
+    pub(super) sent: Time,
+    id: Value,
+    /// The message with which the service confirmed it.
+    confirmation: Option<u64>,
+}
+
+impl UnconfirmedWrites {
+    /// Processes a message from or to the node.
+    pub(super) fn observe(&mut self, sent: &Sent<'_>, kind: &str, body: &Map<String, Value>) {
+        if is_store(sent.dest) && matches!(kind, "cas" | "write") && self.0.len() < MAX_IN_FLIGHT {
+            self.0.extend(body.get("msg_id").map(|id| Write {
+                kind: kind.to_owned(),
+                service: sent.dest.clone(),
+                sent: sent.place.time,
+                id: id.clone(),
+                confirmation: None,
+            }));
+        }
+        let is_answered =
+            |write: &Write| write.service == *sent.src && body.get("in_reply_to") == Some(&write.id);
+        match self.0.iter().position(is_answered) {
+            Some(place) if kind == "error" => drop(self.0.remove(place)),
+            Some(place) => self.0[place].confirmation = Some(sent.message),
+            None => {}
+        }
+    }
+
+    pub(super) fn delivered(&mut self, message: u64) {
+        self.0.retain(|write| write.confirmation != Some(message));
+    }
+
+    /// The oldest one that took effect.
+    pub(super) fn oldest(&self) -> Option<&Write> {
+        self.0.iter().find(|write| write.confirmation.is_some())
+    }
+}
