@@ -38,7 +38,15 @@ const NODES: [(&str, &str, &str); 6] = [
 /// `glomers new` in a sandbox: the directory of the project.
 fn new_project(sandbox: &Sandbox, language: &str, challenge: &str) -> PathBuf {
     let name = format!("{language}-{challenge}");
-    let ended = sandbox.glomers(format!("new {name} --language {language} --challenge {challenge}"));
+    // A program that was built outside the clone would name the clone's last commit, which cargo can't fetch offline.
+    let clone = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the crate is in a clone");
+    let mut new = format!("new {name} --language {language} --challenge {challenge}");
+    if language == "rust" && !Path::new(env!("CARGO_BIN_EXE_glomers")).starts_with(clone) {
+        let link = format!("{name}-clone");
+        std::os::unix::fs::symlink(clone, sandbox.path().join(&link)).expect("the sandbox is writable");
+        new.push_str(&format!(" --clone {link}"));
+    }
+    let ended = sandbox.glomers(new);
     ended.expect_code(0).expect_said(&["make run", "make test"]);
     sandbox.path().join(name)
 }
