@@ -1,8 +1,6 @@
 //! A counter: each node stores its own part under its name, so that no two nodes write the same key.
 
-use std::{cell::Cell, rc::Rc};
-
-use glomers_node::{Batcher, Node, Router, RpcError, messages};
+use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
 
 messages! {
     "add" struct Add { delta: u64 } => "add_ok" struct AddOk {};
@@ -13,25 +11,25 @@ messages! {
 #[derive(Debug)]
 pub struct Counter {
     node: Node,
-    additions: Rc<Batcher<u64, Result<(), RpcError>>>,
 }
 
 impl Counter {
     /// The server with its handlers.
     pub fn router(node: Node) -> Router<Self> {
-        let additions: Rc<Batcher<u64, Result<(), RpcError>>> = Rc::default();
-        let (store, name, part) = (node.seq_kv(), node.id().clone(), Cell::new(0));
-        // One write at a time, for all additions that came meanwhile.
-        additions.start(&node, async move |deltas: Vec<u64>| {
-            part.set(part.get() + deltas.iter().sum::<u64>());
-            vec![store.write(&name, part.get()).await; deltas.len()]
-        });
-        Router::new(Self { node, additions }).on(Self::add).on(Self::read)
+        Router::new(Self { node }).on(Self::add).on(Self::read)
     }
 
     async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
-        self.additions.submit(request.delta).await?;
-        Ok(AddOk {})
+        let (store, name) = (self.node.seq_kv(), self.node.id());
+        // A plain write that timed out could arrive later and replace a newer part. A compare-and-set can't.
+        loop {
+            let part: u64 = store.read_or(name, 0).await?;
+            match store.cas_or_create(name, part, part + request.delta).await {
+                Err(error) if error.code == ErrorCode::PRECONDITION_FAILED => {}
+                // After a timeout the addition may have been made, so it must not be repeated.
+                outcome => return outcome.map(|()| AddOk {}),
+            }
+        }
     }
 
     async fn read(&self, _request: Read) -> Result<ReadOk, RpcError> {

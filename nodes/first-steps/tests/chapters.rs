@@ -166,6 +166,15 @@ fn chapter_4() {
     shown("4-repaired", &figures(&g_counter().run(Counter::router)));
 }
 
+/// Some writes then arrive after the node has given up on them, and after later ones.
+#[test]
+fn the_counter_of_chapter_4_loses_nothing_to_late_writes() {
+    let late = g_counter().rate_hz(20.0).time_limit(10 * SECOND).latency(50.0, LatencyDistribution::LongTail);
+    for outcome in late.sweep(seeds(100), Counter::router) {
+        outcome.assert_valid();
+    }
+}
+
 #[test]
 fn chapter_5a() {
     let shorter = kafka(1).rate_hz(100.0).time_limit(5 * SECOND);

@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** The protocol: JSON lines on stdin and stdout, replies by number, and requests to other nodes and services. */
 final class Node {
-    static final int TIMEOUT = 0, NOT_SUPPORTED = 10, CRASH = 13, KEY_DOES_NOT_EXIST = 20;
+    static final int TIMEOUT = 0, NOT_SUPPORTED = 10, CRASH = 13, KEY_DOES_NOT_EXIST = 20, PRECONDITION_FAILED = 22;
 
     /** An error reply. https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md lists the codes. */
     @SuppressWarnings("serial")

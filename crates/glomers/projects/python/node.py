@@ -5,7 +5,7 @@ import json
 import sys
 import traceback
 
-TIMEOUT, NOT_SUPPORTED, CRASH, KEY_DOES_NOT_EXIST = 0, 10, 13, 20
+TIMEOUT, NOT_SUPPORTED, CRASH, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 0, 10, 13, 20, 22
 
 
 class RpcError(Exception):

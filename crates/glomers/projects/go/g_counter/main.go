@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"log"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
@@ -14,24 +14,38 @@ import (
 func main() {
 	node := maelstrom.NewNode()
 	store := maelstrom.NewSeqKV(node)
-	var mutex sync.Mutex
-	part, fence := 0, 0
+	var fence atomic.Int64
+
+	partOf := func(within context.Context, name string) (int, error) {
+		part, err := store.ReadInt(within, name)
+		if maelstrom.ErrorCode(err) == maelstrom.KeyDoesNotExist {
+			return 0, nil
+		}
+		return part, err
+	}
 
 	node.Handle("add", func(request maelstrom.Message) error {
 		var body struct{ Delta int }
 		if err := json.Unmarshal(request.Body, &body); err != nil {
 			return err
 		}
-		// One write at a time: of two that overtake each other, the smaller one would stay.
-		mutex.Lock()
-		defer mutex.Unlock()
-		part += body.Delta
 		within, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		if err := store.Write(within, node.ID(), part); err != nil {
-			return err
+		// A plain write that timed out could arrive later and replace a newer part. A compare-and-set can't.
+		for {
+			part, err := partOf(within, node.ID())
+			if err != nil {
+				return err
+			}
+			err = store.CompareAndSwap(within, node.ID(), part, part+body.Delta, true)
+			if err == nil {
+				return node.Reply(request, map[string]any{"type": "add_ok"})
+			}
+			// After a timeout the addition may have been made, so it must not be repeated.
+			if maelstrom.ErrorCode(err) != maelstrom.PreconditionFailed {
+				return err
+			}
 		}
-		return node.Reply(request, map[string]any{"type": "add_ok"})
 	})
 
 	node.Handle("read", func(request maelstrom.Message) error {
@@ -39,20 +53,16 @@ func main() {
 		defer cancel()
 		// A sequentially consistent store may answer from the past, but not from before what this node last did there.
 		// A write of something new happens now, so the reads after it are of now, too.
-		mutex.Lock()
-		fence++
-		err := store.Write(within, "fence of "+node.ID(), fence)
-		mutex.Unlock()
-		if err != nil {
+		if err := store.Write(within, "fence of "+node.ID(), fence.Add(1)); err != nil {
 			return err
 		}
 		total := 0
 		for _, name := range node.NodeIDs() {
-			value, err := store.ReadInt(within, name)
-			if err != nil && maelstrom.ErrorCode(err) != maelstrom.KeyDoesNotExist {
+			part, err := partOf(within, name)
+			if err != nil {
 				return err
 			}
-			total += value
+			total += part
 		}
 		return node.Reply(request, map[string]any{"type": "read_ok", "value": total})
 	})

@@ -22,7 +22,7 @@ seq-kv: {"type": "read_ok", "value": 8}"#,
     more: &[
         "Each node writes the sum of its own additions to a key with its own name. A read adds up the keys of all nodes.",
         "The store answers error 20 for a key that was never written: count it as 0. And of two writes that are under way at the same \
-         time, the older one may arrive last: send the next one only after the reply to the last.",
+         time, the older one may arrive last: send the next one only after the reply to the last, or use `cas`.",
         "The store may answer from the past, but never from before this node's last change. So before you add up the keys, write \
          something new: a number that grows, to a key of its own.",
     ],
