@@ -64,6 +64,12 @@ pub struct Trail {
     /// results, but omitted from output for scripts.
     #[serde(default, skip_serializing)]
     conclusion_pieces: Vec<Text>,
+    #[serde(default, skip_serializing)]
+    cause: Option<Text>,
+    #[serde(default, skip_serializing)]
+    hint: Option<Text>,
+    #[serde(default, skip_serializing)]
+    experiment: Option<Text>,
 }
 
 /// One thing that happened.
@@ -134,6 +140,17 @@ impl Step {
         self.pieces.clone().or_plain(&self.text)
     }
 
+    /// The sender and the recipient, if the step is a message: `n4 → n1`, `client 3 → n1`.
+    pub fn route(&self) -> Option<Text> {
+        None
+    }
+
+    /// The step in a few words, to follow its [`route`](Self::route): `gossip [0], dropped by the
+    /// partition`.
+    pub fn summary(&self) -> Text {
+        self.pieces()
+    }
+
     fn minor(self) -> Self {
         Self { is_minor: true, ..self }
     }
@@ -151,7 +168,40 @@ impl Trail {
         conclusions: Vec<Text>,
     ) -> Self {
         let sentences = conclusions.iter().map(ToString::to_string).collect();
-        Self { subject, steps, left_out, conclusions: sentences, conclusion_pieces: conclusions }
+        Self {
+            subject,
+            steps,
+            left_out,
+            conclusions: sentences,
+            conclusion_pieces: conclusions,
+            cause: None,
+            hint: None,
+            experiment: None,
+        }
+    }
+
+    /// The cause of the failure, in a short sentence or two: a fact, or an inference that nothing
+    /// in the run contradicts. `None` if the evidence is insufficient. It is also the first of the
+    /// [`conclusions`](Self::conclusions).
+    pub fn cause(&self) -> Option<&Text> {
+        self.cause.as_ref()
+    }
+
+    /// Advice from experience, without the prefix `hint:`. It is only given if this run shows a
+    /// sign of the mistake.
+    pub fn hint(&self) -> Option<&Text> {
+        self.hint.as_ref()
+    }
+
+    /// What happened when the run was replayed with one change.
+    pub fn experiment(&self) -> Option<&Text> {
+        self.experiment.as_ref()
+    }
+
+    /// At most `limit` steps that tell the story, in order. Print each as its time, its
+    /// [`route`](Step::route) and its [`summary`](Step::summary).
+    pub fn key_steps(&self, limit: usize) -> Vec<&Step> {
+        self.steps.iter().take(limit).collect()
     }
 
     /// The trail of a value. A message carries the value if its body, apart from the protocol's own
