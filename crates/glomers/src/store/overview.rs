@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use glomers_protocol::text;
@@ -14,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RunPath;
 use super::summary::{RunSummary, State};
-use crate::platform::system;
+use crate::platform::{atomic_file, system};
 use crate::store::run_directory::{files, reading};
 
 /// The cache file, in the directory of the store.
@@ -157,13 +158,7 @@ impl Overviews {
         let text =
             serde_json::to_vec(&content).expect("an overview has no part that JSON can't write");
         *kept = content.runs;
-        let beside = self.root.join(format!("{FILE}.{}", system::process_id()));
-        if fs::write(&beside, text)
-            .and_then(|()| fs::rename(&beside, self.root.join(FILE)))
-            .is_err()
-        {
-            let _ = fs::remove_file(&beside);
-        }
+        let _ = atomic_file::replace(&self.root.join(FILE), &mut |file| file.write_all(&text));
         self.new_entries = 0;
     }
 }

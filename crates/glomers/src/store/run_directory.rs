@@ -21,6 +21,7 @@ pub(crate) mod log;
 pub mod manifest;
 pub mod reading;
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -28,7 +29,7 @@ use jiff::Timestamp;
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
 
-use crate::platform::system;
+use crate::platform::{atomic_file, system};
 
 /// The files of a run directory, by name.
 pub mod files {
@@ -145,8 +146,9 @@ impl RunDirectory {
     /// # Errors
     /// When it can't be written, such as on a full disk.
     pub fn write(&self, name: &str, contents: impl AsRef<[u8]>) -> Result<(), StoreError> {
-        let failed = |error| StoreError::new("write", self.file(name), error);
-        self.replace(name, |beside| fs::write(beside, contents).map_err(failed))
+        let path = self.file(name);
+        atomic_file::replace(&path, &mut |file| file.write_all(contents.as_ref()))
+            .map_err(|error| StoreError::new("write", path, error))
     }
 
     /// The temporary path at which a file is written until it is complete.

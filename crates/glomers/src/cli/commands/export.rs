@@ -1,7 +1,6 @@
 //! `glomers export`: a run for other tools.
 
-use std::fs::File;
-use std::io::{self, BufWriter, IsTerminal};
+use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -12,7 +11,7 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::export::{self, ExportError, Exported, Target};
-use crate::platform::system;
+use crate::platform::{atomic_file, system};
 use crate::text::shell;
 
 /// The options of `glomers export`.
@@ -48,21 +47,16 @@ impl ExportArguments {
 
     /// Writes the file atomically.
     fn to_file(&self, path: &Path) -> Result<Exported, CliError> {
-        let directory = match path.parent() {
-            Some(parent) if parent != Path::new("") => parent,
-            _ => Path::new("."),
-        };
-        let unwritable = |error: io::Error| {
-            CliError::Arguments(format!("--out {} can't be written: {error}.", path.display()))
-        };
-        // Use the default permissions, so that others may read the file.
-        let file = tempfile::Builder::new()
-            .make_in(directory, |path| File::create_new(path))
-            .map_err(unwritable)?;
-        let mut out = BufWriter::with_capacity(1 << 18, file);
-        let exported = export::export(&self.run.path, self.to, &mut out)?;
-        let file = out.into_inner().map_err(|error| unwritable(error.into_error()))?;
-        file.persist(path).map_err(|error| unwritable(error.error))?;
+        let mut exported = Ok(Exported::default());
+        let written = atomic_file::write_with(path, &mut |file| {
+            let mut out = BufWriter::with_capacity(1 << 18, file);
+            exported = export::export(&self.run.path, self.to, &mut out);
+            if exported.is_ok() { out.flush() } else { Err(io::ErrorKind::Other.into()) }
+        });
+        let exported = exported?;
+        written.map_err(|error| {
+            CliError::Arguments(format!("can't write --out {}: {error}.", path.display()))
+        })?;
         Ok(exported)
     }
 

@@ -1,0 +1,83 @@
+//! Writes a file completely or not at all: into a temporary file beside it, which is then renamed.
+//! After a full disk or a crash, the path still has its previous contents, or does not exist.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+/// Writes `contents` to `path` atomically. See [`write_with`].
+pub(crate) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
+    write_with(path, &mut |file| file.write_all(contents.as_ref()))
+}
+
+/// Lets `fill` write the file at `path` atomically.
+///
+/// A symbolic link, a pipe or a device, such as `/dev/stdout`, is written through instead, because
+/// a rename would destroy it.
+pub(crate) fn write_with(
+    path: &Path,
+    fill: &mut dyn FnMut(&mut File) -> io::Result<()>,
+) -> io::Result<()> {
+    match fs::symlink_metadata(path) {
+        Ok(existing) if !existing.is_file() => fill(&mut File::create(path)?),
+        #[cfg(unix)]
+        Ok(existing) => replace(path, &mut |file| {
+            // Some file systems have no permissions.
+            let _ = file.set_permissions(existing.permissions());
+            fill(file)
+        }),
+        _ => replace(path, fill),
+    }
+}
+
+/// Like [`write_with`], but never follows a link at `path`. For files in the store, where a node
+/// may have left one.
+pub(crate) fn replace(
+    path: &Path,
+    fill: &mut dyn FnMut(&mut File) -> io::Result<()>,
+) -> io::Result<()> {
+    let directory = path.parent().filter(|parent| *parent != Path::new(""));
+    // `create_new` uses the default permissions; those of a temporary file are private.
+    let mut temporary = tempfile::Builder::new()
+        .make_in(directory.unwrap_or(Path::new(".")), |path| File::create_new(path))?;
+    fill(temporary.as_file_mut())?;
+    temporary.persist(path).map(drop).map_err(|error| error.error)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    use super::*;
+
+    #[test]
+    fn a_failed_write_leaves_the_old_contents_or_no_file() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let [old, new] = ["old", "new"].map(|name| scratch.path().join(name));
+        write(&old, "before").expect("writable");
+        for path in [&old, &new] {
+            let result = write_with(path, &mut |file| {
+                file.write_all(b"half")?;
+                Err(io::ErrorKind::StorageFull.into())
+            });
+            assert_eq!(result.map_err(|error| error.kind()), Err(io::ErrorKind::StorageFull));
+        }
+        assert_eq!(fs::read(&old).expect("readable"), b"before");
+        assert_eq!(fs::read_dir(scratch.path()).expect("readable").count(), 1);
+    }
+
+    #[test]
+    fn links_and_permissions_survive() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let [file, link] = ["file", "link"].map(|name| scratch.path().join(name));
+        write(&file, "one").expect("writable");
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("it is ours");
+        write(&file, "two").expect("writable");
+        assert_eq!(fs::metadata(&file).expect("it exists").permissions().mode() & 0o777, 0o640);
+        symlink(&file, &link).expect("writable");
+        write(&link, "three").expect("writable");
+        replace(&link, &mut |file| file.write_all(b"four")).expect("writable");
+        assert_eq!(fs::read(&file).expect("readable"), b"three");
+        assert_eq!(fs::read(&link).expect("readable"), b"four");
+    }
+}
