@@ -1,5 +1,5 @@
-//! What each profile costs and how fast it is, alone and with each fault:
-//! `cargo run --release --package broadcast --example figures`.
+//! Measures the cost and latency of each profile under each fault: `cargo run --release --package
+//! broadcast --example figures`.
 
 #[path = "../tests/simulated/support.rs"]
 mod support;
@@ -66,7 +66,7 @@ fn simulation(fault: &str) -> Simulation {
     if fault.is_empty() { large() } else { large().nemesis(&[fault], Duration::from_secs(5)) }
 }
 
-/// How long values take to be in every read.
+/// How long values take to appear in every read.
 struct Delays {
     /// From the client's request, not from its acknowledgement.
     median_ms: u64,
@@ -75,14 +75,14 @@ struct Delays {
     after_healing_ms: Option<u64>,
 }
 
-/// A value on its way.
+/// The propagation of one value.
 struct Spread {
     requested_ns: u64,
-    /// When the last read began that did not show it.
+    /// The start of the last read that lacked the value.
     missing_ns: u64,
-    /// The same from the end of the last fault before that read.
+    /// That time, counted from the end of the preceding fault.
     after_healing_ns: Option<u64>,
-    /// A value whose client heard nothing may never have arrived anywhere.
+    /// An unacknowledged value may never have reached any node.
     is_seen: bool,
 }
 

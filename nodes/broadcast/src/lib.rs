@@ -63,14 +63,14 @@
 //!
 //! No node can send as few messages as `low-traffic` and also keep its values when it dies. With
 //! one waiting client per node, each value needs a message out and a message back before it is
-//! acknowledged. That is about one message for each operation, since every second operation is a
+//! acknowledged. That is about one message per operation, since every second operation is a
 //! read.
 //!
 //! # What it costs
 //!
 //! Assume 25 nodes, a hundred operations a second, half of them broadcasts, and a latency of 100
 //! ms. A round costs 24 messages down and at most 24 up. With a round every `T` seconds,
-//! `low-traffic` sends `24 (1 + (1 - exp(-2 T))) / (100 T)` messages for each operation: 0.45 at 1
+//! `low-traffic` sends `24 (1 + (1 - exp(-2 T))) / (100 T)` messages per operation: 0.45 at 1
 //! s and 0.85 at 0.45 s, not counting the start and end of the run. A value waits up to `T`, and
 //! travels for 200 ms plus its node's safety margin, which is `--round-trip-ms` less the real round
 //! trip. A `low-latency` node sends its values up at once: `0.48 + 24 / (100 T)`, or 3.5 at 80 ms.

@@ -12,7 +12,7 @@ messages! {
         /// The value, any JSON.
         pub message: Value,
     } =>
-    /// Answers [`Broadcast`]: as many nodes hold the value as the settings ask for.
+    /// Answers [`Broadcast`] once the value is as durable as the settings require.
     "broadcast_ok" pub struct BroadcastOk {};
 
     /// From a client: list this node's values.
@@ -23,10 +23,10 @@ messages! {
         pub messages: Rc<Vec<Value>>,
     };
 
-    /// From a client: suggested neighbours for each node. Ignored, since a node may talk to any
+    /// From a client: suggested neighbors for each node. Ignored, since a node may talk to any
     /// other.
     "topology" pub struct Topology {
-        /// The neighbours of each node.
+        /// The neighbors of each node.
         pub topology: Box<RawValue>,
     } =>
     /// Answers [`Topology`].

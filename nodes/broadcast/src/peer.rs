@@ -57,12 +57,12 @@ impl Peer {
 
     /// Records what the peer says it holds. The latest summary wins: a node that was killed holds
     /// less than before.
-    pub(crate) fn hear(&mut self, now: Time, have: &Summary, round_trip: Duration) {
+    pub(crate) fn observe(&mut self, now: Time, have: &Summary, round_trip: Duration) {
         self.heard_at = Some(now);
         self.known.clone_from(have);
         let sent_long_ago = self.sent_at.is_none_or(|at| now.since(at) > round_trip);
         if sent_long_ago {
-            // Values that the peer does not hold by now were lost.
+            // Any values that the peer still lacks were lost in transit.
             self.sent.clone_from(have);
         } else {
             self.sent.raise_to(have);

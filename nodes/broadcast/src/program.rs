@@ -13,10 +13,7 @@ pub fn run<S: Into<OsString>>(arguments: impl IntoIterator<Item = S>) -> ExitCod
     }
 }
 
-#[expect(
-    clippy::print_stderr,
-    reason = "the log has not begun, and stderr is where a node speaks to people"
-)]
+#[expect(clippy::print_stderr, reason = "logging has not started yet")]
 fn refuse(error: &lexopt::Error) -> ExitCode {
     eprintln!("broadcast: {error}");
     ExitCode::from(254)

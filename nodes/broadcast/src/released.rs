@@ -1,4 +1,4 @@
-//! What earlier versions offered, so that programs written for them still compile.
+//! Items that keep programs written for earlier versions compiling.
 
 use std::cmp::Ordering;
 

@@ -19,8 +19,8 @@ pub struct Replica {
     life: Life,
     settings: Settings,
     /// How long the relay, and any other node, may take to acknowledge a message.
-    relay_patience: Duration,
-    patience: Duration,
+    relay_timeout: Duration,
+    timeout: Duration,
     store: Store,
     /// The other nodes, in the order of the init message, and then as they have joined.
     peers: Vec<Peer>,
@@ -64,11 +64,11 @@ impl Replica {
         Self {
             life,
             settings,
-            relay_patience: settings.relay_patience(),
-            patience: settings.patience(),
+            relay_timeout: settings.relay_timeout(),
+            timeout: settings.timeout(),
             store: Store::default(),
             peers: node_ids.iter().filter(|peer| *peer != id).cloned().map(Peer::new).collect(),
-            // The init message of a node that is to join does not name it.
+            // A joining node is not listed in its own init message.
             rank: node_ids.iter().position(|peer| peer == id).unwrap_or(node_ids.len()),
             involved: 0,
             id: id.clone(),
@@ -154,7 +154,7 @@ impl Replica {
         let Some(index) = self.involve(src) else { return };
         let peer = &mut self.peers[index];
         peer.follows = gossip.relay;
-        peer.hear(now, &gossip.have, self.settings.round_trip);
+        peer.observe(now, &gossip.have, self.settings.round_trip);
         if gossip.urgent {
             peer.answer_by(now);
         } else if !gossip.news.is_empty() {
@@ -172,13 +172,13 @@ impl Replica {
                 (self.store.summary().clone(), self.store.news_for(&Summary::default()));
             return Gossip { have, news, relay: false, urgent: false };
         };
-        self.peers[index].hear(now, &Summary::default(), self.settings.round_trip);
+        self.peers[index].observe(now, &Summary::default(), self.settings.round_trip);
         self.compose(now, index, false)
     }
 
     /// Returns the messages to send now.
     pub fn poll(&mut self, now: Time) -> Vec<(NodeId, Gossip)> {
-        self.give_up_on_the_silent(now);
+        self.expire_silent_peers(now);
         self.note_unsent(now);
         let due: Vec<usize> =
             self.schedule().filter(|(_, due)| *due <= now).map(|(index, _)| index).collect();
@@ -245,19 +245,19 @@ impl Replica {
 
     /// When the next message is due to the relay, or to a peer that this node serves.
     fn due_to(&self, peer: &Peer, link: Link) -> Option<Time> {
-        let patience = self.patience(link);
+        let timeout = self.timeout(link);
         let planned = if peer.is_silent {
             if peer.has_left {
                 return None;
             }
-            peer.sent_at.map(|at| at + patience)
+            peer.sent_at.map(|at| at + timeout)
         } else {
             let news_due = peer.unsent_since.map(|since| match link {
                 Link::Relay => self.due_to_relay(peer, since),
                 _ => self.relay_due(),
             });
             let doubt_due =
-                peer.outstanding.as_ref().map(|outstanding| outstanding.since + patience);
+                peer.outstanding.as_ref().map(|outstanding| outstanding.since + timeout);
             news_due.into_iter().chain(doubt_due).min()
         };
         planned.into_iter().chain(peer.answer_due).min()
@@ -288,20 +288,20 @@ impl Replica {
         }
     }
 
-    fn patience(&self, link: Link) -> Duration {
+    fn timeout(&self, link: Link) -> Duration {
         match link {
-            Link::Relay => self.relay_patience,
-            Link::Served | Link::None => self.patience,
+            Link::Relay => self.relay_timeout,
+            Link::Served | Link::None => self.timeout,
         }
     }
 
     /// Marks peers with an overdue acknowledgement as silent. A silent peer is neither a relay nor
     /// a follower.
-    fn give_up_on_the_silent(&mut self, now: Time) {
+    fn expire_silent_peers(&mut self, now: Time) {
         for index in 0..self.involved {
             let Some(outstanding) = &self.peers[index].outstanding else { continue };
             let link = self.link(index);
-            let is_overdue = outstanding.since + self.patience(link) <= now;
+            let is_overdue = outstanding.since + self.timeout(link) <= now;
             let peer = &mut self.peers[index];
             if link != Link::None && is_overdue && !peer.is_silent {
                 tracing::debug!("{} is silent", peer.id);

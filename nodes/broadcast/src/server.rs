@@ -17,7 +17,7 @@ use crate::replica::Replica;
 use crate::settings::{Acknowledge, Settings};
 use crate::values::{Change, Life, Value};
 
-/// The file with the values that clients gave this node, one a line.
+/// The file with the values that clients sent to this node, one per line.
 const FILE: &str = "values.jsonl";
 
 /// A node of the third challenge. See the [crate] for what it does and what it promises.
@@ -33,13 +33,13 @@ struct Shared {
     /// Writes values to disk, then adds them to the replica. Answers with the number of the last
     /// value.
     storing: Rc<Batcher<Vec<Value>, Result<u64, RpcError>>>,
-    /// Why this node takes no more values: it has left the cluster, or its disk has failed.
+    /// Why this node no longer accepts values: it has left the cluster, or its disk has failed.
     refusal: RefCell<Option<RpcError>>,
     /// Whether this node has received the values that it missed before it started.
     has_caught_up: Cell<bool>,
     /// Notified when the replica or `has_caught_up` has changed.
     changed: Notify,
-    /// Rings at the replica's next deadline.
+    /// Fires at the replica's next deadline.
     alarm: Alarm,
 }
 
@@ -47,7 +47,7 @@ impl BroadcastServer {
     /// Called after the init message. Asks the other nodes for their values at once, since this may
     /// be a restart.
     pub fn new(node: Node, settings: Settings) -> Self {
-        // Mixing in the time keeps lives distinct when a restarted node draws the same random
+        // Mixing in the time keeps lives distinct when a restarted node generates the same random
         // numbers.
         let life = Life::new(node.rng().next_u64() ^ node.now().as_ns());
         let replica = Replica::new(node.id(), node.node_ids(), life, settings);
@@ -127,12 +127,12 @@ impl BroadcastServer {
         replica.log().len() as u64
     }
 
-    /// Stores the values of some requests, with one sync for all.
+    /// Stores a batch of requests' values with a single sync.
     fn store(&self, requests: Vec<Vec<Value>>) -> Vec<Result<u64, RpcError>> {
         let storage = self.shared.node.storage();
         let write = || storage.append_lines(FILE, &requests.concat()).and_then(|()| storage.sync());
         let stored =
-            self.check_open().and_then(|()| write().map_err(|error| self.give_up_disk(&error)));
+            self.check_open().and_then(|()| write().map_err(|error| self.fail_disk(&error)));
         requests.into_iter().map(|values| stored.clone().map(|()| self.add(values))).collect()
     }
 
@@ -140,14 +140,14 @@ impl BroadcastServer {
     fn restore(&self) {
         match self.shared.node.storage().read_lines(FILE) {
             Ok(values) => drop(self.add(values)),
-            Err(error) => drop(self.give_up_disk(&error)),
+            Err(error) => drop(self.fail_disk(&error)),
         }
     }
 
-    /// A node that can't store values only passes on those of others.
-    fn give_up_disk(&self, error: &StorageError) -> RpcError {
+    /// A node whose disk fails only forwards other nodes' values.
+    fn fail_disk(&self, error: &StorageError) -> RpcError {
         let id = self.shared.node.id();
-        tracing::error!("{id} takes no more values: {error}");
+        tracing::error!("{id} no longer accepts values: {error}");
         let failure = RpcError::new(ErrorCode::CRASH, format!("{id} can't store values: {error}"));
         *self.shared.refusal.borrow_mut() = Some(failure.clone());
         failure

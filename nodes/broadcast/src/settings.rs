@@ -101,12 +101,12 @@ impl Settings {
     }
 
     /// How long a relay may take to acknowledge a message.
-    pub(crate) fn relay_patience(&self) -> Duration {
+    pub(crate) fn relay_timeout(&self) -> Duration {
         self.interval + 2 * self.round_trip
     }
 
     /// How long any other node may take to acknowledge a message.
-    pub(crate) fn patience(&self) -> Duration {
+    pub(crate) fn timeout(&self) -> Duration {
         self.answer_delay() + 2 * self.round_trip
     }
 }
@@ -115,7 +115,7 @@ fn profile(name: &str) -> Result<Settings, &'static str> {
     match name {
         "low-latency" => Ok(Settings::LOW_LATENCY),
         "low-traffic" => Ok(Settings::LOW_TRAFFIC),
-        _ => Err("the profiles are low-latency and low-traffic"),
+        _ => Err("expected low-latency or low-traffic"),
     }
 }
 
@@ -127,7 +127,7 @@ impl FromStr for Acknowledge {
             "at-once" => Ok(Self::AtOnce),
             "copied" => Ok(Self::Copied),
             "stored" => Ok(Self::Stored),
-            _ => Err("a node acknowledges at-once, copied or stored"),
+            _ => Err("expected at-once, copied or stored"),
         }
     }
 }
@@ -143,12 +143,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn without_arguments_a_node_is_fast_and_careful() {
+    fn the_default_profile_is_low_latency() {
         assert_eq!(Settings::from_arguments::<&str>([]).unwrap(), Settings::LOW_LATENCY);
     }
 
     #[test]
-    fn a_single_value_changes_its_profile_wherever_it_stands() {
+    fn an_option_overrides_the_profile_in_any_position() {
         let settings =
             Settings::from_arguments(["--acknowledge", "copied", "--profile", "low-traffic"])
                 .unwrap();
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_refused_in_a_sentence() {
+    fn invalid_arguments_are_explained() {
         for (arguments, words) in [
             (&["--speed", "9"][..], &["--speed"][..]),
             (&["9"], &["9"]),

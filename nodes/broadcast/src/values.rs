@@ -103,7 +103,7 @@ impl Store {
         let lacking = self.summary.total().saturating_sub(known.total()) as usize;
         let mut news =
             News { ends: Vec::with_capacity(self.logs.len()), values: Vec::with_capacity(lacking) };
-        for ((life, length, from), log) in self.summary.beside(known).zip(&self.logs) {
+        for ((life, length, from), log) in self.summary.zip_lengths(known).zip(&self.logs) {
             if from < length {
                 news.add(life, from, &log[from as usize..]);
             }
@@ -160,11 +160,12 @@ impl Summary {
 
     /// Whether this summary includes everything in `other`.
     pub fn covers(&self, other: &Self) -> bool {
-        Rc::ptr_eq(&self.0, &other.0) || other.beside(self).all(|(_, length, own)| length <= own)
+        Rc::ptr_eq(&self.0, &other.0)
+            || other.zip_lengths(self).all(|(_, length, own)| length <= own)
     }
 
     /// The logs in their order, each with its length here and in `other`.
-    fn beside(&self, other: &Self) -> impl Iterator<Item = (Life, u64, u64)> {
+    fn zip_lengths(&self, other: &Self) -> impl Iterator<Item = (Life, u64, u64)> {
         let mut there = other.cursor();
         self.0.list.iter().map(move |&(life, length)| (life, length, there(life)))
     }
@@ -197,7 +198,8 @@ impl Summary {
             self.clone_from(other);
             return;
         }
-        for (life, length, _) in other.beside(&self.clone()).filter(|(_, length, own)| own < length)
+        for (life, length, _) in
+            other.zip_lengths(&self.clone()).filter(|(_, length, own)| own < length)
         {
             self.raise(life, length);
         }

@@ -65,7 +65,7 @@ fn a_lone_node_answers_at_once_and_keeps_json_as_it_is() {
 }
 
 #[test]
-fn a_value_takes_one_message_to_the_relay_and_one_to_everybody_else() {
+fn a_value_takes_one_message_to_the_relay_and_one_to_each_peer() {
     let ids = ["n1", "n2", "n3", "n4", "n5"];
     let mut cluster = cluster(&ids, copied());
     let before = cluster.sent_count();
@@ -76,7 +76,7 @@ fn a_value_takes_one_message_to_the_relay_and_one_to_everybody_else() {
         2 * LATENCY,
         "the relay's message to n3 is the confirmation"
     );
-    // The request, the way up, the four ways down, the answer.
+    // The request, one message to the relay, four from it, and the reply.
     assert_eq!(cluster.sent_count() - before, 1 + 1 + 4 + 1);
     for id in ids {
         assert_eq!(read(&mut cluster, id), "[7]");
@@ -110,7 +110,7 @@ fn values_that_come_within_an_interval_travel_together() {
 }
 
 #[test]
-fn nobody_hears_that_a_value_is_safe_while_it_is_not() {
+fn a_value_is_acknowledged_only_once_it_is_safe() {
     let mut cluster = cluster(&["n1", "n2", "n3"], copied());
     cluster.cut("n2", "n1");
     cluster.cut("n2", "n3");
@@ -168,7 +168,7 @@ fn a_node_that_starts_asks_what_it_missed_before_it_answers_reads() {
     let read = r#"{"src":"c1","dest":"n2","body":{"type":"read","msg_id":1}}"#;
     assert!(harness.send_line(read).is_empty());
     let again = harness.advance(Duration::from_secs(1));
-    assert_eq!(again.len(), 1, "nobody has answered: {again:?}");
+    assert_eq!(again.len(), 1, "no peer has answered: {again:?}");
     let msg_id = again[0].split("msg_id\":").nth(1).unwrap().trim_end_matches('}');
     let answer = format!(
         r#"{{"src":"n1","dest":"n2","body":{{"type":"sync_ok","in_reply_to":{msg_id},"gossip":{{"have":[[4,1]],"news":[[4,0,[7]]]}}}}}}"#

@@ -17,11 +17,12 @@ use serde::{Deserialize, Serialize};
 use crate::parts::Bundle;
 use crate::{Clock, Interval, Origin, Part, Replica};
 
-/// The timeout of a request. On any usable link it exceeds a round trip plus [`CAUSE_PATIENCE`].
-const ANSWER_PATIENCE: Duration = Duration::from_secs(1);
+/// The timeout of a request. On any usable link it exceeds a round trip plus
+/// [`DEPENDENCY_TIMEOUT`].
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a receiver waits for a change's causal dependencies, which are usually in flight,
 /// before it fetches them.
-const CAUSE_PATIENCE: Duration = Duration::from_millis(200);
+const DEPENDENCY_TIMEOUT: Duration = Duration::from_millis(200);
 /// The backoff for a peer that does not answer: it doubles from the first pause to the longest.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(1);
@@ -109,40 +110,40 @@ pub(crate) fn catch_up<P: Part>(replica: &Replica<P>) {
         replica.shared.node.spawn(async move {
             let mut pause = FIRST_PAUSE;
             while let Err(error) = asking.fetch(&peer).await {
-                tracing::debug!("{asking:?}: {peer} does not say what it holds: {error}");
+                tracing::debug!("{asking:?}: {peer} did not answer the fetch: {error}");
                 asking.rest(&mut pause).await;
             }
-            asking.shared.welcomed_by.borrow_mut().insert(peer);
+            asking.shared.fetched_from.borrow_mut().insert(peer);
             asking.shared.news.notify();
         });
     }
 }
 
 /// Brings every peer up to date that has not confirmed all of this node's own part.
-pub(crate) fn tell_everyone<P: Part>(replica: &Replica<P>) {
+pub(crate) fn update_peers<P: Part>(replica: &Replica<P>) {
     for peer in replica.shared.node.peers() {
-        tell(replica, peer);
+        update_peer(replica, peer);
     }
 }
 
 /// Starts a task that brings a peer up to date, unless one is running or there is nothing to send.
-fn tell<P: Part>(replica: &Replica<P>, peer: &NodeId) {
-    if !replica.is_owed_word(peer) || !replica.shared.being_told.borrow_mut().insert(peer.clone()) {
+fn update_peer<P: Part>(replica: &Replica<P>, peer: &NodeId) {
+    if !replica.needs_update(peer) || !replica.shared.updating.borrow_mut().insert(peer.clone()) {
         return;
     }
-    let (telling, peer) = (replica.clone(), peer.clone());
+    let (update, peer) = (replica.clone(), peer.clone());
     replica.shared.node.spawn(async move {
         let mut pause = FIRST_PAUSE;
-        while telling.is_owed_word(&peer) {
-            match telling.share(&peer).await {
+        while update.needs_update(&peer) {
+            match update.share(&peer).await {
                 Ok(()) => pause = FIRST_PAUSE,
                 Err(error) => {
-                    tracing::debug!("{telling:?}: {peer} does not confirm: {error}");
-                    telling.rest(&mut pause).await;
+                    tracing::debug!("{update:?}: {peer} did not acknowledge: {error}");
+                    update.rest(&mut pause).await;
                 }
             }
         }
-        telling.shared.being_told.borrow_mut().remove(&peer);
+        update.shared.updating.borrow_mut().remove(&peer);
     });
 }
 
@@ -155,7 +156,7 @@ pub(crate) fn offer_orphans<P: Part>(replica: &Replica<P>) {
     let offering = replica.clone();
     replica.shared.node.spawn(async move {
         loop {
-            let in_need = offering.in_need_of_orphans();
+            let in_need = offering.peers_lacking_orphans();
             if in_need.is_empty() {
                 break;
             }
@@ -163,7 +164,7 @@ pub(crate) fn offer_orphans<P: Part>(replica: &Replica<P>) {
                 let offer = offering.clone();
                 offering.shared.node.spawn(async move {
                     if let Err(error) = offer.share(&peer).await {
-                        tracing::debug!("{offer:?}: {peer} does not confirm: {error}");
+                        tracing::debug!("{offer:?}: {peer} did not acknowledge: {error}");
                     }
                 });
             }
@@ -180,11 +181,11 @@ impl<P: Part> Replica<P> {
         src: &NodeId,
         share: Share<P::Delta>,
     ) -> Result<ShareOk, RpcError> {
-        self.hear(src, &share.start, &share.clock);
+        self.observe(src, &share.start, &share.clock);
         let causes = share.clock.without(&share.start);
         let holds_causes = || self.parts().clock().covers(&causes);
         let node = &self.shared.node;
-        let _ = node.timeout(CAUSE_PATIENCE, self.shared.news.until(holds_causes)).await;
+        let _ = node.timeout(DEPENDENCY_TIMEOUT, self.shared.news.until(holds_causes)).await;
         if holds_causes() {
             self.absorb(share.changes.map(|changes| (share.start, changes)));
         } else {
@@ -200,7 +201,7 @@ impl<P: Part> Replica<P> {
         src: &NodeId,
         fetch: &Fetch<P::Delta>,
     ) -> Result<FetchOk<P::Delta>, RpcError> {
-        self.hear(src, &fetch.start, &fetch.clock);
+        self.observe(src, &fetch.start, &fetch.clock);
         let parts = self.parts();
         let start = self.shared.origin.clone();
         Ok(FetchOk { start, clock: parts.clock(), parts: parts.beyond(&fetch.clock) })
@@ -216,8 +217,8 @@ impl<P: Part> Replica<P> {
             clock: self.parts().clock(),
             changes: self.parts().since(origin, confirmed),
         };
-        let answer = shared.node.rpc(peer, request).timeout(ANSWER_PATIENCE).await?;
-        self.hear(peer, &answer.start, &answer.clock);
+        let answer = shared.node.rpc(peer, request).timeout(REQUEST_TIMEOUT).await?;
+        self.observe(peer, &answer.start, &answer.clock);
         shared.peers.borrow_mut().settle(peer, changes);
         Ok(())
     }
@@ -230,31 +231,31 @@ impl<P: Part> Replica<P> {
             clock: self.parts().clock(),
             deltas: PhantomData::<fn() -> P::Delta>,
         };
-        let answer = self.shared.node.rpc(peer, request).timeout(ANSWER_PATIENCE).await?;
-        self.hear(peer, &answer.start, &answer.clock);
+        let answer = self.shared.node.rpc(peer, request).timeout(REQUEST_TIMEOUT).await?;
+        self.observe(peer, &answer.start, &answer.clock);
         let parts: Bundle<P> = answer.parts;
         self.absorb(parts);
         Ok(())
     }
 
-    fn hear(&self, peer: &NodeId, start: &Origin, clock: &Clock) {
-        let is_other_start = self.shared.peers.borrow_mut().hear(peer, start, clock);
+    fn observe(&self, peer: &NodeId, start: &Origin, clock: &Clock) {
+        let is_other_start = self.shared.peers.borrow_mut().observe(peer, start, clock);
         if is_other_start {
             // The part of the peer's previous incarnation is now an orphan.
             offer_orphans(self);
         }
-        tell(self, peer);
+        update_peer(self, peer);
     }
 
     /// Whether a peer has not confirmed all of this node's part, or may have restarted since it
     /// did.
-    fn is_owed_word(&self, peer: &NodeId) -> bool {
+    fn needs_update(&self, peer: &NodeId) -> bool {
         let (peers, origin) = (self.shared.peers.borrow(), &self.shared.origin);
         peers.is_in_doubt(peer) || peers.confirmed(peer, origin) < self.parts().version(origin)
     }
 
     /// The peers that have not confirmed all orphaned parts.
-    fn in_need_of_orphans(&self) -> Vec<NodeId> {
+    fn peers_lacking_orphans(&self) -> Vec<NodeId> {
         let (parts, peers) = (self.parts(), self.shared.peers.borrow());
         let is_orphan =
             |origin: &Origin| *origin != self.shared.origin && !peers.is_present(origin);

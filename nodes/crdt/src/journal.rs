@@ -91,7 +91,7 @@ impl<P: Part> Journal<P> {
         let answers = vec![(); changes.len()];
         let batch = shared.replica.parts().extended_by(origin, changes);
         let key = self.batch_key(origin, shared.next_batch.get());
-        self.insist(async || shared.store.write(&key, &batch).await).await;
+        self.retry_forever(async || shared.store.write(&key, &batch).await).await;
         shared.next_batch.set(shared.next_batch.get() + 1);
         shared.replica.adopt(origin, batch);
         answers
@@ -105,7 +105,7 @@ impl<P: Part> Journal<P> {
         let mut read_count = 0;
         loop {
             let starts: Vec<Origin> =
-                self.insist(async || shared.store.read_or(&key, Vec::new()).await).await;
+                self.retry_forever(async || shared.store.read_or(&key, Vec::new()).await).await;
             // An earlier compare-and-set may have succeeded although its reply was lost.
             if starts.contains(own) {
                 break;
@@ -118,7 +118,9 @@ impl<P: Part> Journal<P> {
             match shared.store.cas_or_create(&key, &starts, &entered).await {
                 Ok(()) => break,
                 Err(error) => {
-                    tracing::debug!("{self:?}: the list of starts has changed meanwhile: {error}");
+                    tracing::debug!(
+                        "{self:?}: the list of incarnations changed concurrently: {error}"
+                    );
                 }
             }
         }
@@ -142,10 +144,12 @@ impl<P: Part> Journal<P> {
     }
 
     async fn read_batch(&self, origin: &Origin, number: u64) -> Option<Interval<P::Delta>> {
-        self.insist(async || match self.shared.store.read(self.batch_key(origin, number)).await {
-            Ok(batch) => Ok(Some(batch)),
-            Err(error) if error.code == ErrorCode::KEY_DOES_NOT_EXIST => Ok(None),
-            Err(error) => Err(error),
+        self.retry_forever(async || {
+            match self.shared.store.read(self.batch_key(origin, number)).await {
+                Ok(batch) => Ok(Some(batch)),
+                Err(error) if error.code == ErrorCode::KEY_DOES_NOT_EXIST => Ok(None),
+                Err(error) => Err(error),
+            }
         })
         .await
     }
@@ -155,12 +159,12 @@ impl<P: Part> Journal<P> {
     }
 
     /// Retries an idempotent request until it succeeds. The node can't continue without its store.
-    async fn insist<T>(&self, request: impl AsyncFn() -> Result<T, RpcError>) -> T {
+    async fn retry_forever<T>(&self, request: impl AsyncFn() -> Result<T, RpcError>) -> T {
         loop {
             match request().await {
                 Ok(answer) => return answer,
                 Err(error) => {
-                    tracing::warn!("{self:?}: the store refuses, so it is asked again: {error}");
+                    tracing::warn!("{self:?}: the store returned an error; retrying: {error}");
                 }
             }
             self.shared.node.sleep(crate::gossip::LONGEST_PAUSE).await;

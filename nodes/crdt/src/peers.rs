@@ -33,7 +33,7 @@ impl Peers {
     /// nothing shows which is newer. So whenever the incarnation changes, the peer is assumed to
     /// hold nothing. It stays in doubt until it answers a request that was sent afterwards, which
     /// only a live incarnation can do.
-    pub(crate) fn hear(&mut self, id: &NodeId, start: &Origin, clock: &Clock) -> bool {
+    pub(crate) fn observe(&mut self, id: &NodeId, start: &Origin, clock: &Clock) -> bool {
         match self.by_id.get_mut(id) {
             Some(peer) if peer.start == *start => {
                 peer.clock.merge(clock);
@@ -92,16 +92,16 @@ mod tests {
         let mut holds_three = Clock::default();
         holds_three.raise(&part, 3);
         let mut peers = Peers::default();
-        peers.hear(&id, &old, &holds_three);
+        peers.observe(&id, &old, &holds_three);
         assert_eq!(peers.confirmed(&id, &part), 3);
-        peers.hear(&id, &new, &Clock::default());
+        peers.observe(&id, &new, &Clock::default());
         assert_eq!(peers.confirmed(&id, &part), 0);
         // A late message from the old incarnation.
-        peers.hear(&id, &old, &holds_three);
+        peers.observe(&id, &old, &holds_three);
         assert_eq!(peers.confirmed(&id, &part), 0);
-        peers.hear(&id, &new, &holds_three);
+        peers.observe(&id, &new, &holds_three);
         assert_eq!(peers.confirmed(&id, &part), 0);
-        peers.hear(&id, &new, &holds_three);
+        peers.observe(&id, &new, &holds_three);
         assert_eq!(peers.confirmed(&id, &part), 3);
         assert!(peers.is_in_doubt(&id));
         let changes = peers.changes(&id);

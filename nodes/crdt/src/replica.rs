@@ -14,7 +14,7 @@ use crate::{Interval, Origin, Part, Parts};
 
 /// How long a starting node delays requests while it fetches from its peers. Longer than a round
 /// trip over a slow link, and much shorter than a client's timeout.
-const CATCHING_UP_PATIENCE: Duration = Duration::from_secs(1);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A node's copy of the replicated data. Cheap to clone; all clones are the same.
 ///
@@ -77,9 +77,9 @@ pub(crate) struct Shared<P> {
     /// Notified whenever the parts grow, and when a peer answers the initial fetch.
     pub(crate) news: Notify,
     /// The peers that have answered this incarnation's initial fetch.
-    pub(crate) welcomed_by: RefCell<BTreeSet<NodeId>>,
+    pub(crate) fetched_from: RefCell<BTreeSet<NodeId>>,
     /// The peers that a task is bringing up to date.
-    pub(crate) being_told: RefCell<BTreeSet<NodeId>>,
+    pub(crate) updating: RefCell<BTreeSet<NodeId>>,
     /// Whether a task is offering parts whose writers are gone.
     pub(crate) is_offering: Cell<bool>,
 }
@@ -94,12 +94,12 @@ impl<P: Part> Replica<P> {
     /// An empty replica, which begins to fetch what the other nodes hold.
     pub fn start(node: Node) -> Self {
         let shared = Shared {
-            origin: Origin::draw(&node),
+            origin: Origin::generate(&node),
             parts: RefCell::default(),
             peers: RefCell::default(),
             news: Notify::new(),
-            welcomed_by: RefCell::default(),
-            being_told: RefCell::default(),
+            fetched_from: RefCell::default(),
+            updating: RefCell::default(),
             is_offering: Cell::new(false),
             started_at: node.now(),
             node,
@@ -127,8 +127,8 @@ impl<P: Part> Replica<P> {
     /// wait for an unreachable peer.
     pub async fn caught_up(&self) {
         let shared = &self.shared;
-        let everyone_answered = || shared.welcomed_by.borrow().len() == shared.node.peers().len();
-        let end = shared.started_at + CATCHING_UP_PATIENCE;
+        let everyone_answered = || shared.fetched_from.borrow().len() == shared.node.peers().len();
+        let end = shared.started_at + CATCH_UP_TIMEOUT;
         // Continue in either case: all peers have answered, or the time is up.
         let _ = shared.node.timeout_at(end, shared.news.until(everyone_answered)).await;
     }
@@ -148,7 +148,7 @@ impl<P: Part> Replica<P> {
     /// peers.
     pub(crate) fn adopt(&self, origin: &Origin, interval: Interval<P::Delta>) {
         if self.absorb([(origin.clone(), interval)]) {
-            gossip::tell_everyone(self);
+            gossip::update_peers(self);
         }
     }
 

@@ -1,4 +1,4 @@
-//! What replicas promise one another, on a network in memory.
+//! The guarantees of replicas, tested on an in-memory network.
 
 use std::time::Duration;
 
@@ -78,7 +78,7 @@ impl Server {
         )
     }
 
-    fn journalled(node: Node) -> Router<Self> {
+    fn journaled(node: Node) -> Router<Self> {
         let replica = Replica::start(node);
         let journal = Some(Journal::start(&replica, "numbers"));
         replica.serve(
@@ -112,7 +112,7 @@ fn list(cluster: &mut Cluster, node: &str) -> Vec<u64> {
     cluster.call(node, List {}).expect("a node says what it has").numbers
 }
 
-/// A cluster whose nodes have said hello.
+/// A cluster whose nodes have finished their initial fetch.
 fn settled() -> Cluster {
     let mut cluster = Cluster::new(&NAMES, Server::router);
     cluster.advance(Duration::from_secs(5));
@@ -178,17 +178,17 @@ fn an_effect_brings_its_cause_with_it_past_a_cut() {
     assert!(list(&mut cluster, "n2").is_empty());
     put(&mut cluster, "n1", 2);
     cluster.advance(Duration::from_millis(100));
-    assert!(list(&mut cluster, "n2").is_empty(), "2 was written by somebody who had seen 1");
+    assert!(list(&mut cluster, "n2").is_empty(), "value 2 depends on value 1");
     cluster.advance(Duration::from_millis(500));
     assert_eq!(list(&mut cluster, "n2"), [1, 2]);
 }
 
 /// A cluster whose nodes have a journal.
-fn journalled() -> Cluster {
+fn journaled() -> Cluster {
     let lin_kv = services::find("lin-kv").expect("lin-kv is a service");
     let mut cluster = Cluster::empty();
     cluster.add_core("lin-kv", lin_kv.build(CoreOptions::new(Random::derive(0, "lin-kv"))));
-    cluster.start(&NAMES, Server::journalled);
+    cluster.start(&NAMES, Server::journaled);
     cluster.advance(Duration::from_secs(5));
     cluster
 }
@@ -223,21 +223,21 @@ fn what_only_one_node_had_received_when_its_writer_was_killed_reaches_all() {
     }
     let before = cluster.sent_count();
     cluster.advance(Duration::from_secs(3600));
-    assert_eq!(cluster.sent_count(), before, "nobody offers what everybody has");
+    assert_eq!(cluster.sent_count(), before, "parts that all nodes hold are not offered");
 }
 
 #[test]
 fn a_committed_change_outlives_all_nodes() {
-    let mut cluster = journalled();
+    let mut cluster = journaled();
     for number in 0..20 {
         put(&mut cluster, "n1", number);
     }
     for node in NAMES {
-        cluster.restart(node, Server::journalled);
+        cluster.restart(node, Server::journaled);
     }
     put(&mut cluster, "n1", 20);
     for node in NAMES {
-        cluster.restart(node, Server::journalled);
+        cluster.restart(node, Server::journaled);
     }
     cluster.advance(Duration::from_secs(5));
     for node in NAMES {
@@ -246,8 +246,8 @@ fn a_committed_change_outlives_all_nodes() {
 }
 
 #[test]
-fn nobody_hears_of_a_change_that_is_not_written_down() {
-    let mut cluster = journalled();
+fn a_change_is_invisible_until_it_is_durable() {
+    let mut cluster = journaled();
     cluster.cut("n0", "lin-kv");
     assert!(cluster.call("n0", Put { number: 1 }).is_err());
     for node in NAMES {

@@ -1,4 +1,4 @@
-//! The server: gathers requests, and serves them round by round.
+//! The server, which handles requests in batches.
 
 use std::rc::Rc;
 
@@ -10,9 +10,9 @@ use crate::sum::Sum;
 use crate::total::Total;
 
 messages! {
-    /// Raises the counter.
+    /// Increments the counter.
     "add" pub struct Add {
-        /// By how much.
+        /// The amount to add.
         pub delta: u64,
     } =>
     /// Answers [`Add`]: the add is durable, and counts exactly once.
@@ -23,7 +23,7 @@ messages! {
     /// Answers [`Read`].
     "read_ok" pub struct ReadOk {
         /// The sum of all adds that were acknowledged before the read began, and perhaps of some
-        /// that were under way.
+        /// concurrent ones.
         pub value: u128,
     };
 }

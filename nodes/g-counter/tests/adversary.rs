@@ -1,4 +1,4 @@
-//! The counter over the worst store that keeps the promise of `seq-kv`.
+//! The counter on the most adversarial store that `seq-kv`'s guarantees allow.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -12,17 +12,16 @@ use glomers_node::{ErrorCode, NodeId, RawValue, Router, RpcError};
 
 type State = BTreeMap<String, Box<RawValue>>;
 
-/// Shows each client the oldest state that it may, and loses the first answer to each change.
+/// Serves each client the oldest permitted state, and drops the first reply to each change.
 #[derive(Clone)]
 struct Adversary {
     states: Rc<RefCell<Vec<State>>>,
-    /// The last state that each client was shown.
+    /// The last state that each client observed.
     shown: Rc<RefCell<BTreeMap<NodeId, usize>>>,
     loses_answers: Rc<Cell<bool>>,
 }
 
-/// What a request makes of a state: its value, or an error, and in place of the first what is under
-/// the key afterwards.
+/// A request's effect on a state: an error, or the key's new value if it changes.
 type Effect = Result<Option<(String, Box<RawValue>)>, RpcError>;
 
 impl Adversary {

@@ -1,5 +1,4 @@
-//! Servers that do what the real one must not, each caught with a sentence that names the
-//! operations.
+//! Buggy servers, each of which the workbench must detect.
 
 use std::time::Duration;
 
@@ -7,31 +6,33 @@ use g_counter::{Add, AddOk, Read, ReadOk};
 use glomers_node::{ErrorCode, Node, Router, RpcError};
 use glomers_workbench::{LatencyDistribution, Outcome, Simulation, Validity};
 
-/// One number in the store, which all nodes raise.
+use crate::caught::assert_caught;
+
+/// A single number in the store, which all nodes increment.
 struct Naive {
     node: Node,
-    habit: Habit,
+    bug: Bug,
 }
 
 #[derive(Clone, Copy)]
-enum Habit {
-    /// Believes the first number that the store shows it.
+enum Bug {
+    /// Returns a possibly stale read.
     ReadsThePast,
-    /// Tries again when no answer comes in time, not knowing whether it has added.
+    /// Retries after a timeout, although the first attempt may have succeeded.
     AddsAgain,
 }
 
 impl Naive {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
-        Router::new(Self { node, habit }).on(Self::add).on(Self::read)
+    fn router(node: Node, bug: Bug) -> Router<Self> {
+        Router::new(Self { node, bug }).on(Self::add).on(Self::read)
     }
 
     async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
-        let patience = match self.habit {
-            Habit::ReadsThePast => Duration::from_secs(5),
-            Habit::AddsAgain => Duration::from_millis(30),
+        let timeout = match self.bug {
+            Bug::ReadsThePast => Duration::from_secs(5),
+            Bug::AddsAgain => Duration::from_millis(30),
         };
-        let store = self.node.seq_kv().timeout(patience);
+        let store = self.node.seq_kv().timeout(timeout);
         loop {
             let former: u64 = store.read_or("total", 0).await.unwrap_or_default();
             match store.cas_or_create("total", former, former + request.delta).await {
@@ -45,7 +46,7 @@ impl Naive {
 
     async fn read(&self, _request: Read) -> Result<ReadOk, RpcError> {
         let store = self.node.seq_kv();
-        if matches!(self.habit, Habit::AddsAgain) {
+        if matches!(self.bug, Bug::AddsAgain) {
             let token = self.node.rng().next_u64();
             store.write("fence", token).await?;
         }
@@ -53,45 +54,25 @@ impl Naive {
     }
 }
 
-fn run(habit: Habit) -> Outcome {
+fn run(bug: Bug) -> Outcome {
     let simulation = Simulation::new("g-counter")
         .node_count(3)
         .rate_hz(20.0)
         .time_limit(Duration::from_secs(10))
         .latency(10.0, LatencyDistribution::Exponential);
-    let outcome = simulation.run(move |node| Naive::router(node, habit));
+    let outcome = simulation.run(move |node| Naive::router(node, bug));
     assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
     outcome
 }
 
 #[test]
 fn a_read_that_shows_the_past_is_caught() {
-    let outcome = run(Habit::ReadsThePast);
-    assert_eq!(outcome.validity, Validity::Invalid);
-    assert_says(
-        &outcome,
-        &["The final read of operation", "additions that were acknowledged make"],
-    );
+    let outcome = run(Bug::ReadsThePast);
+    assert_caught(&outcome, "wrong-read");
 }
 
 #[test]
 fn adding_twice_because_an_answer_was_late_is_caught() {
-    let outcome = run(Habit::AddsAgain);
-    assert_eq!(outcome.validity, Validity::Invalid);
-    assert_says(
-        &outcome,
-        &["The final read of operation", "additions that were acknowledged make"],
-    );
-}
-
-/// The sentence has these words, in this order.
-#[track_caller]
-fn assert_says(outcome: &Outcome, words: &[&str]) {
-    let mut rest = outcome.sentence.as_str();
-    for word in words {
-        let place = rest
-            .find(word)
-            .unwrap_or_else(|| panic!("no {word:?} in its place in: {}", outcome.sentence));
-        rest = &rest[place + word.len()..];
-    }
+    let outcome = run(Bug::AddsAgain);
+    assert_caught(&outcome, "wrong-read");
 }

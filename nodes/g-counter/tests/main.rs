@@ -1,5 +1,7 @@
 //! The integration tests of this crate, linked as one program.
 
 mod adversary;
+#[path = "../../../tests/caught.rs"]
+mod caught;
 mod known_bad;
 mod simulated;

@@ -1,5 +1,4 @@
-//! Servers that do what the real one must not, each caught with a sentence that names the
-//! operations.
+//! Buggy servers, each of which the workbench must detect.
 
 use std::time::Duration;
 
@@ -10,35 +9,36 @@ use glomers_workbench::search::inevitable::TRIES;
 use glomers_workbench::search::shrink::Shrunk;
 use glomers_workbench::{Outcome, Simulation, Validity};
 
-/// The real server with one bad habit.
-struct Careless {
+use crate::caught::assert_caught;
+
+/// The real server with one bug.
+struct Buggy {
     replica: Replica<Elements>,
-    habit: Habit,
+    bug: Bug,
 }
 
 #[derive(Clone, Copy)]
-enum Habit {
+enum Bug {
     /// Acknowledges elements that are in no journal.
     KeepsAllInMemory,
-    /// Shows an element as often as it was added, to whichever node.
+    /// Returns an element once for each time that it was added.
     CountsTwins,
-    /// Acknowledges an element and forgets it, now and then.
+    /// Occasionally acknowledges an element without storing it.
     DropsSome,
 }
 
-impl Careless {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
+impl Buggy {
+    fn router(node: Node, bug: Bug) -> Router<Self> {
         let replica = Replica::start(node);
-        replica.serve(
-            Router::new(Self { replica: replica.clone(), habit }).on(Self::add).on(Self::read),
-        )
+        replica
+            .serve(Router::new(Self { replica: replica.clone(), bug }).on(Self::add).on(Self::read))
     }
 
     async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
-        let times = match self.habit {
-            Habit::KeepsAllInMemory => 1,
-            Habit::CountsTwins => 2,
-            Habit::DropsSome => u64::from(!request.element.get().ends_with('7')),
+        let times = match self.bug {
+            Bug::KeepsAllInMemory => 1,
+            Bug::CountsTwins => 2,
+            Bug::DropsSome => u64::from(!request.element.get().ends_with('7')),
         };
         for _ in 0..times {
             self.replica.change(request.element.clone());
@@ -58,36 +58,30 @@ fn simulation() -> Simulation {
     Simulation::new("g-set").rate_hz(20.0).time_limit(Duration::from_secs(20))
 }
 
-fn run(simulation: &Simulation, habit: Habit) -> Outcome {
-    let outcome = simulation.run(move |node| Careless::router(node, habit));
+fn run(simulation: &Simulation, bug: Bug) -> Outcome {
+    let outcome = simulation.run(move |node| Buggy::router(node, bug));
     assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
     outcome
 }
 
 #[test]
 fn forgetting_an_acknowledged_element_is_caught() {
-    let outcome = run(&simulation(), Habit::DropsSome);
-    assert_says(
-        &outcome,
-        &["Element", "is lost", "operation", "did not find it", "No read ever found it"],
-    );
+    let outcome = run(&simulation(), Bug::DropsSome);
+    assert_caught(&outcome, "lost");
 }
 
 #[test]
 fn showing_an_element_twice_is_caught() {
-    let outcome = run(&simulation(), Habit::CountsTwins);
-    assert_says(&outcome, &["Element", "stands 2 times in what operation", "read"]);
+    let outcome = run(&simulation(), Bug::CountsTwins);
+    assert_caught(&outcome, "duplicated");
 }
 
 #[test]
 fn a_list_in_place_of_a_set_is_caught_by_repeated_additions() {
-    let start = |node| Careless::router(node, Habit::KeepsAllInMemory);
+    let start = |node| Buggy::router(node, Bug::KeepsAllInMemory);
     simulation().run(start).assert_valid();
     let repeated = simulation().setting("repeated-adds", "0.3");
-    assert_says(
-        &run(&repeated, Habit::KeepsAllInMemory),
-        &["Element", "times in what operation", "read"],
-    );
+    assert_caught(&run(&repeated, Bug::KeepsAllInMemory), "duplicated");
     repeated.run(GSetServer::router).assert_valid();
 }
 
@@ -96,58 +90,44 @@ fn losing_with_all_nodes_what_only_they_knew_is_caught() {
     let killed = simulation()
         .nemesis(&["kill"], Duration::from_secs(2))
         .setting("nemesis-kill-nodes", "all");
-    let outcome = run(&killed, Habit::KeepsAllInMemory);
-    assert_says(&outcome, &["Element", "is lost", "operation", "did not find it"]);
-}
-
-/// The sentence has these words, in this order.
-#[track_caller]
-fn assert_says(outcome: &Outcome, words: &[&str]) {
-    let mut rest = outcome.sentence.as_str();
-    for word in words {
-        let place = rest
-            .find(word)
-            .unwrap_or_else(|| panic!("no {word:?} in its place in: {}", outcome.sentence));
-        rest = &rest[place + word.len()..];
-    }
+    let outcome = run(&killed, Bug::KeepsAllInMemory);
+    assert_caught(&outcome, "lost");
 }
 
 #[test]
 fn a_failure_is_shrunk_to_what_it_needs() {
-    let shrunk = |simulation: &Simulation, habit| {
-        let start = move |node| Careless::router(node, habit);
+    let shrunk = |simulation: &Simulation, bug| {
+        let start = move |node| Buggy::router(node, bug);
         let shrunk = simulation.shrink(start).expect("the run is invalid");
         // The replay fails by itself, in the same way.
         let outcome = Simulation::replay(&shrunk.replay.to_string()).run(start);
-        assert_says(&outcome, &["Element", "is lost"]);
+        assert_caught(&outcome, "lost");
         shrunk
     };
-    let dropped = shrunk(&simulation(), Habit::DropsSome);
+    let dropped = shrunk(&simulation(), Bug::DropsSome);
     assert_eq!((dropped.after.nodes, dropped.after.operations, dropped.after.faults), (1, 1, 0));
     let faults = ["kill", "partition", "loss"];
     let killed =
         simulation().nemesis(&faults, Duration::from_secs(2)).setting("nemesis-kill-nodes", "all");
-    let killed = shrunk(&killed, Habit::KeepsAllInMemory);
+    let killed = shrunk(&killed, Bug::KeepsAllInMemory);
     assert_eq!((killed.after.nodes, killed.after.operations, killed.after.faults), (1, 1, 1));
 
-    let when_inevitable = |shrunk: &Shrunk, habit| {
+    let when_inevitable = |shrunk: &Shrunk, bug| {
         let replay = Simulation::replay(&shrunk.replay.to_string());
-        replay
-            .when_inevitable(move |node| Careless::router(node, habit))
-            .expect("the run is invalid")
+        replay.when_inevitable(move |node| Buggy::router(node, bug)).expect("the run is invalid")
     };
-    let found = when_inevitable(&killed, Habit::KeepsAllInMemory);
+    let found = when_inevitable(&killed, Bug::KeepsAllInMemory);
     let (before, after) = found.turning_point().expect("without the kill nothing is lost");
     assert!(after.event.as_deref().is_some_and(|event| event.contains("is killed")), "{found}");
     assert_eq!((before.failed, after.failed), (0, TRIES), "{found}");
     // This one fails whatever the network's random choices are.
-    assert_eq!(when_inevitable(&dropped, Habit::DropsSome).turning_point(), None);
+    assert_eq!(when_inevitable(&dropped, Bug::DropsSome).turning_point(), None);
 }
 
 #[test]
 #[should_panic(expected = "cargo test -p g-set \
-        known_bad::a_sweep_names_the_seed_and_the_command_that_repeats_it -- --exact")]
-fn a_sweep_names_the_seed_and_the_command_that_repeats_it() {
-    let start = |node| Careless::router(node, Habit::DropsSome);
+        known_bad::a_sweep_prints_the_seed_and_the_command_that_replays_it -- --exact")]
+fn a_sweep_prints_the_seed_and_the_command_that_replays_it() {
+    let start = |node| Buggy::router(node, Bug::DropsSome);
     simulation().swarm(0..5, start).assert_none_invalid();
 }

@@ -1,4 +1,4 @@
-//! The set under virtual time: the workload as it is, all faults at once, and the same seed twice.
+//! The set under virtual time: the default workload, all faults at once, and determinism.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use g_set::GSetServer;
 use glomers_workbench::run::nemeses;
 use glomers_workbench::{AvailabilityGoal, Mode, Simulation, seeds};
 
-/// The workload, cut off now and then.
+/// The workload with partitions.
 fn challenge() -> Simulation {
     Simulation::new("g-set")
         .rate_hz(20.0)

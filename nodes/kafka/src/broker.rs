@@ -18,7 +18,7 @@ use crate::state::{Core, Exchange};
 use crate::store::{ENTRIES_PER_VOLUME, Store};
 use crate::writer::LINGER;
 
-/// A server that keeps append-only logs. The crate's documentation says how.
+/// A server that keeps append-only logs. The crate's documentation describes the algorithm.
 pub struct Broker {
     core: Rc<Core>,
     group: RefCell<Group>,
@@ -77,7 +77,7 @@ impl Broker {
     async fn poll(&self, client: NodeId, request: Poll) -> Result<PollOk, RpcError> {
         self.recovery.clone().await;
         if self.group.borrow_mut().is_outdated(&client, self.core.now()) {
-            let text = "the keys have been divided anew: subscribe again";
+            let text = "the keys were reassigned: subscribe again";
             return Err(RpcError::new(ErrorCode::PRECONDITION_FAILED, text));
         }
         self.core.ask_for_news();

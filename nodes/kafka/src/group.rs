@@ -19,7 +19,7 @@ struct Member {
     wanted: BTreeSet<String>,
     share: BTreeSet<String>,
     /// Whether the member knows its current share.
-    is_told: bool,
+    knows_share: bool,
     last_seen: Time,
 }
 
@@ -31,11 +31,12 @@ impl Group {
         keys: BTreeSet<String>,
         now: Time,
     ) -> BTreeSet<String> {
-        let member = Member { wanted: keys, share: BTreeSet::new(), is_told: true, last_seen: now };
+        let member =
+            Member { wanted: keys, share: BTreeSet::new(), knows_share: true, last_seen: now };
         self.members.insert(client.clone(), member);
         self.divide(now);
         let member = self.members.get_mut(client).expect("it has just joined");
-        member.is_told = true;
+        member.knows_share = true;
         member.share.clone()
     }
 
@@ -45,7 +46,7 @@ impl Group {
         let Some(member) = self.members.get_mut(client) else { return false };
         member.last_seen = now;
         self.divide(now);
-        !self.members[client].is_told
+        !self.members[client].knows_share
     }
 
     fn divide(&mut self, now: Time) {
@@ -57,15 +58,15 @@ impl Group {
             }
         }
         let mut shares: BTreeMap<NodeId, BTreeSet<String>> = BTreeMap::new();
-        for (place, (key, clients)) in asking.into_iter().enumerate() {
-            let owner = clients[place % clients.len()];
+        for (location, (key, clients)) in asking.into_iter().enumerate() {
+            let owner = clients[location % clients.len()];
             shares.entry(owner.clone()).or_default().insert(key.to_owned());
         }
         for (client, member) in &mut self.members {
             let share = shares.remove(client).unwrap_or_default();
             if share != member.share {
                 member.share = share;
-                member.is_told = false;
+                member.knows_share = false;
             }
         }
     }
@@ -92,6 +93,6 @@ mod tests {
         assert!(!group.is_outdated(&one, at(4)));
         assert!(group.is_outdated(&one, at(5)), "the other one has gone");
         assert_eq!(group.subscribe(&one, keys("a b c"), at(5)), keys("a b c"));
-        assert!(!group.is_outdated(&other, at(5)), "nobody waits for it any more");
+        assert!(!group.is_outdated(&other, at(5)), "it is no longer expected");
     }
 }

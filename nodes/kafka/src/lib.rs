@@ -5,7 +5,7 @@
 //!
 //! - **Durable.** A message or a committed offset is acknowledged once it is in `lin-kv`. After
 //!   that, killing all nodes at once loses nothing.
-//! - **One order.** An offset holds one message for ever. Offsets of a key may have gaps, and stay
+//! - **One order.** An offset holds one message forever. Offsets of a key may have gaps, and stay
 //!   near the number of its messages.
 //! - **No gaps later.** A poll shows a log only as far as it is final. Nothing is ever added below
 //!   an offset that any node has shown, so a client can't poll past a message that arrives later.

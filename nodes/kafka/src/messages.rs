@@ -26,12 +26,12 @@ messages! {
     } =>
     /// Answers [`Poll`].
     "poll_ok" pub struct PollOk {
-        /// For each key that has messages to show, their offsets and the messages themselves, in
-        /// order and without a gap.
+        /// For each key that has final messages, their offsets and the messages, in order and
+        /// without gaps.
         pub msgs: BTreeMap<String, Vec<(u64, Box<RawValue>)>>,
     };
 
-    /// Says how far the messages of some keys have been processed.
+    /// Records how far the messages of some keys have been processed.
     "commit_offsets" pub struct CommitOffsets {
         /// The last offset processed of each key.
         pub offsets: BTreeMap<String, u64>,

@@ -13,15 +13,15 @@ use crate::store::ENTRIES_PER_VOLUME;
 const INTERVAL: Duration = Duration::from_millis(50);
 
 /// How long messages wait for the promise of a silent node before its past is closed.
-const PATIENCE: Duration = Duration::from_millis(500);
+const SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// On slow links, the timeout is this multiple of the last exchange's duration. Closing the past of
 /// a live node costs it a round of requests. If that took longer than the timeout, the node would
 /// never get to write.
-const PATIENCE_IN_LOOKS: u32 = 4;
+const TIMEOUT_IN_EXCHANGES: u32 = 4;
 
 /// The most concurrent requests while a journal is read.
-const MOST_REQUESTS: u64 = 32;
+const MAX_REQUESTS: u64 = 32;
 
 impl Core {
     /// Schedules an exchange: publishes this node's tail and reads the others, at most once per
@@ -48,7 +48,7 @@ impl Core {
             self.exchange.borrow_mut().is_wanted = false;
             self.publish().await;
             let others = (0..self.owners.len()).filter(|journal| *journal != self.own);
-            join_all(others.map(|journal| self.consult(journal))).await;
+            join_all(others.map(|journal| self.check_peer(journal))).await;
             self.exchange.borrow_mut().look_duration = self.now().since(started);
         }
         self.exchange.borrow_mut().is_looking = false;
@@ -72,7 +72,7 @@ impl Core {
 
     /// Reads another node's tail, and closes that node's past if messages have waited too long for
     /// its promise.
-    async fn consult(&self, journal: usize) {
+    async fn check_peer(&self, journal: usize) {
         let tail = self.store.tail(&self.owners[journal]).await;
         let number = tail.as_ref().map(|tail| tail.number);
         let is_complete = match tail {
@@ -94,17 +94,17 @@ impl Core {
         let replica = self.replica.borrow();
         let promise = replica.promise(journal);
         let mut exchange = self.exchange.borrow_mut();
-        let patience = PATIENCE.max(exchange.look_duration * PATIENCE_IN_LOOKS);
+        let timeout = SILENCE_TIMEOUT.max(exchange.look_duration * TIMEOUT_IN_EXCHANGES);
         let heard = &mut exchange.last_heard[journal];
         if heard.tail != tail || heard.promise != promise || !replica.is_awaited(journal) {
             *heard = LastHeard { tail, promise, since: self.now() };
         }
-        self.now().since(heard.since) >= patience
+        self.now().since(heard.since) >= timeout
     }
 
     /// Writes a promise into another node's journal: all its later entries come after everything
     /// that this node has read. The next writer finds the slot taken, reads the promise, and
-    /// honours it.
+    /// honors it.
     async fn close(&self, journal: usize) {
         let owner = &self.owners[journal];
         let (slot, seen) = {
@@ -150,7 +150,7 @@ impl Core {
                     return;
                 }
             }
-            width = (width * 2).min(MOST_REQUESTS);
+            width = (width * 2).min(MAX_REQUESTS);
         }
     }
 

@@ -6,13 +6,13 @@ use std::rc::Rc;
 use glomers_node::{NodeId, RawValue};
 
 use crate::entry::{Append, Entry, JournalTail, Progress};
-use crate::log::{Log, Place};
+use crate::log::{Location, Log};
 
-/// No answer shows more messages of one key than this.
-const MOST_MESSAGES_PER_KEY: usize = 1024;
+/// The maximum number of messages per key in one reply.
+const MAX_MESSAGES_PER_KEY: usize = 1024;
 
 /// The most entries in a tail. A node that lacks more reads the journal itself.
-const MOST_ENTRIES_PER_TAIL: u64 = 128;
+const MAX_ENTRIES_PER_TAIL: u64 = 128;
 
 /// A node's view of all journals, and the state derived from it: the logs, how far they are final,
 /// and the next offsets. It does no I/O, and all its data comes from entries that are in `lin-kv`.
@@ -87,18 +87,18 @@ impl Replica {
         }
         for (position, Append(key, offset, _)) in entry.appends.iter().enumerate() {
             let log = self.logs.entry(key.clone()).or_default();
-            log.insert(*offset, Place { journal, slot, position });
+            log.insert(*offset, Location { journal, slot, position });
         }
         for (key, offset) in &entry.commits {
             let committed = self.committed.entry(key.clone()).or_default();
             *committed = (*committed).max(*offset);
         }
-        let place = &mut self.journals[journal];
+        let location = &mut self.journals[journal];
         if !entry.appends.is_empty() {
-            place.messages_end = slot + 1;
+            location.messages_end = slot + 1;
         }
-        raise(&mut place.promise, &entry.seen);
-        place.entries.push(Rc::new(entry));
+        raise(&mut location.promise, &entry.seen);
+        location.entries.push(Rc::new(entry));
     }
 
     /// The entry that holds this content, with offsets above all that are known. Until
@@ -143,7 +143,7 @@ impl Replica {
         let end = entries.len() as u64;
         let others = self.journals.iter().enumerate().filter(|(journal, _)| *journal != self.own);
         let read_by_all = others.map(|(_, journal)| journal.owner_has_read).min().unwrap_or(end);
-        let first = read_by_all.clamp(end.saturating_sub(MOST_ENTRIES_PER_TAIL), end);
+        let first = read_by_all.clamp(end.saturating_sub(MAX_ENTRIES_PER_TAIL), end);
         JournalTail {
             number,
             read: self.read(),
@@ -183,12 +183,15 @@ impl Replica {
         let stable: Progress =
             (0..self.journals.len()).map(|journal| self.stable_end(journal)).collect();
         let Some(log) = self.logs.get_mut(key) else { return Vec::new() };
-        let places = log.final_from(first, |place| place.slot < stable[place.journal]);
-        let message = |place: Place| {
-            let entry = &self.journals[place.journal].entries[place.slot as usize];
-            entry.appends[place.position].2.clone()
+        let places = log.final_from(first, |location| location.slot < stable[location.journal]);
+        let message = |location: Location| {
+            let entry = &self.journals[location.journal].entries[location.slot as usize];
+            entry.appends[location.position].2.clone()
         };
-        places.take(MOST_MESSAGES_PER_KEY).map(|(offset, place)| (offset, message(place))).collect()
+        places
+            .take(MAX_MESSAGES_PER_KEY)
+            .map(|(offset, location)| (offset, message(location)))
+            .collect()
     }
 
     /// The highest offset of a key that was committed.

@@ -31,8 +31,8 @@ impl Store {
         Self { node: node.clone(), registers: node.lin_kv().retry(Retry::forever()) }
     }
 
-    /// Writes an entry into an empty slot; `false` where the slot is taken, maybe by an earlier
-    /// attempt of this very call.
+    /// Writes an entry into an empty slot. Returns `false` if the slot is taken, possibly by an
+    /// earlier attempt of this call.
     pub(crate) async fn claim(&self, journal: &NodeId, slot: u64, entry: &Entry) -> bool {
         loop {
             // No slot ever holds null, so the comparison fails if the slot is taken.
@@ -41,7 +41,7 @@ impl Store {
                 Err(error) if error.code == ErrorCode::PRECONDITION_FAILED => return false,
                 // An attempt may have succeeded; one more finds out whether the slot is taken.
                 Err(error) if error.code == ErrorCode::TIMEOUT => {}
-                Err(error) => self.complain(&error).await,
+                Err(error) => self.back_off(&error).await,
             }
         }
     }
@@ -79,19 +79,19 @@ impl Store {
             match self.registers.read(&key).await {
                 Ok(value) => return Some(value),
                 Err(error) if error.code == ErrorCode::KEY_DOES_NOT_EXIST => return None,
-                Err(error) => self.complain(&error).await,
+                Err(error) => self.back_off(&error).await,
             }
         }
     }
 
     async fn write(&self, key: String, value: &(impl Serialize + ?Sized)) {
         while let Err(error) = self.registers.write(&key, value).await {
-            self.complain(&error).await;
+            self.back_off(&error).await;
         }
     }
 
-    async fn complain(&self, error: &RpcError) {
-        tracing::warn!("{}: lin-kv answers {error}; trying again", self.node.id());
+    async fn back_off(&self, error: &RpcError) {
+        tracing::warn!("{}: lin-kv returned {error}; retrying", self.node.id());
         self.node.sleep(PAUSE).await;
     }
 }

@@ -1,27 +1,28 @@
-//! Servers that do what the real one must not, each caught with a sentence that names the
-//! operations.
+//! Buggy servers, each of which the workbench must detect.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_node::{Node, RawValue, Router, RpcError};
-use glomers_workbench::{Outcome, Simulation, Validity};
+use glomers_workbench::{Outcome, Simulation};
 use kafka::{
     CommitOffsets, CommitOffsetsOk, ListCommittedOffsets, ListCommittedOffsetsOk, Poll, PollOk,
     Send, SendOk, Subscribe, SubscribeOk, Txn, TxnOk,
 };
 
+use crate::caught::assert_caught;
+
 /// A server that keeps its logs in memory, and knows no other node.
-struct Careless {
+struct Buggy {
     node: Node,
-    habit: Habit,
+    bug: Bug,
     logs: RefCell<BTreeMap<String, BTreeMap<u64, Box<RawValue>>>>,
     committed: RefCell<BTreeMap<String, u64>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Habit {
+enum Bug {
     /// Occasionally acknowledges a message without keeping it.
     Forgets,
     /// Occasionally appends a message twice.
@@ -33,15 +34,15 @@ enum Habit {
     Reorders,
     /// Starts a new subscriber at the end of the log, not at the first unprocessed message.
     SkipsToTheEnd,
-    /// Carries out the steps of a transaction one after the other: it polls what it has just sent.
+    /// Executes a transaction's steps in order, so that it polls its own sends.
     TransactsStepByStep,
-    /// Gives offsets by itself, though there is a second node that does so too.
+    /// Assigns offsets without coordinating with the second node.
     ActsAlone,
 }
 
-impl Careless {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
-        let server = Self { node, habit, logs: RefCell::default(), committed: RefCell::default() };
+impl Buggy {
+    fn router(node: Node, bug: Bug) -> Router<Self> {
+        let server = Self { node, bug, logs: RefCell::default(), committed: RefCell::default() };
         Router::new(server)
             .on(Self::send)
             .on(Self::poll)
@@ -51,8 +52,8 @@ impl Careless {
             .on(Self::transact)
     }
 
-    fn slips(&self, habit: Habit) -> bool {
-        self.habit == habit && self.node.rng().chance(0.05)
+    fn triggers(&self, bug: Bug) -> bool {
+        self.bug == bug && self.node.rng().chance(0.05)
     }
 
     async fn send(&self, request: Send) -> Result<SendOk, RpcError> {
@@ -60,13 +61,13 @@ impl Careless {
         let log = logs.entry(request.key).or_default();
         // Offsets are even, which leaves gaps to be filled.
         let mut offset = log.last_key_value().map_or(0, |(last, _)| last / 2 * 2 + 2);
-        if self.slips(Habit::Forgets) {
+        if self.triggers(Bug::Forgets) {
             return Ok(SendOk { offset });
         }
-        if self.slips(Habit::FillsGaps) {
+        if self.triggers(Bug::FillsGaps) {
             offset = offset.saturating_sub(3);
         }
-        if self.slips(Habit::Doubles) {
+        if self.triggers(Bug::Doubles) {
             log.insert(offset + 2, request.msg.clone());
         }
         log.insert(offset, request.msg);
@@ -80,7 +81,7 @@ impl Careless {
             let log = logs.get(&key).into_iter().flat_map(|log| log.range(first..));
             let mut messages: Vec<_> =
                 log.map(|(offset, message)| (*offset, message.clone())).collect();
-            if self.slips(Habit::Reorders) {
+            if self.triggers(Bug::Reorders) {
                 messages.reverse();
             }
             if !messages.is_empty() {
@@ -108,7 +109,7 @@ impl Careless {
 
     async fn transact(&self, request: Txn) -> Result<TxnOk, RpcError> {
         let poll = Poll { offsets: request.offsets };
-        let polled = if self.habit == Habit::TransactsStepByStep {
+        let polled = if self.bug == Bug::TransactsStepByStep {
             None
         } else {
             Some(self.poll(poll.clone()).await?)
@@ -124,12 +125,12 @@ impl Careless {
         Ok(TxnOk { msgs, offsets })
     }
 
-    /// Every client gets every key, which a group may do.
+    /// Every client gets every key, which is allowed.
     async fn subscribe(&self, request: Subscribe) -> Result<SubscribeOk, RpcError> {
         let (logs, committed) = (self.logs.borrow(), self.committed.borrow());
         let next = |key: String| {
             let end = logs.get(&key).and_then(|log| log.last_key_value()).map(|(last, _)| last);
-            let last = if self.habit == Habit::SkipsToTheEnd { end } else { committed.get(&key) };
+            let last = if self.bug == Bug::SkipsToTheEnd { end } else { committed.get(&key) };
             let next = last.map_or(0, |last| last + 1);
             (key, next)
         };
@@ -145,70 +146,47 @@ fn simulation(node_count: usize) -> Simulation {
         .time_limit(Duration::from_secs(10))
 }
 
-fn run(habit: Habit, node_count: usize) -> Outcome {
-    simulation(node_count).run(move |node| Careless::router(node, habit))
-}
-
-/// Asserts that the run is invalid, and that the reason has these words.
-#[track_caller]
-fn assert_caught(outcome: &Outcome, words: &[&str]) {
-    assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
-    let mut sentences = std::iter::once(&outcome.sentence).chain(&outcome.findings);
-    let says = |sentence: &String| words.iter().all(|word| sentence.contains(word));
-    assert!(
-        sentences.any(says),
-        "nothing says {words:?} in {}\n{}",
-        outcome.sentence,
-        outcome.findings.join("\n")
-    );
+fn run(bug: Bug, node_count: usize) -> Outcome {
+    simulation(node_count).run(move |node| Buggy::router(node, bug))
 }
 
 #[test]
 fn a_server_that_forgets_is_caught() {
-    assert_caught(
-        &run(Habit::Forgets, 1),
-        &["lost-write", "sent by operation", "was never polled"],
-    );
+    assert_caught(&run(Bug::Forgets, 1), "lost-write");
 }
 
 #[test]
 fn a_server_that_doubles_is_caught() {
-    assert_caught(&run(Habit::Doubles, 1), &["duplicate", "message"]);
+    assert_caught(&run(Bug::Doubles, 1), "duplicate");
 }
 
 #[test]
 fn a_server_that_fills_gaps_is_caught() {
-    assert_caught(
-        &run(Habit::FillsGaps, 1),
-        &["poll-skip", "of the same process had polled", "skipping"],
-    );
+    assert_caught(&run(Bug::FillsGaps, 1), "poll-skip");
 }
 
 #[test]
 fn a_server_that_reorders_is_caught() {
-    assert_caught(
-        &run(Habit::Reorders, 1),
-        &["int-nonmonotonic-poll", "operation", "back in the log"],
-    );
+    assert_caught(&run(Bug::Reorders, 1), "int-nonmonotonic-poll");
 }
 
 #[test]
 fn two_servers_that_know_nothing_of_each_other_are_caught() {
-    assert_caught(&run(Habit::ActsAlone, 2), &["inconsistent-offsets", "offset 0 is said to hold"]);
+    assert_caught(&run(Bug::ActsAlone, 2), "inconsistent-offsets");
 }
 
 #[test]
 fn a_group_that_skips_messages_is_caught() {
-    run(Habit::SkipsToTheEnd, 1).assert_valid();
+    run(Bug::SkipsToTheEnd, 1).assert_valid();
     let group = simulation(1).setting("sub-via", "subscribe");
-    let outcome = group.run(|node| Careless::router(node, Habit::SkipsToTheEnd));
-    assert_caught(&outcome, &["lost-write", "sent by operation", "was never polled"]);
+    let outcome = group.run(|node| Buggy::router(node, Bug::SkipsToTheEnd));
+    assert_caught(&outcome, "lost-write");
 }
 
 #[test]
 fn a_transaction_that_polls_its_own_messages_is_caught() {
-    run(Habit::TransactsStepByStep, 1).assert_valid();
+    run(Bug::TransactsStepByStep, 1).assert_valid();
     let transactions = simulation(1).setting("max-txn-length", "4");
-    let outcome = transactions.run(|node| Careless::router(node, Habit::TransactsStepByStep));
-    assert_caught(&outcome, &["precommitted-read", "which it sent itself"]);
+    let outcome = transactions.run(|node| Buggy::router(node, Bug::TransactsStepByStep));
+    assert_caught(&outcome, "precommitted-read");
 }

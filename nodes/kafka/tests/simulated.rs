@@ -1,5 +1,5 @@
-//! The challenges under virtual time: their official tests with their figures, all faults at once,
-//! and the same seed twice.
+//! The challenges under virtual time: their official tests and metrics, all faults at once, and
+//! determinism.
 
 use std::time::Duration;
 
@@ -18,8 +18,7 @@ fn challenge(node_count: usize) -> Simulation {
         .time_limit(Duration::from_secs(20))
 }
 
-/// Faults on links that reorder what they carry. The number of nodes and the latency depend on the
-/// seed.
+/// Faults on links that reorder messages. The number of nodes and the latency depend on the seed.
 fn rough(faults: &[&str], seed: u64) -> Simulation {
     let node_count = 1 + (seed % 5) as usize;
     let mean_latency_ms = [0.0, 1.0, 5.0, 20.0, 50.0, 100.0][(seed / 5 % 6) as usize];
@@ -33,7 +32,7 @@ fn rough(faults: &[&str], seed: u64) -> Simulation {
         .seed(seed)
 }
 
-/// Every operation was answered, but for those that crash their own client.
+/// Every operation was answered, except those that crash their own client.
 #[track_caller]
 fn assert_available(outcome: &Outcome) {
     let unanswered = outcome.history.iter().find(|operation| {
@@ -85,7 +84,7 @@ fn under_all_faults_every_seed_is_valid() {
         let outcome = rough(&nemeses::all(), seed).run(Broker::router);
         let is_ok_send =
             |operation: &Operation| operation.kind == OperationKind::Ok && operation.f == "send";
-        // Where all nodes were dead whenever a client asked, there is nothing to judge.
+        // If all nodes were down for every request, there is nothing to check.
         if outcome.history.iter().any(is_ok_send) {
             outcome.assert_valid();
         } else {
@@ -106,7 +105,7 @@ fn a_consumer_group_skips_nothing() {
 }
 
 #[test]
-fn transactions_are_carried_out_whole_or_not_at_all() {
+fn transactions_are_atomic() {
     for seed in seeds(8) {
         let simulation = rough(&nemeses::all_but(&["kill"]), seed).setting("max-txn-length", "4");
         simulation.run(Broker::router).assert_valid();

@@ -56,8 +56,8 @@ pub(crate) struct PersistentState {
     storage: Storage,
     /// The promises for which the sync is skipped.
     careless: &'static [Promise],
-    /// A random id, drawn when the disk was empty. A server whose disk was replaced has forgotten
-    /// its promises, and gets a new id.
+    /// A random id, generated when the disk was empty. A server whose disk was replaced has
+    /// forgotten its promises, and gets a new id.
     pub(crate) disk_id: u64,
     pub(crate) current_term: u64,
     pub(crate) voted_for: Option<NodeId>,

@@ -33,7 +33,7 @@ use std::time::Duration;
 use futures::channel::oneshot;
 use glomers_node::{Json, NodeId, Random, Storage, Time};
 
-use self::members::Wish;
+use self::members::MemberRequest;
 use crate::log::{Command, DiskError, Entry, PersistentState, Promise, Snapshot};
 use crate::rpcs::{AppendEntries, InstallSnapshot, RequestVote};
 use crate::store::{Change, Outcome};
@@ -56,7 +56,7 @@ pub struct Tuning {
 }
 
 impl Tuning {
-    /// For networks within a data centre.
+    /// For networks within a data center.
     pub const DEFAULT: Self = Self {
         heartbeat: Duration::from_millis(100),
         election_timeout: Duration::from_millis(400),
@@ -116,7 +116,7 @@ struct Leadership {
     /// Whether there is something to send before the next heartbeat.
     has_unsent: bool,
     reads: Vec<Read>,
-    wishes: Vec<Wish>,
+    member_requests: Vec<MemberRequest>,
 }
 
 #[derive(Debug)]

@@ -30,7 +30,7 @@ const END_OF_BURST: Duration = Duration::from_nanos(1);
 
 /// How long an operation waits for a leader. Workbench clients wait at least a second, and a
 /// definite error before then is more useful than a timeout.
-const PATIENCE: Duration = Duration::from_millis(900);
+const LEADER_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// An operation is forwarded again after this long without a reply, in case it was lost.
 const FORWARD_TIMEOUT: Duration = Duration::from_millis(800);
@@ -171,7 +171,7 @@ impl LinKvServer {
         let key = Json::new(request.key);
         loop {
             let leader = self.leader().await?;
-            let answer = pin!(self.carry_out(&leader, Operation::Read(key.clone())));
+            let answer = pin!(self.execute_on(&leader, Operation::Read(key.clone())));
             let is_over = pin!(
                 self.state.leader_changed.until(|| self.known_leader() != Some(Ok(leader.clone())))
             );
@@ -191,7 +191,7 @@ impl LinKvServer {
 
     async fn write(&self, request: Write) -> Result<WriteOk, RpcError> {
         let change = Change::Write { key: Json::new(request.key), value: Json::new(request.value) };
-        self.carry_out(&self.leader().await?, Operation::Change(change)).await.map(|_| WriteOk {})
+        self.execute_on(&self.leader().await?, Operation::Change(change)).await.map(|_| WriteOk {})
     }
 
     async fn cas(&self, request: Cas) -> Result<CasOk, RpcError> {
@@ -201,19 +201,19 @@ impl LinKvServer {
             to: Json::new(request.to),
             creates: request.create_if_not_exists,
         };
-        self.carry_out(&self.leader().await?, Operation::Change(change)).await.map(|_| CasOk {})
+        self.execute_on(&self.leader().await?, Operation::Change(change)).await.map(|_| CasOk {})
     }
 
     async fn add_member(&self, request: AddMember) -> Result<AddMemberOk, RpcError> {
         let joining = Operation::Member { id: request.node_id, joins: true };
-        self.carry_out(&self.leader().await?, joining).await.map(|_| AddMemberOk {})
+        self.execute_on(&self.leader().await?, joining).await.map(|_| AddMemberOk {})
     }
 
     async fn remove_member(&self, request: RemoveMember) -> Result<RemoveMemberOk, RpcError> {
         let RemoveMember { node_id } = request;
         let leaving = Operation::Member { id: node_id.clone(), joins: false };
         if !self.state.has_left.get() {
-            self.carry_out(&self.leader().await?, leaving).await?;
+            self.execute_on(&self.leader().await?, leaving).await?;
         }
         if node_id == *self.node.id() {
             self.state.has_left.set(true);
@@ -223,7 +223,7 @@ impl LinKvServer {
 
     async fn delete(&self, request: Delete) -> Result<DeleteOk, RpcError> {
         let change = Change::Delete { key: Json::new(request.key) };
-        self.carry_out(&self.leader().await?, Operation::Change(change)).await.map(|_| DeleteOk {})
+        self.execute_on(&self.leader().await?, Operation::Change(change)).await.map(|_| DeleteOk {})
     }
 
     /// The leader and its term, once there is one.
@@ -233,8 +233,8 @@ impl LinKvServer {
             return Err(RpcError::new(ErrorCode::NOT_A_MEMBER, text));
         }
         let leader = self.state.leader_changed.until_some(|| self.known_leader());
-        self.node.timeout(PATIENCE, leader).await.unwrap_or_else(|Elapsed| {
-            let text = "no leader has been found, so nothing was done: try again later";
+        self.node.timeout(LEADER_TIMEOUT, leader).await.unwrap_or_else(|Elapsed| {
+            let text = "there is no leader, so the operation was not executed: try again later";
             Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, text))
         })
     }
@@ -247,7 +247,7 @@ impl LinKvServer {
     }
 
     /// Executes an operation on the given leader, forwarding it if that is another node.
-    async fn carry_out(&self, (leader_id, term): &(NodeId, u64), operation: Operation) -> Outcome {
+    async fn execute_on(&self, (leader_id, term): &(NodeId, u64), operation: Operation) -> Outcome {
         if leader_id == self.node.id() {
             return self.lead(operation).await;
         }
@@ -292,7 +292,7 @@ impl LinKvServer {
             // Not definite: a duplicate may have arrived while this node was leader.
             return Err(RpcError::new(
                 ErrorCode::TIMEOUT,
-                format!("{id} does not lead in term {term}"),
+                format!("{id} is not the leader in term {term}"),
             ));
         }
         self.lead(operation).await.map(|value| ForwardOk { value })
@@ -390,9 +390,9 @@ impl Received {
 }
 
 fn disk_has_failed(node: &Node, error: &DiskError) -> RpcError {
-    tracing::error!("{} takes part no more: {error}", node.id());
+    tracing::error!("{} stops participating: {error}", node.id());
     RpcError::new(
         ErrorCode::CRASH,
-        format!("{} can't remember what it promises: {error}", node.id()),
+        format!("{} can't write its persistent state: {error}", node.id()),
     )
 }

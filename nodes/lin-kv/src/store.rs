@@ -28,7 +28,7 @@ pub enum Change {
         /// The register.
         key: Json,
     },
-    /// Replaces one value by another.
+    /// Replaces one value with another.
     Cas {
         /// The register.
         key: Json,

@@ -1,4 +1,4 @@
-//! Stores that look correct but are not: the checker must say so, and name the operations.
+//! Buggy stores, each of which the checker must reject.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,11 +7,13 @@ use std::time::Duration;
 use glomers_node::protocol::members::{RemoveMember, RemoveMemberOk};
 use glomers_node::services::{Cas, CasOk, Read, ReadOk, Write, WriteOk};
 use glomers_node::{ErrorCode, Json, Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::{LatencyDistribution, Outcome, Simulation, Validity};
+use glomers_workbench::{LatencyDistribution, Simulation};
 use lin_kv::{Delete, DeleteOk, LinKvServer};
 use serde::{Deserialize, Serialize};
 
-/// A change that the first node has made, for the others.
+use crate::caught::assert_caught;
+
+/// A change that the primary replicates to the others.
 #[derive(Clone, Serialize, Deserialize)]
 struct Replicate {
     key: Json,
@@ -21,7 +23,7 @@ struct Replicate {
 #[derive(Clone, Serialize, Deserialize)]
 struct Replicated {}
 
-/// Another node is the first now.
+/// Announces a new primary.
 #[derive(Clone, Serialize, Deserialize)]
 struct Succeed {
     first: NodeId,
@@ -40,17 +42,17 @@ messages! {
 enum Fault {
     /// Every node answers reads from its own copy, which may be older than what others have seen.
     DirtyReads,
-    /// The first node answers before the others have the change, and they take over its reads.
+    /// The primary replies before the others have the change, and they serve its reads.
     AsynchronousReplication,
     /// One write in twenty is acknowledged and then lost.
     Forgetfulness,
-    /// The first node leaves with all that it knows.
+    /// The primary leaves without handing over its data.
     LeavesWithData,
     /// A compare-and-set still finds the value of a key that was deleted.
     HalfDeleted,
 }
 
-/// The first node decides on every change, and tells the others.
+/// The first node is the primary: it decides every change, and replicates it.
 struct Bad {
     node: Node,
     fault: Fault,
@@ -179,17 +181,7 @@ fn simulation() -> Simulation {
 
 #[track_caller]
 fn check_caught(simulation: &Simulation, fault: Fault) {
-    assert_caught(&simulation.run(move |node| Bad::router(node, fault)));
-}
-
-#[track_caller]
-fn assert_caught(outcome: &Outcome) {
-    assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
-    let said = format!("{} {}", outcome.sentence, outcome.findings.join(" "));
-    assert!(
-        said.contains("cannot `") && said.contains("operations"),
-        "no operation is named: {said}"
-    );
+    assert_caught(&simulation.run(move |node| Bad::router(node, fault)), "not-linearizable");
 }
 
 #[test]
@@ -216,6 +208,9 @@ fn a_value_that_outlives_its_deletion_is_caught() {
 #[test]
 fn a_node_that_leaves_with_the_only_copy_is_caught() {
     let leaving = simulation().nemesis_script("at 5s n0 leaves");
-    assert_caught(&leaving.run(|node| Bad::router(node, Fault::LeavesWithData)));
+    assert_caught(
+        &leaving.run(|node| Bad::router(node, Fault::LeavesWithData)),
+        "not-linearizable",
+    );
     leaving.run(LinKvServer::router).assert_valid();
 }

@@ -24,7 +24,7 @@ fn a_node_without_a_directory_of_its_own_leaves_no_files() {
         answers.next().expect("the node answers").expect("it answers in UTF-8")
     };
     ask(r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#);
-    // Before there is a leader, it refuses.
+    // Until there is a leader, requests are refused.
     while !ask(r#"{"type":"write","msg_id":2,"key":1,"value":1}"#).contains("write_ok") {}
     node.kill().and_then(|()| node.wait()).expect("it is our child");
     assert_eq!(fs::read_dir(&directory).expect("it is there").count(), 0);

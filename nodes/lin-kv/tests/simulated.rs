@@ -1,5 +1,4 @@
-//! The workload under virtual time: many seeds, with what goes wrong between nodes and on their
-//! disks.
+//! The workload under virtual time, with many seeds and with network and disk faults.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -14,10 +13,10 @@ use lin_kv::log::Promise;
 use lin_kv::raft::Tuning;
 
 /// Nodes that take snapshots all the time, so that a node that was away needs one.
-const HASTY: Tuning = Tuning { snapshot_at: 8, kept_entries: 2, ..Tuning::DEFAULT };
+const FREQUENT_SNAPSHOTS: Tuning = Tuning { snapshot_at: 8, kept_entries: 2, ..Tuning::DEFAULT };
 
-fn hasty(node: Node) -> Router<LinKvServer> {
-    LinKvServer::tuned_router(node, HASTY)
+fn frequent_snapshots(node: Node) -> Router<LinKvServer> {
+    LinKvServer::tuned_router(node, FREQUENT_SNAPSHOTS)
 }
 
 fn cluster(nodes: usize) -> Simulation {
@@ -34,8 +33,7 @@ fn under(faults: &[&str]) -> Simulation {
         .nemesis(faults, Duration::from_secs(2))
 }
 
-/// A test with kills: `nodes` says which nodes are killed at a time, and `left` what remains of
-/// their storage.
+/// A test with kills: `nodes` selects the victims, and `left` is what remains of their storage.
 fn killed(faults: &[&str], nodes: &str, left: KillStorage) -> Simulation {
     under(faults).setting("nemesis-kill-nodes", nodes).kill_storage(left)
 }
@@ -53,7 +51,7 @@ fn is_linearizable(outcome: &Outcome) -> bool {
 fn check(simulation: &Simulation) {
     let seeds = seeds(20);
     let (count, mut total_ok) = (seeds.end - seeds.start, 0.0);
-    for outcome in simulation.sweep(seeds, hasty) {
+    for outcome in simulation.sweep(seeds, frequent_snapshots) {
         let (seed, sentence, findings) = (outcome.seed, &outcome.sentence, &outcome.findings);
         assert!(is_linearizable(&outcome), "seed {seed}: {sentence} {findings:?}");
         total_ok += outcome.figure("stats.ok-count").expect("operations were counted");
@@ -84,7 +82,7 @@ fn a_leader_is_soon_found_when_the_faults_are_over() {
     let simulation =
         Simulation::under_stress("lin-kv", &nemeses::all()).kill_storage(KillStorage::Torn);
     for seed in [11_804, 36_103, 60_191, 80_811] {
-        simulation.swarm(seed..seed + 1, hasty).assert_none_invalid();
+        simulation.swarm(seed..seed + 1, frequent_snapshots).assert_none_invalid();
     }
 }
 
@@ -123,7 +121,7 @@ fn registers_are_linearizable_under_everything() {
 /// The disk matters: without the syncs, the checker finds the entries that a power loss destroys.
 #[test]
 fn a_missing_sync_before_entries_are_acknowledged_is_found() {
-    let tuning = Tuning { unsafe_no_fsync: &[Promise::Entries], ..HASTY };
+    let tuning = Tuning { unsafe_no_fsync: &[Promise::Entries], ..FREQUENT_SNAPSHOTS };
     let careless = move |node| LinKvServer::tuned_router(node, tuning);
     let simulation = killed(&["kill"], "all", KillStorage::UnsyncedLost);
     let found = simulation.sweep(0..100, careless).position(|outcome| !is_linearizable(&outcome));
@@ -141,7 +139,7 @@ fn a_disk_may_fail() {
             if *node.id() == "n1" {
                 node.storage().fail_after(calls, kind);
             }
-            hasty(node)
+            frequent_snapshots(node)
         });
         assert!(is_linearizable(&outcome), "{}", outcome.sentence);
         let ok = outcome.figure("stats.ok-count").expect("operations were counted");
@@ -154,7 +152,9 @@ fn a_disk_may_fail() {
 
 #[test]
 fn the_same_seed_gives_the_same_run() {
-    killed(&["partition", "kill"], "some", KillStorage::Torn).seed(7).assert_deterministic(hasty);
+    killed(&["partition", "kill"], "some", KillStorage::Torn)
+        .seed(7)
+        .assert_deterministic(frequent_snapshots);
 }
 
 #[test]
@@ -162,8 +162,8 @@ fn a_quiet_cluster_answers_everything_with_few_messages() {
     let outcome = cluster(5).run(LinKvServer::router);
     outcome.assert_valid();
     assert_eq!(outcome.figure("stats.info-count"), Some(0.0));
-    // An operation that came to a follower is forwarded and answered, and a request goes to four
-    // nodes and back.
+    // A follower forwards the operation and relays the reply; the leader exchanges messages with
+    // four followers.
     let messages = outcome.figure("net.servers.msgs-per-op").expect("messages were counted");
     assert!(messages < 11.5, "{messages} messages per operation");
 }

@@ -1,13 +1,14 @@
-//! Servers that do what the real one must not, each caught with a sentence that names the
-//! operations.
+//! Buggy servers, each of which the workbench must detect.
 
 use std::cell::Cell;
 use std::time::Duration;
 
 use glomers_node::{Node, Retry, Router, RpcError, messages};
-use glomers_workbench::{Outcome, Simulation, Validity};
+use glomers_workbench::Simulation;
 use pn_counter::{Add, AddOk, Read, ReadOk};
 use serde::{Deserialize, Serialize};
+
+use crate::caught::assert_caught;
 
 /// Resends each addition to the other nodes until they answer. A node whose answer is lost adds it
 /// again.
@@ -62,21 +63,5 @@ fn adding_twice_because_an_answer_was_lost_is_caught() {
         .time_limit(Duration::from_secs(10))
         .nemesis(&["one-way"], Duration::from_secs(2));
     let outcome = simulation.run(Repeating::router);
-    assert_eq!(outcome.validity, Validity::Invalid);
-    assert_says(
-        &outcome,
-        &["The final read of operation", "additions that were acknowledged make"],
-    );
-}
-
-/// The sentence has these words, in this order.
-#[track_caller]
-fn assert_says(outcome: &Outcome, words: &[&str]) {
-    let mut rest = outcome.sentence.as_str();
-    for word in words {
-        let place = rest
-            .find(word)
-            .unwrap_or_else(|| panic!("no {word:?} in its place in: {}", outcome.sentence));
-        rest = &rest[place + word.len()..];
-    }
+    assert_caught(&outcome, "wrong-read");
 }

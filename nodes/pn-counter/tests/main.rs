@@ -1,5 +1,7 @@
 //! The integration tests of this crate, linked as one program.
 
+#[path = "../../../tests/caught.rs"]
+mod caught;
 mod cluster;
 mod known_bad;
 mod simulated;

@@ -1,5 +1,4 @@
-//! The counter under virtual time: the workload as it is, all faults at once, and the same seed
-//! twice.
+//! The counter under virtual time: the default workload, all faults at once, and determinism.
 
 use std::time::Duration;
 
@@ -7,7 +6,7 @@ use glomers_workbench::run::nemeses;
 use glomers_workbench::{AvailabilityGoal, Mode, Simulation, seeds};
 use pn_counter::PnCounterServer;
 
-/// The workload, cut off now and then.
+/// The workload with partitions.
 fn challenge() -> Simulation {
     Simulation::new("pn-counter")
         .rate_hz(20.0)

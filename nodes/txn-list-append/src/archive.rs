@@ -13,8 +13,7 @@ use crate::history::{Appends, Segment, SegmentId};
 
 /// The register that names the last commit; null before the first.
 const ROOT: &str = "root";
-/// The service answers within a round trip, so this allows for networks far slower than any that it
-/// is used on.
+/// The service answers within a round trip, so this leaves a wide margin for slow networks.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A segment as stored in `lin-kv` under its name. A commit also lists all other segments.
@@ -69,7 +68,7 @@ impl Archive {
         self.patient.read_or(ROOT, None).await
     }
 
-    /// Writes a draft, and asks for the root at the same time.
+    /// Writes a draft, and concurrently reads the root.
     pub(crate) async fn write(&self, draft: &Draft) -> Result<Option<SegmentId>, RpcError> {
         let commit =
             StoredRef { appends: &draft.appends, segments: &draft.segments, recent: &draft.recent };
@@ -131,7 +130,7 @@ impl Archive {
         Ok(CatchUp::Commits(commits))
     }
 
-    /// Reads segments, all at the same time.
+    /// Reads segments concurrently.
     async fn read_all(
         &self,
         ids: impl IntoIterator<Item = SegmentId>,

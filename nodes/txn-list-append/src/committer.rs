@@ -12,7 +12,7 @@ use crate::transaction::{MicroOperation, TxnOk};
 
 /// A transaction that keeps losing to other commits is aborted after this long. Clients wait for
 /// five seconds.
-const PATIENCE: Duration = Duration::from_millis(4500);
+const COMMIT_TIMEOUT: Duration = Duration::from_millis(4500);
 
 /// A transaction that waits to be committed.
 #[derive(Debug)]
@@ -75,12 +75,12 @@ impl Committer {
     }
 
     /// Answers the transactions that have waited too long, and returns the others.
-    pub(crate) fn give_up_late(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
+    pub(crate) fn abort_overdue(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
         let now = self.node.now();
         let (late, on_time): (Vec<TxnJob>, Vec<TxnJob>) =
-            round.into_iter().partition(|job| now.since(job.request.came_at) > PATIENCE);
+            round.into_iter().partition(|job| now.since(job.request.came_at) > COMMIT_TIMEOUT);
         for job in late {
-            let text = "other transactions were committed first, again and again: try again";
+            let text = "the transaction conflicted with other commits too often: try again";
             job.answer(Err(RpcError::new(ErrorCode::TXN_CONFLICT, text)));
         }
         on_time
@@ -91,13 +91,13 @@ impl Committer {
         &self,
         round: &[TxnJob],
     ) -> Result<Option<Vec<Vec<MicroOperation>>>, RpcError> {
-        let (completed, appends) = self.carry_out(round);
+        let (completed, appends) = self.execute(round);
         if appends.is_empty() {
-            // The root was asked for after all of these came, so its state is one that they may
-            // read.
+            // The root was read after all of these transactions arrived, so they may read its
+            // state.
             let root = self.archive.root().await.map_err(without_effect)?;
             self.catch_up(root).await.map_err(without_effect)?;
-            return Ok(Some(self.carry_out(round).0));
+            return Ok(Some(self.execute(round).0));
         }
         let former = self.database.borrow().head().cloned();
         let draft = self.database.borrow().draft(self.next_id(), appends);
@@ -122,14 +122,14 @@ impl Committer {
         match passed {
             Some(passed) => Ok(passed.contains(&draft.id).then_some(completed)),
             None => {
-                let text = "too many commits of other nodes followed to tell whether it was made";
+                let text = "the outcome is unknown, because too many other commits have followed";
                 Err(attempts.conclude(RpcError::new(ErrorCode::ABORT, text)))
             }
         }
     }
 
-    fn carry_out(&self, round: &[TxnJob]) -> (Vec<Vec<MicroOperation>>, crate::history::Appends) {
-        self.database.borrow().carry_out(round.iter().map(|job| job.request.transaction.as_slice()))
+    fn execute(&self, round: &[TxnJob]) -> (Vec<Vec<MicroOperation>>, crate::history::Appends) {
+        self.database.borrow().execute(round.iter().map(|job| job.request.transaction.as_slice()))
     }
 
     /// Advances to the commit that the root names. Returns the names of the commits applied, if

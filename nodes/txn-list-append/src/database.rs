@@ -50,7 +50,7 @@ impl Database {
 
     /// Executes transactions in order, without changing this state. Returns their micro-operations
     /// with the lists that they read, and their appends.
-    pub(crate) fn carry_out<'a>(
+    pub(crate) fn execute<'a>(
         &self,
         transactions: impl IntoIterator<Item = &'a [MicroOperation]>,
     ) -> (Vec<Vec<MicroOperation>>, Appends) {
@@ -135,13 +135,13 @@ mod tests {
     fn transactions_see_what_came_before_them() {
         let mut database = Database::default();
         let first = transaction(r#"[["append",1,8]]"#);
-        let (_, appends) = database.carry_out([first.as_slice()]);
+        let (_, appends) = database.execute([first.as_slice()]);
         database.advance(&"a".to_owned(), Rc::new(appends));
         let (second, third) = (
             transaction(r#"[["r",1,null],["append",1,6],["append",2,9],["r",1,null]]"#),
             transaction(r#"[["r",1,null],["r",2,null],["r",3,null]]"#),
         );
-        let (completed, appends) = database.carry_out([second.as_slice(), third.as_slice()]);
+        let (completed, appends) = database.execute([second.as_slice(), third.as_slice()]);
         assert_eq!(
             text(&completed[0]),
             r#"[["r",1,[8]],["append",1,6],["append",2,9],["r",1,[8,6]]]"#
@@ -155,7 +155,7 @@ mod tests {
     fn a_draft_is_what_advancing_makes_of_it() {
         let mut database = Database::default();
         for number in 0..100 {
-            let (_, appends) = database.carry_out([transaction(r#"[["append",1,8]]"#).as_slice()]);
+            let (_, appends) = database.execute([transaction(r#"[["append",1,8]]"#).as_slice()]);
             let draft = database.draft(format!("s{number}"), appends);
             database.advance(&draft.id, Rc::clone(&draft.appends));
             let segments: Vec<(SegmentId, u32)> = database

@@ -172,22 +172,22 @@ struct LastRequest {
 }
 
 impl Delegated {
-    /// The reply to a request. Calls `carry_out` only if the request is not a duplicate.
+    /// The reply to a request. Calls `execute` only if the request is not a duplicate.
     pub(crate) async fn once<F: Future<Output = DelegateOk> + 'static>(
         &self,
         src: NodeId,
         request: Delegate,
-        carry_out: impl FnOnce(Vec<Vec<MicroOperation>>) -> F,
+        execute: impl FnOnce(Vec<Vec<MicroOperation>>) -> F,
     ) -> Result<DelegateOk, RpcError> {
         let Delegate { from, number, transactions, .. } = request;
         let reply = {
             let mut last = self.last.borrow_mut();
             match last.get(&(src.clone(), from)) {
                 Some(last) if last.number == number => last.reply.clone(),
-                // Its sender has gone on, and listens to no answer any more.
+                // Its sender has moved on, and no longer waits for a reply.
                 Some(last) if last.number > number => return Err(is_outdated()),
                 _ => {
-                    let reply = carry_out(transactions).boxed_local().shared();
+                    let reply = execute(transactions).boxed_local().shared();
                     last.insert((src, from), LastRequest { number, reply: reply.clone() });
                     reply
                 }
@@ -201,6 +201,6 @@ impl Delegated {
 pub(crate) fn is_outdated() -> RpcError {
     RpcError::new(
         ErrorCode::ABORT,
-        "the request is for another life of this node, or out of date: nothing was done",
+        "the request is stale, or addressed to an earlier incarnation, and was not executed",
     )
 }

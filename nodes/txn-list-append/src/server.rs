@@ -83,7 +83,7 @@ impl ListServer {
         if request.to != self.shared.life {
             return Err(is_outdated());
         }
-        let carry_out = |transactions: Vec<Vec<MicroOperation>>| {
+        let execute = |transactions: Vec<Vec<MicroOperation>>| {
             let submit = |transaction| self.shared.submit(&self.shared.own, transaction);
             let answers: Vec<_> = transactions.into_iter().map(submit).collect();
             async move {
@@ -91,7 +91,7 @@ impl ListServer {
                 DelegateOk { outcomes: outcomes.into_iter().map(Outcome::from).collect() }
             }
         };
-        self.shared.delegated.once(src, request, carry_out).await
+        self.shared.delegated.once(src, request, execute).await
     }
 }
 
@@ -107,7 +107,7 @@ impl Shared {
     /// Tries once to commit a round. Transactions that lose a conflict are retried in the next
     /// round.
     async fn commit(&self, round: Vec<TxnJob>) -> Vec<TxnJob> {
-        let round = self.committer.give_up_late(round);
+        let round = self.committer.abort_overdue(round);
         if round.is_empty() { round } else { self.committer.commit(round).await }
     }
 

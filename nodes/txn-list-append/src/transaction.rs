@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_micro_operation_is_explained() {
+    fn a_malformed_micro_operation_is_explained() {
         check_refused(r#"["r",1,5]"#, "a read of 1 has null or a list as its third part, not 5");
         check_refused(r#"["w",1,5]"#, "not \"w\"");
         check_refused(r#"["r",1]"#, "invalid length 2");

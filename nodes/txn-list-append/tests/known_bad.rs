@@ -1,12 +1,14 @@
-//! A database that looks correct but is not: the checker must say so, and name the transactions.
+//! A buggy database, which the checker must reject.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_node::{Json, Node, Router, RpcError};
-use glomers_workbench::{LatencyDistribution, Simulation, Validity};
+use glomers_workbench::{LatencyDistribution, Simulation};
 use txn_list_append::transaction::{MicroOperation, Txn, TxnOk};
+
+use crate::caught::assert_caught;
 
 type Lists = BTreeMap<String, Vec<Json>>;
 
@@ -27,18 +29,18 @@ impl StaleReader {
         let appends =
             request.txn.iter().any(|operation| matches!(operation, MicroOperation::Append { .. }));
         if !appends {
-            return Ok(TxnOk { txn: carry_out(&mut self.seen.borrow_mut(), request.txn) });
+            return Ok(TxnOk { txn: execute(&mut self.seen.borrow_mut(), request.txn) });
         }
         let root = self.node.lin_kv().read_or("root", Lists::new()).await?;
         let mut lists = root.clone();
-        let txn = carry_out(&mut lists, request.txn);
+        let txn = execute(&mut lists, request.txn);
         self.node.lin_kv().cas_or_create("root", root, &lists).await?;
         self.seen.replace(lists);
         Ok(TxnOk { txn })
     }
 }
 
-fn carry_out(lists: &mut Lists, txn: Vec<MicroOperation>) -> Vec<MicroOperation> {
+fn execute(lists: &mut Lists, txn: Vec<MicroOperation>) -> Vec<MicroOperation> {
     let step = |operation| match operation {
         MicroOperation::Read { key, .. } => {
             let list = lists.get(key.canonical()).cloned().unwrap_or_default();
@@ -60,8 +62,5 @@ fn a_stale_root_is_caught() {
         .latency(5.0, LatencyDistribution::Exponential)
         .time_limit(Duration::from_secs(10))
         .run(StaleReader::router);
-    println!("{}\n{}", outcome.sentence, outcome.findings.join("\n"));
-    assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
-    let said = format!("{} {}", outcome.sentence, outcome.findings.join(" "));
-    assert!(said.contains("operation"), "no transaction is named: {said}");
+    assert_caught(&outcome, "G-single-item-realtime");
 }

@@ -1,4 +1,6 @@
 //! The integration tests of this crate, linked as one program.
 
+#[path = "../../../tests/caught.rs"]
+mod caught;
 mod known_bad;
 mod simulated;

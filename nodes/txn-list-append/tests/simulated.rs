@@ -1,4 +1,4 @@
-//! The workload under virtual time: many seeds, with what goes wrong between nodes.
+//! The workload under virtual time, with many seeds and network faults.
 
 use std::time::Duration;
 

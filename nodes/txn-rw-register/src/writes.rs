@@ -124,13 +124,13 @@ mod tests {
         assert_eq!(copy.latest_count(), 4);
         writer.absorb(writer.extended_by(vec![transaction(5, &[("1", "2")])]));
         let news = writer.since(copy.version());
-        assert_eq!(news.delta.len(), 1, "only what is new is told");
+        assert_eq!(news.delta.len(), 1, "only new writes are sent");
         copy.absorb(news);
         assert_eq!(shown(&copy), shown(&writer));
     }
 
     #[test]
-    fn a_register_that_is_written_again_is_told_once() {
+    fn an_overwritten_register_is_sent_once() {
         let mut writer = Writes::default();
         for count in 1..=3 {
             writer

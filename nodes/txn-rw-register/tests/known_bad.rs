@@ -1,5 +1,4 @@
-//! Servers that do what the real one must not, each caught with a sentence that names the
-//! operations.
+//! Buggy servers, each of which the workbench must detect.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,15 +10,17 @@ use glomers_node::{ErrorCode, Node, RawValue, Router, RpcError};
 use glomers_workbench::{Outcome, Simulation, Validity};
 use txn_rw_register::{Function, Txn, TxnOk};
 
-/// A single node, on which transactions meet.
-struct Careless {
+use crate::caught::assert_caught;
+
+/// A single node that interleaves concurrent transactions.
+struct Buggy {
     node: Node,
-    habit: Habit,
+    bug: Bug,
     registers: RefCell<BTreeMap<String, Box<RawValue>>>,
 }
 
 #[derive(Clone, Copy)]
-enum Habit {
+enum Bug {
     /// Makes each write visible to all transactions at once, and continues.
     WritesAtOnce,
     /// Like `WritesAtOnce`, but occasionally aborts a transaction without undoing its writes.
@@ -28,21 +29,21 @@ enum Habit {
     EndsOneByOne,
 }
 
-impl Careless {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
-        Router::new(Self { node, habit, registers: RefCell::default() }).on(Self::txn)
+impl Buggy {
+    fn router(node: Node, bug: Bug) -> Router<Self> {
+        Router::new(Self { node, bug, registers: RefCell::default() }).on(Self::txn)
     }
 
     async fn txn(&self, mut request: Txn) -> Result<TxnOk, RpcError> {
         let mut later = BTreeMap::new();
         for (function, key, value) in &mut request.txn {
-            match (function, self.habit) {
+            match (function, self.bug) {
                 (Function::Read, _) => {
                     let own = later.get(key.get()).cloned();
                     let current = || self.registers.borrow().get(key.get()).cloned();
                     *value = own.or_else(current).unwrap_or_else(|| RawValue::NULL.to_owned());
                 }
-                (Function::Write, Habit::EndsOneByOne) => {
+                (Function::Write, Bug::EndsOneByOne) => {
                     later.insert(key.get().to_owned(), value.clone());
                 }
                 (Function::Write, _) => self.write(key.get().to_owned(), value.clone()).await,
@@ -51,8 +52,11 @@ impl Careless {
         for (key, value) in later {
             self.write(key, value).await;
         }
-        if matches!(self.habit, Habit::KeepsWhatWasAborted) && self.node.rng().chance(0.1) {
-            return Err(RpcError::new(ErrorCode::TXN_CONFLICT, "somebody was faster"));
+        if matches!(self.bug, Bug::KeepsWhatWasAborted) && self.node.rng().chance(0.1) {
+            return Err(RpcError::new(
+                ErrorCode::TXN_CONFLICT,
+                "conflict with another transaction",
+            ));
         }
         Ok(TxnOk { txn: request.txn })
     }
@@ -63,14 +67,14 @@ impl Careless {
     }
 }
 
-fn run(habit: Habit, models: &str) -> Outcome {
+fn run(bug: Bug, models: &str) -> Outcome {
     Simulation::new("txn-rw-register")
         .node_count(1)
         .concurrency(10)
         .rate_hz(1000.0)
         .time_limit(Duration::from_secs(2))
         .setting("consistency-models", models)
-        .run(move |node| Careless::router(node, habit))
+        .run(move |node| Buggy::router(node, bug))
 }
 
 /// What a checker of this level finds.
@@ -80,31 +84,21 @@ fn findings(outcome: &Outcome, level: Level) -> Vec<Finding> {
     verdict.findings
 }
 
-#[track_caller]
-fn assert_named(outcome: &Outcome, anomaly: &str) {
-    assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
-    let text = format!("{}\n{}", outcome.sentence, outcome.findings.join("\n"));
-    assert!(text.contains(anomaly), "{anomaly:?} is not named in:\n{text}");
-    let names_an_operation =
-        text.split(|letter: char| !letter.is_ascii_digit()).any(|number| !number.is_empty());
-    assert!(names_an_operation, "no operation is named in:\n{text}");
-}
-
 #[test]
 fn reading_what_a_transaction_wrote_in_passing_is_caught() {
-    let outcome = run(Habit::WritesAtOnce, "read-committed");
-    assert_named(&outcome, "G1b");
+    let outcome = run(Bug::WritesAtOnce, "read-committed");
+    assert_caught(&outcome, "G1b");
     assert!(!findings(&outcome, Level::MonotonicAtomicView)[0].operations.is_empty());
 }
 
 #[test]
 fn reading_what_was_aborted_is_caught() {
-    let outcome = run(Habit::KeepsWhatWasAborted, "read-committed");
-    assert_named(&outcome, "G1a");
+    let outcome = run(Bug::KeepsWhatWasAborted, "read-committed");
+    assert_caught(&outcome, "G1a");
 }
 
 #[test]
 fn seeing_half_a_transaction_is_caught() {
-    let outcome = run(Habit::EndsOneByOne, "read-uncommitted");
+    let outcome = run(Bug::EndsOneByOne, "read-uncommitted");
     assert!(findings(&outcome, Level::ReadAtomic)[0].operations.len() > 1);
 }

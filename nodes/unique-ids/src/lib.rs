@@ -2,8 +2,8 @@
 //!
 //! Each id begins with the node's unique name and ends with a counter. That is not enough: a
 //! restarted node keeps its name but counts from zero again, and this node stores nothing that
-//! would reveal the restart. So each start draws 64 random bits, which go between the name and the
-//! count:
+//! would reveal the restart. So each start generates 64 random bits, which go between the name and
+//! the count:
 //!
 //! ```text
 //! n2-1q4wx0t8fkz3m-2s
@@ -14,8 +14,9 @@
 //! ```
 //!
 //! Within one start, ids differ by their count; between nodes, by the name. Between two starts of
-//! one node they differ unless both drew the same 64 bits. For a thousand starts of a node, that
-//! chance is one in 3.7 × 10¹³. Nodes send each other no messages, so network faults don't matter.
+//! one node they differ unless both generated the same 64 bits. For a thousand starts of a node,
+//! that chance is one in 3.7 × 10¹³. Nodes send each other no messages, so network faults don't
+//! matter.
 
 mod server;
 

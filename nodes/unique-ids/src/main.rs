@@ -1,4 +1,4 @@
-//! The generator of ids as a program.
+//! The id generator as a program.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! The server of ids.
+//! The id server.
 
 use std::cell::Cell;
 
@@ -14,7 +14,7 @@ messages! {
     };
 }
 
-/// A server that gives out ids, each once.
+/// A server that generates unique ids.
 #[derive(Debug)]
 pub struct UniqueIdServer {
     /// The prefix of all ids of this start: the node's name and the start's random bits.

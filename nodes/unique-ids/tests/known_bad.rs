@@ -1,11 +1,13 @@
-//! A server that does what the real one must not, caught with a sentence that names the operations.
+//! A buggy server, which the workbench must detect.
 
 use std::cell::Cell;
 use std::time::Duration;
 
 use glomers_node::{Node, Router, RpcError};
-use glomers_workbench::{Outcome, Simulation, Validity};
+use glomers_workbench::Simulation;
 use unique_ids::{Generate, GenerateOk};
+
+use crate::caught::assert_caught;
 
 /// Counts, and starts from zero again after a restart.
 struct Forgetful {
@@ -32,18 +34,5 @@ fn a_count_that_begins_again_after_a_kill_is_caught() {
         .time_limit(Duration::from_secs(30))
         .nemesis(&["kill"], Duration::from_secs(2));
     let outcome = simulation.run(Forgetful::router);
-    assert_eq!(outcome.validity, Validity::Invalid);
-    assert_says(&outcome, &["The id \"n", "was given to operation", "and again to operation"]);
-}
-
-/// The sentence has these words, in this order.
-#[track_caller]
-fn assert_says(outcome: &Outcome, words: &[&str]) {
-    let mut rest = outcome.sentence.as_str();
-    for word in words {
-        let place = rest
-            .find(word)
-            .unwrap_or_else(|| panic!("no {word:?} in its place in: {}", outcome.sentence));
-        rest = &rest[place + word.len()..];
-    }
+    assert_caught(&outcome, "duplicated");
 }

@@ -36,7 +36,7 @@ fn deliver(now: Time, src: &str, to: &mut Replica, dest: &str, sent: &[(NodeId, 
 }
 
 #[test]
-fn the_first_node_passes_on_and_the_others_tell_it() {
+fn the_first_node_relays_for_the_others() {
     let mut relay = replica("n1", settings(80, Acknowledge::AtOnce));
     relay.broadcast(value("1"));
     assert_eq!(dests(&relay.poll(at(0))), ["n2", "n3"]);
@@ -91,7 +91,7 @@ fn what_was_lost_is_sent_again_as_soon_as_that_shows() {
 }
 
 #[test]
-fn a_sparing_node_sends_just_before_its_relay_passes_on() {
+fn a_low_traffic_node_sends_just_before_the_next_round() {
     let mut other = replica("n2", settings(1500, Acknowledge::AtOnce));
     let mut relay = replica("n1", settings(1500, Acknowledge::AtOnce));
     relay.broadcast(value("1"));
@@ -116,7 +116,7 @@ fn relay_again(relay: &mut Replica) -> Vec<(NodeId, Gossip)> {
 }
 
 #[test]
-fn a_careful_node_waits_for_nobody() {
+fn a_durable_node_waits_for_no_peer() {
     let mut other = replica("n2", settings(1500, Acknowledge::Copied));
     let mut relay = replica("n1", settings(1500, Acknowledge::Copied));
     relay.broadcast(value("1"));
@@ -146,15 +146,15 @@ fn a_value_is_copied_once_enough_others_say_so() {
 }
 
 #[test]
-fn whoever_confirms_nothing_is_silent_and_the_next_node_is_the_relay() {
+fn the_next_node_replaces_a_silent_relay() {
     let mut node = replica("n3", settings(80, Acknowledge::AtOnce));
     node.broadcast(value("1"));
     assert_eq!(dests(&node.poll(at(0))), ["n1"]);
-    let patience = node.deadline().unwrap();
-    assert_eq!(patience, at(80 + 500));
-    assert_eq!(dests(&node.poll(patience)), ["n2"]);
-    let patience = node.deadline().unwrap();
-    assert!(node.poll(patience).is_empty());
+    let timeout = node.deadline().unwrap();
+    assert_eq!(timeout, at(80 + 500));
+    assert_eq!(dests(&node.poll(timeout)), ["n2"]);
+    let timeout = node.deadline().unwrap();
+    assert!(node.poll(timeout).is_empty());
     assert_eq!(
         node.deadline(),
         Some(at(1500)),
@@ -199,7 +199,7 @@ fn a_node_that_lost_its_memory_gets_everything_again() {
 }
 
 #[test]
-fn what_a_stranger_says_changes_nothing() {
+fn gossip_from_an_unknown_node_is_ignored() {
     let mut node = replica("n2", settings(80, Acknowledge::AtOnce));
     let mut stranger = Replica::new(
         &NodeId::from("n9"),

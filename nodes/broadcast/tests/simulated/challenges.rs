@@ -44,7 +44,7 @@ fn challenge_3d_fast() {
 }
 
 #[test]
-fn challenge_3e_sparing() {
+fn challenge_3e_low_traffic() {
     let simulation = large()
         .expect("net.servers.msgs-per-op<=0.55")
         .expect("stable-latency.p50<900ms")
@@ -53,7 +53,7 @@ fn challenge_3e_sparing() {
 }
 
 #[test]
-fn challenge_3e_sparing_and_twice_as_fast() {
+fn challenge_3e_low_traffic_at_half_the_latency() {
     let simulation = large()
         .expect("net.servers.msgs-per-op<=1.0")
         .expect("stable-latency.p50<=480ms")
@@ -75,25 +75,25 @@ fn the_large_challenges_are_valid_with_partitions() {
 }
 
 #[test]
-fn a_careful_node_loses_nothing_to_any_faults() {
+fn a_durable_node_loses_nothing_under_any_fault() {
     for seed in seeds(20) {
         let faults = [&ALL_BUT_KILL[..], &["kill"]].concat();
-        let simulation = troubled(seed, &faults).kill_storage(KillStorage::Torn);
+        let simulation = faulty(seed, &faults).kill_storage(KillStorage::Torn);
         assert_nothing_lost(&simulation.run(node(Settings::LOW_LATENCY)));
     }
 }
 
 #[test]
-fn a_sparing_node_loses_nothing_as_long_as_nodes_live() {
+fn a_low_traffic_node_loses_nothing_without_kills() {
     for seed in seeds(20) {
-        assert_nothing_lost(&troubled(seed, &ALL_BUT_KILL).run(node(Settings::LOW_TRAFFIC)));
+        assert_nothing_lost(&faulty(seed, &ALL_BUT_KILL).run(node(Settings::LOW_TRAFFIC)));
     }
 }
 
 #[test]
-fn a_sparing_node_that_copies_loses_nothing_acknowledged_as_long_as_no_two_die_at_once() {
+fn a_copied_value_survives_any_single_kill() {
     for seed in seeds(20) {
-        let simulation = troubled(seed, &[]).nemesis(&["kill"], Duration::from_secs(3));
+        let simulation = faulty(seed, &[]).nemesis(&["kill"], Duration::from_secs(3));
         let outcome = simulation.setting("nemesis-kill-nodes", "one").run(node(settings(COPIED)));
         // A read may show a value that is lost with its only two holders before it was
         // acknowledged.
@@ -130,7 +130,7 @@ fn all_nodes_may_die_at_once() {
 
 #[test]
 fn the_same_seed_gives_the_same_run_to_the_byte() {
-    troubled(7, &ALL_BUT_KILL).assert_deterministic(node(Settings::LOW_LATENCY));
+    faulty(7, &ALL_BUT_KILL).assert_deterministic(node(Settings::LOW_LATENCY));
 }
 
 const ALL_BUT_KILL: [&str; 9] = [
@@ -145,9 +145,9 @@ const ALL_BUT_KILL: [&str; 9] = [
     "pause",
 ];
 
-/// A small, busy cluster on an uneven network. Which of the faults are on is drawn, so that each
-/// also occurs without the others.
-fn troubled(seed: u64, faults: &[&str]) -> Simulation {
+/// A small, busy cluster on an uneven network. Each seed picks a subset of the faults, so that each
+/// fault also occurs alone.
+fn faulty(seed: u64, faults: &[&str]) -> Simulation {
     let mut random = Random::derive(seed, "which faults");
     let drawn: Vec<&str> = faults.iter().copied().filter(|_| random.chance(0.4)).collect();
     Simulation::new("broadcast")
@@ -159,8 +159,7 @@ fn troubled(seed: u64, faults: &[&str]) -> Simulation {
         .seed(seed)
 }
 
-/// A run whose nodes were down whenever a client asked proves nothing, but none may show that
-/// something is wrong.
+/// A run may be inconclusive, if the nodes were down for every request, but never invalid.
 fn assert_nothing_lost(outcome: &Outcome) {
     let is_acknowledged =
         |operation: &Operation| operation.kind == OperationKind::Ok && operation.f == "broadcast";

@@ -1,5 +1,4 @@
-//! Broadcast nodes with the faults that people write, each of which the workbench must catch and
-//! name.
+//! Broadcast nodes with typical bugs, each of which the workbench must detect.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -7,18 +6,19 @@ use std::time::Duration;
 use broadcast::{Broadcast, BroadcastOk, Read, ReadOk, Settings, Topology, TopologyOk, Value};
 use glomers_node::protocol::members::{AddMember, AddMemberOk};
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::{Outcome, Simulation, Validity};
+use glomers_workbench::{Outcome, Simulation};
 use serde::{Deserialize, Serialize};
 
 use super::support::{node, small};
+use crate::caught::assert_caught;
 
-/// Passes one value on.
+/// Forwards one value.
 #[derive(Clone, Serialize, Deserialize)]
 struct Pass {
     message: Value,
 }
 
-/// Says that a node has joined.
+/// Announces that a node has joined.
 #[derive(Clone, Serialize, Deserialize)]
 struct Joined {
     node_id: NodeId,
@@ -34,11 +34,11 @@ messages! { "pass" Pass; "joined" Joined => "joined_ok" JoinedOk; }
 enum Fault {
     /// It forwards nothing.
     KeepsToItself,
-    /// It does not ask whether what it sent arrived.
+    /// It never retries.
     NeverRepeats,
-    /// It adds a value as often as it comes.
+    /// It stores duplicates.
     AddsTwice,
-    /// It says that a new member belongs to the cluster, and tells it nothing.
+    /// It accepts a new member, but never sends it any values.
     ForgetsMembers,
     /// It keeps only the known field of an object.
     KeepsIdOnly,
@@ -122,25 +122,16 @@ fn run(simulation: &Simulation, fault: Fault) -> Outcome {
     simulation.run(move |node| BadServer::router(node, fault))
 }
 
-/// The finding names an operation, and what is wrong with it.
-fn assert_caught(outcome: &Outcome, words: &[&str]) {
-    assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
-    let told = format!("{}\n{}", outcome.sentence, outcome.findings.join("\n"));
-    for word in words {
-        assert!(told.contains(word), "{word:?} is not in:\n{told}");
-    }
-}
-
 #[test]
 fn a_node_that_keeps_values_to_itself_is_caught() {
-    assert_caught(&run(&small(5), Fault::KeepsToItself), &["lost", "operation"]);
+    assert_caught(&run(&small(5), Fault::KeepsToItself), "lost");
 }
 
 #[test]
-fn a_node_that_never_repeats_what_was_lost_is_caught_by_a_partition() {
+fn a_node_that_never_retries_is_caught_by_a_partition() {
     let partitioned = small(5).nemesis(&["partition"], Duration::from_secs(5));
     run(&small(5), Fault::NeverRepeats).assert_valid();
-    assert_caught(&run(&partitioned, Fault::NeverRepeats), &["lost", "operation"]);
+    assert_caught(&run(&partitioned, Fault::NeverRepeats), "lost");
     partitioned.run(node(Settings::LOW_LATENCY)).assert_valid();
 }
 
@@ -148,7 +139,7 @@ fn a_node_that_never_repeats_what_was_lost_is_caught_by_a_partition() {
 fn a_node_that_adds_what_came_twice_is_caught_by_duplication() {
     let duplicated = small(5).nemesis(&["duplication"], Duration::from_secs(5));
     run(&small(5), Fault::AddsTwice).assert_valid();
-    assert_caught(&run(&duplicated, Fault::AddsTwice), &["stands 2 times", "operation"]);
+    assert_caught(&run(&duplicated, Fault::AddsTwice), "duplicated");
     duplicated.run(node(Settings::LOW_LATENCY)).assert_valid();
 }
 
@@ -156,7 +147,7 @@ fn a_node_that_adds_what_came_twice_is_caught_by_duplication() {
 fn a_node_that_forgets_a_member_that_has_joined_is_caught() {
     let joined = small(3).nemesis_script("at 5s n9 joins");
     run(&joined, Fault::NeverRepeats).assert_valid();
-    assert_caught(&run(&joined, Fault::ForgetsMembers), &["lost", "operation"]);
+    assert_caught(&run(&joined, Fault::ForgetsMembers), "lost");
     joined.run(node(Settings::LOW_LATENCY)).assert_valid();
 }
 
@@ -164,6 +155,6 @@ fn a_node_that_forgets_a_member_that_has_joined_is_caught() {
 fn a_node_that_drops_fields_is_caught_by_objects() {
     let objects = small(5).setting("message-values", "objects");
     run(&small(5), Fault::KeepsIdOnly).assert_valid();
-    assert_caught(&run(&objects, Fault::KeepsIdOnly), &["lost", "operation"]);
+    assert_caught(&run(&objects, Fault::KeepsIdOnly), "lost");
     objects.run(node(Settings::LOW_LATENCY)).assert_valid();
 }

@@ -12,7 +12,7 @@ pub(crate) fn small(node_count: usize) -> Simulation {
     Simulation::new("broadcast").node_count(node_count).rate_hz(10.0).time_limit(limit)
 }
 
-/// 3d and 3e: 25 nodes, a hundred operations a second, a tenth of a second between any two nodes.
+/// 3d and 3e: 25 nodes, 100 operations per second, and a latency of 100 ms.
 pub(crate) fn large() -> Simulation {
     small(25).rate_hz(100.0).latency(100.0, LatencyDistribution::Constant)
 }
@@ -24,7 +24,7 @@ pub(crate) fn node(
     move |node| BroadcastServer::router(node, settings)
 }
 
-/// The settings that these arguments of the program make.
+/// Parses the program's arguments.
 pub(crate) fn settings(arguments: &str) -> Settings {
     Settings::from_arguments(arguments.split_whitespace()).unwrap_or_else(|error| panic!("{error}"))
 }

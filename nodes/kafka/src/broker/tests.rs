@@ -18,13 +18,13 @@ struct Faults {
     /// The number of upcoming compare-and-sets that take effect but lose their replies.
     lost_answers: Cell<u32>,
     /// Hides all tails, so that nodes must read the journals.
-    hides_bulletins: Cell<bool>,
+    hides_tails: Cell<bool>,
 }
 
 impl Registers {
     async fn read(&self, request: Read) -> Result<ReadOk, RpcError> {
         let key = request.key.get();
-        let is_hidden = self.faults.hides_bulletins.get() && key.starts_with("\"tail/");
+        let is_hidden = self.faults.hides_tails.get() && key.starts_with("\"tail/");
         let value = self.values.borrow().get(key).filter(|_| !is_hidden).cloned();
         let missing = || RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "there is no such key");
         value.map(|value| ReadOk { value }).ok_or_else(missing)
@@ -119,7 +119,7 @@ fn messages_wait_for_an_idle_node_only_so_long() {
     assert_eq!(send(&mut cluster, "n0", "1"), 0);
     assert_eq!(poll(&mut cluster, "n0"), []);
     assert_eq!(poll_until(&mut cluster, "n0", 1).len(), 1);
-    // n1 finds its slot taken, and honours the promise that it reads there.
+    // n1 finds its slot taken, and honors the promise that it reads there.
     assert_eq!(send(&mut cluster, "n1", "2"), 1);
     assert_eq!(poll_until(&mut cluster, "n0", 2), poll_until(&mut cluster, "n1", 2));
 }
@@ -162,7 +162,7 @@ fn a_commit_of_what_is_committed_costs_nothing() {
 }
 
 #[test]
-fn a_cluster_that_nobody_uses_is_silent() {
+fn an_idle_cluster_sends_nothing() {
     let (mut cluster, _) = start(&["n0", "n1", "n2"]);
     send(&mut cluster, "n0", "1");
     cluster.advance(Duration::from_secs(1));
@@ -192,7 +192,7 @@ fn a_node_that_is_killed_comes_back_with_all_that_was_acknowledged() {
 #[test]
 fn a_node_whose_past_was_closed_goes_on_above_what_was_shown() {
     let (mut cluster, faults) = start(&["n0", "n1"]);
-    faults.hides_bulletins.set(true);
+    faults.hides_tails.set(true);
     let sent: Vec<u64> =
         ["1", "2", "3"].into_iter().map(|text| send(&mut cluster, "n0", text)).collect();
     assert_eq!(sent, [0, 2, 4]);
@@ -203,7 +203,7 @@ fn a_node_whose_past_was_closed_goes_on_above_what_was_shown() {
 #[test]
 fn a_new_life_goes_on_above_what_was_shown() {
     let (mut cluster, faults) = start(&["n0", "n1"]);
-    faults.hides_bulletins.set(true);
+    faults.hides_tails.set(true);
     for text in ["1", "2", "3"] {
         send(&mut cluster, "n0", text);
     }
@@ -213,7 +213,7 @@ fn a_new_life_goes_on_above_what_was_shown() {
 }
 
 #[test]
-fn what_a_former_life_has_under_way_comes_too_late() {
+fn a_write_of_an_earlier_life_is_fenced_off() {
     let (mut cluster, _) = start(&["n0", "n1"]);
     cluster.advance(Duration::from_millis(100));
     cluster.latency(Duration::from_secs(10));

@@ -42,7 +42,7 @@ fn polled(replica: &mut Replica, first: u64) -> Vec<u64> {
 }
 
 #[test]
-fn a_single_node_leaves_no_gaps_and_waits_for_nobody() {
+fn a_single_node_leaves_no_gaps_and_never_waits() {
     let mut replica = replica(1);
     assert_eq!(write(&mut replica, 2), [0, 1]);
     assert_eq!(write(&mut replica, 1), [2]);
@@ -115,7 +115,7 @@ fn while_an_entry_is_being_written_the_node_promises_no_more_than_it_had_read_be
 }
 
 #[test]
-fn a_bulletin_brings_entries_and_a_promise() {
+fn a_tail_carries_entries_and_a_promise() {
     let mut replica = replica(2);
     write(&mut replica, 1);
     let news = JournalTail {
@@ -132,7 +132,7 @@ fn a_bulletin_brings_entries_and_a_promise() {
 }
 
 #[test]
-fn a_bulletin_behind_a_gap_promises_nothing() {
+fn a_tail_after_a_gap_promises_nothing() {
     let mut replica = replica(2);
     write(&mut replica, 1);
     let news = || JournalTail {
@@ -151,14 +151,14 @@ fn a_bulletin_behind_a_gap_promises_nothing() {
 }
 
 #[test]
-fn a_bulletin_is_bounded_however_far_behind_the_others_are() {
+fn a_tail_is_bounded_however_far_behind_the_others_are() {
     let mut replica = replica(2);
     for _ in 0..1000 {
         write(&mut replica, 1);
     }
     let tail = replica.tail(0);
     assert_eq!(tail.first + tail.entries.len() as u64, 1000);
-    assert_eq!(tail.entries.len() as u64, MOST_ENTRIES_PER_TAIL);
+    assert_eq!(tail.entries.len() as u64, MAX_ENTRIES_PER_TAIL);
 }
 
 #[test]

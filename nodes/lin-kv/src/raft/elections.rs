@@ -118,7 +118,7 @@ impl Raft {
             confirmed: (0, self.now),
             has_unsent: true,
             reads: Vec::new(),
-            wishes: Vec::new(),
+            member_requests: Vec::new(),
         });
         self.follow_members();
         self.leader_id = Some(self.id.clone());

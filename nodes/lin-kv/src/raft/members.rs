@@ -13,7 +13,7 @@ use crate::store::Outcome;
 
 /// A pending request to add or remove a server.
 #[derive(Debug)]
-pub(super) struct Wish {
+pub(super) struct MemberRequest {
     id: NodeId,
     joins: bool,
     /// The first round after the request arrived.
@@ -33,8 +33,13 @@ impl Raft {
         leadership.has_unsent = true;
         let (answer, receiver) = oneshot::channel();
         // A repeated request replaces the first, whose sender has given up.
-        leadership.wishes.retain(|wish| wish.id != id);
-        leadership.wishes.push(Wish { id, joins, round: leadership.round + 1, answer });
+        leadership.member_requests.retain(|request| request.id != id);
+        leadership.member_requests.push(MemberRequest {
+            id,
+            joins,
+            round: leadership.round + 1,
+            answer,
+        });
         Some(receiver)
     }
 
@@ -87,7 +92,7 @@ impl Raft {
         if self.applied.last_included_term != self.state.current_term {
             return Ok(());
         }
-        self.fulfil_wishes();
+        self.complete_member_requests();
         let Role::Leader(leadership) = &self.role else { return Ok(()) };
         if !self.applied.members.contains_key(&self.id) {
             // A removed leader steps down once its removal is committed (§4.2.2).
@@ -99,14 +104,14 @@ impl Raft {
             return Ok(());
         }
         let mut members = self.applied.members.clone();
-        for wish in &leadership.wishes {
+        for request in &leadership.member_requests {
             // At least one voting member must remain.
             let may_leave =
-                || members.iter().any(|(id, disk_id)| *id != wish.id && disk_id.is_some());
-            if wish.joins {
-                members.entry(wish.id.clone()).or_insert(None);
+                || members.iter().any(|(id, disk_id)| *id != request.id && disk_id.is_some());
+            if request.joins {
+                members.entry(request.id.clone()).or_insert(None);
             } else if may_leave() {
-                members.remove(&wish.id);
+                members.remove(&request.id);
             }
             if members != self.applied.members {
                 break;
@@ -137,19 +142,22 @@ impl Raft {
     /// Answers the membership requests that are complete. As for a read, a majority must have
     /// confirmed that this server leads: a stale leader may not know of a server that has joined
     /// since, and would report that it has left.
-    fn fulfil_wishes(&mut self) {
+    fn complete_member_requests(&mut self) {
         let members = &self.applied.members;
         let Role::Leader(leadership) = &mut self.role else { return };
         let (confirmed_round, _) = leadership.confirmed;
-        let is_fulfilled = |wish: &mut Wish| {
-            let disk_id = members.get(&wish.id);
-            let has_come_true =
-                if wish.joins { disk_id.is_some_and(Option::is_some) } else { disk_id.is_none() };
-            has_come_true && wish.round <= confirmed_round
+        let is_fulfilled = |request: &mut MemberRequest| {
+            let disk_id = members.get(&request.id);
+            let has_come_true = if request.joins {
+                disk_id.is_some_and(Option::is_some)
+            } else {
+                disk_id.is_none()
+            };
+            has_come_true && request.round <= confirmed_round
         };
-        for wish in leadership.wishes.extract_if(.., is_fulfilled) {
+        for request in leadership.member_requests.extract_if(.., is_fulfilled) {
             // The requester may have given up.
-            let _ = wish.answer.send(Ok(Json::new(RawValue::NULL.to_owned())));
+            let _ = request.answer.send(Ok(Json::new(RawValue::NULL.to_owned())));
         }
     }
 }

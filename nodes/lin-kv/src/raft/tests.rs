@@ -460,7 +460,7 @@ fn a_majority_without_disks_is_not_trusted() {
 }
 
 #[test]
-fn when_every_disk_is_lost_the_cluster_begins_anew() {
+fn when_every_disk_is_lost_the_cluster_starts_empty() {
     let mut cluster = TestCluster::new(3, 1, NONE);
     cluster.run_for(ms(2_000));
     for name in cluster.names.clone() {
