@@ -4,6 +4,7 @@ mod builds;
 mod journal;
 mod modules;
 mod style;
+mod wording;
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -83,9 +84,9 @@ fn crates() -> Vec<PathBuf> {
 
 /// Which modules use which, in every folder: the text that `--nocapture` prints.
 #[test]
-fn module_graph_has_no_circles() {
+fn module_graph_has_no_cycles() {
     let mut graph = String::new();
-    let mut circles = Vec::new();
+    let mut cycles = Vec::new();
     for directory in crates() {
         let name = directory.strip_prefix(root()).expect("a crate is in the repository");
         let name = name.display().to_string();
@@ -101,11 +102,11 @@ fn module_graph_has_no_circles() {
                 let _ = writeln!(graph, "    {module} -> {}", used.join(", "));
             }
         }
-        for (folder, circle) in modules.circles() {
-            circles.push(format!(
+        for (folder, cycle) in modules.cycles() {
+            cycles.push(format!(
                 "{}: {}",
                 [slice::from_ref(&name), folder.as_slice()].concat().join("::"),
-                circle.join(" -> ")
+                cycle.join(" -> ")
             ));
         }
     }
@@ -115,7 +116,7 @@ fn module_graph_has_no_circles() {
         "hardly any module was found, so nothing was checked:\n{graph}"
     );
     assert!(graph.contains("nodes/kafka\n"), "the nodes were not checked:\n{graph}");
-    assert!(circles.is_empty(), "modules use each other in circles:\n{}", circles.join("\n"));
+    assert!(cycles.is_empty(), "modules form cycles:\n{}", cycles.join("\n"));
 }
 
 /// The entries of a directory, sorted.
@@ -244,10 +245,10 @@ fn the_map_of_the_code_is_true() {
 fn the_walks_through_the_code_are_true() {
     let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("the page is there");
     let mut functions = 0;
-    for (place, by) in page.match_indices("` in `") {
-        let name = page[..place].rsplit(['`', ':']).next().expect("a split text has a last part");
+    for (index, by) in page.match_indices("` in `") {
+        let name = page[..index].rsplit(['`', ':']).next().expect("a split text has a last part");
         let file =
-            page[place + by.len()..].split('`').next().expect("a split text has a first part");
+            page[index + by.len()..].split('`').next().expect("a split text has a first part");
         if !file.ends_with(".rs") {
             continue;
         }
@@ -319,7 +320,7 @@ fn make_runs_the_official_command_of_every_challenge() {
             .take_while(|word| *word != "--expect" && *word != "--")
             .collect();
         let options: Vec<&str> = match options.iter().position(|word| *word == "--bin") {
-            Some(place) => [&options[..place], &options[place + 2..]].concat(),
+            Some(index) => [&options[..index], &options[index + 2..]].concat(),
             None => panic!("{name}: {command}"),
         };
         let options = sorted(&options.join(" "));

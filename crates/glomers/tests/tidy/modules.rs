@@ -20,7 +20,7 @@ pub(crate) struct Modules {
 }
 
 /// A cycle of sibling modules, each of which uses the next.
-pub(crate) type Circle = Vec<String>;
+pub(crate) type Cycle = Vec<String>;
 
 impl Modules {
     /// Reads a crate from its `src` directory.
@@ -53,21 +53,21 @@ impl Modules {
     }
 
     /// The cycles among siblings: the shortest from each module that lies on one.
-    pub(crate) fn circles(&self) -> Vec<(ModulePath, Circle)> {
-        let mut circles = Vec::new();
+    pub(crate) fn cycles(&self) -> Vec<(ModulePath, Cycle)> {
+        let mut cycles = Vec::new();
         for (folder, edges) in self.edges() {
             let mut told: BTreeSet<String> = BTreeSet::new();
             for start in edges.keys() {
                 if told.contains(start) {
                     continue;
                 }
-                if let Some(circle) = shortest_circle(&edges, start) {
-                    told.extend(circle.iter().cloned());
-                    circles.push((folder.clone(), circle));
+                if let Some(cycle) = shortest_cycle(&edges, start) {
+                    told.extend(cycle.iter().cloned());
+                    cycles.push((folder.clone(), cycle));
                 }
             }
         }
-        circles
+        cycles
     }
 
     fn read(&mut self, file: &Path, folder: &Path, module: &[String]) {
@@ -99,7 +99,7 @@ impl Modules {
     }
 }
 
-fn shortest_circle(edges: &BTreeMap<String, BTreeSet<String>>, start: &str) -> Option<Circle> {
+fn shortest_cycle(edges: &BTreeMap<String, BTreeSet<String>>, start: &str) -> Option<Cycle> {
     let mut paths = vec![vec![start.to_owned()]];
     let mut seen = BTreeSet::new();
     while !paths.is_empty() {
@@ -128,7 +128,7 @@ struct Mentions {
 }
 
 impl Mentions {
-    /// The path from the crate's root that a path beginning with `crate`, `super` or `self` means.
+    /// Resolves a path that begins with `crate`, `super` or `self` against the crate's root.
     fn resolve(&self, segments: &[String]) -> Option<ModulePath> {
         let supers = segments.iter().take_while(|segment| *segment == "super").count();
         let (mut base, rest) = match segments.first().map(String::as_str) {
@@ -199,9 +199,9 @@ fn a_cycle_between_siblings_is_found() {
     write("main.rs", "mod broker; mod news;");
     write("broker.rs", "use crate::news::Exchange;");
     write("news.rs", "#[cfg(test)] mod tests { use crate::broker::Core; }");
-    assert_eq!(Modules::of_crate(source.path()).circles(), []);
+    assert_eq!(Modules::of_crate(source.path()).cycles(), []);
 
     write("news.rs", "impl super::broker::Core {}");
     let cycle = vec!["broker".to_owned(), "news".to_owned()];
-    assert_eq!(Modules::of_crate(source.path()).circles(), [(Vec::new(), cycle)]);
+    assert_eq!(Modules::of_crate(source.path()).cycles(), [(Vec::new(), cycle)]);
 }
