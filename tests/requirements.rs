@@ -1,5 +1,5 @@
-//! What some tests need beyond Rust, make and a C compiler, and how they say that they were
-//! skipped. Each test program that needs it includes this file as a module.
+//! Lets a test skip itself if it needs more than Rust, make and a C compiler. Test programs include
+//! this file as a module.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, thread};
 
-/// Says that the calling test is skipped, and why.
+/// Reports that the calling test is skipped, and why.
 ///
 /// `make test` counts the skipped tests by the file that `GLOMERS_SKIPPED_TESTS` names.
 ///
 /// # Panics
-/// With `GLOMERS_NO_SKIPS` set: then no test may be skipped.
+/// If `GLOMERS_NO_SKIPS` is set.
 pub(crate) fn skip(reason: &str) {
     let thread = thread::current();
     let test = thread.name().expect("a test skips itself on a thread that has its name");
@@ -20,7 +20,7 @@ pub(crate) fn skip(reason: &str) {
     assert!(env::var_os("GLOMERS_NO_SKIPS").is_none(), "GLOMERS_NO_SKIPS is set, but {line}");
     if let Some(path) = env::var_os("GLOMERS_SKIPPED_TESTS") {
         let file = OpenOptions::new().append(true).create(true).open(path);
-        // One write, so that the lines of tests that run at the same time do not mix.
+        // A single write, so that the lines of concurrent tests don't interleave.
         file.and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()))
             .expect("the list of skipped tests can be written");
     } else {

@@ -1,6 +1,6 @@
-//! Texts that a page shows and that something else defines: a part of a source file, the report of
-//! a run. On the page a comment names the text, and the block below the comment has it, so that the
-//! page is whole wherever it is read:
+//! Checks the listings on a page against their sources: a part of a file, or the report of a run. A
+//! comment on the page names the source, and the block below it holds a copy, so that the page is
+//! complete in any viewer:
 //!
 //! ````markdown
 //! <!-- nodes/first-steps/src/echo.rs: async fn echo -->
@@ -16,8 +16,8 @@ use std::{env, fs};
 /// Several tests of a program may write to the same page.
 static WRITING: Mutex<()> = Mutex::new(());
 
-/// Compares the block below the comment `<!-- NAME -->` with the text that it is to show. With
-/// `GLOMERS_UPDATE_DOCS` set, writes the block anew.
+/// Compares the block below the comment `<!-- NAME -->` with its source. If `GLOMERS_UPDATE_DOCS`
+/// is set, rewrites the block instead.
 #[track_caller]
 pub(crate) fn assert_shown(page: &Path, name: &str, text: &str) {
     let _writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -38,7 +38,7 @@ pub(crate) fn assert_shown(page: &Path, name: &str, text: &str) {
         assert_eq!(
             shown.trim_start(),
             text.trim_start(),
-            "{}: run this test with GLOMERS_UPDATE_DOCS=1 to write it anew",
+            "{}: run this test with GLOMERS_UPDATE_DOCS=1 to rewrite it",
             place()
         );
     }

@@ -1,6 +1,6 @@
 // Measures pages in headless Chromium: node --experimental-websocket measure.mjs NAME=ADDRESS…
 //
-// A row for each page: milliseconds to the first paint and until the run is drawn; while somebody zooms and moves, how long the page works on a frame
+// A row for each page: milliseconds to the first paint and until the run is drawn; during zooming and panning, how long the page works on a frame
 // (median, 95 %, longest), what that takes of the processor on average, and how many frames a second come of it; the private memory of the page's
 // process. On a busy machine only the processor's time means anything.
 
@@ -26,7 +26,7 @@ async function measure(browser, address) {
   await page.go(address, "performance.getEntriesByName('drawn').length > 0 && document.querySelector('[data-part=history-count]').textContent");
   const times = await page.evaluate("[performance.getEntriesByName('first-contentful-paint')[0].startTime, performance.getEntriesByName('drawn')[0].startTime]");
   const memory = await megabytes(browser);
-  const centre = await page.evaluate(`(() => {
+  const center = await page.evaluate(`(() => {
     const panes = document.querySelector("[data-part=panes]");
     panes.focus();
     document.querySelector("[data-part=lanes]").scrollIntoView({ block: "center" });
@@ -41,13 +41,13 @@ async function measure(browser, address) {
   await page.call("Performance.enable");
   const busy = async () => (await page.call("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value;
   const before = await busy();
-  const mouse = (type, more) => page.call("Input.dispatchMouseEvent", { type, ...centre, ...more });
+  const mouse = (type, more) => page.call("Input.dispatchMouseEvent", { type, ...center, ...more });
   // Zoom in from the whole run to some messages, move there, zoom out again, and move the whole.
   for (let step = 0; step < 90; step++) await mouse("mouseWheel", { deltaX: 0, deltaY: -30 });
-  await drag(mouse, centre);
+  await drag(mouse, center);
   for (let step = 0; step < 90; step++) await mouse("mouseWheel", { deltaX: 0, deltaY: 30 });
   for (let step = 0; step < 5; step++) await mouse("mouseWheel", { deltaX: 0, deltaY: -30 });
-  await drag(mouse, centre);
+  await drag(mouse, center);
   const spent = (await busy()) - before;
   const { work, frames } = await page.evaluate(`(() => {
     cancelAnimationFrame(window.counting);

@@ -1,4 +1,4 @@
-//! How long a run waits for its verdict once its last operation has ended, for each workload.
+//! Measures how long a run of each workload waits for its verdict after its last operation.
 //!
 //! Sixty seconds of a thousand operations a second are simulated on the bundled node of each
 //! workload. The history is then fed to the checkers as the workbench does it: one operation at a
@@ -43,7 +43,7 @@ fn main() -> Result<()> {
         let outcome = run(&simulation);
         let mut rounds = Vec::new();
         for _ in 0..ROUNDS {
-            rounds.push(analyse(workload, &outcome)?);
+            rounds.push(analyze(workload, &outcome)?);
         }
         rounds.sort_by_key(|(_, end)| *end);
         let (on_the_way, end) = rounds[ROUNDS / 2];
@@ -83,7 +83,7 @@ const RUNS: [(&str, Run); 10] = [
 ];
 
 /// Feeds a history to the checkers. Returns the time taken during the history, and after its end.
-fn analyse(workload: &str, outcome: &Outcome) -> Result<(Duration, Duration)> {
+fn analyze(workload: &str, outcome: &Outcome) -> Result<(Duration, Duration)> {
     let mut plan = Plan::new(workload, outcome.seed);
     plan.nodes = numbered_nodes(NODES);
     if workload == "txn-rw-register" {

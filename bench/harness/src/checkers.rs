@@ -22,7 +22,7 @@ use crate::usage::Usage;
 
 #[derive(Args)]
 pub(crate) struct Arguments {
-    /// How often each history is decided by each; the median counts
+    /// How many times each checker checks each history; the median is reported
     #[arg(long, default_value_t = 5)]
     rounds: usize,
     /// How long Porcupine may take for one history, in seconds
@@ -32,8 +32,7 @@ pub(crate) struct Arguments {
     /// read them
     #[arg(long, env = "PORCUPINE_TEST_DATA")]
     recorded: Option<PathBuf>,
-    /// Decide only the histories of this row, and print nothing: for its memory, or under a
-    /// profiler
+    /// Check only this row's histories and print nothing, to measure memory or to profile
     #[arg(long, hide = true)]
     row: Option<usize>,
 }
@@ -141,8 +140,7 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// The resident set of a process that only makes or reads the histories of this row and decides
-/// them once.
+/// The peak resident set of a process that only loads this row's histories and checks them once.
 fn peak_mib(row: usize, arguments: &Arguments) -> Result<f64> {
     let started = Instant::now();
     let mut command = Command::new(std::env::current_exe()?);

@@ -168,8 +168,8 @@ const TOP: f64 = 20.0;
 const WIDTH: f64 = 520.0;
 const HEIGHT: f64 = 360.0;
 
-/// Colours that colour-blind readers can distinguish (Okabe and Ito).
-const COLOURS: [&str; SUBJECTS.len()] = [
+/// Colors that color-blind readers can distinguish (Okabe and Ito).
+const COLORS: [&str; SUBJECTS.len()] = [
     "#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#7f7f7f", "#a6761d",
     "#6a3d9a", "#b2182b", "#35978f",
 ];
@@ -212,20 +212,20 @@ fn plot(curves: &[(&str, Vec<Point>)]) -> String {
         svg,
         "<text x=\"{middle}\" y=\"{below}\" text-anchor=\"middle\">operations</text>"
     );
-    for (place, ((name, points), colour)) in curves.iter().zip(COLOURS).enumerate() {
+    for (place, ((name, points), color)) in curves.iter().zip(COLORS).enumerate() {
         let path: Vec<String> = points
             .iter()
             .map(|point| format!("{:.1} {:.1}", x(point.operations), y(point.seconds)))
             .collect();
         let _ = writeln!(
             svg,
-            "<path d=\"M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\"/>",
+            "<path d=\"M{}\" fill=\"none\" stroke=\"{color}\" stroke-width=\"2\"/>",
             path.join("L")
         );
         let (from, line) = (LEFT + WIDTH + 16.0, TOP + 12.0 + 20.0 * place as f64);
         let _ = writeln!(
             svg,
-            "<path d=\"M{from} {:.1}h18\" stroke=\"{colour}\" stroke-width=\"3\"/><text x=\"{}\" \
+            "<path d=\"M{from} {:.1}h18\" stroke=\"{color}\" stroke-width=\"3\"/><text x=\"{}\" \
              y=\"{line:.1}\">{name}</text>",
             line - 4.0,
             from + 24.0

@@ -1,5 +1,4 @@
-//! Histories of simulated systems, the same at every run. The generators are those of the crate's
-//! own tests.
+//! Deterministic histories of simulated systems, from the generators of the checkers' own tests.
 
 #[expect(dead_code, reason = "the crate's tests use the rest")]
 #[path = "../../../crates/check/tests/support/clients.rs"]
@@ -112,8 +111,7 @@ pub(crate) fn set(operations: u64) -> History {
     in_turn(adds.chain(reads))
 }
 
-/// Logs to which ten clients send in turn, each to keys of its own. Each polls what came since its
-/// last poll.
+/// Ten clients send to their own keys in turn, and each polls the messages since its last poll.
 pub(crate) fn logs(operations: u64) -> History {
     const KEYS: usize = 100;
     let (mut logs, mut next) = (vec![Vec::new(); KEYS], vec![0; KEYS]);
@@ -137,14 +135,14 @@ pub(crate) fn logs(operations: u64) -> History {
     }))
 }
 
-/// Clients that each enqueue one of three values, all at once, and three dequeues afterwards.
+/// Concurrent enqueues of three different values, followed by three dequeues.
 pub(crate) fn enqueued_at_once(clients: u64) -> History {
     let enqueues = (0..clients).map(|client| Operation::invoke(client, "enqueue", client % 3));
     at_once(enqueues, (0..3).map(|item| (Operation::invoke(0, "dequeue", ()), Value::from(item))))
 }
 
-/// Clients that each write one of five values, all at once, and a read afterwards. Every other one
-/// may write by a compare-and-set instead.
+/// Concurrent writes of five different values, followed by a read. Optionally, every other write is
+/// a compare-and-set.
 pub(crate) fn written_at_once(clients: u64, has_cas: bool) -> History {
     let mut value = 0;
     let mut writes: Vec<Operation> = (0..clients)
@@ -156,7 +154,7 @@ pub(crate) fn written_at_once(clients: u64, has_cas: bool) -> History {
             }
         })
         .collect();
-    // They end in another order than the one in which they took effect.
+    // They complete in a different order than they took effect.
     if has_cas {
         writes.sort_by_key(|write| match write.process {
             Process::Client(client) => client.wrapping_mul(0x9E37_79B9_7F4A_7C15),
@@ -169,7 +167,7 @@ pub(crate) fn written_at_once(clients: u64, has_cas: bool) -> History {
     )
 }
 
-/// Clients that each add 1, 2 or 3, all at once, and a read of the sum afterwards.
+/// Concurrent adds of 1, 2 or 3, followed by a read of the sum.
 pub(crate) fn added_at_once(clients: u64) -> History {
     let sum: u64 = (0..clients).map(|client| 1 + client % 3).sum();
     let additions = (0..clients).map(|client| Operation::invoke(client, "add", 1 + client % 3));
@@ -205,7 +203,7 @@ pub(crate) fn registers_by_key(keys: u64) -> History {
     }))
 }
 
-/// Operations that all begin before any ends, then others in turn.
+/// Concurrent operations, followed by sequential ones.
 fn at_once(
     operations: impl Iterator<Item = Operation>,
     then: impl Iterator<Item = (Operation, Value)>,

@@ -4,10 +4,10 @@
 //!   reply counted.
 //! - [`workbench`] compares workbenches: how many messages they carry, and what a run adds to its
 //!   nodes' work.
-//! - [`checkers`] compares the checker of linearizability with Porcupine; [`growth`] shows what
-//!   every checker takes as [`histories`] grow.
+//! - [`checkers`] compares the linearizability checker with Porcupine; [`growth`] measures how each
+//!   checker scales with the size of [`histories`].
 //! - [`isolation`] counts the histories of registers that are decided.
-//! - [`usage`] is the measuring; [`table`] the printing.
+//! - [`usage`] measures resources; [`table`] prints the results.
 
 mod checkers;
 mod growth;
@@ -33,13 +33,13 @@ struct CommandLine {
 
 #[derive(Subcommand)]
 enum Comparison {
-    /// Echo nodes at the end of a pipe: requests a CPU second, and memory
+    /// Echo nodes at the end of a pipe: requests per CPU second, and memory
     Pipe(pipe::Arguments),
-    /// Workbenches at full speed: messages a second, CPU a message, and memory
+    /// Workbenches at full speed: messages per second, CPU per message, and memory
     Throughput(workbench::Arguments),
     /// Linearizability beside Porcupine: the same histories, the same verdicts
     Checkers(checkers::Arguments),
-    /// What each checker takes from a thousand operations to a million, as a table and a plot
+    /// Each checker's time from a thousand operations to a million, as a table and a plot
     Growth(growth::Arguments),
     /// Serializability and snapshot isolation of registers: the share decided, and the time
     Isolation(isolation::Arguments),

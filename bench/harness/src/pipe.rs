@@ -18,10 +18,10 @@ const PIPE_BYTES: usize = 64 * 1024;
 
 #[derive(Args)]
 pub(crate) struct Arguments {
-    /// How many requests each node is sent; a node with a share of them says so in its row
+    /// The number of requests per node; slow nodes get a fraction, which their row shows
     #[arg(long, default_value_t = 1_000_000)]
     requests: u64,
-    /// How often each node runs; the nodes take turns, and the median counts
+    /// How many times each node runs; the nodes alternate, and the median is reported
     #[arg(long, default_value_t = 3)]
     rounds: usize,
 }
@@ -114,8 +114,7 @@ impl Run {
     }
 }
 
-/// Feeds a node and checks what it answers, each on a thread of its own so that neither pipe ever
-/// waits for the other.
+/// Writes requests and checks replies on separate threads, so that neither pipe blocks the other.
 fn run(program: &Path, requests: u64) -> Result<Run> {
     let started = Instant::now();
     let mut child = Command::new(program)

@@ -1,4 +1,4 @@
-//! Echo requests as Maelstrom lays them out, and the proof that each one was answered.
+//! Echo requests in Maelstrom's layout, and a check that each one was answered.
 
 use std::io::{self, Write};
 
@@ -20,8 +20,7 @@ pub(crate) fn write_init(out: &mut impl Write) -> io::Result<()> {
     )
 }
 
-/// Writes `count` requests, made as they go so that the harness holds no more than a pipe's worth
-/// of them.
+/// Generates and writes `count` requests, buffering no more than a pipe's capacity.
 pub(crate) fn write_echoes(out: &mut impl Write, count: u64) -> io::Result<()> {
     for msg_id in FIRST..FIRST + count {
         writeln!(

@@ -1,4 +1,4 @@
-//! Tables of figures, and the arithmetic that they share.
+//! Result tables, and their shared arithmetic.
 
 use comfy_table::{CellAlignment, presets};
 
@@ -8,7 +8,7 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    /// A table whose first column is text, and all others figures.
+    /// A table with text in the first column and numbers in the others.
     pub(crate) fn new(title: &str, columns: &[&str]) -> Self {
         let mut table = comfy_table::Table::new();
         table.load_style(presets::ASCII_MARKDOWN).set_header(columns.iter().copied());
@@ -27,7 +27,7 @@ impl Table {
     }
 }
 
-/// Sorts runs by a figure and returns the median; the upper one for an even count.
+/// Sorts runs by a metric and returns the median; the upper one for an even count.
 pub(crate) fn median_by<T: Copy>(runs: &mut [T], figure: impl Fn(&T) -> f64) -> T {
     runs.sort_by(|left, right| figure(left).total_cmp(&figure(right)));
     runs[runs.len() / 2]

@@ -17,7 +17,7 @@ pub(crate) struct Usage {
     pub(crate) cpu: Duration,
     /// The part of it that was spent in the kernel.
     pub(crate) system_cpu: Duration,
-    /// The part of `cpu` that the program took itself, exact to the kernel's tick (10 ms).
+    /// The part of `cpu` that excludes children, accurate to the kernel's tick (10 ms).
     pub(crate) own_cpu: Duration,
     /// The peak resident set of the largest of these processes.
     ///
@@ -31,7 +31,7 @@ impl Usage {
     /// Waits for the program's end.
     pub(crate) fn of(child: Child, started: Instant) -> Result<Self> {
         let pid = child.id();
-        // Left as a zombie for a moment, since only `/proc` tells a program's own time from its
+        // Leave the child a zombie for now, since only `/proc` separates its time from its
         // children's.
         waitid(
             Id::Pid(Pid::from_raw(pid.cast_signed())),

@@ -18,10 +18,10 @@ const ECHO: &str = "bench/target/dist/echo";
 const FLOOD: &str = "bench/target/release/flood";
 const SIMULATED: &str = "bench/target/release/simulated-echo";
 
-/// More than any workbench can do, so that clients never wait.
+/// A rate that no workbench reaches, so that clients never wait.
 const AS_FAST_AS_IT_GOES_HZ: &str = "1e9";
 
-/// An hour of virtual time, since ten seconds of it are over before they can be measured.
+/// An hour of virtual time, since ten seconds would finish too quickly to measure.
 const SIMULATED_SECONDS: u64 = 3600;
 
 #[derive(Args)]
@@ -29,7 +29,7 @@ pub(crate) struct Arguments {
     /// Each test's time limit in seconds
     #[arg(long, default_value_t = 10)]
     seconds: u64,
-    /// How often each test runs; the workbenches take turns, and the median counts
+    /// How many times each test runs; the workbenches alternate, and the median is reported
     #[arg(long, default_value_t = 1)]
     rounds: usize,
     /// Another build of Glomers, to run the same tests beside this one; may be given several times
@@ -186,7 +186,7 @@ impl Scenario {
 
 #[derive(Clone, Copy)]
 struct Run {
-    /// Different messages, as the workbench itself counted them.
+    /// The number of distinct messages, as counted by the workbench.
     messages: f64,
     limit: Duration,
     usage: Usage,
@@ -206,8 +206,8 @@ impl Run {
     }
 }
 
-/// The run with the median figure of each workbench there is, ours first; they take turns, so that
-/// a busy minute hits both.
+/// Each workbench's median run, ours first. They alternate, so that background load affects all of
+/// them.
 fn alternate(
     scenario: &Scenario,
     arguments: &Arguments,
@@ -287,7 +287,7 @@ fn message_count(results: &Path) -> Result<f64> {
     Ok(count as f64)
 }
 
-/// A program by its path from the repository's root. One that was not built is left out, aloud.
+/// A program by its path from the repository's root. A missing one is skipped with a warning.
 fn program(path: &str) -> Option<PathBuf> {
     Path::new(path).canonicalize().map_err(|error| eprintln!("skipped: {path} ({error})")).ok()
 }

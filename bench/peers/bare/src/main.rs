@@ -1,4 +1,4 @@
-//! The least that an echo node can do: the floor under every library's figure.
+//! A minimal echo node: the lower bound for every library's cost.
 //!
 //! It finds the few spans of a line that a reply repeats and copies them. It parses no JSON, so it
 //! is right only for lines laid out as the harness and Maelstrom lay them out: `src`, `dest`, then

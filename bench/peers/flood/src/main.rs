@@ -1,8 +1,7 @@
-//! Nodes that keep the network full: each pair always has two messages under way, and each that
-//! arrives is sent back at once.
+//! Nodes that saturate the network: each pair keeps two messages in flight, and returns each at
+//! once.
 //!
-//! There is nothing to check in it. Clients are answered as an echo node would, so that it runs as
-//! the echo workload.
+//! Clients get echo replies, so that it runs under the echo workload.
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -12,7 +12,7 @@ use regex::Regex;
 use super::pages::Page;
 use crate::support::{Sandbox, program};
 
-/// Commands that are not run here, by a part of them, and why.
+/// Substrings of the commands that are not run here, each with the reason.
 const NOT_RUN: [(&str, &str); 8] = [
     (
         "--bin target/debug/",
@@ -30,7 +30,7 @@ const NOT_RUN: [(&str, &str); 8] = [
     ("grep -h", "it reads what strace has written"),
 ];
 
-/// What is replaced in a command so that it takes less time, or so that it does the same each time.
+/// Replacements that make a command quicker or deterministic.
 const SHORTER: [(&str, &str); 5] = [
     (
         "--nemesis-interval 2 --time-limit 5 --seeds 0..4",
@@ -81,7 +81,7 @@ fn steps(page: &Page) -> Vec<Step<'_>> {
 }
 
 /// What a command printed, and its exit status.
-struct Said {
+struct Output {
     text: String,
     status: String,
 }
@@ -104,7 +104,7 @@ pub(crate) fn check(pages: &[Page]) -> usize {
     }
     // Most commands wait for a run in real time. Each thread takes every fourth page.
     let runs = &runs;
-    let said: Vec<Vec<Vec<Said>>> = thread::scope(|scope| {
+    let said: Vec<Vec<Vec<Output>>> = thread::scope(|scope| {
         let every_fourth =
             |first| move || runs.iter().skip(first).step_by(4).map(|page| run(page)).collect();
         let threads = [0, 1, 2, 3].map(|first| scope.spawn(every_fourth(first)));
@@ -113,8 +113,8 @@ pub(crate) fn check(pages: &[Page]) -> usize {
     for (page, steps) in &pages {
         let commands = commands_of(steps);
         let known = runs.iter().position(|others| others.starts_with(&commands));
-        let place = known.expect("every page was run");
-        for (step, said) in steps.iter().zip(&said[place % 4][place / 4]) {
+        let index = known.expect("every page was run");
+        for (step, said) in steps.iter().zip(&said[index % 4][index / 4]) {
             step.compare(said, &page.path);
         }
     }
@@ -122,7 +122,7 @@ pub(crate) fn check(pages: &[Page]) -> usize {
 }
 
 /// Runs commands in one shell, in a directory of their own.
-fn run(commands: &[String]) -> Vec<Said> {
+fn run(commands: &[String]) -> Vec<Output> {
     let sandbox = Sandbox::new();
     prepare(sandbox.path());
     if commands.iter().any(|command| command.starts_with("glomers store")) {
@@ -156,26 +156,26 @@ fn run(commands: &[String]) -> Vec<Said> {
             .unwrap_or_else(|| panic!("$ {command}\nended the shell:\n{output}{}", ended.stderr));
         let (status, rest) = rest.split_once('\n').unwrap_or((rest, ""));
         output = rest;
-        Said { text: text.to_owned(), status: status.trim().to_owned() }
+        Output { text: text.to_owned(), status: status.trim().to_owned() }
     });
     said.collect()
 }
 
 impl Step<'_> {
-    fn compare(&self, Said { text, status }: &Said, page: &Path) {
-        let place = format!("{}: $ {}", page.display(), self.command);
+    fn compare(&self, Output { text, status }: &Output, page: &Path) {
+        let index = format!("{}: $ {}", page.display(), self.command);
         // As in `1 invalid`, but not `0 invalid`.
         let verdict = Regex::new("(?i)(^|[^0] +)invalid").expect("an expression");
         let expects_failure = self.shown.iter().any(|line| verdict.is_match(line));
         assert_eq!(
             status != "0",
             expects_failure,
-            "{place}\nended with {status} and said:\n{text}"
+            "{index}\nended with {status} and said:\n{text}"
         );
         let pattern = pattern(&self.shown);
         assert!(
             pattern.is_match(text),
-            "{place}\nsaid:\n{text}\nThe page shows:\n{}",
+            "{index}\nsaid:\n{text}\nThe page shows:\n{}",
             self.shown.join("\n")
         );
     }

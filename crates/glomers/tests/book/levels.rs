@@ -20,18 +20,18 @@ const LEVELS: [&str; 7] = [
 
 #[test]
 fn each_history_breaks_its_model_and_no_weaker_one() {
-    for (place, name) in LEVELS.iter().enumerate() {
+    for (index, name) in LEVELS.iter().enumerate() {
         let path =
             Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../docs/src/levels/{name}.edn"));
         let text = fs::read_to_string(&path).expect("the history is there");
         let history = History::from_edn(&text).expect("a history");
-        for (other, model) in LEVELS[..=place].iter().enumerate() {
+        for (other, model) in LEVELS[..=index].iter().enumerate() {
             let models = vec![model.parse().expect("a model")];
             let entry = registry::find("list-append").expect("a checker");
             let mut checker = entry.build(&CheckOptions { models, ..CheckOptions::default() });
             history.operations().iter().for_each(|operation| checker.observe(operation));
             let verdict = Box::new(checker).finish();
-            let expected = if other == place { Validity::Invalid } else { Validity::Valid };
+            let expected = if other == index { Validity::Invalid } else { Validity::Valid };
             assert_eq!(verdict.validity, expected, "{name}.edn at {model}: {:?}", verdict.findings);
         }
     }

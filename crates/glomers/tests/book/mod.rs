@@ -1,5 +1,4 @@
-//! The book and the READMEs: their links lead somewhere, their listings are as in the files, and
-//! their commands do what the page says.
+//! Checks the links, listings and commands of the book and the READMEs.
 
 mod commands;
 mod excerpt;

@@ -56,10 +56,10 @@ impl Page {
     /// The targets of the page's links, ignoring text in backticks.
     pub(crate) fn links(&self) -> impl Iterator<Item = &str> {
         self.prose().flat_map(|line| {
-            line.match_indices("](").filter_map(|(place, _)| {
+            line.match_indices("](").filter_map(|(index, _)| {
                 let is_code =
-                    line[..place].matches('`').count() % 2 == 1 && !line[..place].ends_with('`');
-                let target = line[place + 2..].split(')').next()?;
+                    line[..index].matches('`').count() % 2 == 1 && !line[..index].ends_with('`');
+                let target = line[index + 2..].split(')').next()?;
                 (!is_code).then_some(target)
             })
         })

@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use glomers::challenges;
 
-/// What ends a task. It begins with `<!-- task 3c -->`.
+/// The end marker of a task, which begins with `<!-- task 3c -->`.
 const END: &str = "<!-- end of the task -->";
 
 /// Whether a comment belongs to a task.
@@ -38,7 +38,7 @@ pub(crate) fn check(path: &Path) {
             assert_eq!(
                 shown.trim(),
                 text,
-                "run this test with GLOMERS_UPDATE_DOCS=1 to write it anew"
+                "run this test with GLOMERS_UPDATE_DOCS=1 to rewrite it"
             );
         }
     }
