@@ -67,6 +67,8 @@ pub(crate) fn excerpt(directory: &Path, finding: &Finding) -> io::Result<Vec<Cal
 /// An operation with its invocation and its completion.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Call {
+    /// The index by which the finding refers to it: that of its invocation or its completion.
+    index: u64,
     begin: Operation,
     /// `None` if it never completed.
     end: Option<Operation>,
@@ -81,66 +83,73 @@ pub(crate) fn calls(journal: &Passes<'_>, finding: &Finding) -> Vec<Call> {
     let is_named = |operation: &Operation| named.contains(&operation.index);
     let mut open: FxHashMap<Process, Operation> = FxHashMap::default();
     let mut calls: Vec<Call> = Vec::new();
-    let mut met = 0;
+    let mut seen = 0;
     if named.is_empty() {
         return calls;
     }
     for operation in journal.operations().filter(|operation| operation.process != Process::Nemesis)
     {
-        met += usize::from(is_named(&operation));
+        seen += usize::from(is_named(&operation));
         if operation.kind == OperationKind::Invoke {
             open.insert(operation.process, operation);
         } else if let Some(begin) = open.remove(&operation.process)
             && (is_named(&begin) || is_named(&operation))
         {
-            calls.push(Call { begin, end: Some(operation) });
+            let index = if is_named(&begin) { begin.index } else { operation.index };
+            calls.push(Call { index, begin, end: Some(operation) });
         }
         // The rest of a long journal need not be read.
-        if met == named.len() && !open.values().any(is_named) {
+        if seen == named.len() && !open.values().any(is_named) {
             break;
         }
     }
-    calls.extend(open.into_values().filter(is_named).map(|begin| Call { begin, end: None }));
+    calls.extend(open.into_values().filter(is_named).map(|begin| Call {
+        index: begin.index,
+        begin,
+        end: None,
+    }));
     calls.sort_by_key(|call| call.begin.index);
     calls.truncate(MAX_CALLS);
     calls
 }
 
+impl Call {
+    /// When the operation was invoked.
+    pub(crate) fn time_ns(&self) -> u64 {
+        self.begin.time_ns
+    }
+}
+
 impl fmt::Display for Call {
-    /// The indices of its entries, the time, the process, what was asked, and how it ended.
+    /// The operation's number and client, its request, and its outcome.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         /// How much of a value is shown, in characters.
         const VALUE_CHARS: usize = 60;
-        let value = |value: &Value| match value {
-            Value::Nil => String::new(),
-            value => format!(" {}", text::excerpt(value.to_string().as_bytes(), VALUE_CHARS)),
-        };
-        let Operation { index, process, f, time_ns, .. } = &self.begin;
-        let indices = match &self.end {
-            Some(end) => format!("{index}-{}", end.index),
-            None => format!("{index}-"),
-        };
-        let (begin_s, f) = (*time_ns as f64 / 1e9, text::escape(f));
-        write!(
-            formatter,
-            "{indices:>11}  {begin_s:>10.6} s  process {process}  {f}{}",
-            value(&self.begin.value)
-        )?;
-        let Some(end) = &self.end else { return formatter.write_str(": no end") };
-        let took_ms = end.time_ns.saturating_sub(*time_ns) as f64 / 1e6;
-        write!(formatter, ": {} after {took_ms:.1} ms", end.kind)?;
-        if end.value != self.begin.value {
-            formatter.write_str(&value(&end.value))?;
+        let json = |value: &Value| text::excerpt(value.to_json().as_bytes(), VALUE_CHARS);
+        let Operation { process, f, value, time_ns, .. } = &self.begin;
+        write!(formatter, "operation {}, client {process}: {}", self.index, text::escape(f))?;
+        if *value != Value::Nil {
+            write!(formatter, " {}", json(value))?;
         }
-        end.error.iter().try_for_each(|error| formatter.write_str(&value(error)))
+        let Some(end) = &self.end else { return formatter.write_str(", never completed") };
+        match end.kind {
+            OperationKind::Fail => formatter.write_str(", failed")?,
+            OperationKind::Ok if end.value == *value && *value != Value::Nil => {
+                formatter.write_str(", acknowledged")?;
+            }
+            OperationKind::Ok => write!(formatter, ", returned {}", json(&end.value))?,
+            _ => formatter.write_str(", outcome unknown")?,
+        }
+        write!(formatter, " after {:.1} ms", end.time_ns.saturating_sub(*time_ns) as f64 / 1e6)?;
+        end.error.iter().try_for_each(|error| write!(formatter, ": {}", json(error)))
     }
 }
 
 fn trail(
     directory: &Path,
-    tell: impl FnOnce(&Passes<'_>) -> Option<Trail>,
+    trace: impl FnOnce(&Passes<'_>) -> Option<Trail>,
 ) -> io::Result<Option<Trail>> {
-    match Journal::open(directory)?.read(tell) {
+    match Journal::open(directory)?.read(trace) {
         (Some(trail), damage) => Ok(Some(with_damage(trail, damage.as_ref()))),
         (None, Some(damage)) => Err(io::Error::new(io::ErrorKind::InvalidData, damage)),
         (None, None) => Ok(None),
@@ -150,7 +159,7 @@ fn trail(
 /// Adds a note to a trail from a damaged journal, since later events are unknown.
 fn with_damage(mut trail: Trail, damage: Option<&Damage>) -> Trail {
     if let Some(damage) = damage {
-        trail.conclusions.push(format!("This is what is known until there: {damage}."));
+        trail.conclusions.push(format!("The trail is incomplete: {damage}."));
     }
     trail
 }
@@ -160,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_call_has_one_line_with_both_its_entries() {
+    fn a_call_is_one_line_with_json_values() {
         let begin =
             Operation { index: 7, time_ns: 1_500_000_000, ..Operation::invoke(3, "write", 5) };
         let failed = Operation {
@@ -169,11 +178,11 @@ mod tests {
             error: Some(Value::keyword("timed-out")),
             ..begin.clone().completed(OperationKind::Info, 5)
         };
-        let call = |end| Call { begin: begin.clone(), end }.to_string();
+        let call = |end| Call { index: 7, begin: begin.clone(), end }.to_string();
         assert_eq!(
             call(Some(failed)),
-            "        7-9    1.500000 s  process 3  write 5: info after 2.0 ms :timed-out"
+            r#"operation 7, client 3: write 5, outcome unknown after 2.0 ms: "timed-out""#
         );
-        assert_eq!(call(None), "         7-    1.500000 s  process 3  write 5: no end");
+        assert_eq!(call(None), "operation 7, client 3: write 5, never completed");
     }
 }

@@ -10,7 +10,9 @@ use crate::platform::system;
 /// The name by which this program was called, for stored command lines. It may be a program other
 /// than `glomers`, with its own workloads.
 pub(crate) fn program() -> String {
-    env::args().next().unwrap_or_else(|| "glomers".to_owned())
+    env::args_os()
+        .next()
+        .map_or_else(|| "glomers".to_owned(), |name| name.to_string_lossy().into_owned())
 }
 
 /// How this program is called from the user's shell, quoted.

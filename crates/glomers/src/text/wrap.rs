@@ -1,7 +1,7 @@
 //! Wraps text to fit a terminal.
 
-use textwrap::core::display_width;
-use textwrap::{Options, WordSplitter};
+use textwrap::core::{Word, display_width};
+use textwrap::{Options, WordSeparator, WordSplitter};
 
 /// The width of a page, in columns.
 pub(crate) const PAGE_COLUMNS: usize = 80;
@@ -29,14 +29,64 @@ pub(crate) fn hang(
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Breaks lines only at spaces, so that paths and options can be copied whole.
+/// The columns that a line takes on a terminal.
+pub(crate) fn width(line: &str) -> usize {
+    display_width(line)
+}
+
+/// The rows that a text takes on a terminal of [`PAGE_COLUMNS`].
+pub(crate) fn height(text: &str) -> usize {
+    text.lines().map(|line| width(line).div_ceil(PAGE_COLUMNS).max(1)).sum()
+}
+
+/// Cuts a text so that [`hang`] wraps it into at most `rows` rows of [`PAGE_COLUMNS`]. An ellipsis
+/// marks the cut.
+pub(crate) fn clip(text: &str, first_indent: &str, next_indent: &str, rows: usize) -> String {
+    let fits =
+        |text: &str| height(&hang(text, first_indent, next_indent, Some(PAGE_COLUMNS))) <= rows;
+    if fits(text) {
+        return text.to_owned();
+    }
+    let cut = |end: usize| format!("{}…", text[..end].trim_end());
+    let ends: Vec<usize> =
+        text.char_indices().map(|(end, _)| end).take(rows * PAGE_COLUMNS).collect();
+    let fitting = ends.partition_point(|&end| fits(&cut(end)));
+    let end = ends.get(fitting.saturating_sub(1)).copied().unwrap_or_default();
+    // Half a number would read as another number.
+    let is_separator = |character: char| !character.is_alphanumeric();
+    let boundary = text[..end].rfind(is_separator).filter(|boundary| end - boundary < 20);
+    cut(if text[end..].starts_with(is_separator) { end } else { boundary.unwrap_or(end) })
+}
+
+/// Breaks lines at spaces, so that paths and options can be copied whole, and inside long JSON.
 fn fill(line: &str, first_indent: &str, next_indent: &str, columns: usize) -> String {
     if line.is_empty() {
         // textwrap would drop the indent, which may be a label.
         return first_indent.to_owned();
     }
     let options = Options::new(columns).initial_indent(first_indent).subsequent_indent(next_indent);
-    textwrap::fill(line, options.break_words(false).word_splitter(WordSplitter::NoHyphenation))
+    let options = options.word_separator(WordSeparator::Custom(words)).break_words(false);
+    textwrap::fill(line, options.word_splitter(WordSplitter::NoHyphenation))
+}
+
+/// The parts of a line that are never broken.
+fn words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    /// Longer JSON is broken after its commas, and then wherever it is still too long.
+    const JSON_COLUMNS: usize = 30;
+    let mut words = Vec::new();
+    for word in WordSeparator::AsciiSpace.find_words(line) {
+        if word.len() <= JSON_COLUMNS || !word.contains(['{', '[', '"']) {
+            words.push(word);
+            continue;
+        }
+        for part in word.word.split_inclusive(',') {
+            words.extend(Word::from(part).break_apart(JSON_COLUMNS));
+        }
+        if let Some(last) = words.last_mut() {
+            last.whitespace = word.whitespace;
+        }
+    }
+    Box::new(words.into_iter())
 }
 
 /// Wraps a text to `columns`. In a table row, whose cells are two spaces apart, only the last cell
@@ -132,6 +182,29 @@ mod tests {
         let fitted = "one two\nthree\n  - four\n    five\n    six\n  a  one\n     two\n     \
             three\n  again  cd x && glomers test\n  ./glomers why store/echo/1\n";
         assert_eq!(fit(text, Some(10)), fitted);
+    }
+
+    #[test]
+    fn long_json_is_wrapped_with_its_indent() {
+        let numbers: Vec<String> = (0..60).map(|number| number.to_string()).collect();
+        let json = format!(r#"{{"messages":[{}],"text":"{}"}}"#, numbers.join(","), "x".repeat(99));
+        let wrapped = hang(&format!("{json} end"), "1 s  ", "     ", Some(PAGE_COLUMNS));
+        assert!(wrapped.lines().all(|line| width(line) <= PAGE_COLUMNS), "{wrapped}");
+        assert_eq!(wrapped.replace("\n     ", ""), format!("1 s  {json} end"));
+    }
+
+    #[test]
+    fn clipped_text_fits_its_rows_and_keeps_numbers_whole() {
+        for word in ["12345 ", "日本 ", "x", "[12345,", "a\n"] {
+            for rows in 1..4 {
+                let clipped = clip(&word.repeat(500), "note: ", "  ", rows);
+                let wrapped = hang(&clipped, "note: ", "  ", Some(PAGE_COLUMNS));
+                assert!(height(&wrapped) <= rows && clipped.ends_with('…'), "{wrapped}");
+                assert!(!word.contains('1') || clipped.contains("12345"), "{clipped}");
+                assert!(!["1…", "2…", "3…", "4…"].iter().any(|end| clipped.ends_with(end)));
+            }
+        }
+        assert_eq!(clip("short", "", "", 1), "short");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use clap::{Args, ValueEnum};
 use serde_json::Value;
 
 pub(super) use self::official::OfficialArguments;
-use self::table::FigureTable;
+use self::table::Outcome;
 use super::test;
 use crate::cli::args::program::{self, NodeArguments};
 use crate::cli::args::store::{DEFAULT_STORE, StoreArgument};
@@ -24,7 +24,7 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::RunResults;
-use crate::cli::terminal::verdict::{self, Format};
+use crate::cli::terminal::verdict::{self, Detail, Format};
 use crate::course::challenges::{self, Challenge};
 use crate::execution::{Report, Request, fresh_seed};
 use crate::store::run_directory::manifest::NodeProgram;
@@ -144,7 +144,8 @@ struct Task<'a> {
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
     figures: &'a [&'a str],
-    published: &'a str,
+    /// `None` for a demonstration.
+    challenge: Option<&'a Challenge>,
     program: NodeProgram,
 }
 
@@ -177,17 +178,11 @@ impl ChallengeArguments {
                 time_limit: self.time_limit,
                 targets: run.targets,
                 figures: run.figures,
-                published: challenge.published,
+                challenge: Some(challenge),
                 program: program.clone(),
             }));
         }
-        let status = self.common.run("glomers challenge", &tasks)?;
-        let is_official = |limit| chosen.iter().all(|challenge| challenge.has_time_limit(limit));
-        if !self.time_limit.is_none_or(is_official) {
-            let advice = "A run of another length than the official one does not count as solved.";
-            self.common.format.of_test().print_prose(&format!("\n{advice}\n"))?;
-        }
-        Ok(status)
+        self.common.run("glomers challenge", &tasks)
     }
 
     /// Prints the table of all challenges, or the texts of the chosen ones.
@@ -247,7 +242,7 @@ impl DemoArguments {
                 time_limit: Some(self.time_limit),
                 targets: &[],
                 figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],
-                published: "",
+                challenge: None,
                 program: bundled::program(demonstration.node, self.common.nodes.as_deref())?,
             })
         });
@@ -276,24 +271,36 @@ fn standings(store: &Path, nodes: Option<&Path>) -> Vec<score::Standing> {
 }
 
 impl CommonArguments {
-    /// Runs the tasks until a signal arrives, and prints the table of those that ended.
+    /// Runs the tasks until a signal arrives, and reports on each challenge when its runs end.
     fn run(&self, suite: &str, tasks: &[Task<'_>]) -> Result<ExitStatus, CliError> {
         let format = self.format.of_test();
-        let (mut table, mut results) = (FigureTable::default(), RunResults::default());
+        let detail = Detail::new(self.noise.quiet, self.noise.verbose);
+        let is_single = tasks.iter().all(|task| task.title == tasks[0].title);
+        let (mut overview, mut results) = (Vec::new(), RunResults::default());
         let mut status = ExitStatus::Valid;
-        for task in tasks {
-            let report = self.run_task(task)?;
-            results.add(task.title, &report);
-            table.add(task, &report);
-            format.print_map(&report.conclusion.results)?;
-            let columns = verdict::columns(&std::io::stdout());
-            format.print_prose(&verdict::verdict(&report, &verdict::head(&report), columns))?;
-            status = status.worst(verdict::exit_status(&report));
-            if matches!(status, ExitStatus::Interrupted { .. }) {
+        let is_interrupted = |status| matches!(status, ExitStatus::Interrupted { .. });
+        for tasks in tasks.chunk_by(|one, other| one.title == other.title) {
+            let mut runs = Vec::new();
+            for task in tasks {
+                let report = self.run_task(task)?;
+                results.add(task.title, &report);
+                overview.push(table::overview_row(task, &report));
+                format.print_map(&report.conclusion.results)?;
+                status = status.worst(verdict::exit_status(&report));
+                runs.push((task, report));
+                if is_interrupted(status) {
+                    break;
+                }
+            }
+            let text = Outcome { runs: &runs, is_single }.to_text(detail, format.columns());
+            format.print_prose(&if is_single { text } else { text + "\n" })?;
+            if is_interrupted(status) {
                 break;
             }
         }
-        format.print_prose(&format!("\n{}\n", table.to_text()))?;
+        if !is_single {
+            format.print_prose(&overview.concat())?;
+        }
         results.publish(suite, format)?;
         Ok(status)
     }
@@ -302,8 +309,8 @@ impl CommonArguments {
         let seed = self.seed.unwrap_or_else(fresh_seed);
         let plan = plan::official(task.options, task.targets, task.time_limit, seed)?;
         let argv = self.equivalent_test(task, seed);
-        if !self.noise.quiet {
-            let line = format!("\n{}: {}\n", task.title, shell::command_line(&argv));
+        if self.noise.verbose {
+            let line = format!("{}: {}\n", task.title, shell::command_line(&argv));
             self.format.of_test().print_prose(&line)?;
         }
         let request = Request {

@@ -71,7 +71,7 @@ pub(super) fn repeat_all(
         // The run is already kept, and usually shrunk. Without a failure, the report does not
         // suggest either again.
         report.conclusion.failure = None;
-        verdict::print(&report, Format::Human, true)?;
+        verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
     }
     let (all, failed) = (count(kept.len() as u64, "kept run"), failing.len());
     output::print(&format!("\n{all}: {} passed, {failed} failed\n", kept.len() - failed))?;

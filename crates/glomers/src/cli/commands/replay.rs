@@ -67,7 +67,7 @@ impl ReplayArguments {
         }
         let replay = self.recorded.replay()?;
         let report = self.recorded.settings(sources)?.record(replay.checked())?;
-        verdict::print(&report, Format::Human, false)?;
+        verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
         Ok(verdict::exit_status(&report))
     }
 

@@ -12,7 +12,7 @@ use crate::cli::settings::{Settings, TestDescription};
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Terminal;
 use crate::cli::terminal::results::RunResults;
-use crate::cli::terminal::verdict::{self, Format};
+use crate::cli::terminal::verdict::{self, Detail, Format};
 use crate::execution::determinism::first_difference;
 use crate::execution::{self, Report, Request, history};
 use crate::platform::system::HAS_PROCESSES;
@@ -28,7 +28,8 @@ pub(crate) struct TestArguments {
     #[arg(long)]
     report: bool,
 
-    /// How many entries history.edn and history.txt hold at most. The journal has no such limit.
+    /// Maximum number of entries in history.edn and history.txt. Each file also stops at 100 MB, or
+    /// at 100 bytes per entry of a higher limit. The journal is never truncated.
     #[arg(long, value_name = "NUMBER", default_value_t = history::DEFAULT_LIMIT)]
     history_limit: u64,
 
@@ -100,6 +101,7 @@ impl TestArguments {
         settings: &Settings,
         results: &mut RunResults,
     ) -> Result<ExitStatus, CliError> {
+        let detail = Detail::new(self.noise.quiet, self.noise.verbose);
         let mut status = ExitStatus::Valid;
         for number in 0..self.test_count {
             let plan = plan.clone().with_seed(plan.seed.wrapping_add(u64::from(number)));
@@ -116,7 +118,8 @@ impl TestArguments {
             };
             let report = run_on_terminal(&request, self.noise.quiet)?;
             results.add(&format!("{}, seed {}", report.workload, report.seed), &report);
-            verdict::print(&report, self.format, self.noise.quiet)?;
+            let is_last = number + 1 == self.test_count && !self.check_determinism;
+            verdict::print_one_of(&report, self.format, detail, is_last)?;
             status = status.worst(verdict::exit_status(&report));
             if self.check_determinism && !matches!(status, ExitStatus::Interrupted { .. }) {
                 status = status.worst(repeat_and_compare(&request, &report, self.format)?);
@@ -153,8 +156,8 @@ pub(super) fn clock(is_virtual: bool) -> ClockKind {
 
 /// Executes a request, and shows its progress unless `is_quiet`.
 pub(super) fn run_on_terminal(request: &Request<'_>, is_quiet: bool) -> Result<Report, CliError> {
-    let Request { plan, clock, .. } = *request;
-    let mut terminal = if is_quiet { Terminal::quiet(plan) } else { Terminal::new(plan, clock) };
+    let mut terminal =
+        if is_quiet { Terminal::quiet(request.plan) } else { Terminal::new(request) };
     let report = execution::run(request, &mut terminal)?;
     drop(terminal);
     for problem in &report.problems {

@@ -1,23 +1,25 @@
 //! `glomers why`: what happened to the operations, values and nodes of a run's findings.
 
+use std::io;
 use std::path::Path;
 
 use clap::Args;
-use glomers_protocol::text;
+use glomers_check::Finding;
+use glomers_workbench::diagnosis;
 use glomers_workbench::diagnosis::trail::Trail;
 
 use crate::check::Source;
 use crate::cli::args::runs::RunArgument;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
-use crate::cli::terminal::{output, verdict};
+use crate::cli::terminal::output;
+use crate::cli::terminal::verdict::{self, full};
 use crate::report::why;
 use crate::store::run_directory::files;
 use crate::store::run_directory::manifest::RunFile;
-use crate::text::wrap;
 
-/// The most findings that are explained.
-const MAX_FINDINGS: usize = 5;
+/// The maximum number of findings that get a trail.
+const MAX_TRAILS: usize = 5;
 
 /// The options of `glomers why`.
 #[derive(Debug, Args)]
@@ -25,11 +27,11 @@ pub(crate) struct WhyArguments {
     #[command(flatten)]
     run: RunArgument,
 
-    /// Show what happened to this value, as JSON or as plain text, instead of the findings.
+    /// Trace this value (JSON or plain text) instead of the findings.
     #[arg(long, value_name = "VALUE", conflicts_with = "operation")]
     value: Option<String>,
 
-    /// Show what happened to the operation with this index.
+    /// Trace the operation with this index in the history.
     #[arg(long, value_name = "NUMBER")]
     operation: Option<u64>,
 }
@@ -41,14 +43,14 @@ impl WhyArguments {
             if !directory.join(files::JOURNAL).exists() && Source::find(directory).is_ok() {
                 let reason = format!(
                     "it has operations, but no {} with the messages between nodes: another tool \
-                     recorded it. `glomers check` judges its operations",
+                     recorded it. Use `glomers check` to check its history",
                     files::JOURNAL
                 );
                 return refused(directory, &reason);
             }
             refused(directory, &format!("its {} can't be read: {error}", files::RUN))
         })?;
-        let unreadable = |error: std::io::Error| {
+        let unreadable = |error: io::Error| {
             refused(directory, &format!("its {} can't be read: {error}", files::JOURNAL))
         };
         if let Some(text) = &self.value {
@@ -60,70 +62,62 @@ impl WhyArguments {
             let trail = trail.ok_or_else(|| {
                 refused(
                     directory,
-                    &format!(
-                        "no operation begins at number {index}; history.txt lists them by their \
-                         index"
-                    ),
+                    &format!("it has no operation {index}; history.txt lists the indices"),
                 )
             })?;
             show(&trail)?;
             return Ok(ExitStatus::Valid);
         }
-        if let Some(sentence) = &run.sentence {
-            print_text(sentence)?;
-            output::print("\n")?;
-        }
-        let mut is_explained = false;
-        let headline = why::headline(directory, &run);
-        // The verdict above quotes the headline.
-        let all = headline
+        explain_findings(directory, &run)
+            .map_err(unreadable)?
             .iter()
-            .map(|finding| (finding, true))
-            .chain(run.findings.iter().map(|finding| (finding, false)));
-        for (finding, is_quoted) in all.take(MAX_FINDINGS) {
-            let Some(trail) = why::finding(directory, finding).map_err(unreadable)? else {
-                // Details and logs explain the findings beside them.
-                if finding.remark.is_some() {
-                    print_text(&finding.sentence)?;
-                }
-                continue;
-            };
-            if !is_quoted {
-                print_text(&finding.sentence)?;
-            }
-            let calls = why::excerpt(directory, finding).map_err(unreadable)?;
-            if !calls.is_empty() {
-                output::print(&format!("{}\n", verdict::calls(&calls, columns())))?;
-            }
-            show(&trail)?;
-            is_explained = true;
-        }
-        if !is_explained {
-            output::print(
-                "No finding of this run names an operation or a value. --value and --operation ask \
-                 about any.\n",
-            )?;
-        }
-        // A sweep does not show warnings, and they often explain why something is missing.
-        if !run.warnings.is_empty() {
-            output::print(&verdict::warnings(&run.warnings, columns()))?;
-        }
+            .try_for_each(|section| output::print(&format!("{section}\n")))?;
         Ok(ExitStatus::Valid)
     }
 }
 
-fn show(trail: &Trail) -> Result<(), CliError> {
-    Ok(output::print(&format!("{}\n", verdict::trail(trail, columns())))?)
+/// The verdict, each finding with its trail, and the warnings, as sections of text.
+fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> {
+    let paragraph = |text: &str| full::paragraph(text, "", "", columns());
+    let mut sections: Vec<String> = run.sentence.as_deref().map(paragraph).into_iter().collect();
+    let headline = why::headline(directory, run);
+    let mut explained: Vec<&Finding> = Vec::new();
+    let mut has_trail = false;
+    for (index, finding) in headline.iter().chain(&run.findings).enumerate() {
+        // The verdict quotes the headline.
+        if index > 0 || headline.is_none() {
+            sections.push(paragraph(&finding.sentence));
+        }
+        let is_new = explained.iter().all(|other| !diagnosis::have_one_trail(other, finding));
+        if !is_new || !diagnosis::has_trail(finding) || explained.len() == MAX_TRAILS {
+            continue;
+        }
+        explained.push(finding);
+        if let Some(trail) = why::finding(directory, finding)? {
+            sections.push(full::trail(&trail, columns()));
+            has_trail = true;
+        }
+        sections.push(full::calls(&why::excerpt(directory, finding)?, columns()));
+    }
+    if !has_trail {
+        sections.push(paragraph(
+            "No finding of this run has a trail. Use --value or --operation to trace any value or \
+             operation.",
+        ));
+    }
+    sections.push(full::warnings(&run.warnings, columns()));
+    sections.retain(|section| !section.is_empty());
+    Ok(sections)
 }
 
-fn print_text(text: &str) -> Result<(), CliError> {
-    Ok(output::print(&format!("{}\n", wrap::hang(&text::escape_lines(text), "", "", columns())))?)
+fn show(trail: &Trail) -> Result<(), CliError> {
+    Ok(output::print(&full::trail(trail, columns()))?)
 }
 
 fn columns() -> Option<usize> {
-    verdict::columns(&std::io::stdout())
+    verdict::columns(&io::stdout())
 }
 
 fn refused(directory: &Path, reason: &str) -> CliError {
-    CliError::Arguments(format!("{} can't be explained: {reason}.", directory.display()))
+    CliError::Arguments(format!("can't explain {}: {reason}.", directory.display()))
 }

@@ -58,7 +58,21 @@ fn write_out(text: &str) -> Result<(), OutputError> {
 /// # Errors
 /// As [`print`].
 pub(crate) fn print_document(text: &str) -> Result<(), OutputError> {
-    write_out(&text::escape_document(text))
+    // GitHub's runner obeys `##[` anywhere in a line. In a document it occurs only in strings.
+    let text = text::escape_document(text);
+    if workflow::is_here() {
+        write_out(&text.replace("##[", r"#\u0023["))
+    } else {
+        write_out(&text)
+    }
+}
+
+/// Prints an XML document, whose text is already escaped.
+///
+/// # Errors
+/// As [`print`].
+pub(crate) fn print_xml(text: &str) -> Result<(), OutputError> {
+    write_out(&text.replace("##[", "##&#91;"))
 }
 
 /// Prints a line on stderr, if it can be written.

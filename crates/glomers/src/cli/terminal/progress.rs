@@ -9,8 +9,8 @@ use glomers_world::ClockKind;
 
 use super::bar::Bar;
 use super::output;
-use crate::execution::Screen;
 use crate::execution::status::{Progress, Status};
+use crate::execution::{Request, Screen};
 use crate::platform::clock::Stopwatch;
 use crate::platform::tty::Keys;
 use crate::platform::{signals, tty};
@@ -18,6 +18,9 @@ use crate::report::escape::shortened;
 
 /// The interval between plain progress lines.
 const PLAIN_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A run in real time with a longer time limit prints its events, such as faults, as they happen.
+const SHORT_RUN: Duration = Duration::from_secs(30);
 
 /// How often the bar is redrawn.
 const BAR_INTERVAL: Duration = Duration::from_millis(100);
@@ -38,14 +41,21 @@ pub(crate) struct Terminal {
     stopwatch: Option<Stopwatch>,
     next_update: Duration,
     is_quiet: bool,
+    /// Whether events are printed. The run's log has them in any case.
+    prints_events: bool,
+    /// The latest event. After the time limit, it tells the user what the run is waiting for.
+    last_event: String,
     /// Whether the warning about a flood of messages has been shown.
-    has_asked: bool,
+    has_warned: bool,
 }
 
 impl Terminal {
-    pub(crate) fn new(plan: &Plan, clock: ClockKind) -> Self {
+    pub(crate) fn new(request: &Request<'_>) -> Self {
+        let Request { plan, clock, show_operations: is_verbose, .. } = *request;
         let mut terminal = Self::quiet(plan);
         terminal.is_quiet = false;
+        terminal.prints_events =
+            is_verbose || (clock == ClockKind::Real && plan.time_limit > SHORT_RUN);
         terminal.bar = Bar::new(&plan.workload, Some(plan.time_limit.as_millis() as u64), "");
         terminal.stopwatch = (clock == ClockKind::Virtual).then(Stopwatch::start);
         terminal.next_update = Duration::ZERO;
@@ -65,7 +75,9 @@ impl Terminal {
             stopwatch: None,
             next_update: Duration::MAX,
             is_quiet: true,
-            has_asked: false,
+            prints_events: false,
+            last_event: String::new(),
+            has_warned: false,
         }
     }
 
@@ -98,6 +110,10 @@ impl Drop for Terminal {
 
 impl Screen for Terminal {
     fn event(&mut self, line: &str) {
+        line.clone_into(&mut self.last_event);
+        if !self.prints_events {
+            return;
+        }
         // Cut the event to one line of the terminal. The log has the full text.
         match output::columns(&std::io::stderr()).filter(|_| self.bar.is_shown()) {
             Some(columns) => self.line(&shortened(line, columns)),
@@ -126,23 +142,28 @@ impl Screen for Terminal {
 
     fn progress(&mut self, progress: &Progress) {
         let elapsed = progress.elapsed;
-        if let Some(question) = flood(progress).filter(|_| !self.has_asked) {
-            self.has_asked = true;
-            self.line(&question);
+        if let Some(warning) = flood(progress).filter(|_| !self.has_warned) {
+            self.has_warned = true;
+            self.line(&warning);
         }
         let with_factor = |text: String| {
             let Some(stopwatch) = self.stopwatch else { return text };
             let real_s = stopwatch.elapsed().as_secs_f64().max(1e-3);
             let factor = elapsed.since(Time::ZERO).as_secs_f64() / real_s;
-            format!("{text}, {factor:.1} times as fast as real time")
+            format!("{text}, {factor:.1}× real time")
         };
         if self.bar.is_shown() {
             let position = elapsed.since(Time::ZERO).as_millis() as u64;
-            self.bar.show(position, with_factor(caption(progress, self.time_limit)));
+            let text = match time_left(progress, self.time_limit) {
+                Some(_) => with_factor(caption(progress, self.time_limit)),
+                None => self.last_event.clone(),
+            };
+            self.bar.show(position, text);
             self.next_update = self.real_time(elapsed) + BAR_INTERVAL;
             self.show_percent(elapsed);
         } else {
-            if elapsed > Time::ZERO {
+            // The first update only starts the interval.
+            if !self.next_update.is_zero() {
                 output::note(&with_factor(sentence(progress, self.time_limit)));
             }
             self.next_update = self.real_time(elapsed) + PLAIN_INTERVAL;
@@ -157,7 +178,7 @@ fn flood(progress: &Progress) -> Option<String> {
     let is_flood = messages >= FLOOD && messages / operations.max(1) >= FLOOD_PER_OPERATION;
     is_flood.then(|| {
         format!(
-            "{} messages for {}: does a node pass on what it has passed on before?",
+            "warning: {} messages for {} so far; the nodes may be in a message loop.",
             grouped(messages),
             count(operations, "operation")
         )
@@ -168,7 +189,7 @@ fn flood(progress: &Progress) -> Option<String> {
 fn sentence(progress: &Progress, time_limit: Duration) -> String {
     let mut parts = operations(progress, time_limit);
     parts.push(count(progress.messages, "message"));
-    parts.extend(troubles(progress));
+    parts.extend(problems(progress));
     parts.extend(time_left(progress, time_limit));
     parts.join(", ")
 }
@@ -177,7 +198,7 @@ fn sentence(progress: &Progress, time_limit: Duration) -> String {
 fn caption(progress: &Progress, time_limit: Duration) -> String {
     let mut parts: Vec<String> = time_left(progress, time_limit).into_iter().collect();
     parts.extend(operations(progress, time_limit));
-    parts.extend(troubles(progress));
+    parts.extend(problems(progress));
     parts.push(count(progress.messages, "message"));
     parts.join(", ")
 }
@@ -190,7 +211,7 @@ fn operations(progress: &Progress, time_limit: Duration) -> Vec<String> {
     vec![count(invoked, "operation"), format!("{rate_hz:.1}/s")]
 }
 
-fn troubles(progress: &Progress) -> Vec<String> {
+fn problems(progress: &Progress) -> Vec<String> {
     let mut parts = Vec::new();
     if progress.operations.failed > 0 {
         parts.push(format!("{} failed", grouped(progress.operations.failed)));
@@ -244,10 +265,9 @@ mod tests {
         progress.operations.invoked = 8;
         assert_eq!(flood(&progress), None);
         progress.messages = 10_686;
-        let question =
-            "10,686 messages for 8 operations: does a node pass on what it has passed on before?";
-        assert_eq!(flood(&progress).as_deref(), Some(question));
-        // 25 nodes that pass everything on once to all others.
+        let warning = flood(&progress).expect("a warning");
+        assert!(warning.contains("10,686 messages for 8 operations"), "{warning}");
+        // This is normal for 25 nodes that forward every value once to all others.
         progress.operations.invoked = 40;
         assert_eq!(flood(&progress), None);
     }

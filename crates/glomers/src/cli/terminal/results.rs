@@ -8,8 +8,8 @@ use std::time::Duration;
 use glomers_check::{Finding, Validity};
 use glomers_protocol::text;
 
-use super::verdict::Format;
-use super::{output, verdict};
+use super::output;
+use super::verdict::{Format, full};
 use crate::cli::error::CliError;
 use crate::execution::Report;
 use crate::report::junit::{self, Case};
@@ -54,7 +54,7 @@ impl RunResults {
             findings: conclusion.findings.clone(),
             operations: conclusion.counts.invoked,
             real_time: report.real_time,
-            explanation: anstream::adapter::strip_str(&verdict::verdict(report, "", None))
+            explanation: anstream::adapter::strip_str(&full::explanation(report, "", None))
                 .to_string(),
             again: shell::command_line(&report.argv),
         });
@@ -97,6 +97,6 @@ impl RunResults {
             output: if run.validity == Validity::Valid { "" } else { &run.explanation },
             time: Some(run.real_time),
         });
-        Ok(output::print(&junit::report(suite, cases)?)?)
+        Ok(output::print_xml(&junit::report(suite, cases)?)?)
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Shown> {
         Piece::Node { node, .. } if nodes?.contains(node) => {
             Some(format!("#host-{}", encoded(node)))
         }
-        Piece::Node { .. } | Piece::Text(_) | Piece::Value { .. } => None,
+        _ => None,
     };
     let mut shown = Vec::new();
     for piece in text.pieces() {

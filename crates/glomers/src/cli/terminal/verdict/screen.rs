@@ -1,0 +1,211 @@
+//! The explanation of a failed run, cut to one screen.
+//!
+//! Parts claim rows in the order of their importance, and are then printed in reading order. Rows
+//! are always counted at 80 columns, so a terminal of any size and a pipe get the same words.
+
+use glomers_check::{Finding, RemarkKind};
+use glomers_protocol::text;
+use glomers_workbench::diagnosis::trail::{Step, Trail};
+
+use super::full::sections;
+use crate::execution::Report;
+use crate::text::wrap::{self, PAGE_COLUMNS};
+
+/// A terminal has 24 rows. The command line and the next prompt take two of them.
+const ROWS: usize = 22;
+
+/// The most rows that each part may take.
+const HEADLINE_ROWS: usize = 6;
+const CAUSE_ROWS: usize = 5;
+const HINT_ROWS: usize = 3;
+const DETAILS_ROWS: usize = 9;
+const STEP_ROWS: usize = 2;
+const MAX_STEPS: usize = 6;
+
+/// The verdict's sentence after `head`, and as much of its explanation as fits above `footer`.
+pub(super) fn explanation(
+    report: &Report,
+    head: &str,
+    footer: &str,
+    columns: Option<usize>,
+) -> String {
+    let conclusion = &report.conclusion;
+    let trail = conclusion.trail.as_ref();
+    let mut screen = Screen { rows: ROWS.saturating_sub(wrap::height(footer)).max(3), columns };
+    let headline =
+        screen.section(|screen| screen.clipped(&conclusion.sentence, head, "", HEADLINE_ROWS));
+    // The findings after the headline begin with the part of it that the sentence omits.
+    let is_details = |finding: &&Finding| finding.remark == Some(RemarkKind::Details);
+    let details = conclusion.findings.iter().find(is_details).map(|finding| &finding.sentence);
+    let notes = notes(report);
+    // Reserve the rows that say how many notes did not fit.
+    let reserved = if notes.is_empty() { 0 } else { screen.rows.min(2) };
+    screen.rows -= reserved;
+    let cause = screen.section(|screen| screen.cause(trail));
+    let hint = screen.section(|screen| match trail.and_then(Trail::hint) {
+        Some(hint) => screen.clipped(&hint.to_string(), "hint: ", "  ", HINT_ROWS),
+        None => String::new(),
+    });
+    // Without a known cause, a node's last output says more than the steps do.
+    let is_explained = trail.is_some_and(|trail| trail.cause().is_some());
+    let mut excerpt = screen.excerpt(details.filter(|_| !is_explained));
+    let steps = screen.section(|screen| screen.steps(report));
+    excerpt += &screen.excerpt(details.filter(|_| is_explained));
+    screen.rows += reserved;
+    let notes = screen.section(|screen| screen.notes(&notes));
+    sections([headline + &excerpt, cause, steps, hint, notes])
+}
+
+/// A sentence of secondary importance, and its label.
+type Note<'a> = (&'static str, &'a str);
+
+/// The first finding of each kind that the headline does not cover, then the warnings. A remark
+/// belongs to the finding before it, and is omitted with it.
+fn notes(report: &Report) -> Vec<Note<'_>> {
+    let conclusion = &report.conclusion;
+    let mut kinds: Vec<_> = conclusion.headline.iter().map(|headline| &headline.kind).collect();
+    let (mut notes, mut is_shown) = (Vec::new(), true);
+    for finding in &conclusion.findings {
+        if finding.kind.is_some() {
+            is_shown = !kinds.contains(&&finding.kind);
+            kinds.push(&finding.kind);
+        }
+        if is_shown && finding.remark != Some(RemarkKind::Details) {
+            let label = if finding.kind.is_some() { "also: " } else { "note: " };
+            notes.push((label, finding.sentence.as_str()));
+        }
+    }
+    notes.extend(conclusion.warnings.iter().map(|warning| ("warning: ", &*warning.sentence)));
+    notes
+}
+
+/// The rows that are still free.
+struct Screen {
+    rows: usize,
+    columns: Option<usize>,
+}
+
+impl Screen {
+    /// Fills a section. One that has text also takes the empty row after it.
+    fn section(&mut self, fill: impl FnOnce(&mut Self) -> String) -> String {
+        let before = self.rows;
+        self.rows = before.saturating_sub(1);
+        let text = fill(self);
+        if text.is_empty() {
+            self.rows = before;
+        }
+        text
+    }
+
+    /// Untrusted text in at most `limit` rows. Empty if no row is free.
+    fn clipped(&mut self, words: &str, first: &str, next: &str, limit: usize) -> String {
+        let limit = limit.min(self.rows);
+        if limit == 0 {
+            return String::new();
+        }
+        let words = wrap::clip(&text::escape_lines(words), first, next, limit);
+        self.rows = self.rows.saturating_sub(height(&words, first, next));
+        wrap::hang(&words, first, next, self.columns) + "\n"
+    }
+
+    /// The cause and the experiment that confirms it. If no cause is known, the facts that were
+    /// established.
+    fn cause(&mut self, trail: Option<&Trail>) -> String {
+        let Some(trail) = trail else { return String::new() };
+        let cause = trail.cause().map_or_else(|| trail.conclusions.join(" "), ToString::to_string);
+        let experiment = trail.experiment().map(|experiment| format!(" {experiment}"));
+        match (cause + &experiment.unwrap_or_default()).trim() {
+            "" => String::new(),
+            words => self.clipped(words, "", "", CAUSE_ROWS),
+        }
+    }
+
+    /// The beginning and the end of a long text, such as a node's last output. A stack trace has
+    /// its message at one end or the other, depending on the language.
+    fn excerpt(&mut self, details: Option<&String>) -> String {
+        let limit = self.rows.min(DETAILS_ROWS);
+        let Some(details) = details.filter(|_| limit >= 3) else { return String::new() };
+        let mut lines: Vec<&str> = details.lines().filter(|line| !line.trim().is_empty()).collect();
+        let line_rows = if lines.len() * 2 <= limit { limit / lines.len().max(1) } else { 1 };
+        if lines.len() > limit {
+            lines.splice(limit / 2..lines.len() - (limit - 1) / 2, ["  …"]);
+        }
+        lines.iter().map(|line| self.clipped(line, "  ", "    ", line_rows)).collect()
+    }
+
+    /// As many of the trail's key steps as fit, or else the operations of the headline.
+    fn steps(&mut self, report: &Report) -> String {
+        let trail = report.conclusion.trail.as_ref().filter(|trail| !trail.steps.is_empty());
+        let lines = |limit: usize| match trail {
+            Some(trail) => step_lines(&trail.key_steps(limit)),
+            None => {
+                let calls = report.excerpt.iter().take(limit);
+                calls.map(|call| (time(call.time_ns()), call.to_string())).collect()
+            }
+        };
+        let indent = |label: &str| " ".repeat(wrap::width(label));
+        for limit in (1..=MAX_STEPS).rev() {
+            let lines = lines(limit);
+            // Shortening every step to one row loses less than omitting steps.
+            for rows in (1..=STEP_ROWS).rev() {
+                let needed = lines.iter().map(|(label, words)| {
+                    height(&text::escape(words), label, &indent(label)).min(rows)
+                });
+                if needed.sum::<usize>() <= self.rows {
+                    let line = |(label, words): &(String, String)| {
+                        self.clipped(&text::escape(words), label, &indent(label), rows)
+                    };
+                    return lines.iter().map(line).collect();
+                }
+            }
+        }
+        String::new()
+    }
+
+    /// The notes that fit whole, and how many don't.
+    fn notes(&mut self, notes: &[Note<'_>]) -> String {
+        let mut text = String::new();
+        for (index, (label, sentence)) in notes.iter().enumerate() {
+            let rest = notes.len() - index;
+            let rows = height(&text::escape_lines(sentence), label, "  ");
+            if rows + usize::from(rest > 1) > self.rows {
+                let rest = match rest {
+                    1 => "1 more finding or warning is".to_owned(),
+                    _ => format!("{rest} more findings and warnings are"),
+                };
+                return text + &self.clipped(&format!("{rest} in the details."), "note: ", "", 1);
+            }
+            text += &self.clipped(sentence, label, "  ", rows);
+        }
+        text
+    }
+}
+
+/// Each step as a label and its text. The routes form a column, which is part of the label.
+fn step_lines(steps: &[&Step]) -> Vec<(String, String)> {
+    /// A longer route, such as one to many nodes, does not widen the column.
+    const ROUTE_COLUMNS: usize = 20;
+    let route =
+        |step: &Step| step.route().map(|route| text::escape(&route.to_string()).into_owned());
+    let widths = steps.iter().filter_map(|step| Some(wrap::width(&route(step)?)));
+    let width = widths.filter(|width| *width <= ROUTE_COLUMNS).max().unwrap_or_default();
+    let line = |step: &&Step| {
+        let (time, summary) = (time(step.time.as_ns()), step.summary());
+        match route(step) {
+            Some(route) if wrap::width(&route) <= width => {
+                (format!("{time}{route:width$}  "), summary.to_string())
+            }
+            Some(route) => (time, format!("{route}  {summary}")),
+            None => (time, summary.to_string()),
+        }
+    };
+    steps.iter().map(line).collect()
+}
+
+fn time(time_ns: u64) -> String {
+    format!("  {:>6.3} s  ", time_ns as f64 / 1e9)
+}
+
+fn height(words: &str, first: &str, next: &str) -> usize {
+    wrap::height(&wrap::hang(words, first, next, Some(PAGE_COLUMNS)))
+}
