@@ -48,6 +48,6 @@ pub enum ReportError {
 
 /// Writes one whole file, naming it in the error.
 fn write_file(path: &Path, bytes: &[u8]) -> Result<(), ReportError> {
-    std::fs::write(path, bytes)
+    crate::platform::atomic_file::write(path, bytes)
         .map_err(|source| ReportError::Write { path: path.to_owned(), source })
 }

@@ -5,7 +5,7 @@ mod outline;
 use std::io;
 use std::path::Path;
 
-use glomers_check::{Finding, Validity, Value, edn};
+use glomers_check::{Finding, Validity, Value, edn, is_meant_to_succeed};
 use glomers_workbench::diagnosis::trail::Trail;
 use glomers_workbench::run::Ending;
 use glomers_workbench::verdict::Conclusion;
@@ -91,9 +91,7 @@ impl State {
     pub fn of(conclusion: &Conclusion) -> Self {
         match conclusion.ending {
             Ending::Interrupted { .. } => Self::Interrupted,
-            Ending::Complete | Ending::NotStarted { .. } | Ending::FailedFast => {
-                Self::Finished(conclusion.validity)
-            }
+            _ => Self::Finished(conclusion.validity),
         }
     }
 
@@ -257,12 +255,17 @@ impl RunSummary {
         let validity = results.get("valid?").and_then(Validity::from_value);
         self.state = State::Finished(validity.unwrap_or(Validity::Unknown));
         if let Some(stats) = results.get("stats") {
-            let [count, ok, info, fail] = counts(stats);
-            self.operations = Some(count);
-            self.outcomes = Some([ok, info, fail]);
             let by_function = stats.get("by-f").and_then(Value::as_map).unwrap_or_default();
             self.functions =
                 by_function.iter().map(|(f, stats)| (word(f), counts(stats))).collect();
+            // Like the verdict, the totals exclude the planned crashes of kafka's clients.
+            let mut totals = counts(stats);
+            for (_, planned) in self.functions.iter().filter(|(f, _)| !is_meant_to_succeed(f)) {
+                totals = std::array::from_fn(|index| totals[index].saturating_sub(planned[index]));
+            }
+            let [count, ok, info, fail] = totals;
+            self.operations = Some(count);
+            self.outcomes = Some([ok, info, fail]);
         }
         let at = |path: &[&str]| path.iter().try_fold(results, |value, key| value.get(key));
         self.messages_per_operation = at(&["net", "servers", "msgs-per-op"]).and_then(number);
@@ -352,6 +355,14 @@ mod tests {
         assert_eq!(summary.seed.as_deref(), Some("18446744073709551615"));
         assert_eq!(summary.command().unwrap(), r"glomers test -w lin-kv --log 'it'\''s'");
         assert_eq!(summary.trouble, None);
+    }
+
+    #[test]
+    fn the_planned_crashes_of_clients_are_not_counted_as_operations() {
+        let results = "{:stats {:count 9, :ok-count 7, :info-count 2, :by-f {:poll {:count 7, \
+            :ok-count 7}, :crash {:count 2, :info-count 2}}}, :valid? true}";
+        let summary = read(&[("results.edn", results)]);
+        assert_eq!((summary.operations, summary.outcomes), (Some(7), Some([7, 0, 0])));
     }
 
     #[test]

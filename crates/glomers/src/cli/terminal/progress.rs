@@ -25,11 +25,6 @@ const SHORT_RUN: Duration = Duration::from_secs(30);
 /// How often the bar is redrawn.
 const BAR_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A run with at least this many messages, in total and per operation, may have nodes that send
-/// messages in a loop.
-const FLOOD: u64 = 10_000;
-const FLOOD_PER_OPERATION: u64 = 1000;
-
 /// The terminal, or the file or pipe that replaces it. Dropping this restores the terminal.
 pub(crate) struct Terminal {
     bar: Bar,
@@ -45,8 +40,6 @@ pub(crate) struct Terminal {
     prints_events: bool,
     /// The latest event. After the time limit, it tells the user what the run is waiting for.
     last_event: String,
-    /// Whether the warning about a flood of messages has been shown.
-    has_warned: bool,
 }
 
 impl Terminal {
@@ -77,7 +70,6 @@ impl Terminal {
             is_quiet: true,
             prints_events: false,
             last_event: String::new(),
-            has_warned: false,
         }
     }
 
@@ -142,10 +134,6 @@ impl Screen for Terminal {
 
     fn progress(&mut self, progress: &Progress) {
         let elapsed = progress.elapsed;
-        if let Some(warning) = flood(progress).filter(|_| !self.has_warned) {
-            self.has_warned = true;
-            self.line(&warning);
-        }
         let with_factor = |text: String| {
             let Some(stopwatch) = self.stopwatch else { return text };
             let real_s = stopwatch.elapsed().as_secs_f64().max(1e-3);
@@ -169,20 +157,6 @@ impl Screen for Terminal {
             self.next_update = self.real_time(elapsed) + PLAIN_INTERVAL;
         }
     }
-}
-
-/// A warning if nodes seem to answer each other in a loop. Such a run takes very long under virtual
-/// time.
-fn flood(progress: &Progress) -> Option<String> {
-    let (messages, operations) = (progress.messages, progress.operations.invoked);
-    let is_flood = messages >= FLOOD && messages / operations.max(1) >= FLOOD_PER_OPERATION;
-    is_flood.then(|| {
-        format!(
-            "warning: {} messages for {} so far; the nodes may be in a message loop.",
-            grouped(messages),
-            count(operations, "operation")
-        )
-    })
 }
 
 /// The progress line for a file or a pipe, ordered like a sentence.
@@ -257,19 +231,6 @@ mod tests {
             caption(&progress, Duration::from_secs(4)),
             "2 s left, 10 operations, 5.0/s, 1 failed, 2 unknown, 3 protocol errors, 21 messages"
         );
-    }
-
-    #[test]
-    fn a_flood_of_messages_is_noticed() {
-        let mut progress = Progress { messages: 9_999, ..Progress::default() };
-        progress.operations.invoked = 8;
-        assert_eq!(flood(&progress), None);
-        progress.messages = 10_686;
-        let warning = flood(&progress).expect("a warning");
-        assert!(warning.contains("10,686 messages for 8 operations"), "{warning}");
-        // This is normal for 25 nodes that forward every value once to all others.
-        progress.operations.invoked = 40;
-        assert_eq!(flood(&progress), None);
     }
 
     #[test]

@@ -104,9 +104,7 @@ pub(crate) fn exit_status(report: &Report) -> ExitStatus {
         Ending::Interrupted { signal } => ExitStatus::Interrupted { signal },
         // Maelstrom fails with an internal error if a node died or did not answer init.
         _ if conclusion.is_aborted => ExitStatus::Internal,
-        Ending::Complete | Ending::NotStarted { .. } | Ending::FailedFast => {
-            ExitStatus::of(conclusion.validity)
-        }
+        _ => ExitStatus::of(conclusion.validity),
     }
 }
 
