@@ -10,7 +10,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use crate::alarm::yield_now;
-use crate::executor::panic_text;
+use crate::panics::panic_text;
 use crate::{Node, Notify};
 
 /// Gathers requests while a batch is being served, and serves them together in the next.

@@ -1,15 +1,14 @@
 //! Runs the node's tasks, all on one thread, each until it next waits.
 
-use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 
 use crate::origin::RequestOrigin;
+use crate::panics::catch_in_task;
 
 pub(crate) type TaskFuture = Pin<Box<dyn Future<Output = ()>>>;
 
@@ -163,7 +162,7 @@ impl Executor {
         let mut context = Context::from_waker(&waker);
         // A task that panicked is never polled again. Only the server's own cells may be left half
         // changed, which its author must keep in mind.
-        let polled = catch_unwind(AssertUnwindSafe(|| task.future.as_mut().poll(&mut context)));
+        let polled = catch_in_task(|| task.future.as_mut().poll(&mut context));
         let panic = match polled {
             Ok(Poll::Pending) => {
                 let slot = &mut self.slots.borrow_mut().all[index];
@@ -172,7 +171,7 @@ impl Executor {
                 return Ok(());
             }
             Ok(Poll::Ready(())) => None,
-            Err(panic) => Some(panic_text(panic.as_ref())),
+            Err(text) => Some(text),
         };
         let origin = self.retire(task);
         let mut slots = self.slots.borrow_mut();
@@ -268,16 +267,5 @@ impl Wake for SlotSignal {
 
     fn wake_by_ref(self: &Arc<Self>) {
         self.ring();
-    }
-}
-
-/// The message of a panic. Payloads other than strings are rare.
-pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
-    if let Some(text) = panic.downcast_ref::<&str>() {
-        (*text).to_owned()
-    } else if let Some(text) = panic.downcast_ref::<String>() {
-        text.clone()
-    } else {
-        "no message".to_owned()
     }
 }

@@ -118,6 +118,7 @@ mod node_core;
 mod notify;
 mod origin;
 mod outputs;
+mod panics;
 mod random;
 mod released;
 mod replies;

@@ -7,11 +7,12 @@ use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, ErrorCode, Header, MsgId, NodeId, RawValue, RpcError, text};
 
 use crate::assertions::{self, Assertion, Reports};
-use crate::executor::{Panicked, Task, panic_text};
+use crate::executor::{Panicked, Task};
 use crate::incoming::Incoming;
 use crate::node::Identity;
 use crate::origin::RequestOrigin;
 use crate::outputs::Outputs;
+use crate::panics::{self, RecentPanics, panic_text};
 use crate::router::Routes;
 use crate::{Node, Random, Router, SentBody, Storage, Time};
 
@@ -37,6 +38,7 @@ pub struct NodeCore {
     node: Node,
     phase: Phase,
     assertions: Reports,
+    logged_panics: RecentPanics,
 }
 
 /// The options of a core.
@@ -164,7 +166,8 @@ impl NodeCore {
     }
 
     fn of(node: Node, phase: Phase) -> Self {
-        Self { node, phase, assertions: Reports::default() }
+        panics::install_hook();
+        Self { node, phase, assertions: Reports::default(), logged_panics: RecentPanics::default() }
     }
 
     /// Sets the `msg_id` of the node's next request; 1 by default.
@@ -249,7 +252,7 @@ impl NodeCore {
         }
     }
 
-    fn run_ready(&self) {
+    fn run_ready(&mut self) {
         while let Some(result) = self.node.shared().executor.run_next() {
             self.report(result);
         }
@@ -395,21 +398,19 @@ impl NodeCore {
         self.node.reply_error(origin, &RpcError::new(code, text));
     }
 
-    fn report(&self, result: Result<(), Panicked>) {
+    fn report(&mut self, result: Result<(), Panicked>) {
         let Err(Panicked { origin, text }) = result else { return };
-        match origin {
-            Some(origin) => {
-                tracing::error!(
-                    "{}: the handler of a message from {} panicked: {text}",
-                    self.node.name(),
-                    origin.src
-                );
-                self.node.reply_error(
-                    &origin,
-                    &RpcError::new(ErrorCode::CRASH, format!("the handler panicked: {text}")),
-                );
-            }
-            None => tracing::error!("{}: a spawned task panicked: {text}", self.node.name()),
+        if self.logged_panics.insert(&text) {
+            let task = origin.as_ref().map_or_else(
+                || "a spawned task".to_owned(),
+                |origin| format!("the handler of a message from {}", origin.src),
+            );
+            let name = self.node.name();
+            tracing::error!("{name}: {task} panicked: {text} (repeats are not logged)");
+        }
+        if let Some(origin) = origin {
+            let error = RpcError::new(ErrorCode::CRASH, format!("the handler panicked: {text}"));
+            self.node.reply_error(&origin, &error);
         }
     }
 }

@@ -334,7 +334,7 @@ fn a_wake_up_from_another_thread_is_refused_and_explained() {
     assert!(send(&mut harness, r#"{"type":"who","msg_id":1}"#).is_empty());
     let panic =
         std::thread::spawn(move || sender.send("c1".into())).join().expect_err("the thread panics");
-    let text = crate::executor::panic_text(panic.as_ref());
+    let text = crate::panics::panic_text(panic.as_ref());
     assert!(
         text.contains("woken from another thread") && text.contains("await only node.rpc"),
         "{text}"
