@@ -89,9 +89,12 @@ pub enum StartError {
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum StepError {
-    /// The budget of CPU time of a step is used up.
-    #[error("{thread} has been {activity} for {} s of CPU time without waiting for \
-        anything", cpu_time.as_secs())]
+    /// The program exceeded its [budget](crate::Program::budget) of CPU time per virtual second.
+    #[error(
+        "the program used {:.1} s of CPU time in one second of virtual time; {thread} was \
+         {activity}",
+        cpu_time.as_secs_f64()
+    )]
     OverBudget {
         /// The thread that ran last, with its name and id.
         thread: String,

@@ -49,7 +49,7 @@ impl Program {
             cpu_count: 4,
             cpu: None,
             shares_cpu: false,
-            hides_counter: false,
+            hides_counter: true,
             has_clock_page: true,
             budget: Duration::from_secs(10),
             interrupt: None,
@@ -148,13 +148,11 @@ impl Program {
         self
     }
 
-    /// Makes the processor's time-stamp counter (the instruction RDTSC) follow virtual time too.
-    /// Off by default.
+    /// Sets whether the processor's time-stamp counter (the RDTSC instruction) follows virtual
+    /// time. On by default, because some runtimes, such as Go 1.19, seed their schedulers from it.
     ///
-    /// Few programs read the counter, since the system's clocks are as good. Those that do see the
-    /// real counter unless this is on. It is off by default because it makes each switch between
-    /// program and supervisor more expensive: slightly on bare metal, but twice as expensive on
-    /// virtual machines where each switch involves the hypervisor.
+    /// Turning it off makes each switch between program and supervisor cheaper: slightly on most
+    /// machines, and by up to half where the hypervisor intercepts the switch.
     #[must_use]
     pub fn virtual_counter(mut self, is_virtual: bool) -> Program {
         self.hides_counter = is_virtual;
@@ -170,9 +168,13 @@ impl Program {
         self
     }
 
-    /// How much CPU time the program may use in one step before it is an error. 10 s by default. In
-    /// real time a step may take two minutes more, since on a busy machine a program computes only
-    /// now and then.
+    /// Sets how much CPU time the program may use per second of virtual time, 10 s by default.
+    /// Beyond that, a step fails with [`StepError::OverBudget`](crate::StepError::OverBudget).
+    ///
+    /// The time of all its threads and processes counts, including those that have ended, and so
+    /// does the supervisor's time in its system calls. CPU time is not deterministic: a program
+    /// close to its budget may exceed it in one run and not in another. Runs that stay within the
+    /// budget do not depend on it.
     #[must_use]
     pub fn budget(mut self, budget: Duration) -> Program {
         self.budget = budget;

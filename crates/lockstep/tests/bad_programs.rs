@@ -5,9 +5,8 @@ use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::Duration;
 
-use glomers_lockstep::{Notice, Output, Process, Program, StartError, StepError, bind_this_thread};
+use glomers_lockstep::{Notice, Output, Process, Program, StartError, StepError};
 
 use crate::support::{
     SECOND_NS, behaviour, run, run_with, static_behaviour, try_run, within_limit,
@@ -198,54 +197,6 @@ fn what_a_program_leaves_behind_is_killed() {
             "{:?}",
             leaves.notices
         );
-    });
-}
-
-#[test]
-fn a_program_that_computes_for_ever_is_named() {
-    within_limit(|| {
-        let budget = Duration::from_millis(300);
-        for (name, activity) in [("spin", "computing"), ("spin-in-calls", "making system calls")] {
-            let error = try_run(&behaviour(name).budget(budget), &[]).unwrap_err();
-            let sentence = error.to_string();
-            assert!(matches!(error, StepError::OverBudget { .. }), "{sentence}");
-            assert!(sentence.contains("(behaviours)") && sentence.contains(activity), "{sentence}");
-        }
-    });
-}
-
-#[test]
-fn a_busy_machine_uses_up_no_budget() {
-    // All on one CPU: the program computes for a tenth of the time that passes.
-    const RIVALS: usize = 9;
-    let is_done = Arc::new(AtomicBool::new(false));
-    for _ in 0..RIVALS {
-        let is_done = Arc::clone(&is_done);
-        thread::spawn(move || {
-            bind_this_thread(0).unwrap();
-            while !is_done.load(Ordering::Relaxed) {}
-        });
-    }
-    within_limit(move || {
-        let run = run(&static_behaviour("computes").cpu(0).budget(Duration::from_millis(100)));
-        is_done.store(true, Ordering::Relaxed);
-        assert_eq!(run.stdout, "done\n");
-    });
-}
-
-#[test]
-fn a_program_over_its_budget_can_go_on() {
-    within_limit(|| {
-        let mut process =
-            Process::start(&behaviour("spin").budget(Duration::from_millis(100))).unwrap();
-        let mut output = Output::default();
-        for _ in 0..3 {
-            process.step(0, b"", &mut output).unwrap_err();
-            assert_eq!(process.deadline_ns(), Some(0));
-        }
-        process.kill();
-        assert_eq!(process.exit_status().unwrap().signal(), Some(9));
-        process.step(1, b"", &mut output).unwrap();
     });
 }
 

@@ -3,11 +3,14 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod bad_programs;
+mod budget;
 mod clock_page;
 mod containers;
 mod death;
 mod disks;
 mod leaks;
+mod sanitizers;
+mod sockets;
 #[cfg(test)]
 mod support;
 mod time;

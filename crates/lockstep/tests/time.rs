@@ -74,9 +74,17 @@ fn timers_of_every_kind_are_exact() {
 }
 
 #[test]
-fn the_counter_follows_virtual_time_on_request() {
+fn the_time_stamp_counter_follows_virtual_time() {
+    within_limit(|| assert_eq!(run(&behaviour("counter")).stdout, "1000000000\n"));
+}
+
+#[test]
+fn a_program_that_spins_on_the_counter_is_given_time() {
     within_limit(|| {
-        assert_eq!(run(&behaviour("counter").virtual_counter(true)).stdout, "1000000000\n");
+        let spin = run(&behaviour("spin-on-counter"));
+        assert_eq!(spin.stdout, "1.0\n");
+        assert_eq!(spin.notices, [Notice::LookedAtClockWithoutWaiting]);
+        assert_eq!(run(&behaviour("spin-on-counter")), spin);
     });
 }
 

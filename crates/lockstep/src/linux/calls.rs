@@ -5,6 +5,7 @@
 //! - `clock`: reading clocks and sleeping;
 //! - `futex`, `files`, `signals`: waiting for a futex, a file descriptor or a signal;
 //! - `reads`: reading files, sockets and random bytes;
+//! - `sockets`: creating sockets, and their options;
 //! - `attempts`: waiting for file locks and System V objects;
 //! - `ids`, `machine`: process ids, and queries about CPUs;
 //! - `syncs`: making files durable.
@@ -18,4 +19,5 @@ mod judge;
 mod machine;
 mod reads;
 mod signals;
+mod sockets;
 mod syncs;

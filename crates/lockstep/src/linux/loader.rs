@@ -1,7 +1,8 @@
 //! Starts a program under `ptrace`, and prepares each executable before its first instruction.
 //!
 //! - `launch`: fork, attach and exec; `filter`: the seccomp filter that it installs;
-//! - `addresses`: undoes address space randomization;
+//! - `addresses`: undoes address space randomization; `sanitizers`: programs that need other
+//!   addresses;
 //! - `clock_page`: replaces the vDSO, so that reading a clock needs no system call;
 //! - `inbox`: copies a program's file descriptors where `pidfd_getfd` is forbidden.
 
@@ -10,3 +11,4 @@ pub(super) mod clock_page;
 mod filter;
 pub(super) mod inbox;
 pub(super) mod launch;
+mod sanitizers;

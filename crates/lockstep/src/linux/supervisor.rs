@@ -3,8 +3,10 @@
 //! - `tree`: the state and the loop; `thread`: the state of one thread or process;
 //! - `turn`: runs a thread until it waits, yields or exits;
 //! - `family`: fork, exec, exit and wait;
+//! - `counter`: emulates the time-stamp counter;
 //! - `go_monitor`: skips needless wake-ups of Go's monitor thread.
 
+mod counter;
 mod family;
 mod go_monitor;
 pub(super) mod thread;

@@ -168,6 +168,14 @@ static void spin_on_clock(void) {
   printf("%.1f\n", now());
 }
 
+static void spin_on_counter(void) {
+  unsigned processor;
+  unsigned long end = __builtin_ia32_rdtsc() + 1000000000;
+  while (__builtin_ia32_rdtscp(&processor) < end) {
+  }
+  printf("%.1f\n", now());
+}
+
 static void spin_on_yield(void) {
   in_thread(sleep_3_s);
   while (now() < 4) sched_yield();
@@ -642,6 +650,40 @@ static void spin_in_calls(void) {
   for (;;) getppid();
 }
 
+static void spin_with_short_sleeps(void) {
+  for (;;) {
+    for (volatile long i = 0; i < 100000; i++) {
+    }
+    usleep(5);
+  }
+}
+
+static void spin_in_children(void) {
+  for (;;) {
+    if (fork() == 0) {
+      computes();
+      _exit(0);
+    }
+    wait(NULL);
+    usleep(5);
+  }
+}
+
+static void spin_in_faults(void) {
+  handle(SIGSEGV, 0);
+  fault();
+}
+
+// Stays within a budget in each second, but not over the whole run.
+static void computes_every_second(void) {
+  for (int i = 0; i < 80; i++) {
+    for (volatile long j = 0; j < 4000000; j++) {
+    }
+    sleep(1);
+  }
+  printf("done\n");
+}
+
 static void prints_for_ever(void) {
   for (;;) write(1, "yyyyyyyyyyyyyyy\n", 16);
 }
@@ -765,7 +807,9 @@ static const struct {
     {"network", network}, {"shared-semaphore", shared_semaphore}, {"two-writers", two_writers}, {"spin", spin}, {"computes", computes},
     {"spin-in-calls", spin_in_calls}, {"prints-for-ever", prints_for_ever}, {"traces", traces},
     {"old-call", old_call}, {"rings", rings}, {"race", race}, {"polls-past-deadline", polls_past_deadline}, {"syncs", syncs}, {"echo", echo},
-    {"bad-addresses", bad_addresses}, {"forks-in-turn", forks_in_turn},
+    {"bad-addresses", bad_addresses}, {"forks-in-turn", forks_in_turn}, {"spin-on-counter", spin_on_counter},
+    {"spin-with-short-sleeps", spin_with_short_sleeps}, {"spin-in-children", spin_in_children},
+    {"spin-in-faults", spin_in_faults}, {"computes-every-second", computes_every_second},
 };
 
 int main(int count, char **arguments) {

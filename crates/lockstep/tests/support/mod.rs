@@ -1,5 +1,7 @@
 //! Builds the test programs, and drives them through virtual time.
 
+mod container;
+
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -10,6 +12,7 @@ use std::{fs, thread};
 use glomers_lockstep::{Counters, Notice, Output, Process, Program, StepError};
 use tempfile::TempDir;
 
+pub(crate) use self::container::enter_container;
 use crate::requirements::skip;
 
 pub(crate) const SECOND_NS: u64 = 1_000_000_000;
@@ -62,7 +65,11 @@ pub(crate) fn waiting(name: &str) -> Program {
     Program::new(WAITS.get_or_init(|| compile("waits.c", "waits", &[]))).argument(name)
 }
 
-fn compile(text: &str, name: &str, options: &[&str]) -> PathBuf {
+pub(crate) fn compile(text: &str, name: &str, options: &[&str]) -> PathBuf {
+    try_compile(text, name, options).expect("the test program compiles")
+}
+
+pub(crate) fn try_compile(text: &str, name: &str, options: &[&str]) -> Option<PathBuf> {
     let file = BUILT.path().join(name);
     let mut command = Command::new("cc");
     command
@@ -72,8 +79,7 @@ fn compile(text: &str, name: &str, options: &[&str]) -> PathBuf {
         .arg(&file)
         .arg(source(text))
         .arg("-lrt");
-    assert!(command.status().expect("these tests need a C compiler: install `cc`").success());
-    file
+    command.status().expect("these tests need a C compiler: install `cc`").success().then_some(file)
 }
 
 fn build(tool: &str, arguments: &[&str]) -> Option<()> {

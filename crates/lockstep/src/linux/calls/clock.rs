@@ -5,7 +5,7 @@ use nix::libc;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_timespec, write_timespec, write_timeval, write_words};
 use crate::linux::kernel::{CallError, Id, sys};
-use crate::linux::models::looks::{Looks, PATIENCE, PATIENCE_AT_START, Patience};
+use crate::linux::models::looks::{Looks, PATIENCE, PATIENCE_AT_START, Patience, Pause};
 use crate::linux::supervisor::thread::{CallResult, Tick, Verdict, Wait};
 use crate::linux::supervisor::tree::Tree;
 use crate::outcome::Notice;
@@ -89,24 +89,28 @@ impl Tree {
     /// Resets a thread's count of clock reads, when it waits or executes a new program.
     pub(crate) fn forget_looks(&mut self, id: Id) {
         self.count_looks();
-        self.thread_mut(id).looks = Looks::default();
+        let thread = self.thread_mut(id);
+        (thread.looks, thread.counter_reads) = (Looks::default(), Looks::default());
         self.grant_looks(id);
     }
 
     /// Counts a clock read or a yield. A thread that keeps doing these without ever waiting is
     /// paused briefly, since time would not pass otherwise.
     pub(crate) fn look(&mut self, id: Id, registers: &Registers) -> Option<Verdict> {
-        let now_ns = self.now_ns;
         self.count_looks();
         let patience = self.patience();
         let pause = self.thread_mut(id).looks.look(registers.place(), patience);
         self.grant_looks(id);
-        let pause = pause?;
+        Some(Verdict::park(Wait::Pause, Some(self.begin_pause(pause?))))
+    }
+
+    /// Records a pause of a spinning thread, and returns its end.
+    pub(crate) fn begin_pause(&mut self, pause: Pause) -> u64 {
         self.counters.pauses += 1;
         if pause.is_notable {
             self.notice(Notice::LookedAtClockWithoutWaiting);
         }
-        Some(Verdict::park(Wait::Pause, Some(now_ns + pause.length_ns)))
+        self.now_ns + pause.length_ns
     }
 
     pub(crate) fn clock_gettime(&mut self, id: Id, registers: &Registers) -> CallResult {

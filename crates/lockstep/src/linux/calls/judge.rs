@@ -7,7 +7,6 @@ use crate::linux::kernel::call::Call;
 use crate::linux::kernel::{Id, arch};
 use crate::linux::supervisor::thread::{After, CallResult, Saved, Verdict, Wait};
 use crate::linux::supervisor::tree::Tree;
-use crate::outcome::Notice;
 
 impl Tree {
     /// Decides how to handle a trapped call that has not run yet.
@@ -89,14 +88,10 @@ impl Tree {
             Call::Getcpu => self.getcpu(id, registers),
             Call::GetAffinity => self.get_affinity(id, registers),
             Call::SetAffinity => Ok(Verdict::Return(0)),
-            Call::Socket => {
-                if !matches!(registers.argument(0) as i32, libc::AF_INET | libc::AF_INET6) {
-                    return Ok(Verdict::Execute);
-                }
-                self.notice(Notice::OpenedNetworkSocket);
-                Ok(Verdict::ExecuteThen(After::OpenedNetworkSocket))
-            }
-            Call::SetSocketOption => self.set_socket_option(id, registers),
+            Call::Socket => Ok(self.socket(registers)),
+            Call::AddressSocket => Ok(self.address_socket(id, registers)),
+            Call::SetSocketOption => Ok(self.set_socket_option(id, registers)),
+            Call::GetSocketOption => self.get_socket_option(id, registers),
             Call::SignalFile => {
                 self.reads_signals = true;
                 Ok(Verdict::Execute)

@@ -11,7 +11,7 @@ use nix::sys::stat::{SFlag, fstat, major, minor};
 
 use super::files::optional;
 use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{read_timespec, read_timeval, read_words};
+use crate::linux::kernel::memory::{read_timespec, read_words};
 use crate::linux::kernel::{Id, sys};
 use crate::linux::supervisor::thread::{Awaited, CallResult, Verdict, Wait};
 use crate::linux::supervisor::tree::Tree;
@@ -23,8 +23,6 @@ const MAX_RANDOM: u64 = 1 << 20;
 /// `/dev/urandom`.
 const MEMORY_DEVICES: u64 = 1;
 const RANDOM_DEVICES: [u64; 2] = [8, 9];
-/// A whole number of ticks on every kernel: they come 100, 250, 300 or 1000 times a second.
-const WHOLE_TICKS_NS: u64 = 20_000_000;
 
 /// What a read of a file would do.
 #[derive(Clone, Copy)]
@@ -127,23 +125,6 @@ impl Tree {
         Ok(Verdict::park(Wait::Files(vec![Awaited::Descriptor(descriptor, event)]), deadline_ns))
     }
 
-    /// `setsockopt` with `SO_RCVTIMEO`. The kernel rounds the time-out up to a tick, whose length
-    /// differs from machine to machine.
-    pub(crate) fn set_socket_option(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if registers.argument(1) as i32 == libc::SOL_SOCKET
-            && let Ok(timeout_ns) = read_timeval(self.thread(id).tid, registers.argument(3))
-            && let Ok(socket) = self.copy_descriptor(id, registers.argument(0) as i32)
-            && let Ok(data) = fstat(&socket)
-        {
-            if timeout_ns.is_multiple_of(WHOLE_TICKS_NS) {
-                self.receive_timeouts.remove(&data.st_ino);
-            } else {
-                self.receive_timeouts.insert(data.st_ino, timeout_ns);
-            }
-        }
-        Ok(Verdict::Execute)
-    }
-
     pub(crate) fn getrandom(&mut self, id: Id, registers: &Registers) -> CallResult {
         self.give_random(id, &[[registers.argument(0), registers.argument(1)]])
     }
@@ -178,6 +159,10 @@ impl Tree {
             && RANDOM_DEVICES.contains(&minor(data.st_rdev))
         {
             return Readiness::Random;
+        }
+        if kind == SFlag::S_IFSOCK {
+            // After a burst, a TCP sender waits for an acknowledgment that the kernel would delay.
+            sys::set_tcp_option(&file, libc::TCP_QUICKACK, true);
         }
         if self.has_event(id, &file, libc::POLLIN) {
             return Readiness::Ready;

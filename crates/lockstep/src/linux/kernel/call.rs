@@ -83,8 +83,10 @@ pub(crate) enum Call {
     GetAffinity,
     SetAffinity,
     Socket,
-    /// Sets a socket's receive timeout.
+    /// `bind` and `connect`.
+    AddressSocket,
     SetSocketOption,
+    GetSocketOption,
     /// Makes a file from which signals are read.
     SignalFile,
     /// Answered as if the kernel were too old to know the call: every runtime has a fallback.

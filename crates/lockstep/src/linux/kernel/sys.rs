@@ -409,16 +409,12 @@ pub(crate) fn receive_timeout_ns(socket: &OwnedFd) -> Option<u64> {
     (ns > 0).then_some(ns)
 }
 
-/// Makes a TCP socket send data at once. By default it may wait, in real time, for earlier data to
-/// be acknowledged.
-pub(crate) fn send_at_once(socket: &OwnedFd) {
-    let yes: libc::c_int = 1;
-    // SAFETY: the kernel reads one int from the pointer. A socket of another kind refuses, and
-    // needs nothing.
-    unsafe {
-        let (place, length) = ((&raw const yes).cast(), size_of_val(&yes) as libc::socklen_t);
-        libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_TCP, libc::TCP_NODELAY, place, length);
-    }
+/// Turns a TCP option on or off. Returns false for a socket of another kind.
+pub(crate) fn set_tcp_option(socket: &OwnedFd, option: i32, is_on: bool) -> bool {
+    let value = libc::c_int::from(is_on);
+    let (pointer, length) = ((&raw const value).cast(), size_of_val(&value) as libc::socklen_t);
+    // SAFETY: the kernel reads at most one int from the pointer, which is valid for that.
+    unsafe { libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_TCP, option, pointer, length) == 0 }
 }
 
 /// The number of unread bytes in a pipe, from either end.

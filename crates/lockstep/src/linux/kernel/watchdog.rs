@@ -68,6 +68,11 @@ pub(crate) fn watch(
     WATCHDOG.with_borrow(|watchdog| watchdog.watch(process, thread, budget, interrupt));
 }
 
+/// Makes a running thread stop and report to the supervisor.
+pub(crate) fn nudge(process: Tid, thread: Tid) {
+    sys::kill_thread(process, thread, libc::SIGSTOP);
+}
+
 /// Whether an interrupt has been set.
 pub(crate) fn is_set(interrupt: &AtomicUsize) -> bool {
     interrupt.load(Ordering::Relaxed) != 0
@@ -199,7 +204,7 @@ impl Shared {
             let interrupt = *self.interrupt.lock().unwrap_or_else(PoisonError::into_inner);
             let is_over = is_over_budget || interrupt.is_some_and(is_set);
             if (looks_asleep >= 2 || is_over) && self.turn.load(Ordering::SeqCst) == turn {
-                sys::kill_thread(process, tracee, libc::SIGSTOP);
+                nudge(process, tracee);
             }
             thread::park_timeout(TICK);
         }

@@ -13,18 +13,29 @@ use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 
 use super::clock_page::run_to_call_boundary;
+use super::sanitizers::is_sanitized;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{Mapping, mappings, write_words};
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{CallError, sys};
 
-/// Where the image and the loader begin, and the stack ends. The kernel itself loads nothing there.
-const IMAGE: u64 = 0x5400_0000_0000;
-const LOADER: u64 = 0x65ff_0000_0000;
-const STACK_END: u64 = 0x6600_0000_0000;
-/// Near the libraries, which the kernel loads below the stack: a jump from them to the vDSO spans 2
-/// GiB at most.
-const VDSO: u64 = STACK_END;
+/// Where the parts of a program go. The kernel maps the libraries below the loader.
+#[derive(Clone, Copy)]
+struct Layout {
+    image: u64,
+    loader: u64,
+    /// The vDSO begins here, near the libraries: a jump from them to the vDSO spans at most 2 GiB.
+    stack_end: u64,
+}
+
+/// Below the kernel's own mappings, even with the maximum of 32 random address bits.
+const ORDINARY: Layout =
+    Layout { image: 0x5400_0000_0000, loader: 0x65ff_0000_0000, stack_end: 0x6600_0000_0000 };
+/// Inside the ranges that every sanitizer leaves to the program: from `0x5500…` and from
+/// `0x7e80…`. This is below the kernel's own mappings only with its default of 28 random bits, or
+/// without randomization, so it can't serve all programs.
+const SANITIZED: Layout =
+    Layout { image: 0x5500_0000_0000, loader: 0x7eef_0000_0000, stack_end: 0x7ef0_0000_0000 };
 /// An image below this range may need its exact address; a mapping above it belongs to the loader.
 const MOVABLE_IMAGES: Range<u64> = 0x5000_0000_0000..0x6800_0000_0000;
 /// The range to which the user's stack limit is clamped.
@@ -33,6 +44,8 @@ const STACK_BYTES: RangeInclusive<u64> = 8 << 20..=1 << 30;
 const GUARD_BYTES: u64 = 1 << 20;
 /// Room for the random bytes and the name of the processor that the kernel gives a program.
 const GIFT_BYTES: u64 = 64;
+/// More than the distance between the vDSO and the loader, which the kernel maps side by side.
+const LOADER_BYTES: u64 = 1 << 30;
 const PAGE_BYTES: u64 = 4096;
 
 /// Whether the kernel has randomised a program's addresses.
@@ -49,6 +62,12 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     let named = |name: &str| mappings.iter().find(|mapping| mapping.name == name);
     let (old_stack, vdso) =
         named("[stack]").zip(named("[vdso]")).ok_or(CallError::Errno(libc::ENOENT))?;
+    let is_sanitized = is_sanitized(tid);
+    let layout = if is_sanitized { SANITIZED } else { ORDINARY };
+    if is_sanitized && vdso.start < layout.stack_end + LOADER_BYTES {
+        // The kernel would map the libraries below its own random base, not below the loader.
+        return Err(CallError::Errno(libc::ENOMEM));
+    }
     let mut caller = Caller::new(tid, vdso)?;
     let is_image = |mapping: &&Mapping| mapping.name == "[heap]" || !mapping.name.starts_with('[');
     let (image, loader) = mappings
@@ -61,9 +80,9 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     let vdso = mappings.iter().filter(is_vdso).collect::<Vec<_>>();
     let moves = [
         // Some kernels don't allow moving it.
-        Move::new(&vdso, VDSO).filter(|part| caller.relocate(&vdso, part).is_ok()),
-        Move::new(&image, IMAGE).filter(|image| image.from.start >= MOVABLE_IMAGES.start),
-        Move::new(&loader, LOADER),
+        Move::new(&vdso, layout.stack_end).filter(|part| caller.relocate(&vdso, part).is_ok()),
+        Move::new(&image, layout.image).filter(|image| image.from.start >= MOVABLE_IMAGES.start),
+        Move::new(&loader, layout.loader),
     ];
     let moved =
         |address| moves.iter().flatten().find_map(|part| part.apply(address)).unwrap_or(address);
@@ -72,10 +91,10 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
 
     let limit = getrlimit(Resource::RLIMIT_STACK).map_or(0, |(soft, _)| soft);
     let stack_bytes = limit.clamp(*STACK_BYTES.start(), *STACK_BYTES.end()) & !(PAGE_BYTES - 1);
-    let stack_start = STACK_END - stack_bytes;
+    let stack_start = layout.stack_end - stack_bytes;
     caller.map(stack_start - GUARD_BYTES, GUARD_BYTES, libc::PROT_NONE)?;
     caller.map(stack_start, stack_bytes, libc::PROT_READ | libc::PROT_WRITE)?;
-    let stack = Stack::new(tid, caller.registers.stack(), old_stack, &moved)?;
+    let stack = Stack::new(tid, caller.registers.stack(), old_stack, layout.stack_end, &moved)?;
     stack.write(tid)?;
 
     for (mappings, part) in [&image, &loader].into_iter().zip(&moves[1..]) {
@@ -85,14 +104,16 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     }
     // An end address moves with the mapping that it ends.
     let moved_end = |end: u64| moved(end.wrapping_sub(1)).wrapping_add(1);
-    let heap = image.last().map_or(IMAGE, |last| moved_end(last.end));
+    let heap = image.last().map_or(layout.image, |last| moved_end(last.end));
     // From here on an error leaves a program that works, at addresses that may differ.
     let has_stayed =
         |mapping: &&Mapping| !is_image(mapping) && moved(mapping.start) == mapping.start;
     let above =
         mappings.iter().filter(has_stayed).filter(|mapping| mapping.start <= old_stack.start);
-    let taken_end =
-        vdso.last().filter(|_| moves[0].is_some()).map_or(STACK_END, |last| moved_end(last.end));
+    let taken_end = vdso
+        .last()
+        .filter(|_| moves[0].is_some())
+        .map_or(layout.stack_end, |last| moved_end(last.end));
     let result = caller
         .fill(taken_end, above)
         .and_then(|()| caller.describe(stack_start, &stack, heap, [&moved, &moved_end]));
@@ -263,6 +284,7 @@ impl Stack {
         tid: Tid,
         top: u64,
         old: &Mapping,
+        new_end: u64,
         moved: &impl Fn(u64) -> u64,
     ) -> Result<Stack, CallError> {
         let broken = CallError::Errno(libc::EINVAL);
@@ -287,7 +309,7 @@ impl Stack {
             words[1..auxiliary].iter().copied().find(|&pointer| pointer != 0).ok_or(broken)?;
         let after = |address: u64| bytes.get(address.checked_sub(top)? as usize..);
         let strings = after(first).ok_or(broken)?.to_vec();
-        let start = STACK_END - strings.len() as u64;
+        let start = new_end - strings.len() as u64;
         let distance = start.wrapping_sub(first);
         for pointer in words[1..auxiliary].iter_mut().filter(|pointer| **pointer != 0) {
             *pointer = pointer.wrapping_add(distance);

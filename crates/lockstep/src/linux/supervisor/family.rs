@@ -65,7 +65,7 @@ impl Tree {
             };
             let parent =
                 if has(libc::CLONE_PARENT) { self.processes[&creator].parent } else { creator };
-            self.processes.insert(child, TracedProcess { tid: new_tid, pidfd, parent, memory });
+            self.processes.insert(child, TracedProcess::new(new_tid, pidfd, parent, memory));
         }
         let clear_tid = if has(libc::CLONE_CHILD_CLEARTID) { arguments.child_tid } else { 0 };
         self.threads.insert(child, Thread::new(new_tid, process, clear_tid));
@@ -265,6 +265,7 @@ impl Tree {
     /// been reaped, so if its process is ending too, reap the others first.
     pub(crate) fn on_ending(&mut self, id: Id) -> Result<Flow, Gone> {
         let (leader_tid, tid) = self.tids(id);
+        self.record_cpu_time(self.thread(id).process);
         sys::resume(tid, Until::Trap, 0)?;
         if tid == leader_tid && !self.thread(id).is_exiting {
             self.reap_process(self.thread(id).process);
@@ -325,6 +326,7 @@ impl Tree {
         let Some(leader_tid) = self.processes.get(&process).map(|process| process.tid) else {
             return;
         };
+        self.record_cpu_time(process);
         for id in self.threads_of(process) {
             let tid = self.thread(id).tid;
             if tid != leader_tid {

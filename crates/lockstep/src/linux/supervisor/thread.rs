@@ -1,6 +1,7 @@
 //! What the supervisor knows of each thread and process of a program.
 
 use std::os::fd::OwnedFd;
+use std::time::Duration;
 
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::sys::Tid;
@@ -21,7 +22,10 @@ pub(crate) struct Thread {
     pub(crate) after: Option<After>,
     /// When the wait that it has just left would have ended, in case the same wait begins again.
     pub(crate) kept: Option<KeptDeadline>,
+    /// Detects a loop that reads the clock or yields.
     pub(crate) looks: Looks,
+    /// Detects a loop that reads the time-stamp counter.
+    pub(crate) counter_reads: Looks,
     /// Its last sleep, if it is the monitor of a Go program.
     pub(crate) tick: Option<Tick>,
     /// How often it has asked the supervisor for its own id.
@@ -45,6 +49,7 @@ impl Thread {
             after: None,
             kept: None,
             looks: Looks::default(),
+            counter_reads: Looks::default(),
             tick: None,
             id_questions: 0,
             expired_at_ns: None,
@@ -70,6 +75,14 @@ pub(crate) struct TracedProcess {
     pub(crate) parent: Id,
     /// Which address space it has; processes that share one (after `vfork`) have equal numbers.
     pub(crate) memory: u32,
+    /// The part of its CPU time that has been added to that of the ended processes.
+    pub(crate) recorded_cpu_time: Duration,
+}
+
+impl TracedProcess {
+    pub(crate) fn new(tid: Tid, pidfd: OwnedFd, parent: Id, memory: u32) -> TracedProcess {
+        TracedProcess { tid, pidfd, parent, memory, recorded_cpu_time: Duration::ZERO }
+    }
 }
 
 /// A process that has ended, and that its parent has not asked about yet.
@@ -141,6 +154,9 @@ pub(crate) enum Wait {
     Sleep,
     /// Only the deadline; the thread read the clock too often.
     Pause,
+    /// Only the deadline; the thread read the time-stamp counter too often. It is stopped at that
+    /// instruction, not in a system call.
+    CounterPause,
     /// A wake-up on this word, with a mask that shares a bit with this one.
     Futex { key: FutexKey, mask: u32 },
     /// One of these files to become ready.
@@ -221,6 +237,8 @@ pub(crate) enum After {
     TimerDescriptor { original: Saved },
     /// The result is a descriptor of a network socket.
     OpenedNetworkSocket,
+    /// The result says whether a Unix socket was bound or connected.
+    AddressedUnixSocket,
     /// The result is the descriptor of a file whose writes are all durable.
     OpenedWrittenThrough,
     /// The call is about to be repeated. It may be one that blocks in the kernel, and it may

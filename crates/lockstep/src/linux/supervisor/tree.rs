@@ -102,10 +102,7 @@ impl Tree {
         let mut tree = Tree {
             now_ns: 0,
             threads: BTreeMap::from([(root, Thread::new(tid, root, 0))]),
-            processes: BTreeMap::from([(
-                root,
-                TracedProcess { tid, pidfd, parent: PARENT_ID, memory: 0 },
-            )]),
+            processes: BTreeMap::from([(root, TracedProcess::new(tid, pidfd, PARENT_ID, 0))]),
             ended: Vec::new(),
             root,
             ready: vec![root],
@@ -161,8 +158,7 @@ impl Tree {
         if self.exit.is_some() || self.is_paused {
             return Ok(());
         }
-        self.begin_budget();
-        let result = self.run_until_quiet().and_then(|()| self.streams.drain());
+        let result = self.run_metered().and_then(|()| self.streams.drain());
         let printed = &mut self.streams.output;
         self.counters.stdout_bytes += printed.stdout.len() as u64;
         self.counters.stderr_bytes += printed.stderr.len() as u64;
@@ -206,7 +202,7 @@ impl Tree {
         parked.chain(self.timers.deadline_ns()).min()
     }
 
-    fn run_until_quiet(&mut self) -> Result<(), StepError> {
+    fn run_until_idle(&mut self) -> Result<(), StepError> {
         if !self.wakes_only() {
             // Something outside the program may have made a file ready.
             self.turn += 1;
@@ -286,7 +282,7 @@ impl Tree {
         self.next_park += 1;
         let park =
             Park { wait, deadline_ns, mask, sequence: self.next_park, checked_at_turn: self.turn };
-        let is_pause = matches!(park.wait, Wait::Pause);
+        let is_pause = matches!(park.wait, Wait::Pause | Wait::CounterPause);
         if !is_pause && park.deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.now_ns) {
             self.forget_looks(id);
         }
@@ -321,6 +317,7 @@ impl Tree {
             let resume = match park.wait {
                 Wait::Sleep => Resume::Return(0),
                 Wait::Pause => Resume::Again,
+                Wait::CounterPause => Resume::Go,
                 Wait::Futex { .. } => Resume::Return(-i64::from(libc::ETIMEDOUT)),
                 Wait::Signal { .. } => Resume::Return(-i64::from(libc::EAGAIN)),
                 Wait::Refusal => Resume::Return(-i64::from(libc::EAGAIN)),

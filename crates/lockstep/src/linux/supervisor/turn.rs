@@ -61,6 +61,14 @@ impl Tree {
             let status = sys::wait(tid);
             watchdog::rest();
             flow = self.on_status(id, status)?;
+            // The watchdog sees only a thread that runs without stopping. A loop of handled faults
+            // or of forks stops all the time, and may never make a trapped call.
+            if matches!(status, Status::Signal(_) | Status::Cloned)
+                && flow == Flow::Runs(id)
+                && self.check_budget(Some(id)).is_err()
+            {
+                watchdog::nudge(process, tid);
+            }
         }
         Ok(())
     }
@@ -289,7 +297,12 @@ impl Tree {
                 if let Ok(descriptor) = i32::try_from(result)
                     && let Ok(socket) = self.copy_descriptor(id, descriptor)
                 {
-                    sys::send_at_once(&socket);
+                    sys::set_tcp_option(&socket, libc::TCP_NODELAY, true);
+                }
+            }
+            After::AddressedUnixSocket => {
+                if result == 0 {
+                    self.notice(Notice::OpenedNetworkSocket);
                 }
             }
             After::OpenedWrittenThrough => self.opened_written_through(id, result),
@@ -307,7 +320,7 @@ impl Tree {
                 self.notice(Notice::IgnoredStopSignal);
                 sys::resume(self.thread(id).tid, Until::Trap, 0)
             }
-            libc::SIGSEGV => self.on_fault(id),
+            libc::SIGSEGV => return Ok(self.on_fault(id).unwrap_or(Flow::Runs(id))),
             _ => self.deliver(id, signal),
         };
         // If it was killed meanwhile, the next wait reports that.
@@ -361,17 +374,6 @@ impl Tree {
             let _fault = write_timespec(thread.tid, place, deadline_ns.saturating_sub(self.now_ns));
         }
         Ok(())
-    }
-
-    /// Handles SIGSEGV: either a real fault, or a read of the time-stamp counter, which the
-    /// supervisor emulates.
-    fn on_fault(&mut self, id: Id) -> Result<(), Gone> {
-        let tid = self.thread(id).tid;
-        let counter = self.monotonic_ns();
-        if Registers::of(tid)?.emulate_counter_read(tid, counter)? {
-            return sys::resume(tid, Until::Trap, 0);
-        }
-        sys::resume(tid, Until::Trap, libc::SIGSEGV)
     }
 
     /// Whether a SIGSTOP comes from the watchdog of this process.

@@ -101,6 +101,8 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     // Ways to wait that no supervisor sees.
     (libc::SYS_io_uring_setup, Call::Unsupported),
     (libc::SYS_socket, Call::Socket),
+    (libc::SYS_bind, Call::AddressSocket),
+    (libc::SYS_connect, Call::AddressSocket),
     (libc::SYS_signalfd, Call::SignalFile),
     (libc::SYS_signalfd4, Call::SignalFile),
     // Threads and processes.
@@ -152,6 +154,8 @@ pub(crate) const TRAPPED_WHERE: &[(libc::c_long, Call, Bits)] = &[
     (libc::SYS_fcntl, Call::LockRange, Bits::equal(1, !0, libc::F_SETLKW)),
     (libc::SYS_fcntl, Call::LockRange, Bits::equal(1, !0, libc::F_OFD_SETLKW)),
     (libc::SYS_setsockopt, Call::SetSocketOption, Bits::equal(2, !0, libc::SO_RCVTIMEO)),
+    (libc::SYS_setsockopt, Call::SetSocketOption, Bits::equal(2, !0, libc::TCP_NODELAY)),
+    (libc::SYS_getsockopt, Call::GetSocketOption, Bits::equal(2, !0, libc::TCP_NODELAY)),
 ];
 
 /// Some bits of an argument of a call, and their value.
@@ -306,16 +310,16 @@ impl Registers {
         self.0.rdi = flags;
     }
 
-    /// If the thread was stopped for reading the time-stamp counter, gives it `counter` and steps
-    /// over the instruction.
-    pub(crate) fn emulate_counter_read(&mut self, tid: Tid, counter: u64) -> Result<bool, Gone> {
+    /// If the next instruction reads the time-stamp counter, sets these registers as if it had read
+    /// `counter`, and returns true.
+    pub(crate) fn emulate_counter_read(&mut self, tid: Tid, counter: u64) -> bool {
         const RDTSC: [u8; 2] = [0x0f, 0x31];
         const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
         let mut bytes = [0; 3];
         // The instruction may end at the end of a page, so the third byte is only asked for when it
         // is needed.
         if sys::read_memory(tid, self.0.rip, &mut bytes[..2]).is_err() {
-            return Ok(false);
+            return false;
         }
         let length = if bytes[..2] == RDTSC {
             2
@@ -327,13 +331,12 @@ impl Registers {
             self.0.rcx = 0;
             3
         } else {
-            return Ok(false);
+            return false;
         };
         self.0.rax = counter & 0xffff_ffff;
         self.0.rdx = counter >> 32;
         self.0.rip += length;
-        self.store(tid)?;
-        Ok(true)
+        true
     }
 }
 

@@ -1,4 +1,7 @@
-//! How long a step may take.
+//! Limits the CPU time that a program may use per second of virtual time.
+//!
+//! A limit per step would miss a loop that waits for a few microseconds now and then, as an
+//! allocating loop does in a runtime with a garbage collector.
 
 use std::time::Duration;
 
@@ -7,95 +10,131 @@ use crate::error::StepError;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::watchdog::{Stopwatch, cpu_time, is_set, own_cpu_time};
 
-/// How far a step's real time may exceed its CPU budget. A busy machine slows a program down, which
-/// is not the program's fault.
+/// The length of the window of virtual time to which the budget applies.
+const WINDOW_NS: u64 = 1_000_000_000;
+/// How far a step's real time may exceed the budget. A busy machine slows a program down, which is
+/// not the program's fault.
 const OVERLOAD: Duration = Duration::from_secs(120);
 
-/// What a step has used so far.
+/// The CPU time used in the current window.
+///
+/// Measuring it costs system calls for every process. Only one thread runs at a time, so the real
+/// time spent in steps is a cheap upper bound, and CPU time is measured only when that bound
+/// exceeds the budget.
 #[derive(Debug)]
 pub(super) struct Usage {
-    /// Real time since the step began.
+    window_end_ns: u64,
+    /// The total CPU time of the program's processes when the window began.
+    program_before: Duration,
+    /// The total CPU time of the processes that have ended.
+    ended: Duration,
+    /// The supervisor's CPU time in the window's finished steps. It counts, because a program that
+    /// makes system calls forever mostly keeps the supervisor busy.
+    supervisor: Duration,
+    /// The supervising thread's CPU clock when the current step began.
+    supervisor_before_step: Duration,
+    /// An upper bound of the window's CPU time when `since_bound` was started.
+    bound: Duration,
+    since_bound: Stopwatch,
     step: Stopwatch,
-    /// The CPU time that the processes had used shortly before the step.
-    cpu_time_before: Duration,
-    /// The supervisor's part of it.
-    own_time_before: Duration,
-    /// Since `cpu_time_before` was read.
-    cpu_time_read: Stopwatch,
 }
 
 impl Default for Usage {
     fn default() -> Self {
         let now = Stopwatch::start();
         Self {
+            window_end_ns: 0,
+            program_before: Duration::ZERO,
+            ended: Duration::ZERO,
+            supervisor: Duration::ZERO,
+            supervisor_before_step: Duration::ZERO,
+            bound: Duration::ZERO,
+            since_bound: now,
             step: now,
-            cpu_time_before: Duration::ZERO,
-            own_time_before: Duration::ZERO,
-            cpu_time_read: now,
         }
     }
 }
 
 impl Tree {
-    /// Starts to measure a step.
-    pub(super) fn begin_budget(&mut self) {
-        self.usage.step = Stopwatch::start();
-        // Reading it costs more than a short step.
-        if self.usage.cpu_time_read.elapsed() > self.program.budget / 100 {
-            self.usage.cpu_time_before = self.cpu_time();
-            self.usage.own_time_before = own_cpu_time();
-            self.usage.cpu_time_read = self.usage.step;
+    /// Runs a step, and charges its CPU time to the current window.
+    pub(super) fn run_metered(&mut self) -> Result<(), StepError> {
+        if self.now_ns >= self.usage.window_end_ns {
+            self.usage.window_end_ns = self.now_ns.saturating_add(WINDOW_NS);
+            self.usage.program_before = self.program_cpu_time();
+            (self.usage.supervisor, self.usage.bound) = (Duration::ZERO, Duration::ZERO);
         }
+        self.usage.step = Stopwatch::start();
+        self.usage.since_bound = self.usage.step;
+        self.usage.supervisor_before_step = own_cpu_time();
+
+        let result = self.run_until_idle();
+
+        self.usage.supervisor = self.supervisor_cpu_time();
+        self.usage.bound += self.usage.since_bound.elapsed();
+        if let Err(StepError::OverBudget { .. }) = result {
+            // A caller that steps the program again grants it a new budget.
+            self.usage.window_end_ns = 0;
+        }
+        result
     }
 
-    /// Ends a step that uses more CPU time than its budget, does not become idle for another
-    /// reason, or is interrupted.
+    /// Fails if the budget is used up, if the step has stalled, or if it was interrupted.
     pub(crate) fn check_budget(&mut self, running: Option<Id>) -> Result<(), StepError> {
         if self.program.interrupt.is_some_and(is_set) {
             return Err(StepError::Interrupted);
         }
+        let is_over_budget = self.remaining_budget().is_zero();
         let elapsed = self.usage.step.elapsed();
-        if elapsed <= self.program.budget {
-            // Only one thread runs at a time, so the CPU time can't exceed the elapsed time.
+        if !is_over_budget && elapsed <= self.program.budget.saturating_add(OVERLOAD) {
             return Ok(());
         }
-        let cpu_time = self.cpu_time_of_step();
-        let is_over_budget = cpu_time > self.program.budget;
-        if !is_over_budget && elapsed <= self.program.budget + OVERLOAD {
-            return Ok(());
+        let cpu_time = self.window_cpu_time();
+        let thread = self.describe(running.unwrap_or(self.root));
+        if !is_over_budget {
+            return Err(StepError::Restless { thread, cpu_time, elapsed });
         }
-        // Where the thread was stopped is a matter of chance. The supervisor's share of the time is
-        // not: it only works when the program makes a call.
-        let is_in_calls = own_cpu_time().saturating_sub(self.usage.own_time_before) > cpu_time / 4;
+        // The instruction at which the thread stopped is arbitrary. The supervisor's share of the
+        // time is a better sign, since the supervisor works only when the program makes a call.
         let activity = match running {
-            Some(_) if is_in_calls => "making system calls",
+            Some(_) if self.supervisor_cpu_time() > cpu_time / 4 => "making system calls",
             Some(_) => "computing",
-            None => "passing the turn among its threads",
+            None => "waking up from short waits",
         };
-        let (thread, activity) = (self.describe(running.unwrap_or(self.root)), activity.to_owned());
-        Err(if is_over_budget {
-            StepError::OverBudget { thread, activity, cpu_time }
-        } else {
-            StepError::Restless { thread, cpu_time, elapsed }
-        })
+        Err(StepError::OverBudget { thread, activity: activity.to_owned(), cpu_time })
     }
 
-    /// The real time that must pass before the step's budget can be used up.
-    pub(crate) fn remaining_budget(&self) -> Duration {
-        let budget = self.program.budget;
-        let left = budget.saturating_sub(self.usage.step.elapsed());
-        if left.is_zero() { budget.saturating_sub(self.cpu_time_of_step()) } else { left }
+    /// The real time that must pass before the budget can be used up. Zero only if it is used up.
+    pub(crate) fn remaining_budget(&mut self) -> Duration {
+        let mut bound = self.usage.bound + self.usage.since_bound.elapsed();
+        if bound >= self.program.budget {
+            bound = self.window_cpu_time();
+            (self.usage.bound, self.usage.since_bound) = (bound, Stopwatch::start());
+        }
+        self.program.budget.saturating_sub(bound)
     }
 
-    /// The program's CPU time in this step, not counting processes that have ended.
-    fn cpu_time_of_step(&self) -> Duration {
-        self.cpu_time().saturating_sub(self.usage.cpu_time_before)
+    /// Records the CPU time of a process that is ending, while the kernel still reports it.
+    pub(crate) fn record_cpu_time(&mut self, process: Id) {
+        if let Some(process) = self.processes.get_mut(&process) {
+            let total = cpu_time(process.tid).max(process.recorded_cpu_time);
+            self.usage.ended += total.saturating_sub(process.recorded_cpu_time);
+            process.recorded_cpu_time = total;
+        }
     }
 
-    /// Includes the supervisor's own time, since a program that makes calls forever mostly keeps
-    /// the supervisor busy.
-    fn cpu_time(&self) -> Duration {
-        own_cpu_time()
-            + self.processes.values().map(|process| cpu_time(process.tid)).sum::<Duration>()
+    fn window_cpu_time(&self) -> Duration {
+        self.program_cpu_time().saturating_sub(self.usage.program_before)
+            + self.supervisor_cpu_time()
+    }
+
+    fn supervisor_cpu_time(&self) -> Duration {
+        self.usage.supervisor + own_cpu_time().saturating_sub(self.usage.supervisor_before_step)
+    }
+
+    /// The CPU time of all processes since the program started.
+    fn program_cpu_time(&self) -> Duration {
+        let processes = self.processes.values();
+        let live = processes.map(|it| cpu_time(it.tid).saturating_sub(it.recorded_cpu_time));
+        self.usage.ended + live.sum::<Duration>()
     }
 }

@@ -1,0 +1,10 @@
+// An endless loop that allocates. The garbage collector waits now and then, so the clock creeps on.
+package main
+
+var kept [1000][]byte
+
+func main() {
+	for n := 0; ; n++ {
+		kept[n%len(kept)] = make([]byte, 1000)
+	}
+}
