@@ -15,11 +15,10 @@ if (!existsSync(program)) {
   process.exit(255);
 }
 
+// `kill` and `timeout` reach only this process. A terminal reaches both, and the program treats two
+// signals within 250 ms as one. Handling SIGUSR1 also keeps Node.js from opening its debugger.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(signal, () => glomers.kill(signal));
 const glomers = spawn(program, process.argv.slice(2), { argv0: "glomers", stdio: "inherit" });
-// A terminal sends these to both processes, so this one only has to outlive the program.
-for (const signal of ["SIGINT", "SIGHUP"]) process.on(signal, () => {});
-// These come from `kill`, which knows this process alone.
-for (const signal of ["SIGTERM", "SIGUSR2"]) process.on(signal, () => glomers.kill(signal));
 glomers.on("error", (error) => {
   console.error(`glomers: ${error.message}`);
   process.exit(255);

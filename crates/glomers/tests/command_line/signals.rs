@@ -7,6 +7,7 @@ use std::process::{Child, Stdio};
 use nix::sys::signal::Signal;
 
 use super::echo_test;
+use crate::support::requirements::is_installed;
 use crate::support::{Sandbox, eventually, send, workbench_program};
 
 #[test]
@@ -105,4 +106,24 @@ fn a_run_tells_what_is_under_way_when_asked_by_a_signal() {
     assert!(eventually(has_answered), "{}", fs::read_to_string(&said).unwrap_or_default());
     send(&child, Signal::SIGINT);
     sandbox.wait(child).expect_code(130);
+}
+
+#[test]
+fn the_npm_wrapper_forwards_signals() {
+    if !is_installed("node", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("glomers.js", include_str!("../../../../packaging/npm/glomers.js"));
+    let platform = if cfg!(target_arch = "x86_64") { "linux-x64" } else { "linux-arm64" };
+    // Each signal has its own exit status.
+    let program = "#!/bin/sh\ntrap 'exit 1' HUP; trap 'exit 2' INT; trap 'exit 10' USR1; trap \
+        'exit 15' TERM\n: > ready; for tick in $(seq 300); do sleep 0.1; done\n";
+    sandbox.write_program(&format!("{platform}/bin/glomers"), program);
+    for signal in [Signal::SIGHUP, Signal::SIGINT, Signal::SIGUSR1, Signal::SIGTERM] {
+        let child = sandbox.workbench(Path::new("node"), "glomers.js").spawn().expect("it starts");
+        assert!(eventually(|| fs::remove_file(sandbox.path().join("ready")).is_ok()));
+        send(&child, signal);
+        sandbox.wait(child).expect_code(signal as i32);
+    }
 }
