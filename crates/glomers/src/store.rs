@@ -160,8 +160,8 @@ impl Store {
         hidden.push(name);
         let hidden = workload.join(hidden);
         fs::rename(&run.directory, &hidden)?;
-        self.mend_links(workload)?;
-        Ok(fs::remove_dir_all(hidden)?)
+        self.repair_links(workload)?;
+        Ok(ignore_missing(fs::remove_dir_all(hidden))?)
     }
 
     /// Removes the remains of interrupted deletions.
@@ -179,7 +179,7 @@ impl Store {
     }
 
     /// Points `latest` and `current` to the newest remaining run, if their target is gone.
-    fn mend_links(&self, workload: &Path) -> io::Result<()> {
+    fn repair_links(&self, workload: &Path) -> io::Result<()> {
         for link in [self.root.join("latest"), self.root.join("current"), workload.join("latest")] {
             let is_link = fs::symlink_metadata(&link).is_ok_and(|metadata| metadata.is_symlink());
             if !is_link || link.exists() {
@@ -192,7 +192,7 @@ impl Store {
             let newest = candidates.find(|run| is_current || !is_under_way(&run.directory));
             match newest.and_then(|run| run.directory.strip_prefix(beside).ok()) {
                 Some(target) => run_directory::replace_link(&link, target)?,
-                None => fs::remove_file(&link)?,
+                None => ignore_missing(fs::remove_file(&link))?,
             }
         }
         Ok(())
@@ -209,6 +209,12 @@ impl RunPath {
     pub fn size_bytes(&self) -> u64 {
         size_bytes(&self.directory)
     }
+}
+
+/// Treats a removal as successful if another process was faster.
+fn ignore_missing(removal: io::Result<()>) -> io::Result<()> {
+    removal
+        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 fn size_bytes(directory: &Path) -> u64 {

@@ -2,8 +2,8 @@
 //!
 //! A thread follows the journal as it grows, writes `history.edn` and `history.txt`, and collects
 //! what the timeline and the diagram of messages show. So a run ends without a pause for them,
-//! however long it was. Both files stop at a number of entries, since a run at full speed writes a
-//! gigabyte a minute; the journal has all of them.
+//! however long it was. Both files have a limit on entries and bytes, since a run at full speed
+//! writes a gigabyte a minute; the journal has all of them.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -26,6 +26,10 @@ use crate::store::run_directory::{RunDirectory, StoreError, files};
 
 /// How many entries the history files hold unless `--history-limit` says otherwise.
 pub const DEFAULT_LIMIT: u64 = 1_000_000;
+
+/// The mean size of an entry that the limit allows for. A read of a large set takes many times as
+/// much, so the files may stop before they reach the limit on entries.
+const BYTES_PER_ENTRY: u64 = 100;
 
 /// How often new records of the journal are read.
 const POLL: Duration = Duration::from_millis(100);
@@ -113,7 +117,7 @@ impl Follower {
 
     /// Reads until the journal ends, the files are full, or `is_enough` returns true.
     fn read_until(&mut self, is_enough: impl Fn() -> bool) -> Result<(), HistoryError> {
-        while !self.history.is_full()
+        while !self.history.is_full
             && !is_enough()
             && let Some(record) = self.records.next()
         {
@@ -165,6 +169,10 @@ struct HistoryFiles {
     path: PathBuf,
     count: u64,
     limit: u64,
+    /// How many more bytes of entries `history.edn` may hold. Those of `history.txt` are shorter.
+    bytes_left: u64,
+    /// Whether the files are truncated, and end with a comment that says so.
+    is_full: bool,
 }
 
 impl HistoryFiles {
@@ -175,28 +183,36 @@ impl HistoryFiles {
                 .map_err(|error| StoreError::new("create", path, error))
         };
         let (path, edn, text) = (edn.to_owned(), create(edn)?, create(text)?);
-        Ok(Self { edn, text, line: String::new(), path, count: 0, limit })
-    }
-
-    fn is_full(&self) -> bool {
-        self.count > self.limit
+        let bytes_left = limit.max(DEFAULT_LIMIT).saturating_mul(BYTES_PER_ENTRY);
+        Ok(Self {
+            edn,
+            text,
+            line: String::new(),
+            path,
+            count: 0,
+            limit,
+            bytes_left,
+            is_full: false,
+        })
     }
 
     fn write(&mut self, operation: &Operation) -> Result<(), StoreError> {
-        self.count += 1;
         self.line.clear();
-        // Formatted in memory first, which is quicker than writing each piece of the line to the
-        // file.
-        let text = if self.count <= self.limit {
-            write!(self.line, "{operation}").expect("a string takes any text");
-            operation.to_text_line()
-        } else {
+        // Formatting in memory is faster than writing each piece of the line to the file.
+        write!(self.line, "{operation}").expect("writing to a string can't fail");
+        let bytes = self.line.len() as u64 + 1;
+        self.is_full = self.count == self.limit || bytes > self.bytes_left;
+        let text = if self.is_full {
             self.line = format!(
-                "; {} entries are written here. The journal has all: `glomers check` reads it, and \
-                 --history-limit raises the limit.",
-                self.limit
+                "; Truncated after {} entries. The journal has the complete history: `glomers \
+                 check` on the run's directory reads it, and --history-limit raises the limit.",
+                self.count
             );
             self.line.clone()
+        } else {
+            self.count += 1;
+            self.bytes_left -= bytes;
+            operation.to_text_line()
         };
         let written =
             writeln!(self.edn, "{}", self.line).and_then(|()| writeln!(self.text, "{text}"));
@@ -206,5 +222,27 @@ impl HistoryFiles {
     fn finish(mut self) -> Result<(), HistoryError> {
         let flushed = self.edn.flush().and_then(|()| self.text.flush());
         Ok(flushed.map_err(|error| StoreError::new("write", &self.path, error))?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_entries_reach_the_byte_limit_first() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let paths = ["edn", "text"].map(|name| scratch.path().join(name));
+        let mut files = HistoryFiles::create(&paths[0], &paths[1], 100).expect("writable");
+        files.bytes_left = 3500;
+        while !files.is_full {
+            files.write(&Operation::invoke(0, "add", "x".repeat(1000).as_str())).expect("writable");
+        }
+        files.finish().expect("writable");
+        for path in paths {
+            let text = std::fs::read_to_string(path).expect("readable");
+            let comments: Vec<bool> = text.lines().map(|line| line.starts_with(';')).collect();
+            assert_eq!(comments, [false, false, false, true]);
+        }
     }
 }

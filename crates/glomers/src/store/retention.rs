@@ -1,7 +1,7 @@
 //! Chooses the runs to delete: those that are too old, too many, or too large in total.
 
-use std::fmt;
 use std::time::Duration;
+use std::{fmt, io};
 
 use jiff::Timestamp;
 
@@ -120,6 +120,8 @@ pub fn prune(store: &Store, expired: Vec<Expired>) -> Pruned {
     for expired in expired {
         match store.delete(&expired.run) {
             Ok(()) => pruned.deleted.push(expired),
+            // Another process has pruned it in the meantime.
+            Err(DeleteError::Io(error)) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => pruned.failed.push((expired, error)),
         }
     }

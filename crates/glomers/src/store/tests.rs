@@ -145,6 +145,16 @@ fn a_retention_keeps_the_newest_and_what_has_just_ended() {
 }
 
 #[test]
+fn a_run_that_another_process_has_pruned_is_not_an_error() {
+    let (_root, store) = store_with(&RUNS);
+    let retention = Retention { max_runs: Some(1), ..Retention::default() };
+    let expired = retention.expired(&store, clock::time_of_day(), None);
+    store.delete(&expired[0].run).unwrap();
+    let pruned = prune(&store, expired);
+    assert_eq!((pruned.deleted.len(), pruned.failed.len()), (1, 0));
+}
+
+#[test]
 fn an_overview_is_never_older_than_the_run() {
     let (root, store) = store_with(&RUNS);
     let directory = store.runs()[0].directory.clone();
