@@ -55,10 +55,10 @@ pub(crate) fn debug(
             let mut process = debugger.args(&program.arguments).stdin(Stdio::piped()).spawn()?;
             // Use a pipe, since not every runtime accepts a file: Python's asyncio refuses it.
             if let Some(mut stdin) = process.stdin.take() {
-                thread::spawn(move || {
+                thread::Builder::new().spawn(move || {
                     // The program may exit before it has read everything.
                     let _copied = io::copy(&mut lines, &mut stdin);
-                });
+                })?;
             }
             return process.wait();
         }

@@ -4,13 +4,15 @@
 //! A signal that was ignored when the program started stays ignored, here and in the nodes:
 //! `nohup glomers sweep …` outlives its terminal.
 
+use std::mem::MaybeUninit;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use std::{fs, io, thread};
+use std::{io, ptr, thread};
 
 use glomers_workbench::executor::Cancel;
 use glomers_world::World;
+use nix::libc;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 use signal_hook::iterator::Signals;
 use signal_hook::{SigId, flag, low_level};
@@ -39,21 +41,26 @@ const SAME_SIGNAL: Duration = Duration::from_millis(250);
 static SIGNAL: OnceLock<Arc<AtomicUsize>> = OnceLock::new();
 static STATUS: OnceLock<Arc<AtomicBool>> = OnceLock::new();
 
-/// Which of these signals were not ignored when the program started.
-fn heeded(signals: &[i32]) -> Vec<i32> {
-    static IGNORED: OnceLock<u64> = OnceLock::new();
-    // One bit per signal. Only Linux has this file; elsewhere all signals are heeded.
-    let ignored = *IGNORED.get_or_init(|| {
-        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-        mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or_default()
-    });
-    signals.iter().copied().filter(|signal| ignored >> (signal - 1) & 1 == 0).collect()
+/// The signals to handle: those that were not ignored when the program started. An ignored signal
+/// never gets a handler, so the answer does not change.
+fn not_ignored(signals: &[i32]) -> Vec<i32> {
+    signals.iter().copied().filter(|signal| !is_ignored(*signal)).collect()
+}
+
+#[expect(unsafe_code, reason = "nix can only read a signal's action by replacing it")]
+fn is_ignored(signal: i32) -> bool {
+    let mut action = MaybeUninit::<libc::sigaction>::zeroed();
+    // SAFETY: with a null action, `sigaction` changes nothing and only writes to `action`, for
+    // which all zeros are a valid value.
+    unsafe {
+        libc::sigaction(signal, ptr::null(), action.as_mut_ptr()) == 0
+            && action.assume_init().sa_sigaction == libc::SIG_IGN
+    }
 }
 
 /// Whether Ctrl-C should end the program.
 pub(crate) fn is_interrupt_heeded() -> bool {
-    !heeded(&[SIGINT]).is_empty()
+    !is_ignored(SIGINT)
 }
 
 /// Starts to watch for signals, once per process. Returns an atomic that is 0 until the first
@@ -65,17 +72,17 @@ pub(crate) fn is_interrupt_heeded() -> bool {
 pub(crate) fn watch() -> &'static AtomicUsize {
     SIGNAL.get_or_init(|| {
         let number = Arc::new(AtomicUsize::new(0));
-        for signal in heeded(&SIGNALS) {
+        for signal in not_ignored(&SIGNALS) {
             flag::register_usize(signal, Arc::clone(&number), signal as usize)
                 .expect("these three signals can be caught");
         }
         let status = STATUS.get_or_init(Arc::default);
-        for signal in heeded(STATUS_SIGNALS) {
+        for signal in not_ignored(STATUS_SIGNALS) {
             flag::register(signal, Arc::clone(status)).expect("this signal can be caught");
         }
         // If the system is out of files or threads, the second signal is missed, and checkers are
         // not interrupted.
-        if let Ok(signals) = Signals::new(heeded(&SIGNALS)) {
+        if let Ok(signals) = Signals::new(not_ignored(&SIGNALS)) {
             let _ =
                 thread::Builder::new().name("signals".to_owned()).spawn(move || handle(signals));
         }
@@ -126,7 +133,7 @@ impl Wake {
     pub(crate) fn on_signal(world: &mut World) -> io::Result<Self> {
         let handle = world.wake_handle()?;
         let mut wake = Self(Vec::new());
-        for signal in [heeded(&SIGNALS), heeded(STATUS_SIGNALS)].concat() {
+        for signal in [not_ignored(&SIGNALS), not_ignored(STATUS_SIGNALS)].concat() {
             wake.0.push(low_level::pipe::register(signal, handle.to_descriptor()?)?);
         }
         Ok(wake)

@@ -2,47 +2,78 @@
 //! and runs the work sequentially.
 
 use std::panic::resume_unwind;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
+/// Work that either of two threads may take. If the system can't start a thread, the calling thread
+/// does the work.
+struct Pending<F>(Mutex<Option<F>>);
+
+impl<T, F: FnOnce() -> T> Pending<F> {
+    fn new(work: F) -> Self {
+        Self(Mutex::new(Some(work)))
+    }
+
+    fn run(&self) -> T {
+        let work = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        work.expect("only one thread runs the work")()
+    }
+}
+
 /// Work on a background thread, and its result.
-pub(crate) struct Worker<T>(JoinHandle<T>);
+pub(crate) enum Worker<T> {
+    Started(JoinHandle<T>),
+    /// No thread could be started, so [`finish`](Self::finish) does the work.
+    Deferred(Box<dyn FnOnce() -> T + Send>),
+}
 
 impl<T: Send + 'static> Worker<T> {
     /// Starts the work at the lowest priority, so it may make little progress on a busy machine.
-    /// Without threads, it starts when its result is waited for.
     pub(crate) fn start(work: impl FnOnce() -> T + Send + 'static) -> Self {
-        Self(thread::spawn(|| {
-            give_way();
-            work()
-        }))
+        let work = Arc::new(Pending::new(work));
+        let shared = Arc::clone(&work);
+        let started = thread::Builder::new().spawn(move || {
+            lower_priority();
+            shared.run()
+        });
+        started.map_or_else(|_| Self::Deferred(Box::new(move || work.run())), Self::Started)
     }
 
     /// Wakes the worker from [`thread::park_timeout`].
     pub(crate) fn wake(&self) {
-        self.0.thread().unpark();
+        if let Self::Started(handle) = self {
+            handle.thread().unpark();
+        }
     }
 
     /// Waits for the result. A panic in the work is propagated.
     pub(crate) fn finish(self) -> T {
-        self.0.join().unwrap_or_else(|panic| resume_unwind(panic))
+        match self {
+            Self::Started(handle) => handle.join().unwrap_or_else(|panic| resume_unwind(panic)),
+            Self::Deferred(work) => work(),
+        }
     }
 }
 
 /// Gives this thread the lowest priority, on systems with per-thread priorities.
-fn give_way() {
+fn lower_priority() {
     // If that is refused, the work keeps its normal priority.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::nice(19);
 }
 
-/// Does both at the same time: the first on another thread, the second on this one.
+/// Runs two functions in parallel: the first on another thread, the second on this one.
 pub(crate) fn both<A: Send, B>(
     first: impl FnOnce() -> A + Send,
     second: impl FnOnce() -> B,
 ) -> (A, B) {
+    let first = Pending::new(first);
     thread::scope(|scope| {
-        let first = scope.spawn(first);
+        let started = thread::Builder::new().spawn_scoped(scope, || first.run());
         let second = second();
-        (first.join().unwrap_or_else(|panic| resume_unwind(panic)), second)
+        match started {
+            Ok(handle) => (handle.join().unwrap_or_else(|panic| resume_unwind(panic)), second),
+            Err(_) => (first.run(), second),
+        }
     })
 }
