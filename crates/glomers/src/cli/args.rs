@@ -80,7 +80,7 @@ pub(super) fn gather(
     words::read(&mut sources, argv)?;
     config::read(root, &mut sources, directory)?;
     words::require_subject(&sources)?;
-    runs::resolve(&mut sources)?;
+    runs::resolve(&mut sources, directory)?;
     ignored::discard(&mut sources);
     Ok(sources)
 }
@@ -91,12 +91,14 @@ pub(super) fn gather(
 /// If one is not UTF-8, or begins with a typographic dash, as copied from a web page.
 pub(super) fn of_this_process() -> Result<Vec<String>, CliError> {
     const DASHES: [char; 3] = ['–', '—', '−'];
-    let argv = std::env::args_os().map(|argument| {
+    let arguments = std::env::args_os().skip(1).map(|argument| {
         argument.into_string().map_err(|argument| CliError::NotText {
             argument: argument.to_string_lossy().into_owned(),
         })
     });
-    let argv: Vec<String> = argv.collect::<Result<_, _>>()?;
+    // The program itself may be in a directory whose name is not UTF-8.
+    let program = std::env::args_os().next().unwrap_or_default().to_string_lossy().into_owned();
+    let argv: Vec<String> = [Ok(program)].into_iter().chain(arguments).collect::<Result<_, _>>()?;
     match argv.iter().take_while(|word| *word != "--").find(|word| word.starts_with(DASHES)) {
         Some(argument) => Err(CliError::WrongDash {
             argument: argument.clone(),
@@ -104,6 +106,22 @@ pub(super) fn of_this_process() -> Result<Vec<String>, CliError> {
         }),
         None => Ok(argv),
     }
+}
+
+/// An absolute path as the value of an option, which must be UTF-8: relative to `directory` if it
+/// is below it, or if that avoids a common ancestor whose name is not UTF-8.
+///
+/// # Errors
+/// If the rest of the path is not UTF-8 either.
+fn path_as_text(path: &Path, directory: &Path) -> Result<String, CliError> {
+    let mut relative = directory.ancestors().enumerate().filter_map(|(levels, ancestor)| {
+        Some(format!("{}{}", "../".repeat(levels), path.strip_prefix(ancestor).ok()?.to_str()?))
+    });
+    let text = match path.to_str() {
+        Some(text) if !path.starts_with(directory) => Some(text.to_owned()),
+        _ => relative.next(),
+    };
+    text.ok_or_else(|| CliError::NotText { argument: path.display().to_string() })
 }
 
 #[cfg(test)]

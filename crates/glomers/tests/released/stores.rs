@@ -92,6 +92,14 @@ fn runs_open_and_are_judged_as_before() {
 }
 
 #[test]
+fn the_command_of_a_kafka_run_with_transactions_still_sends_them() {
+    let sandbox = Sandbox::new();
+    copy(&kept("stores/4ed5946/kafka"), &sandbox.store().join("kafka"));
+    let shown = sandbox.glomers("store show kafka/20261223T092816.052Z");
+    shown.expect_code(0).expect_said(&[" --txn --max-txn-length 4 "]);
+}
+
+#[test]
 fn the_parts_of_a_sweep_are_merged() {
     let sandbox = Sandbox::new();
     let [one, other] =

@@ -24,8 +24,9 @@ use clap::{Arg, ArgAction, Args, Command};
 
 use self::file::File;
 use super::ignored::{is_ignored, obeys};
+use super::path_as_text;
 use super::sources::{Entry, Source, Sources};
-use crate::cli::error::ConfigError;
+use crate::cli::error::{CliError, ConfigError};
 
 /// The file's name. It is looked for in the working directory and then in each ancestor.
 const NAME: &str = "glomers.toml";
@@ -75,7 +76,7 @@ pub(super) fn read(
     root: &Command,
     sources: &mut Sources,
     directory: &Path,
-) -> Result<(), ConfigError> {
+) -> Result<(), CliError> {
     let command = sources.command_name().to_owned();
     let has_profiles = COMMANDS.contains(&command.as_str());
     let uses_store = obeys(sources, "store")
@@ -92,11 +93,13 @@ pub(super) fn read(
                 "--profile needs a {NAME}, and there is none in {} or above it. An option of the \
                  node's program belongs after `--`.",
                 directory.display()
-            )))
+            ))
+            .into())
         });
     };
-    let shown = path.strip_prefix(directory).unwrap_or(&path);
-    let file = File::read(&path, shown, root)?;
+    let shown = path_as_text(&path, directory)?;
+    let shown = Path::new(&shown);
+    let file = File::read(&path, shown, root).map_err(ConfigError::from)?;
     if has_profiles {
         let profile = profile.as_deref().unwrap_or(DEFAULT);
         file.require_profile(profile, shown)?;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use glomers_protocol::text::count;
 
+use super::path_as_text;
 use super::sources::Sources;
 use super::words::Place;
 use crate::cli::error::CliError;
@@ -25,7 +26,7 @@ pub(crate) struct RunArgument {
 ///
 /// # Errors
 /// If there is no such run.
-pub(super) fn resolve(sources: &mut Sources) -> Result<(), CliError> {
+pub(super) fn resolve(sources: &mut Sources, directory: &Path) -> Result<(), CliError> {
     if sources.argument("run").is_none() {
         return Ok(());
     }
@@ -54,8 +55,11 @@ pub(super) fn resolve(sources: &mut Sources) -> Result<(), CliError> {
             ),
         })
     })?;
-    // Without `./`, the path could be taken for an option.
-    let run = shell::relative(&run).display().to_string();
+    let run = match shell::relative(&run).into_os_string().into_string() {
+        Ok(run) => run,
+        Err(_) => path_as_text(&run, directory)?,
+    };
+    // Without `./`, the path could be mistaken for an option.
     let prefix = if run.is_empty() || run.starts_with('-') { "./" } else { "" };
     sources.set("run", &[format!("{prefix}{run}")]);
     Ok(())

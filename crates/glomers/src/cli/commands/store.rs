@@ -176,7 +176,7 @@ fn table(listed: &[(&RunPath, Overview)]) -> String {
 fn listed_json(run: &RunPath, overview: &Overview) -> Value {
     json!({
         "run": run.relative,
-        "directory": run.directory,
+        "directory": run.directory.display().to_string(),
         "started": run.started().map(|time| time.to_string()),
         "state": overview.state,
         "workload": overview.workload,
@@ -232,11 +232,8 @@ fn shown(run: &RunPath, summary: &RunSummary) -> String {
     };
     row("workload", summary.workload.clone().unwrap_or_default());
     row("began", run.started().map(|time| time.to_string()).unwrap_or_default());
-    if let (Some(count), Some([ok, unknown, failed])) = (summary.operations, summary.outcomes) {
-        row(
-            "operations",
-            format!("{} ({ok} ok, {failed} failed, {unknown} unknown)", text::grouped(count)),
-        );
+    if let Some(operations) = operations(summary) {
+        row("operations", operations);
     }
     for (name, figure) in &summary.figures {
         row(name, format!("{}", (figure * 1000.0).round() / 1000.0));
@@ -253,6 +250,22 @@ fn shown(run: &RunPath, summary: &RunSummary) -> String {
     let mut text = wrap::hang(&text::escape_lines(&summary.sentence()), &head, "", columns) + "\n";
     text.extend(summary.findings.iter().map(|finding| verdict::item(&finding.sentence, columns)));
     format!("{text}\n{}\n", table.trim_fmt())
+}
+
+/// The operations by outcome. As in the verdict, the deliberate crashes of kafka's clients are
+/// counted separately.
+fn operations(summary: &RunSummary) -> Option<String> {
+    let (count, [ok, unknown, failed]) = summary.operations.zip(summary.outcomes)?;
+    let crashes = summary.functions.iter().find(|(function, _)| function == "crash");
+    let crashes = crashes.map_or(0, |(_, [_, _, unknown, _])| *unknown);
+    let [count, ok, failed, unknown] =
+        [count.saturating_sub(crashes), ok, failed, unknown.saturating_sub(crashes)]
+            .map(text::grouped);
+    let mut text = format!("{count} ({ok} ok, {failed} failed, {unknown} unknown)");
+    if crashes > 0 {
+        text.push_str(&format!(", plus {}", text::count(crashes, "deliberate client restart")));
+    }
+    Some(text)
 }
 
 impl PruneArguments {

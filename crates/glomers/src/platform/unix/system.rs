@@ -1,7 +1,9 @@
 //! File features that need an operating system: links, locks, permissions. `wasi::system` replaces
 //! this module on platforms without one, such as a web page.
 
+use std::ffi::OsString;
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::{env, io};
@@ -61,6 +63,11 @@ pub(crate) fn link(target: &Path, link: &Path) -> io::Result<()> {
 /// The absolute path of an existing file, with every link resolved.
 pub(crate) fn canonical(path: &Path) -> io::Result<PathBuf> {
     path.canonicalize()
+}
+
+/// The path that consists of these bytes, which need not be UTF-8.
+pub(crate) fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
+    OsString::from_vec(bytes).into()
 }
 
 /// Whether a file is executable.

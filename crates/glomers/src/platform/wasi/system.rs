@@ -65,6 +65,10 @@ fn parts_of(path: &Path) -> Vec<PathBuf> {
     path.components().rev().map(|part| PathBuf::from(part.as_os_str())).collect()
 }
 
+pub(crate) fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
+    String::from_utf8(bytes).unwrap_or_default().into()
+}
+
 pub(crate) fn is_executable(_: &Metadata) -> bool {
     true
 }

@@ -8,9 +8,11 @@ use glomers_workbench::plan::Plan;
 use glomers_workbench::run::Ending;
 use glomers_workbench::verdict::{Conclusion, Warning};
 use glomers_world::ClockKind;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{RunDirectory, StoreError, files, reading};
+use crate::platform::system;
 
 /// The format of `run.json` that this version writes. Files of format 1 have no format number and
 /// no kinds of findings. Those of the first release have no headline either;
@@ -126,9 +128,9 @@ impl RunFile {
     /// Adds the outcome of the run.
     pub(crate) fn conclude(&mut self, conclusion: &Conclusion) {
         self.status = match conclusion.ending {
-            Ending::Complete | Ending::FailedFast => RunStatus::Finished,
             Ending::Interrupted { .. } => RunStatus::Interrupted,
             Ending::NotStarted { .. } => RunStatus::Failed,
+            _ => RunStatus::Finished,
         };
         self.sentence = Some(conclusion.sentence.clone());
         self.headline.clone_from(&conclusion.headline);
@@ -174,7 +176,9 @@ impl RunFile {
     /// If the file is missing or is not JSON.
     pub(crate) fn read_json(directory: &Path) -> io::Result<serde_json::Value> {
         let text = reading::read_text(&directory.join(files::RUN), MAX_BYTES)?;
-        Ok(serde_json::from_str(&text)?)
+        let mut run = serde_json::from_str(&text)?;
+        upgrade_argv(&mut run);
+        Ok(run)
     }
 
     /// The mode of a stored run's checkers. Released versions recorded only the command line.
@@ -200,6 +204,24 @@ impl RunFile {
     }
 }
 
+/// Adds `--txn` to the command line of a kafka run that sent transactions because of
+/// `--max-txn-length` alone, as an earlier version did. Without it, the command would rerun a
+/// weaker test.
+fn upgrade_argv(run: &mut serde_json::Value) {
+    let length = run["plan"]["settings"]["max-txn-length"].as_str().and_then(|it| it.parse().ok());
+    if run["plan"]["workload"] != "kafka" || length.is_none_or(|length: u64| length < 2) {
+        return;
+    }
+    let Some(argv) = run["argv"].as_array_mut() else { return };
+    let position = |option: &str| {
+        let mut options = argv.iter().take_while(|word| *word != "--");
+        options.position(|word| word.as_str().and_then(|it| it.split('=').next()) == Some(option))
+    };
+    if let (Some(index), None) = (position("--max-txn-length"), position("--txn")) {
+        argv.insert(index, "--txn".into());
+    }
+}
+
 /// Recovers [`Finding::limit`] and [`Finding::remark`] for runs that were stored without these
 /// fields. The wording of those runs can no longer change, so it is safe to rely on.
 pub(crate) fn upgrade_findings(headline: &mut Option<Finding>, findings: &mut [Finding]) {
@@ -218,11 +240,29 @@ pub(crate) fn upgrade_findings(headline: &mut Option<Finding>, findings: &mut [F
 /// The program that every node runs, as the command line names it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeProgram {
-    /// The executable.
+    /// The executable. A path that is not UTF-8 is stored as an array of bytes.
+    #[serde(serialize_with = "serialize_path", deserialize_with = "deserialize_path")]
     pub program: PathBuf,
     /// Its arguments, the same for every node.
     pub arguments: Vec<String>,
     /// Whether it came with Glomers, so that its runs don't count as the user's solutions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_bundled: bool,
+}
+
+fn serialize_path<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+    match path.to_str() {
+        Some(text) => serializer.serialize_str(text),
+        None => serializer.collect_seq(path.as_os_str().as_encoded_bytes()),
+    }
+}
+
+/// Reads [`NodeProgram::program`].
+pub(crate) fn deserialize_path<'de, D: Deserializer<'de>>(input: D) -> Result<PathBuf, D::Error> {
+    match serde_json::Value::deserialize(input)? {
+        serde_json::Value::String(text) => Ok(text.into()),
+        bytes => {
+            serde_json::from_value(bytes).map(system::path_from_bytes).map_err(D::Error::custom)
+        }
+    }
 }
