@@ -1,13 +1,15 @@
 //! The command line: parses the arguments, runs the command, and sets the exit status.
 //!
 //! `args` resolves all sources of options into typed arguments, `settings` has what the runs of a
-//! command share, `commands` has one file per command, and `terminal` prints.
+//! command share, `commands` has one file per command, `help` lays out the help pages, and
+//! `terminal` prints.
 
 mod args;
 mod bundled;
 mod commands;
 mod error;
 mod exit;
+mod help;
 mod settings;
 mod terminal;
 

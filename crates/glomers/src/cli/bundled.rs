@@ -51,7 +51,7 @@ pub(crate) fn program(name: &str, directory: Option<&Path>) -> Result<NodeProgra
         return Ok(NodeProgram { program, arguments: Vec::new(), is_bundled: true });
     }
     Err(CliError::Program {
-        problem: "there is no program of a bundled node".to_owned(),
+        problem: "this bundled node has not been built".to_owned(),
         path: program,
         advice: format!(
             "Name your own node with --bin, or build this one with `make build MODULE={name}`."

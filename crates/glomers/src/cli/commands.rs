@@ -30,16 +30,17 @@ use clap::{CommandFactory, Parser, Subcommand};
 use super::args::{self, Sources};
 use super::error::CliError;
 use super::exit::ExitStatus;
+use super::help;
 
 /// The workbench's command line.
 #[derive(Debug, Parser)]
 #[command(
     name = "glomers",
     version,
-    about = "Runs the nodes of a distributed system on a simulated network and checks whether they \
-        are correct.",
-    after_help = "Exit status: 0 all valid, 1 some invalid, 2 some unknown, 130 interrupted, 254 \
-        bad arguments, 255 internal error.",
+    about = "Tests distributed systems: runs your nodes on a simulated network, injects faults, \
+        and checks the results.",
+    after_help = "Exit status: 0 valid, 1 invalid, 2 unknown, 130 interrupted, 254 bad arguments, \
+        255 internal error.",
     max_term_width = 100,
     args_override_self = true
 )]
@@ -50,51 +51,49 @@ pub(super) struct CommandLine {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Run a workload on your nodes, and check the history.
+    /// Run a workload against your nodes and check the results.
     Test(Box<test::TestArguments>),
-    /// Run a test with many seeds under virtual time, and group what fails.
+    /// Run a test with many seeds and group the failures.
     Sweep(Box<sweep::SweepArguments>),
-    /// Run two programs with the same operations, faults and delays, and compare what they do.
+    /// Compare two programs under the same operations and faults.
     Diff(Box<diff::DiffArguments>),
     /// Merge the results of a sweep's shards into one report.
     Merge(merge::MergeArguments),
-    /// Make a failed run as small as it can be, under virtual time.
+    /// Reduce a failed run to a minimal example.
     Shrink(shrink::ShrinkArguments),
-    /// Repeat a run operation by operation, under virtual time.
+    /// Replay a stored run or a regression test under virtual time.
     Replay(replay::ReplayArguments),
-    /// Keep a failed run as a test of your project, which fails until the bug is fixed.
+    /// Save a failed run as a regression test.
     Keep(keep::KeepArguments),
-    /// Check existing histories (of Glomers, Maelstrom, Jepsen, Knossos, Porcupine, or your own).
+    /// Check a history from Glomers, Jepsen or your own recorder.
     Check(Box<check::CheckArguments>),
-    /// Run a Gossip Glomers challenge with its official options, and check its targets.
+    /// Run a Gossip Glomers challenge, or show your progress.
     Challenge(challenge::ChallengeArguments),
-    /// Begin a challenge: make a directory with a node, its test, a Makefile and a CI file.
+    /// Create a project for a challenge.
     New(new::NewArguments),
     /// Run every bundled node on its workload.
     Demo(challenge::DemoArguments),
-    /// Run a bundled node on stdin and stdout, as `glomers challenge` does.
+    /// Run a bundled node on stdin and stdout.
     #[cfg(feature = "nodes")]
     Node(node::NodeArguments),
-    /// Show what happened in a failed run: where a value was lost, who answered wrongly, or which
-    /// messages were too many.
+    /// Explain why a run failed.
     Why(why::WhyArguments),
-    /// Write a run for other tools: Perfetto, ShiViz, OpenTelemetry.
+    /// Export a run for Perfetto, ShiViz or OpenTelemetry.
     Export(export::ExportArguments),
-    /// Show the runs in the store as web pages.
+    /// View stored runs in a web browser.
     Serve(serve::ServeArguments),
-    /// Write and test nodes in a web page, without a network.
+    /// Write and test nodes in a web browser.
     Playground(serve::PlaygroundArguments),
-    /// List the runs in the store, show one, or delete old ones.
+    /// List, show or delete stored runs.
     Store(store::StoreArguments),
-    /// Explain what a service guarantees, with examples, or what a fault does.
+    /// Explain a challenge, workload, service, fault or anomaly.
     Explain(explain::ExplainArguments),
-    /// Print a page of the book: the protocol, or the reference of commands, exit statuses and
-    /// environment.
+    /// Print a page of the documentation.
     Doc(reference::DocArguments),
-    /// Print the completions for a shell. `glomers completions --help` says where they belong.
+    /// Print a shell completion script.
     #[cfg(unix)]
     Completions(completions::CompletionArguments),
-    /// Write the manual pages, one for each command, into a directory.
+    /// Write the manual pages to a directory.
     #[cfg(unix)]
     Man(completions::ManArguments),
     /// Jepsen's name for checking a stored run.
@@ -110,7 +109,7 @@ pub(super) enum Command {
 
 /// The definition of the command line, with its hidden options.
 pub(super) fn definition() -> clap::Command {
-    args::with_opposites(args::ignored::add(CommandLine::command()))
+    help::arrange(args::with_opposites(args::ignored::add(CommandLine::command())))
 }
 
 impl Command {

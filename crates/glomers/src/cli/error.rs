@@ -37,7 +37,7 @@ pub enum CliError {
         meant: String,
     },
     /// A program that can't be run.
-    #[error("{problem}: {}. {advice}", path.display())]
+    #[error("can't run {}: {problem}. {advice}", path.display())]
     Program {
         /// The problem with it.
         problem: String,
@@ -140,6 +140,8 @@ impl CliError {
             Self::Test(TestError::Run(RunError::Spawn(error))) if error.is_about_program() => {
                 ExitStatus::BadArguments
             }
+            #[cfg(unix)]
+            Self::Serve(ServeError::Store { .. }) => ExitStatus::BadArguments,
             Self::SweepFile(error) if !error.is_of_system() => ExitStatus::BadArguments,
             Self::Test(_)
             | Self::SweepFile(_)

@@ -20,15 +20,8 @@ fn options_of(help: &str) -> Vec<&str> {
 fn the_manual_has_a_page_for_each_command_with_all_that_its_help_says() {
     let sandbox = Sandbox::new();
     sandbox.glomers("man man").expect_code(0);
-    let help = sandbox.glomers("--help").stdout;
-    let (_, commands) = help.split_once("Commands:").expect("the help lists the commands");
-    let commands = commands.lines().skip(1).take_while(|line| !line.is_empty());
-    // A command stands two columns to the right, what it does further on.
-    let names = commands
-        .filter(|line| !line.starts_with("   "))
-        .filter_map(|line| line.split_whitespace().next());
     let mut count = 0;
-    for name in names.filter(|name| *name != "help") {
+    for name in super::subcommands(&sandbox.glomers("--help").stdout) {
         let page = fs::read_to_string(sandbox.path().join(format!("man/glomers-{name}.1")));
         let page = page.unwrap_or_else(|error| panic!("{name}: {error}")).replace("\\-", "-");
         let help = sandbox.glomers(format!("{name} --help")).stdout;
@@ -36,6 +29,8 @@ fn the_manual_has_a_page_for_each_command_with_all_that_its_help_says() {
             assert!(page.contains(option), "the manual page of {name} has no {option}");
             count += 1;
         }
+        // This option is missing from `-h`.
+        assert!(name != "test" || page.contains("partial order sampling"));
     }
     assert!(count > 100, "only {count} options were compared");
 }

@@ -1,13 +1,12 @@
 //! The command line as a script sees it: exit statuses and stdout.
-//!
-//! - `signals`: the end by a signal. `output`: disks and pipes that can't be written. `help`: the
-//!   manual and the completions.
 
+mod encodings;
 mod help;
 mod options;
 mod output;
 mod recorded;
 mod signals;
+mod stale;
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -17,6 +16,14 @@ use crate::support::{Ended, Sandbox, hostile, program};
 /// The command line of a test of the echo node.
 fn echo_test(options: &str) -> String {
     format!("test -w echo --node-count 1 --bin {} {options}", program("echo"))
+}
+
+/// The commands that a help page lists.
+fn subcommands(help: &str) -> Vec<&str> {
+    let sections = help.split("\n\n").filter(|section| !section.starts_with("Options"));
+    let rows = sections.filter(|_| help.contains("<COMMAND>")).flat_map(str::lines);
+    let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
+    names.filter(|name| !name.is_empty() && *name != "help").collect()
 }
 
 fn json(ended: &Ended) -> serde_json::Value {
@@ -81,7 +88,7 @@ fn mistakes_in_the_arguments_exit_with_254_and_say_what_was_meant() {
 
 /// What people type by habit: the line, its exit status, and its output. `…` stands for options
 /// that make a run short.
-const TYPED: [(&str, i32, &str); 25] = [
+const TYPED: [(&str, i32, &str); 28] = [
     ("test echo ./echo …", 0, " test -w echo --bin ./echo --time-limit"),
     ("test echo --bin ./echo …", 0, " test -w echo --bin ./echo --time-limit"),
     ("run 3a ./broadcast --rate 50 …", 0, " test -w broadcast --node-count 1 --bin ./broadcast"),
@@ -95,7 +102,7 @@ const TYPED: [(&str, i32, &str); 25] = [
     ),
     ("list", 0, "echo/"),
     ("version", 0, "glomers 0."),
-    ("init gossip --language python", 0, "gossip has a finished node for challenge 1"),
+    ("init gossip --language python", 0, "for challenge 1"),
     ("explain 3c", 0, "3c: Broadcast under partitions"),
     ("explain broadcast", 0, "\n\ntopology\n\n"),
     ("doc getting-started", 0, "# "),
@@ -109,6 +116,9 @@ const TYPED: [(&str, i32, &str); 25] = [
     ("test echo --bin ./python3 … -- node.py", 0, "Everything looks good!"),
     ("test echo ./windows.sh …", 254, "sed -i"),
     ("store list --store none", 254, "Run a test first"),
+    ("serve --store none", 254, "--store"),
+    ("challenge 3a project/main.go", 254, "\n  (cd project && go build -o node .)\n"),
+    ("challenge 3a project", 254, "Then pass project/node instead"),
     ("explain 3", 254, "3a, 3b, 3c, 3d, 3e"),
     ("test -w echo --bin ./echo -n 0", 254, "from 1 to 1000 nodes"),
     ("challenge 1 --bin ./echo --rate 5", 254, " test NUMBER ./my-node --rate"),
@@ -124,6 +134,8 @@ fn what_people_type_by_habit_runs_what_they_meant_or_names_it() {
     for (name, text) in [("main.go", "package main\n"), ("Echo.class", ""), ("node.py", "")] {
         sandbox.write(name, text);
     }
+    sandbox.write("project/go.mod", "");
+    sandbox.write("project/main.go", "");
     sandbox.write_program("windows.sh", "#!/usr/bin/env sh\r\n");
     for (line, code, said) in TYPED {
         let line = line.replace('…', "--time-limit 0.2 --recovery-time 0 --seed 1");

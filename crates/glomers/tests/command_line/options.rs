@@ -97,7 +97,7 @@ fn examples(command: &str) -> Vec<Example> {
     section(command, str::to_owned).into_iter().chain(plan_examples(command)).collect()
 }
 
-/// The entries of a list in a help page, such as the commands below `Commands:`.
+/// The entries of a list in a help page.
 fn listed(help: &str, pattern: &str) -> BTreeSet<String> {
     let pattern = Regex::new(pattern).expect("it is a pattern");
     pattern.captures_iter(help).map(|found| found[1].to_owned()).collect()
@@ -106,12 +106,11 @@ fn listed(help: &str, pattern: &str) -> BTreeSet<String> {
 /// The help page of every command that has no subcommands.
 fn help_pages(sandbox: &Sandbox, command: &str) -> BTreeMap<String, String> {
     let help = sandbox.glomers(format!("{command} --help")).stdout;
-    let Some((_, list)) = help.split_once("\nCommands:") else {
+    let inner = super::subcommands(&help);
+    if inner.is_empty() {
         return BTreeMap::from([(command.to_owned(), help)]);
-    };
-    let names = listed(list.split("\n\n").next().unwrap_or_default(), r"\n  ([a-z]+) ");
-    let inner = names.iter().filter(|name| *name != "help");
-    inner.flat_map(|name| help_pages(sandbox, format!("{command} {name}").trim())).collect()
+    }
+    inner.iter().flat_map(|name| help_pages(sandbox, format!("{command} {name}").trim())).collect()
 }
 
 #[test]
@@ -299,6 +298,22 @@ fn the_options_of_the_demonstration_have_an_effect() {
     assert_eq!((run.clock, run.plan.seed, run.plan.time_limit), (RunClock::Virtual, 7, limit));
     let quiet = sandbox.glomers(format!("{demo} --quiet")).stderr;
     assert!(!quiet.contains(":invoke") && !quiet.contains("test -w echo"), "{quiet}");
+}
+
+#[test]
+fn a_comparison_does_not_depend_on_the_number_of_jobs() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let [one, three] = ["--jobs 1", "--jobs 3"].map(|jobs| {
+        let options = "-n 1 --time-limit 0.2 --rate 20 --seeds 0..3 --format json";
+        let ended =
+            glomers(&sandbox, &format!("diff echo ECHO HOSTILE {options} {jobs} -- wrong-echo"));
+        ended.expect_code(1);
+        ended.stdout
+    });
+    assert_eq!(one, three);
 }
 
 /// Command lines for each command with `--format`, chosen so that it has the most to say.

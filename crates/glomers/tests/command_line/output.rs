@@ -91,3 +91,29 @@ fn a_picture_that_cannot_be_drawn_does_not_take_the_verdict_away() {
         .expect_noted(&["the reports are not complete"]);
     assert!(sandbox.read("run.json").contains("\"status\": \"finished\""));
 }
+
+#[test]
+fn a_node_cannot_put_a_command_for_githubs_runner_into_a_document() {
+    let sandbox = Sandbox::new();
+    let node = r###"#!/bin/sh
+while read -r line; do
+  id=$(echo "$line" | sed 's/.*"msg_id":\([0-9]*\).*/\1/')
+  from=$(echo "$line" | sed 's/.*"src":"\([^"]*\)".*/\1/')
+  case $line in *'"init"'*) reply='"init_ok"' ;; *) reply='"echo_ok","echo":"##[error]x"' ;; esac
+  echo "{\"src\":\"n0\",\"dest\":\"$from\",\"body\":{\"in_reply_to\":$id,\"type\":$reply}}"
+done
+"###;
+    sandbox.write_program("node", node);
+    for format in ["json", "edn", "junit"] {
+        let line = format!(
+            "test echo ./node -n 1 --time-limit 30 --rate 20 --fail-fast --format {format}"
+        );
+        let ended = sandbox.run(sandbox.command(line).env("GITHUB_ACTIONS", "true"));
+        ended.expect_code(1).expect_said(&["error]x"]);
+        assert!(!ended.stdout.contains("##["), "{}", ended.stdout);
+        if format == "json" {
+            let results: serde_json::Value = serde_json::from_str(&ended.stdout).expect("JSON");
+            assert!(results.to_string().contains("##[error]x"));
+        }
+    }
+}

@@ -12,8 +12,14 @@ const REMOTE: &str = "no-ssh ssh-private-key= strict-host-key-checking username=
 const SINGLE_RUN: &str = "report history-limit= virtual check-determinism verbose log-stderr \
     log-net-send log-net-recv test-count= seed=";
 
-/// The ignored options of each command. These lists never grow.
-const IGNORED: [(&str, &[&str]); 3] = [
+/// Options of Maelstrom's `demo` that each demonstration chooses for itself.
+const DEMO: &str = "bin= workload= node= nodes-file= concurrency= latency-dist= nemesis= \
+    nemesis-interval= availability= topology= consistency-models= key-count= max-txn-length= \
+    max-writes-per-key= log-net-send log-net-recv test-count=";
+
+/// The ignored options of each command. Only an option of Maelstrom may be added.
+const IGNORED: [(&str, &[&str]); 4] = [
+    ("demo", &[DEMO, REMOTE]),
     ("test", &[REMOTE]),
     ("sweep", &[SINGLE_RUN, REMOTE]),
     ("diff", &[SINGLE_RUN, "bin= quiet store= profile= no-config", REMOTE]),
@@ -42,7 +48,11 @@ fn option(entry: &'static str) -> Arg {
     let name = entry.trim_end_matches('=');
     Arg::new(name)
         .long(name)
-        .short(name.chars().next().filter(|_| matches!(name, "quiet" | "verbose")))
+        .short(
+            name.chars()
+                .next()
+                .filter(|_| matches!(name, "quiet" | "verbose" | "workload" | "node")),
+        )
         .action(if name == entry { ArgAction::SetTrue } else { ArgAction::Set })
         .help_heading(HEADING)
         .hide(true)
@@ -66,7 +76,7 @@ pub(super) fn discard(sources: &mut Sources) {
         let reason = match name.as_str() {
             _ if !sources.has(&name) => continue,
             "virtual" => ", which always uses virtual time",
-            "seed" | "test-count" => "; use --seeds, as in --seeds 0..100",
+            "seed" | "test-count" if command != "demo" => "; use --seeds, as in --seeds 0..100",
             _ => "",
         };
         warn(&format!("--{name} has no effect on `{command}`{reason}"));

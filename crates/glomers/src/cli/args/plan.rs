@@ -150,7 +150,7 @@ impl From<Distribution> for LatencyDistribution {
 }
 
 /// The plan of a challenge or a demonstration, whose `options` are in Maelstrom's syntax.
-/// `time_limit` overrides the one in `options`.
+/// A later option overrides an earlier one, and `time_limit` overrides the one in `options`.
 pub(crate) fn official(
     options: &str,
     targets: &[&str],
@@ -158,12 +158,13 @@ pub(crate) fn official(
     seed: u64,
 ) -> Result<CheckedPlan, CliError> {
     #[derive(Parser)]
-    #[command(no_binary_name = true)]
+    #[command(no_binary_name = true, args_override_self = true)]
     struct Official {
         #[command(flatten)]
         plan: PlanArguments,
     }
-    let Official { mut plan } = Official::parse_from(options.split_whitespace());
+    let Official { mut plan } = Official::try_parse_from(options.split_whitespace())
+        .map_err(|error| CliError::Arguments(error.to_string()))?;
     plan.time_limit = time_limit.unwrap_or(plan.time_limit);
     plan.expect = targets.iter().map(|target| target.parse().expect("it is a target")).collect();
     plan.check(plan.registered.apply(plan.unchecked(seed)?)?)

@@ -1,13 +1,17 @@
 //! The program that every node runs, checked before the first run.
 
 mod source;
+mod stale;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
+use glomers_protocol::text::escape;
 
 pub(super) use self::source::missing_advice;
+use self::stale::Stale;
+use super::sources::warn;
 use crate::cli::bundled;
 use crate::cli::error::CliError;
 use crate::course::new::is_unchanged_solution;
@@ -41,47 +45,69 @@ pub(crate) struct NodeArguments {
 impl ProgramArguments {
     pub(crate) fn resolve(&self) -> Result<NodeProgram, CliError> {
         let path = self.bin.as_deref().expect("`require_subject` has checked it");
-        check(path, "--bin", &self.node.arguments)
+        resolve(path, &self.node.arguments)
     }
 }
 
-/// Checks that `path` is an executable file, and makes it absolute. Errors call it `argument`.
-pub(crate) fn check(
-    path: &Path,
-    argument: &str,
-    arguments: &[String],
-) -> Result<NodeProgram, CliError> {
-    let error = |problem, advice: &str| CliError::Program {
-        problem: format!("{argument} {problem}"),
+/// Like [`validate`], and warns if the program is older than its source code.
+pub(crate) fn resolve(path: &Path, arguments: &[String]) -> Result<NodeProgram, CliError> {
+    let program = validate(path, arguments)?;
+    warn_if_stale(&program);
+    Ok(program)
+}
+
+/// Like [`resolve`].
+pub(crate) fn check(path: &Path, _: &str, arguments: &[String]) -> Result<NodeProgram, CliError> {
+    resolve(path, arguments)
+}
+
+/// Warns if a program is older than its source code.
+pub(crate) fn warn_if_stale(program: &NodeProgram) {
+    if system::HAS_PROCESSES
+        && let Some(Stale { product, source }) = stale::find(&program.program, &program.arguments)
+    {
+        let (product, source) = (shell::path(&product), shell::path(&source));
+        warn(&escape(&format!(
+            "{product} is older than {source}; rebuild it to test your changes"
+        )));
+    }
+}
+
+/// Checks that `path` is an executable file, and makes it absolute.
+pub(crate) fn validate(path: &Path, arguments: &[String]) -> Result<NodeProgram, CliError> {
+    let error = |problem: &str, advice: &str| CliError::Program {
+        problem: problem.to_owned(),
         path: path.to_owned(),
         advice: advice.to_owned(),
     };
+    let inaccessible =
+        |cause: io::Error| error(&cause.to_string(), "Check the path and its permissions.");
     let metadata = fs::metadata(path).map_err(|cause| match cause.kind() {
-        io::ErrorKind::NotFound => error(
-            "names a file that does not exist",
-            &missing_advice(&path.to_string_lossy(), arguments),
-        ),
-        _ => error("names a file that can't be opened", &format!("The system says: {cause}.")),
+        io::ErrorKind::NotFound => {
+            error("the file does not exist", &missing_advice(&path.to_string_lossy(), arguments))
+        }
+        _ => inaccessible(cause),
     })?;
+    if metadata.is_dir() {
+        return Err(error("it is a directory, not a program", &source::directory_advice(path)));
+    }
     if !metadata.is_file() {
-        let advice = "Name the program itself, not its directory.";
-        return Err(error("names something that is not a file", advice));
+        return Err(error("it is not a regular file", "Pass the path of an executable."));
     }
     // In a web page, the file's name determines what runs it.
     if system::HAS_PROCESSES
         && let Some(advice) = source::advice(path)
     {
-        return Err(error("names source code, not a program", &advice));
+        return Err(error("it is source code, not a program", &advice));
     }
     if !system::is_executable(&metadata) {
-        if let Some(advice) = source::built_advice(path) {
-            return Err(error("names a file that is not a program by itself", &advice));
-        }
-        let advice = format!("Run `chmod +x {}`.", shell::quoted(&path.display().to_string()));
-        return Err(error("names a file that is not executable", &advice));
+        let chmod = || format!("Run `chmod +x {}`.", shell::quoted(&path.display().to_string()));
+        return Err(error(
+            "it is not executable",
+            &source::built_advice(path).unwrap_or_else(chmod),
+        ));
     }
-    let program =
-        system::canonical(path).map_err(|cause| error("can't be resolved", &cause.to_string()))?;
+    let program = system::canonical(path).map_err(inaccessible)?;
     let is_bundled = bundled::directory().is_some_and(|nodes| bundled::is_one(&program, &nodes))
         || is_unchanged_solution(&program);
     Ok(NodeProgram { program, arguments: arguments.to_vec(), is_bundled })
@@ -95,8 +121,7 @@ mod tests {
 
     #[test]
     fn a_program_that_cannot_be_started_is_named_with_the_reason() {
-        let problem =
-            |path: &Path| check(path, "--bin", &[]).expect_err("it can't run").to_string();
+        let problem = |path: &Path| validate(path, &[]).expect_err("it can't run").to_string();
         let file = |scratch: &tempfile::TempDir, name: &str, text: &str, mode: u32| {
             let path = scratch.path().join(name);
             fs::write(&path, text).expect("writable");
@@ -105,7 +130,7 @@ mod tests {
         };
         let scratch = tempfile::tempdir().expect("a scratch directory");
         assert!(problem(&scratch.path().join("missing")).contains("does not exist"));
-        assert!(problem(scratch.path()).contains("is not a file"));
+        assert!(problem(scratch.path()).contains("is a directory"));
         assert!(problem(&file(&scratch, "plain", "", 0o644)).contains("chmod +x"));
         assert!(
             problem(&file(&scratch, "node.py", "#!/usr/bin/env python3\n", 0o644))

@@ -1,5 +1,6 @@
 //! `glomers diff`: two programs in the same runs.
 
+use std::num::NonZero;
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 
@@ -36,6 +37,10 @@ pub(crate) struct DiffArguments {
     #[arg(long, value_name = "RANGE", default_value = "0..20", value_parser = seed_range)]
     seeds: Range<u64>,
 
+    /// Number of runs to execute in parallel [default: one per CPU]. It does not affect the result.
+    #[arg(long, value_name = "NUMBER")]
+    jobs: Option<NonZero<usize>>,
+
     /// Print Markdown, for the description of a change.
     #[arg(long, conflicts_with = "format")]
     markdown: bool,
@@ -62,9 +67,10 @@ impl DiffArguments {
     pub(crate) fn run(self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
         let plan = self.plan.resolve(self.seeds.start, sources)?;
         warn_about_one_seed(sources);
-        let old = program::check(&self.old, "OLD", &self.node.arguments)?;
-        let new = program::check(&self.new, "NEW", &self.node.arguments)?;
-        let executor = virtual_run::executor(&old, self.mode.or(Mode::Strict), None);
+        // The old program is expected to be older than the source code.
+        let old = program::validate(&self.old, &self.node.arguments)?;
+        let new = program::resolve(&self.new, &self.node.arguments)?;
+        let executor = virtual_run::executor(&old, self.mode.or(Mode::Strict), self.jobs);
         let run = |seed, old: &Executor<'_>| {
             compare([old, &old.with_nodes(&new)], &plan.clone().with_seed(seed))
         };
@@ -82,11 +88,11 @@ impl DiffArguments {
         }
         let names = [&self.old, &self.new].map(|path| path.display().to_string());
         let comparison = Comparison::new(&plan.workload, names, seeds);
-        output::print(&match self.format {
-            _ if self.markdown => comparison.to_markdown(),
-            PlainFormat::Json => comparison.to_json(),
-            PlainFormat::Human => comparison.to_text(),
-        })?;
+        match self.format {
+            _ if self.markdown => output::print(&comparison.to_markdown())?,
+            PlainFormat::Json => output::print_document(&comparison.to_json())?,
+            PlainFormat::Human => output::print(&comparison.to_text())?,
+        }
         executor.check()?;
         Ok(ExitStatus::of(comparison.validity()))
     }

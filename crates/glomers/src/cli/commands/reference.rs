@@ -10,6 +10,7 @@ use clap::{Arg, Args, Command};
 use crate::cli::args::workload;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
+use crate::cli::help;
 use crate::cli::terminal::output;
 use crate::course::{book, doc};
 
@@ -87,7 +88,7 @@ fn reference_page(command_line: &Command) -> String {
          `glomers serve 9000` uses that port.\n",
     );
     let test = command_line.find_subcommand("test").expect("there is such a command");
-    for command in command_line.get_subcommands().filter(|command| !command.is_hide_set()) {
+    for command in help::groups(command_line).into_iter().flat_map(|(_, commands)| commands) {
         page.push_str(&section(command, command.get_name(), test));
     }
     page
@@ -102,7 +103,8 @@ fn section(command: &Command, title: &str, test: &Command) -> String {
         let mut options = command.get_arguments().filter(|other| !other.is_hide_set());
         options.any(|other| other.get_long().is_some() && other.get_long() == option.get_long())
     };
-    let is_like_test = title != "test" && command.get_arguments().any(|it| it.get_id() == "rate");
+    let is_like_test =
+        title != "test" && command.get_arguments().any(|it| it.get_id() == "nemesis_script");
     if is_like_test {
         let lacking = test.get_arguments().filter(|it| offers(test, it) && !offers(command, it));
         let lacking: Vec<&str> = lacking.filter_map(Arg::get_long).collect();
@@ -145,7 +147,7 @@ fn name(argument: &Arg) -> String {
 }
 
 fn meaning(argument: &Arg) -> String {
-    let mut text = argument.get_help().map(ToString::to_string).unwrap_or_default();
+    let mut text = help::full_text(argument).replace("\n\n", " ");
     // Clap removes the final full stop.
     if !text.ends_with(['.', ']', ')']) {
         text.push('.');

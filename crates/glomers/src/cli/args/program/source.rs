@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use crate::platform::system::HAS_PROCESSES;
+use crate::platform::system::{self, HAS_PROCESSES};
 use crate::text::shell;
 
 /// What turns a source file into a running program.
@@ -42,11 +42,47 @@ const LANGUAGES: [(&str, Tool); 21] = [
     ("ts", Interpreter("node")),
 ];
 
-/// For each kind of project: its manifest, the extension of its sources, and its build command.
-const PROJECTS: [(&str, &str, &str); 2] = [
-    ("go.mod", "go", "go build -o node ."),
-    ("Cargo.toml", "rs", "cargo build && ls target/debug"),
+/// A kind of project that has a build tool.
+struct Project {
+    manifest: &'static str,
+    /// The extension of its source files.
+    extension: &'static str,
+    build: &'static str,
+    /// The program that `build` writes, relative to the manifest.
+    product: &'static str,
+}
+
+const PROJECTS: [Project; 2] = [
+    Project { manifest: "go.mod", extension: "go", build: "go build -o node .", product: "node" },
+    Project {
+        manifest: "Cargo.toml",
+        extension: "rs",
+        build: "cargo build",
+        product: "target/debug/NAME",
+    },
 ];
+
+impl Project {
+    /// How to build the project in `directory`, which is absolute. `None` if there is no such
+    /// project.
+    fn advice(&self, directory: &Path) -> Option<String> {
+        let Self { manifest, build, product, .. } = self;
+        let command = match shell::path(directory).as_str() {
+            "''" | "." => (*build).to_owned(),
+            directory => format!("(cd {directory} && {build})"),
+        };
+        let product = shell::path(&directory.join(product));
+        let advice = format!("Build it first:\n  {command}\nThen pass {product} instead.");
+        directory.join(manifest).is_file().then_some(advice)
+    }
+}
+
+/// Advice for a directory that was passed as the program.
+pub(super) fn directory_advice(path: &Path) -> String {
+    let directory = system::canonical(path).unwrap_or_else(|_| path.to_owned());
+    let project = PROJECTS.iter().find_map(|project| project.advice(&directory));
+    project.unwrap_or_else(|| "Pass the path of the executable or script in it.".to_owned())
+}
 
 /// Advice for a source file without a `#!` line.
 pub(super) fn advice(path: &Path) -> Option<String> {
@@ -60,16 +96,10 @@ pub(super) fn advice(path: &Path) -> Option<String> {
         return None;
     }
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let project = PROJECTS.iter().find_map(|(name, of, build)| {
-        let directory =
-            file.ancestors().skip(1).take(3).find(|directory| directory.join(name).is_file())?;
-        (*of == extension).then(|| {
-            format!(
-                "Build it first, then name the resulting program:\n  cd {} && {build}",
-                shell::path(directory)
-            )
-        })
-    });
+    let project =
+        PROJECTS.iter().find(|project| project.extension == extension).and_then(|project| {
+            file.ancestors().skip(1).take(3).find_map(|directory| project.advice(directory))
+        });
     if project.is_some() {
         return project;
     }

@@ -143,7 +143,8 @@ pub(super) fn challenge_and_program(
     for (index, text) in words.iter().enumerate() {
         let (has_challenge, has_program) = (sources.has("number"), sources.has("bin"));
         let may_be_program = has_challenge || matches!(Word::of(text), Word::Path(_));
-        if !has_program && may_be_program && Path::new(text).is_file() {
+        let path = Path::new(text);
+        if !has_program && may_be_program && (path.is_file() || has_challenge && path.is_dir()) {
             sources.set("bin", &[text]);
         } else if !has_challenge {
             sources.set("number", &[if text == "all" { "all" } else { challenge(text)?.number }]);
