@@ -1,4 +1,4 @@
-//! The first Gossip Glomers challenge: a node that answers with what it was sent.
+//! The first Gossip Glomers challenge: a node that sends each request's value back.
 
 mod server;
 

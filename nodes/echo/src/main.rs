@@ -1,4 +1,4 @@
-//! Echo as a program.
+//! The echo node's executable.
 
 use std::process::ExitCode;
 

@@ -3,32 +3,32 @@
 use glomers_node::{Node, RawValue, Router, RpcError, messages};
 
 messages! {
-    /// Asks for its own contents: any JSON, kept as text, so that nothing of it is lost.
+    /// Asks the node to send `echo` back unchanged.
     "echo" pub struct Echo {
-        /// What is to come back.
+        /// Any JSON value. It is kept as text, so that large numbers and key order are preserved.
         pub echo: Box<RawValue>,
     } =>
-    /// Answers [`Echo`].
+    /// The reply to [`Echo`].
     "echo_ok" pub struct EchoOk {
-        /// What was sent.
+        /// The value of the request.
         pub echo: Box<RawValue>,
     };
 }
 
-/// A server that answers with what it was sent. The node is all that it knows.
+/// The echo server. It has no state besides the node handle.
 #[derive(Debug)]
 pub struct EchoServer {
     node: Node,
 }
 
 impl EchoServer {
-    /// Called once the init message has come.
+    /// Called when the `init` message arrives.
     pub fn new(node: Node) -> Self {
         tracing::info!("node id set to {}", node.id());
         Self { node }
     }
 
-    /// The server with its one handler.
+    /// Creates the node and registers its handler.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self::new(node)).on(Self::echo)
     }
@@ -47,7 +47,7 @@ mod tests {
     use super::{Echo, EchoServer};
 
     #[test]
-    fn what_is_sent_comes_back_as_it_was() {
+    fn the_value_is_returned_unchanged() {
         let mut harness = Harness::new("n1", &["n1"], EchoServer::router);
         let sent = r#"{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":1,"echo":{"b":1.50,"a":18446744073709551616}}}"#;
         let reply = r#"{"src":"n1","dest":"c1","body":{"type":"echo_ok","in_reply_to":1,"echo":{"b":1.50,"a":18446744073709551616}}}"#;

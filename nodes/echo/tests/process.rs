@@ -1,4 +1,4 @@
-//! The program as a process: what only real pipes can show.
+//! Tests of the node as a process with real pipes.
 
 use std::io::{Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -19,7 +19,7 @@ fn echo(msg_id: u64) -> String {
 }
 
 #[test]
-fn a_conversation_ends_with_its_input_and_status_zero() {
+fn the_node_exits_with_status_zero_at_the_end_of_its_input() {
     let mut node = start("debug");
     write!(node.stdin.take().unwrap(), "{INIT}\nnoise\n{}\n", echo(1)).unwrap();
     let output = node.wait_with_output().unwrap();

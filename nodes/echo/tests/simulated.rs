@@ -36,7 +36,7 @@ fn the_same_seed_gives_the_same_run_to_the_byte() {
 }
 
 #[test]
-fn another_seed_gives_another_run() {
+fn different_seeds_give_different_runs() {
     let hashes: Vec<u64> =
         busy().sweep(7..9, EchoServer::router).map(|outcome| outcome.trace_hash).collect();
     assert_ne!(hashes[0], hashes[1]);

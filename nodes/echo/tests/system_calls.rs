@@ -1,5 +1,4 @@
-//! What the walk-through confirms with `strace`: one `read` and one `write` for each message that
-//! comes alone.
+//! Confirms with `strace` that an unbatched message costs one `read` and one `write`.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -8,7 +7,7 @@ use std::process::{Command, Stdio};
 use crate::requirements::skip;
 
 #[test]
-fn a_message_that_comes_alone_costs_one_read_and_one_write() {
+fn an_unbatched_message_costs_one_read_and_one_write() {
     let scratch = tempfile::tempdir().expect("a scratch directory");
     let trace = scratch.path().join("trace");
     let mut command = Command::new("strace");
@@ -34,8 +33,8 @@ fn a_message_that_comes_alone_costs_one_read_and_one_write() {
     for (number, line) in
         std::iter::once(init).chain(std::iter::repeat_n(echo, echo_count)).enumerate()
     {
-        // As a whole: `writeln!` writes the end of the line by itself, and the node may have read
-        // the rest by then.
+        // Use one write: `writeln!` writes the newline separately, which could cost the node a
+        // second read.
         stdin.write_all(format!("{line}\n").as_bytes()).expect("the node reads");
         let Some(Ok(reply)) = replies.next() else {
             skip("strace may not trace on this machine");
@@ -50,5 +49,5 @@ fn a_message_that_comes_alone_costs_one_read_and_one_write() {
     // The last read finds the end of the input.
     assert_eq!(count("read(0,"), echo_count + 2, "{trace}");
     assert_eq!(count("write(1,"), echo_count + 1, "{trace}");
-    assert_eq!(count("events=POLLIN"), 0, "a read waits for input by itself: {trace}");
+    assert_eq!(count("events=POLLIN"), 0, "reads block, so no poll is needed: {trace}");
 }

@@ -1,5 +1,5 @@
-//! Broadcast: each node sends the values of its own clients to every other node, again and again
-//! until they are acknowledged.
+//! Broadcast: each node sends its own clients' values to every peer, and retries until they are
+//! acknowledged.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -9,54 +9,59 @@ use std::time::Duration;
 use glomers_node::{Node, NodeId, RawValue, Router, RpcError, messages};
 
 messages! {
-    "broadcast" struct Say { message: u64 } => "broadcast_ok" struct SayOk {};
+    "broadcast" struct BroadcastRequest { message: u64 }
+        => "broadcast_ok" struct BroadcastOk {};
     "read" struct Read {} => "read_ok" struct ReadOk { messages: BTreeSet<u64> };
     "topology" struct Topology { topology: Box<RawValue> } => "topology_ok" struct TopologyOk {};
-    "tell" struct Tell { values: Vec<u64> } => "tell_ok" struct TellOk {};
+    "gossip" struct Gossip { values: Vec<u64> } => "gossip_ok" struct GossipOk {};
 }
 
-/// Brings every value to every node.
+/// A broadcast node.
 #[derive(Debug, Clone, Default)]
 pub struct Broadcast {
-    /// The values of this node's clients, in order.
+    /// The values from this node's own clients, in order.
     own: Rc<RefCell<Vec<u64>>>,
     all: Rc<RefCell<BTreeSet<u64>>>,
 }
 
 impl Broadcast {
-    /// The server with its handlers. It gathers values for `interval`, and sends them together.
-    #[expect(clippy::needless_pass_by_value, reason = "a server is made from its node")]
+    /// Creates the node and registers its handlers. Values are sent in batches, once per
+    /// `interval`.
+    #[expect(clippy::needless_pass_by_value, reason = "every router takes its node by value")]
     pub fn router(node: Node, interval: Duration) -> Router<Self> {
         let server = Self::default();
         for peer in node.peers() {
-            node.spawn(server.clone().tell(node.clone(), peer.clone(), interval));
+            node.spawn(server.clone().gossip_loop(node.clone(), peer.clone(), interval));
         }
-        Router::new(server).on(Self::say).on(Self::read).on(Self::topology).on(Self::told)
+        Router::new(server)
+            .on(Self::broadcast)
+            .on(Self::read)
+            .on(Self::topology)
+            .on(Self::on_gossip)
     }
 
-    /// Sends a peer what it has not acknowledged. After a lost message or a partition, the next
-    /// round sends the same values again.
-    async fn tell(self, node: Node, peer: NodeId, interval: Duration) {
+    /// Sends a peer its unacknowledged values. If a request fails, the next round retries them.
+    async fn gossip_loop(self, node: Node, peer: NodeId, interval: Duration) {
         let mut acknowledged = 0;
         loop {
             node.sleep(interval).await;
             let values = self.own.borrow()[acknowledged..].to_vec();
             let end = acknowledged + values.len();
-            if end > acknowledged && node.rpc(&peer, Tell { values }).await.is_ok() {
+            if end > acknowledged && node.rpc(&peer, Gossip { values }).await.is_ok() {
                 acknowledged = end;
             }
         }
     }
 
-    async fn say(&self, request: Say) -> Result<SayOk, RpcError> {
+    async fn broadcast(&self, request: BroadcastRequest) -> Result<BroadcastOk, RpcError> {
         self.own.borrow_mut().push(request.message);
         self.all.borrow_mut().insert(request.message);
-        Ok(SayOk {})
+        Ok(BroadcastOk {})
     }
 
-    async fn told(&self, request: Tell) -> Result<TellOk, RpcError> {
+    async fn on_gossip(&self, request: Gossip) -> Result<GossipOk, RpcError> {
         self.all.borrow_mut().extend(request.values);
-        Ok(TellOk {})
+        Ok(GossipOk {})
     }
 
     async fn topology(&self, _request: Topology) -> Result<TopologyOk, RpcError> {

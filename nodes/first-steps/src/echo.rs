@@ -1,4 +1,4 @@
-//! Echo: the smallest node. It answers each request with what the request contained.
+//! Echo: the smallest node. It replies to each request with the request's value.
 
 use glomers_node::{Node, RawValue, Router, RpcError, messages};
 
@@ -8,12 +8,12 @@ messages! {
         => "echo_ok" struct EchoOk { echo: Box<RawValue> };
 }
 
-/// The server. Its fields are the state of the node; this one needs none.
+/// The state of the node. An echo node needs none.
 #[derive(Debug)]
 pub struct Echo;
 
 impl Echo {
-    /// Makes the server when `init` has arrived, and names the handler of each request.
+    /// Creates the node and registers its handler. Called when `init` arrives.
     pub fn router(_node: Node) -> Router<Self> {
         Router::new(Self).on(Self::echo)
     }

@@ -1,4 +1,4 @@
-//! A counter: each node stores its own part under its name, so that no two nodes write the same
+//! Grow-only counter: each node stores its own subtotal under its ID, so nodes never write the same
 //! key.
 
 use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
@@ -8,27 +8,27 @@ messages! {
     "read" struct Read {} => "read_ok" struct ReadOk { value: u64 };
 }
 
-/// Counts up.
+/// A node of the counter. Its state is in `seq-kv`.
 #[derive(Debug)]
 pub struct Counter {
     node: Node,
 }
 
 impl Counter {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self { node }).on(Self::add).on(Self::read)
     }
 
     async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
         let (store, name) = (self.node.seq_kv(), self.node.id());
-        // A plain write that timed out could arrive later and replace a newer part. A
-        // compare-and-set can't.
+        // Use compare-and-set, because a plain write that timed out could arrive late and overwrite
+        // a newer subtotal.
         loop {
-            let part: u64 = store.read_or(name, 0).await?;
-            match store.cas_or_create(name, part, part + request.delta).await {
+            let subtotal: u64 = store.read_or(name, 0).await?;
+            match store.cas_or_create(name, subtotal, subtotal + request.delta).await {
                 Err(error) if error.code == ErrorCode::PRECONDITION_FAILED => {}
-                // After a timeout the addition may have been made, so it must not be repeated.
+                // After a timeout the add may have taken effect, so a retry could count it twice.
                 outcome => return outcome.map(|()| AddOk {}),
             }
         }
@@ -36,8 +36,8 @@ impl Counter {
 
     async fn read(&self, _request: Read) -> Result<ReadOk, RpcError> {
         let store = self.node.seq_kv();
-        // `seq-kv` may answer a read with an old value, but never with one from before this node's
-        // last write. So write a new value first.
+        // Reads from `seq-kv` may be stale, but are never older than this node's last change.
+        // Writing a new value first makes the following reads current.
         let fence = self.node.rng().next_u64();
         store.write(format!("fence of {}", self.node.id()), fence).await?;
         let mut value = 0;

@@ -1,4 +1,4 @@
-//! A log: each key has one node that owns it, and the others pass requests on to that node.
+//! Kafka-style log: each key has one owner, and the other nodes forward requests to it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -26,20 +26,20 @@ pub struct Kafka {
 }
 
 impl Kafka {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         let server = Self { node, logs: RefCell::default(), committed: RefCell::default() };
         Router::new(server).on(Self::send).on(Self::poll).on(Self::commit).on(Self::list)
     }
 
-    /// The node that owns a key. Every node computes the same one from the key's name.
+    /// The node that owns a key. Every node computes the same owner.
     fn owner(&self, key: &str) -> &NodeId {
         let nodes = self.node.node_ids();
         let sum: usize = key.bytes().map(usize::from).sum();
         &nodes[sum % nodes.len()]
     }
 
-    /// Divides items by the owners of their keys.
+    /// Groups items by the owners of their keys.
     fn by_owner<T>(
         &self,
         items: impl IntoIterator<Item = (String, T)>,

@@ -1,4 +1,4 @@
-//! The first nodes as one program: `first echo|unique-ids|broadcast
+//! All nodes of this crate in one program: `first echo|unique-ids|broadcast
 //! [INTERVAL_MS]|g-counter|kafka|txn|raft`.
 
 use std::process::ExitCode;
@@ -16,23 +16,22 @@ fn main() -> ExitCode {
             Ok(ms) => {
                 glomers_node::run(move |node| Broadcast::router(node, Duration::from_millis(ms)))
             }
-            Err(error) => refuse(&format!("the interval is a number of milliseconds: {error}")),
+            Err(error) => {
+                refuse(&format!("the interval must be a number of milliseconds: {error}"))
+            }
         },
         "g-counter" => glomers_node::run(Counter::router),
         "kafka" => glomers_node::run(Kafka::router),
         "txn" => glomers_node::run(Transactions::router),
         "raft" => glomers_node::run(Raft::router),
         name => refuse(&format!(
-            "which node? {name:?} is none of echo, unique-ids, broadcast, g-counter, kafka, txn, \
-             raft"
+            "unknown node {name:?}; expected one of echo, unique-ids, broadcast, g-counter, kafka, \
+             txn, raft"
         )),
     }
 }
 
-#[expect(
-    clippy::print_stderr,
-    reason = "the log has not begun, and stderr is where a node speaks to people"
-)]
+#[expect(clippy::print_stderr, reason = "logging is not initialized yet")]
 fn refuse(text: &str) -> ExitCode {
     eprintln!("first: {text}");
     ExitCode::from(254)

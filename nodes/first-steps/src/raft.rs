@@ -1,9 +1,9 @@
 //! Raft, after "In Search of an Understandable Consensus Algorithm (Extended Version)" by Ongaro
-//! and Ousterhout, 2014. The names and the rules are those of its figure 2; the comments name the
+//! and Ousterhout, 2014. The names and the rules are those of its Figure 2, and comments cite its
 //! sections.
 //!
-//! The paper's sections 6 to 8 are left out: a cluster that changes, a log that is compacted, and
-//! requests that come twice.
+//! Sections 6 to 8 are not implemented: membership changes, log compaction, and deduplication of
+//! requests.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,11 +20,11 @@ messages! {
     "write" struct Write { key: Json, value: Json } => "write_ok" struct WriteOk {};
     "cas" struct Cas { key: Json, from: Json, to: Json } => "cas_ok" struct CasOk {};
 
-    /// A client's command, handed on to the leader.
+    /// A client's command, forwarded to the leader.
     "submit" struct Submit { command: Command }
         => "submit_ok" struct SubmitOk { value: Option<Json> };
 
-    /// Asks for a vote (section 5.2).
+    /// Requests a vote (section 5.2).
     "request_vote" struct RequestVote {
         term: u64,
         candidate_id: NodeId,
@@ -43,7 +43,7 @@ messages! {
     } => "append_entries_ok" struct AppendEntriesOk { term: u64, success: bool };
 }
 
-/// What a client asks of the state machine.
+/// A command for the state machine.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 enum Command {
     Read { key: Json },
@@ -51,7 +51,7 @@ enum Command {
     Cas { key: Json, from: Json, to: Json },
 }
 
-/// What the state machine answers: a read has a value.
+/// The result of a command. Only a read returns a value.
 type Answer = Result<Option<Json>, RpcError>;
 
 fn apply(registers: &mut BTreeMap<Json, Json>, command: &Command) -> Answer {
@@ -67,7 +67,7 @@ fn apply(registers: &mut BTreeMap<Json, Json>, command: &Command) -> Answer {
             if value != from {
                 return Err(RpcError::new(
                     ErrorCode::PRECONDITION_FAILED,
-                    "the key has another value",
+                    "the key has a different value",
                 ));
             }
             *value = to.clone();
@@ -90,11 +90,10 @@ enum Role {
     Leader,
 }
 
-/// The state of a server. Indexes of the log begin with 1, so the entry with an index is at
-/// `log[index - 1]`.
+/// The state of a server. Log indexes start at 1, so entry `index` is `log[index - 1]`.
 #[derive(Debug, Default)]
 struct State {
-    // Persistent state: `save` writes it before the server answers.
+    // Persistent state: `save` writes it before the server replies.
     current_term: u64,
     voted_for: Option<NodeId>,
     log: Vec<Entry>,
@@ -132,8 +131,7 @@ impl State {
     }
 }
 
-/// A change of the persistent state, as a line of a file. An entry replaces that with its index,
-/// and all after it.
+/// A change of the persistent state, as a line of a file. An entry truncates the log at its index.
 #[derive(Clone, Serialize, Deserialize)]
 enum Change {
     Vote { current_term: u64, voted_for: Option<NodeId> },
@@ -145,18 +143,18 @@ const FILE: &str = "raft";
 /// Makes changes durable.
 fn save(storage: &Storage, changes: &[Change]) {
     if !changes.is_empty() {
-        // A server that can't remember must not take part: the panic is its crash.
+        // A server that can't persist its state must not participate, so crash.
         storage
             .append_lines(FILE, changes)
             .and_then(|()| storage.sync())
-            .expect("the disk takes the state");
+            .expect("the state can be saved");
     }
 }
 
-/// The state that a former life of this server has saved.
+/// Loads the state that this server saved before it restarted.
 fn restore(storage: &Storage) -> State {
     let mut state = State::default();
-    for change in storage.read_lines(FILE).expect("the disk gives the state back") {
+    for change in storage.read_lines(FILE).expect("the saved state can be read") {
         match change {
             Change::Vote { current_term, voted_for } => {
                 (state.current_term, state.voted_for) = (current_term, voted_for);
@@ -170,10 +168,9 @@ fn restore(storage: &Storage) -> State {
     state
 }
 
-/// A leader sends at least this often.
+/// The maximum time between a leader's requests to a follower.
 const HEARTBEAT: Duration = Duration::from_millis(50);
-/// Without a word from a leader for so long, up to twice as long at random, a server stands for
-/// election.
+/// A server starts an election after one to two times this duration without contact from a leader.
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A linearizable key-value store on Raft.
@@ -186,7 +183,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         let state = Rc::new(RefCell::new(restore(node.storage())));
         let server = Self { node, state, changed: Rc::default() };
@@ -213,7 +210,7 @@ impl Raft {
         }
     }
 
-    /// Randomized, so that rarely two servers stand at the same time (section 5.2).
+    /// Randomized, so that split votes are rare (section 5.2).
     fn random_timeout(&self) -> Time {
         self.node.now() + ELECTION_TIMEOUT.mul_f64(1.0 + self.node.rng().f64())
     }
@@ -226,13 +223,13 @@ impl Raft {
                 let election_due = self.random_timeout();
                 self.state.borrow_mut().election_due = election_due;
                 if self.state.borrow().role != Role::Leader {
-                    self.node.spawn(self.clone().stand_for_election());
+                    self.node.spawn(self.clone().run_election());
                 }
             }
         }
     }
 
-    async fn stand_for_election(self) {
+    async fn run_election(self) {
         let own_id = self.node.id().clone();
         let request = {
             let mut state = self.state.borrow_mut();
@@ -260,18 +257,18 @@ impl Raft {
             self.observe(reply.term);
             votes += usize::from(reply.vote_granted);
         }
-        self.lead(term);
+        self.become_leader(term);
     }
 
     async fn request_vote(&self, request: RequestVote) -> Result<RequestVoteOk, RpcError> {
         self.observe(request.term);
         let mut state = self.state.borrow_mut();
-        let is_free =
+        let may_vote =
             state.voted_for.as_ref().is_none_or(|voted_for| *voted_for == request.candidate_id);
-        // A log that ends in a later term is more up-to-date, then the longer one (section 5.4.1).
+        // Compare logs by their last term, then by their length (section 5.4.1).
         let own_log = (state.last_log_term(), state.log.len());
         let is_up_to_date = (request.last_log_term, request.last_log_index) >= own_log;
-        let vote_granted = request.term == state.current_term && is_free && is_up_to_date;
+        let vote_granted = request.term == state.current_term && may_vote && is_up_to_date;
         if vote_granted {
             state.voted_for = Some(request.candidate_id);
             state.election_due = self.random_timeout();
@@ -284,14 +281,13 @@ impl Raft {
         Ok(RequestVoteOk { term: state.current_term, vote_granted })
     }
 
-    fn leads(&self, term: u64) -> bool {
+    fn is_leader(&self, term: u64) -> bool {
         let state = self.state.borrow();
         state.role == Role::Leader && state.current_term == term
     }
 
-    /// A candidate has the votes of a majority. Unless it has heard of a later term meanwhile, it
-    /// leads.
-    fn lead(&self, term: u64) {
+    /// Becomes the leader after winning an election, unless a later term has begun meanwhile.
+    fn become_leader(&self, term: u64) {
         let mut state = self.state.borrow_mut();
         if state.role != Role::Candidate || state.current_term != term {
             return;
@@ -308,7 +304,7 @@ impl Raft {
 
     /// Brings a follower's log up to date for as long as this server leads (section 5.3).
     async fn replicate(self, peer: NodeId, term: u64) {
-        while self.leads(term) {
+        while self.is_leader(term) {
             let request = {
                 let state = self.state.borrow();
                 let prev_log_index = state.next_index[&peer] - 1;
@@ -323,12 +319,12 @@ impl Raft {
             };
             let (prev_log_index, last_index) =
                 (request.prev_log_index, request.prev_log_index + request.entries.len());
-            // After an error the next round tries again.
+            // After an error, the next round retries.
             let reply = self.node.rpc(&peer, request).timeout(ELECTION_TIMEOUT).await;
             if let Ok(reply) = &reply {
                 self.observe(reply.term);
             }
-            if !self.leads(term) {
+            if !self.is_leader(term) {
                 return;
             }
             match reply {
@@ -339,7 +335,7 @@ impl Raft {
                     drop(state);
                     self.advance_commit_index();
                 }
-                // The follower lacks the entry before these, or has another there: begin one
+                // The follower's log does not match at `prev_log_index`, so retry one entry
                 // earlier.
                 Ok(_) => {
                     self.state.borrow_mut().next_index.insert(peer.clone(), prev_log_index.max(1));
@@ -347,8 +343,8 @@ impl Raft {
                 }
                 Err(_) => {}
             }
-            let has_news = || !self.leads(term) || self.state.borrow().log.len() > last_index;
-            let _ = self.node.timeout(HEARTBEAT, self.changed.until(has_news)).await;
+            let has_work = || !self.is_leader(term) || self.state.borrow().log.len() > last_index;
+            let _ = self.node.timeout(HEARTBEAT, self.changed.until(has_work)).await;
         }
     }
 
@@ -382,8 +378,7 @@ impl Raft {
         let last_new_index = request.prev_log_index + request.entries.len();
         let mut changes = Vec::new();
         for (index, entry) in (request.prev_log_index + 1..).zip(request.entries) {
-            // Only an entry that conflicts takes away what follows: this request may be older than
-            // the last one.
+            // Truncate only on a conflict, because this request may be a delayed one.
             if state.term_at(index) != Some(entry.term) {
                 state.log.truncate(index - 1);
                 state.log.push(entry.clone());
@@ -397,8 +392,7 @@ impl Raft {
     }
 
     async fn read(&self, request: Read) -> Result<ReadOk, RpcError> {
-        // Through the log like a write: a leader that was replaced without noticing would read what
-        // is old.
+        // Reads go through the log, because a deposed leader would otherwise return stale values.
         Ok(ReadOk { value: self.execute(Command::Read { key: request.key }).await? })
     }
 
@@ -412,7 +406,7 @@ impl Raft {
         Ok(CasOk {})
     }
 
-    /// Hands a command to the leader, which may be this server.
+    /// Submits a command to the leader, which may be this server.
     async fn execute(&self, command: Command) -> Answer {
         let leader_id = self.state.borrow().leader_id.clone();
         match leader_id {
@@ -424,14 +418,14 @@ impl Raft {
         }
     }
 
-    /// Appends a command to the leader's log, and answers once it is applied.
+    /// Appends a command to the leader's log, and replies once it is applied.
     async fn submit(&self, request: Submit) -> Result<SubmitOk, RpcError> {
         let (term, index) = {
             let mut state = self.state.borrow_mut();
             if state.role != Role::Leader {
                 return Err(RpcError::new(
                     ErrorCode::TEMPORARILY_UNAVAILABLE,
-                    "this server does not lead",
+                    "this server is not the leader",
                 ));
             }
             let (term, index) = (state.current_term, state.log.len() + 1);
@@ -450,7 +444,7 @@ impl Raft {
             })
             .await;
         if applied_term != term {
-            // Another leader's entry has its place, so it will never be committed.
+            // Another leader's entry replaced this one, so it will never be committed.
             return Err(RpcError::new(
                 ErrorCode::TEMPORARILY_UNAVAILABLE,
                 "the leader was replaced",

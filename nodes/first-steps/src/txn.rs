@@ -1,5 +1,5 @@
-//! Transactions: each is executed at once by the node that gets it, and sent to the other nodes as
-//! a whole.
+//! Transactions: a node executes each transaction atomically, and replicates its writes in one
+//! message.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -8,56 +8,55 @@ use std::time::Duration;
 
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
 
-/// How long writes are gathered before they are sent.
+/// The batching interval for writes.
 const INTERVAL: Duration = Duration::from_millis(50);
 
-type Micro = (String, u64, Option<u64>);
-/// The count of a transaction, which is higher than all that its node had seen, and that node's
-/// name.
-type Stamp = (u64, NodeId);
-/// What one transaction wrote.
-type Writes = (Stamp, BTreeMap<u64, u64>);
+type MicroOp = (String, u64, Option<u64>);
+/// A Lamport timestamp: a counter above all that the node has seen, and its ID to break ties.
+type Timestamp = (u64, NodeId);
+/// One transaction's writes.
+type Writes = (Timestamp, BTreeMap<u64, u64>);
 
 messages! {
-    "txn" struct Txn { txn: Vec<Micro> } => "txn_ok" struct TxnOk { txn: Vec<Micro> };
-    "tell" struct Tell { writes: Vec<Writes> } => "tell_ok" struct TellOk {};
+    "txn" struct Txn { txn: Vec<MicroOp> } => "txn_ok" struct TxnOk { txn: Vec<MicroOp> };
+    "replicate" struct Replicate { writes: Vec<Writes> } => "replicate_ok" struct ReplicateOk {};
 }
 
-/// One node of the registers.
+/// A replica of the key-value store.
 #[derive(Debug, Clone)]
 pub struct Transactions {
     node: Node,
-    registers: Rc<RefCell<BTreeMap<u64, (Stamp, u64)>>>,
+    registers: Rc<RefCell<BTreeMap<u64, (Timestamp, u64)>>>,
     latest: Rc<Cell<u64>>,
-    /// What this node's own transactions wrote, in order.
+    /// The writes of this node's own transactions, in order.
     own: Rc<RefCell<Vec<Writes>>>,
 }
 
 impl Transactions {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         let server =
             Self { node, registers: Rc::default(), latest: Rc::default(), own: Rc::default() };
         for peer in server.node.peers() {
-            server.node.spawn(server.clone().tell(peer.clone()));
+            server.node.spawn(server.clone().replicate_loop(peer.clone()));
         }
-        Router::new(server).on(Self::txn).on(Self::told)
+        Router::new(server).on(Self::txn).on(Self::on_replicate)
     }
 
-    /// Sends a peer what it has not acknowledged, again and again.
-    async fn tell(self, peer: NodeId) {
+    /// Sends a peer its unacknowledged writes. If a request fails, the next round retries them.
+    async fn replicate_loop(self, peer: NodeId) {
         let mut acknowledged = 0;
         loop {
             self.node.sleep(INTERVAL).await;
             let writes = self.own.borrow()[acknowledged..].to_vec();
             let end = acknowledged + writes.len();
-            if end > acknowledged && self.node.rpc(&peer, Tell { writes }).await.is_ok() {
+            if end > acknowledged && self.node.rpc(&peer, Replicate { writes }).await.is_ok() {
                 acknowledged = end;
             }
         }
     }
 
-    /// Nothing here awaits, so no other transaction runs in between.
+    /// This handler never awaits, so transactions cannot interleave.
     async fn txn(&self, mut request: Txn) -> Result<TxnOk, RpcError> {
         let mut written = BTreeMap::new();
         for (function, key, value) in &mut request.txn {
@@ -79,18 +78,18 @@ impl Transactions {
         Ok(TxnOk { txn: request.txn })
     }
 
-    async fn told(&self, request: Tell) -> Result<TellOk, RpcError> {
+    async fn on_replicate(&self, request: Replicate) -> Result<ReplicateOk, RpcError> {
         request.writes.iter().for_each(|writes| self.apply(writes));
-        Ok(TellOk {})
+        Ok(ReplicateOk {})
     }
 
-    /// Of two transactions that wrote a register, the one with the higher stamp counts.
-    fn apply(&self, (stamp, written): &Writes) {
-        self.latest.set(stamp.0.max(self.latest.get()));
+    /// Merges a transaction's writes. For each key, the higher timestamp wins.
+    fn apply(&self, (timestamp, written): &Writes) {
+        self.latest.set(timestamp.0.max(self.latest.get()));
         let mut registers = self.registers.borrow_mut();
         for (key, value) in written {
-            if registers.get(key).is_none_or(|(known, _)| known < stamp) {
-                registers.insert(*key, (stamp.clone(), *value));
+            if registers.get(key).is_none_or(|(known, _)| known < timestamp) {
+                registers.insert(*key, (timestamp.clone(), *value));
             }
         }
     }

@@ -1,5 +1,4 @@
-//! Unique ids: the node's name and a count. No other node has to be asked, so a partition changes
-//! nothing.
+//! Unique IDs: the node's ID and a counter. They need no coordination, so partitions don't matter.
 
 use std::cell::Cell;
 
@@ -9,7 +8,7 @@ messages! {
     "generate" struct Generate {} => "generate_ok" struct GenerateOk { id: String };
 }
 
-/// Gives out ids, each once.
+/// A node that generates unique IDs.
 #[derive(Debug)]
 pub struct UniqueIds {
     node: Node,
@@ -17,7 +16,7 @@ pub struct UniqueIds {
 }
 
 impl UniqueIds {
-    /// The server with its handler.
+    /// Creates the node and registers its handler.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self { node, count: Cell::new(0) }).on(Self::generate)
     }

@@ -1,7 +1,7 @@
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The counter: each node keeps its own part in seq-kv, under its name, so that no two ever write the same key. */
+/** Grow-only counter: each node stores its own subtotal in seq-kv under its ID, so nodes never write the same key. */
 final class GCounter {
     private final Node node = new Node();
     private final AtomicLong fence = new AtomicLong();
@@ -11,30 +11,30 @@ final class GCounter {
         node.on("read", request -> Map.of("value", read()));
     }
 
-    /** A plain write that timed out could arrive later and replace a newer part. A compare-and-set can't. */
+    /** Use compare-and-set, because a plain write that timed out could arrive late and overwrite a newer subtotal. */
     private Map<String, ?> add(long delta) throws Exception {
         while (true) {
-            long part = partOf(node.id());
+            long subtotal = subtotalOf(node.id());
             try {
-                node.rpc("seq-kv", "cas", Map.of("key", node.id(), "from", part, "to", part + delta, "create_if_not_exists", true));
+                node.rpc("seq-kv", "cas", Map.of("key", node.id(), "from", subtotal, "to", subtotal + delta, "create_if_not_exists", true));
                 return Map.of();
             } catch (Node.RpcError error) {
-                // After a timeout the addition may have been made, so it must not be repeated.
+                // After a timeout the add may have taken effect, so retrying could count it twice.
                 if (error.code != Node.PRECONDITION_FAILED) throw error;
             }
         }
     }
 
     private long read() throws Exception {
-        // A sequentially consistent store may answer from the past, but not from before what this node last did there.
-        // A write of something new happens now, so the reads after it are of now, too.
+        // Reads from seq-kv may be stale, but are never older than this node's last change.
+        // Writing a new value first therefore makes the following reads current.
         node.rpc("seq-kv", "write", Map.of("key", "fence of " + node.id(), "value", fence.incrementAndGet()));
         long total = 0;
-        for (String name : node.nodeIds()) total += partOf(name);
+        for (String name : node.nodeIds()) total += subtotalOf(name);
         return total;
     }
 
-    private long partOf(String name) throws Exception {
+    private long subtotalOf(String name) throws Exception {
         try {
             return (Long) node.rpc("seq-kv", "read", Map.of("key", name)).get("value");
         } catch (Node.RpcError error) {

@@ -3,7 +3,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Reads and writes JSON: maps, lists, texts, booleans, null, and numbers as Long or Double. */
+/** Reads and writes JSON: maps, lists, strings, booleans, null, and numbers as Long or Double. */
 final class Json {
     private final String text;
     private int place;

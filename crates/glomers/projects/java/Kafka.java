@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The log: each key has one node that owns it, and the others ask that one. */
+/** Kafka-style log: each key has one owner, and the other nodes forward requests to it. */
 final class Kafka {
     private final Node node = new Node();
     private final Map<String, List<Object>> logs = new HashMap<>();
@@ -18,7 +18,7 @@ final class Kafka {
         node.on("list_committed_offsets", request -> Map.of("offsets", list(Node.list(request.get("keys")))));
     }
 
-    /** The node that owns a key: every node comes to the same answer without asking. */
+    /** The node that owns a key. Every node computes the same owner. */
     private String owner(String key) {
         int sum = 0;
         for (byte next : key.getBytes(StandardCharsets.UTF_8)) sum += next & 0xff;
@@ -52,8 +52,8 @@ final class Kafka {
         Map<String, Object> msgs = new HashMap<>();
         for (Map.Entry<String, List<String>> share : byOwner(offsets.keySet()).entrySet()) {
             if (!share.getKey().equals(node.id())) {
-                Map<String, Object> asked = Map.of("offsets", pick(offsets, share.getValue()));
-                msgs.putAll(Node.map(node.rpc(share.getKey(), "poll", asked).get("msgs")));
+                Map<String, Object> requested = Map.of("offsets", pick(offsets, share.getValue()));
+                msgs.putAll(Node.map(node.rpc(share.getKey(), "poll", requested).get("msgs")));
                 continue;
             }
             for (String key : share.getValue()) msgs.put(key, from(key, ((Long) offsets.get(key)).intValue()));
@@ -86,9 +86,9 @@ final class Kafka {
         return Map.of();
     }
 
-    private Map<String, Object> list(List<String> asked) throws Exception {
+    private Map<String, Object> list(List<String> requested) throws Exception {
         Map<String, Object> offsets = new HashMap<>();
-        for (Map.Entry<String, List<String>> share : byOwner(asked).entrySet()) {
+        for (Map.Entry<String, List<String>> share : byOwner(requested).entrySet()) {
             if (!share.getKey().equals(node.id())) {
                 Map<String, Object> keys = Map.of("keys", share.getValue());
                 offsets.putAll(Node.map(node.rpc(share.getKey(), "list_committed_offsets", keys).get("offsets")));

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -15,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The protocol: JSON lines on stdin and stdout, replies by number, and requests to other nodes and services. */
+/** A small library for the protocol: JSON lines on stdin and stdout, handlers, and requests to nodes and services. */
 final class Node {
     static final int TIMEOUT = 0, NOT_SUPPORTED = 10, CRASH = 13, KEY_DOES_NOT_EXIST = 20, PRECONDITION_FAILED = 22;
 
@@ -30,9 +31,9 @@ final class Node {
         }
     }
 
-    /** Answers a request: what it returns becomes the body of the reply. Each request has a thread of its own. */
+    /** Handles a message on its own thread. The return value becomes the body of the reply. */
     interface Handler {
-        Map<String, ?> answer(Map<String, Object> request) throws Exception;
+        Map<String, ?> handle(Map<String, Object> request) throws Exception;
     }
 
     private final Map<String, Handler> handlers = new HashMap<>();
@@ -55,17 +56,17 @@ final class Node {
         return nodeIds.stream().filter(name -> !name.equals(id)).toList();
     }
 
-    /** Registers the handler of a request. */
+    /** Registers the handler for a message type. */
     void on(String type, Handler handler) {
         handlers.put(type, handler);
     }
 
-    /** Lets a task run beside the handlers. */
+    /** Runs a task on a background thread. */
     void spawn(Runnable task) {
         threads.execute(task);
     }
 
-    /** Sends a request, waits a second for its reply and returns that. */
+    /** Sends a request and returns its reply. Throws RpcError on an error reply, or after one second. */
     Map<String, Object> rpc(String dest, String type, Map<String, ?> body) throws RpcError, InterruptedException {
         long msgId = lastId.incrementAndGet();
         CompletableFuture<Map<String, Object>> future = new CompletableFuture<>();
@@ -78,13 +79,13 @@ final class Node {
             }
             return reply;
         } catch (TimeoutException | ExecutionException error) {
-            throw new RpcError(TIMEOUT, dest + " did not answer " + type);
+            throw new RpcError(TIMEOUT, dest + " did not answer " + type + " within 1 s");
         } finally {
             replies.remove(msgId);
         }
     }
 
-    /** Serves until stdin ends. `start` is called once the node knows its id and its peers. */
+    /** Handles messages until stdin closes. Calls `start` once the node knows its ID and its peers. */
     void run(Runnable start) throws IOException {
         BufferedReader stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = stdin.readLine(); line != null; line = stdin.readLine()) {
@@ -99,18 +100,23 @@ final class Node {
             } else if (body.containsKey("in_reply_to")) {
                 CompletableFuture<Map<String, Object>> future = replies.get(body.get("in_reply_to"));
                 if (future != null) future.complete(body);
-            } else if (body.containsKey("msg_id") || handlers.containsKey((String) body.get("type"))) {
-                threads.execute(() -> answer(src, body));
+            } else {
+                threads.execute(() -> dispatch(src, body));
             }
         }
         System.exit(0);
     }
 
-    private void answer(String src, Map<String, Object> body) {
+    private void dispatch(String src, Map<String, Object> body) {
         String type = (String) body.get("type");
         Map<String, ?> reply;
         try {
-            reply = handlers.get(type).answer(body);
+            if (!handlers.containsKey(type)) {
+                String text = id + " has no handler for `" + type + "`";
+                System.err.println(text);
+                throw new RpcError(NOT_SUPPORTED, text);
+            }
+            reply = Objects.requireNonNullElse(handlers.get(type).handle(body), Map.of());
             type += "_ok";
         } catch (RpcError error) {
             reply = Map.of("code", error.code, "text", String.valueOf(error.getMessage()));
@@ -120,7 +126,7 @@ final class Node {
             reply = Map.of("code", CRASH, "text", error.toString());
             type = "error";
         }
-        // Only requests have a reply.
+        // A one-way message gets no reply.
         if (body.containsKey("msg_id")) send(src, type, "in_reply_to", body.get("msg_id"), reply);
     }
 
@@ -135,13 +141,13 @@ final class Node {
         }
     }
 
-    /** A value of a message that is a map. */
+    /** Casts a JSON value to a map. */
     @SuppressWarnings("unchecked")
     static Map<String, Object> map(Object value) {
         return (Map<String, Object>) value;
     }
 
-    /** A value of a message that is a list. */
+    /** Casts a JSON value to a list. */
     @SuppressWarnings("unchecked")
     static <T> List<T> list(Object value) {
         return (List<T>) value;

@@ -4,11 +4,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Transactions: each is carried out in one go where it arrives, and told to the others as a whole. */
+/** Transactions: a node executes each transaction atomically, and replicates its writes in one message. */
 final class Txn {
     private static final long INTERVAL_MS = 50;
 
-    /** The last write of a register: the count and the node of its transaction, and the value. */
+    /** The last write to a key: its Lamport timestamp (count and name) and its value. */
     private record Register(long count, String name, Object value) {
         boolean isOlderThan(Register other) {
             return count < other.count || count == other.count && name.compareTo(other.name) < 0;
@@ -18,15 +18,15 @@ final class Txn {
     private final Node node = new Node();
     private final Map<String, Register> registers = new HashMap<>();
     private long latest;
-    /** What this node's own transactions wrote, in order. */
+    /** The writes of this node's own transactions, in order. */
     private final List<Object> own = new ArrayList<>();
 
     private Txn() {
         node.on("txn", request -> Map.of("txn", txn(Node.list(request.get("txn")))));
-        node.on("tell", request -> learn(Node.list(request.get("writes"))));
+        node.on("replicate", request -> onReplicate(Node.list(request.get("writes"))));
     }
 
-    /** No other transaction comes between. */
+    /** The lock keeps transactions from interleaving. */
     private synchronized List<Object> txn(List<List<Object>> operations) {
         List<Object> done = new ArrayList<>();
         Map<String, Object> written = new HashMap<>();
@@ -50,7 +50,7 @@ final class Txn {
         return done;
     }
 
-    /** Of two transactions that wrote a register, the later one counts; of two with one count, that of the greater name. */
+    /** Merges a transaction's writes. The higher count wins, and the node ID breaks ties. */
     private void apply(Map<String, Object> writes) {
         long count = (Long) writes.get("count");
         latest = Math.max(latest, count);
@@ -60,7 +60,7 @@ final class Txn {
         });
     }
 
-    private synchronized Map<String, ?> learn(List<Map<String, Object>> writes) {
+    private synchronized Map<String, ?> onReplicate(List<Map<String, Object>> writes) {
         writes.forEach(this::apply);
         return Map.of();
     }
@@ -69,17 +69,17 @@ final class Txn {
         return List.copyOf(own.subList(first, own.size()));
     }
 
-    private void keepTelling(String peer) {
+    private void replicateLoop(String peer) {
         int acknowledged = 0;
         while (true) {
             try {
                 Thread.sleep(INTERVAL_MS);
                 List<Object> writes = ownFrom(acknowledged);
                 if (writes.isEmpty()) continue;
-                node.rpc(peer, "tell", Map.of("writes", writes));
+                node.rpc(peer, "replicate", Map.of("writes", writes));
                 acknowledged += writes.size();
             } catch (Node.RpcError error) {
-                // The next round tells it again.
+                // Retry in the next round.
             } catch (InterruptedException error) {
                 return;
             }
@@ -89,7 +89,7 @@ final class Txn {
     public static void main(String[] arguments) throws Exception {
         Txn server = new Txn();
         server.node.run(() -> {
-            for (String peer : server.node.peers()) server.node.spawn(() -> server.keepTelling(peer));
+            for (String peer : server.node.peers()) server.node.spawn(() -> server.replicateLoop(peer));
         });
     }
 }

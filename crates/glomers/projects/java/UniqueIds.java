@@ -1,7 +1,7 @@
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Unique ids: the node's name and a count, which nobody has to be asked about. */
+/** Unique IDs: the node's ID and a counter, which need no coordination. */
 final class UniqueIds {
     public static void main(String[] arguments) throws Exception {
         Node node = new Node();

@@ -1,45 +1,45 @@
 #!/usr/bin/env node
-// Broadcast: each node tells every other what its own clients said, again and again until that is acknowledged.
+// Broadcast: each node sends its own clients' values to every peer, and retries until they are acknowledged.
 import { node, on, rpc, run, sleep } from './node.js';
 
-// Values are gathered for so long and sent together: a longer interval means fewer messages and more latency.
+// The batching interval. A longer interval means fewer messages and higher latency.
 const intervalMs = Number(process.argv[2] ?? 50);
 
 const known = new Set();
-// What clients said since the last round.
-let news = [];
+// The values that clients have sent since the last round.
+let batch = [];
 // For each peer, the values that it has not acknowledged.
 const unacknowledged = new Map();
 
 on('broadcast', ({ message }) => {
   known.add(message);
-  news.push(message);
-  if (news.length === 1) setTimeout(tellAll, intervalMs);
+  batch.push(message);
+  if (batch.length === 1) setTimeout(gossipToAll, intervalMs);
 });
 
 on('read', () => ({ messages: [...known] }));
 
 on('topology', () => {});
 
-on('tell', ({ values }) => {
+on('gossip', ({ values }) => {
   for (const value of values) known.add(value);
 });
 
-function tellAll() {
-  for (const peer of node.peers) tell(peer, news);
-  news = [];
+function gossipToAll() {
+  for (const peer of node.peers) gossip(peer, batch);
+  batch = [];
 }
 
-async function tell(peer, newValues) {
+async function gossip(peer, newValues) {
   const values = unacknowledged.get(peer);
-  const isBeingTold = values.length > 0;
+  const isSending = values.length > 0;
   values.push(...newValues);
-  // The loop that runs already sends these, too.
-  if (isBeingTold) return;
+  // If the loop below is already running, it will send these too.
+  if (isSending) return;
   while (values.length > 0) {
     const count = values.length;
     try {
-      await rpc(peer, { type: 'tell', values });
+      await rpc(peer, { type: 'gossip', values });
       values.splice(0, count);
     } catch {
       await sleep(intervalMs);

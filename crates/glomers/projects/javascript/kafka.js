@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-// The log: each key has one node that owns it, and the others ask that one.
+// Kafka-style log: each key has one owner, and the other nodes forward requests to it.
 import { node, on, rpc, run } from './node.js';
 
 const logs = new Map();
 const committed = new Map();
 
-// Every node comes to the same answer without asking.
+// Every node computes the same owner for a key.
 function owner(key) {
   const sum = Buffer.from(key).reduce((sum, byte) => sum + byte, 0);
   return node.nodeIds[sum % node.nodeIds.length];
@@ -34,7 +34,7 @@ on('poll', async ({ offsets }) => {
     }
     for (const key of keys) {
       const first = offsets[key];
-      msgs[key] = (logs.get(key) ?? []).slice(first, first + 10).map((msg, place) => [first + place, msg]);
+      msgs[key] = (logs.get(key) ?? []).slice(first, first + 10).map((msg, index) => [first + index, msg]);
     }
   }
   return { msgs };
@@ -50,9 +50,9 @@ on('commit_offsets', async ({ offsets }) => {
   }
 });
 
-on('list_committed_offsets', async ({ keys: asked }) => {
+on('list_committed_offsets', async ({ keys: requested }) => {
   const offsets = {};
-  for (const [name, keys] of byOwner(asked)) {
+  for (const [name, keys] of byOwner(requested)) {
     if (name !== node.id) {
       Object.assign(offsets, (await rpc(name, { type: 'list_committed_offsets', keys })).offsets);
       continue;

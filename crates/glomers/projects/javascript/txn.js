@@ -1,17 +1,17 @@
 #!/usr/bin/env node
-// Transactions: each is carried out in one go where it arrives, and told to the others as a whole.
+// Transactions: a node executes each transaction atomically, and replicates its writes in one message.
 import { node, on, rpc, run, sleep } from './node.js';
 
-// Writes are gathered for so long and sent together.
+// The batching interval for writes.
 const INTERVAL_MS = 50;
 
-// For each key its last write: the count and the node of the transaction, and the value.
+// The last write to each key: its Lamport timestamp (count and name) and its value.
 const registers = new Map();
 let latest = 0;
 // For each peer, the writes that it has not acknowledged.
 const unacknowledged = new Map();
 
-// Of two transactions that wrote a register, the later one counts; of two with one count, that of the greater name.
+// Merges a transaction's writes. The higher count wins, and the node ID breaks ties.
 function apply({ count, name, written }) {
   latest = Math.max(latest, count);
   for (const [key, value] of written) {
@@ -23,7 +23,7 @@ function apply({ count, name, written }) {
 }
 
 on('txn', ({ txn }) => {
-  // Nothing here waits, so no other transaction comes between.
+  // This handler never awaits, so transactions cannot interleave.
   const written = new Map();
   const done = txn.map(([f, key, value]) => {
     if (f === 'w') written.set(key, value);
@@ -33,26 +33,26 @@ on('txn', ({ txn }) => {
   if (written.size > 0) {
     const writes = { count: latest + 1, name: node.id, written: [...written] };
     apply(writes);
-    for (const peer of node.peers) tell(peer, writes);
+    for (const peer of node.peers) replicate(peer, writes);
   }
   return { txn: done };
 });
 
-on('tell', ({ writes }) => writes.forEach(apply));
+on('replicate', ({ writes }) => writes.forEach(apply));
 
-async function tell(peer, newWrites) {
+async function replicate(peer, newWrites) {
   const writes = unacknowledged.get(peer);
   writes.push(newWrites);
-  // The loop that runs already sends these, too.
+  // If the loop below is already running, it will send these too.
   if (writes.length > 1) return;
   while (writes.length > 0) {
     await sleep(INTERVAL_MS);
     const count = writes.length;
     try {
-      await rpc(peer, { type: 'tell', writes });
+      await rpc(peer, { type: 'replicate', writes });
       writes.splice(0, count);
     } catch {
-      // The next round tells them again.
+      // Retry in the next round.
     }
   }
 }

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Broadcast: each node tells every other what its own clients said, again and again until that is acknowledged."""
+"""Broadcast: each node sends its own clients' values to every peer, and retries until they are acknowledged."""
 
 import asyncio
 import sys
 
 from node import Node, RpcError
 
-# Values are gathered for so long and sent together: a longer interval means fewer messages and more latency.
+# The batching interval. A longer interval means fewer messages and higher latency.
 INTERVAL_MS = int(sys.argv[1]) if len(sys.argv) > 1 else 50
 
 node = Node()
@@ -30,27 +30,27 @@ async def topology(_request):
     pass
 
 
-@node.on("tell")
-async def tell(request):
+@node.on("gossip")
+async def gossip(request):
     known.update(request["values"])
 
 
-async def keep_telling(peer):
+async def gossip_loop(peer):
     acknowledged = 0
     while True:
         await asyncio.sleep(INTERVAL_MS / 1000)
         values = own[acknowledged:]
         if values:
             try:
-                await node.rpc(peer, {"type": "tell", "values": values})
+                await node.rpc(peer, {"type": "gossip", "values": values})
                 acknowledged += len(values)
             except RpcError:
-                pass  # The next round tells it again.
+                pass  # Retry in the next round.
 
 
 def start():
     for peer in node.peers:
-        node.spawn(keep_telling(peer))
+        node.spawn(gossip_loop(peer))
 
 
 node.run(start)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The counter: each node keeps its own part in seq-kv, under its name, so that no two ever write the same key."""
+"""Grow-only counter: each node stores its own subtotal in seq-kv under its ID, so nodes never write the same key."""
 
 from itertools import count
 
@@ -9,7 +9,7 @@ node = Node()
 fences = count(1)
 
 
-async def part_of(name):
+async def subtotal_of(name):
     try:
         return (await node.rpc("seq-kv", {"type": "read", "key": name}))["value"]
     except RpcError as error:
@@ -20,25 +20,25 @@ async def part_of(name):
 
 @node.on("add")
 async def add(request):
-    # A plain write that timed out could arrive later and replace a newer part. A compare-and-set can't.
+    # Use compare-and-set, because a plain write that timed out could arrive late and overwrite a newer subtotal.
     while True:
-        part = await part_of(node.id)
-        change = {"key": node.id, "from": part, "to": part + request["delta"], "create_if_not_exists": True}
+        subtotal = await subtotal_of(node.id)
+        change = {"key": node.id, "from": subtotal, "to": subtotal + request["delta"], "create_if_not_exists": True}
         try:
             await node.rpc("seq-kv", {"type": "cas", **change})
             return
         except RpcError as error:
-            # After a timeout the addition may have been made, so it must not be repeated.
+            # After a timeout the add may have taken effect, so retrying could count it twice.
             if error.code != PRECONDITION_FAILED:
                 raise
 
 
 @node.on("read")
 async def read(_request):
-    # A sequentially consistent store may answer from the past, but not from before what this node last did there.
-    # A write of something new happens now, so the reads after it are of now, too.
+    # Reads from seq-kv may be stale, but are never older than this node's last change.
+    # Writing a new value first therefore makes the following reads current.
     await node.rpc("seq-kv", {"type": "write", "key": f"fence of {node.id}", "value": next(fences)})
-    return {"value": sum([await part_of(name) for name in node.node_ids])}
+    return {"value": sum([await subtotal_of(name) for name in node.node_ids])}
 
 
 node.run()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The log: each key has one node that owns it, and the others ask that one."""
+"""Kafka-style log: each key has one owner, and the other nodes forward requests to it."""
 
 from collections import defaultdict
 
@@ -11,7 +11,7 @@ committed: dict[str, int] = {}
 
 
 def owner(key):
-    """Every node comes to the same answer without asking."""
+    """Every node computes the same owner for a key."""
     return node.node_ids[sum(key.encode()) % len(node.node_ids)]
 
 
@@ -39,7 +39,7 @@ async def poll(request):
         offsets = {key: request["offsets"][key] for key in keys}
         if name == node.id:
             for key, first in offsets.items():
-                msgs[key] = [[first + place, msg] for place, msg in enumerate(logs[key][first : first + 10])]
+                msgs[key] = [[first + index, msg] for index, msg in enumerate(logs[key][first : first + 10])]
         else:
             msgs.update((await node.rpc(name, {"type": "poll", "offsets": offsets}))["msgs"])
     return {"msgs": msgs}

@@ -1,4 +1,4 @@
-"""The protocol: JSON lines on stdin and stdout, replies by number, and requests to other nodes and services."""
+"""A small library for the protocol: JSON lines on stdin and stdout, handlers, and requests to nodes and services."""
 
 import asyncio
 import json
@@ -22,7 +22,7 @@ class Node:
         self._handlers, self._replies, self._tasks, self._last_id = {}, {}, set(), 0
 
     def on(self, request_type):
-        """Registers the handler of a request. What it returns becomes the body of the reply."""
+        """Registers the handler for a message type. Its return value becomes the body of the reply."""
 
         def register(handler):
             self._handlers[request_type] = handler
@@ -31,7 +31,7 @@ class Node:
         return register
 
     async def rpc(self, dest, body, timeout=1):
-        """Sends a request, waits for its reply and returns that. Raises RpcError, also after `timeout` seconds without one."""
+        """Sends a request and returns its reply. Raises RpcError on an error reply, or after `timeout` seconds."""
         self._last_id += 1
         msg_id, reply = self._last_id, asyncio.get_running_loop().create_future()
         self._replies[msg_id] = reply
@@ -39,7 +39,7 @@ class Node:
             self._send(dest, {**body, "msg_id": msg_id})
             answer = await asyncio.wait_for(reply, timeout)
         except asyncio.TimeoutError:
-            raise RpcError(TIMEOUT, f"{dest} did not answer {body['type']}") from None
+            raise RpcError(TIMEOUT, f"{dest} did not answer {body['type']} within {timeout} s") from None
         finally:
             del self._replies[msg_id]
         if answer["type"] == "error":
@@ -47,13 +47,13 @@ class Node:
         return answer
 
     def spawn(self, coroutine):
-        """Lets a task run beside the handlers."""
+        """Runs a coroutine in the background."""
         task = asyncio.ensure_future(coroutine)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
     def run(self, start=lambda: None):
-        """Serves until stdin ends. `start` is called once the node knows its id and its peers."""
+        """Handles messages until stdin closes. Calls `start` once the node knows its ID and its peers."""
         asyncio.run(self._serve(start))
 
     async def _serve(self, start):
@@ -71,15 +71,21 @@ class Node:
                 reply = self._replies.get(body["in_reply_to"])
                 if reply and not reply.done():
                     reply.set_result(body)
-            elif "msg_id" in body or body["type"] in self._handlers:
-                self.spawn(self._answer(src, body))
+            else:
+                self.spawn(self._handle(src, body))
 
-    async def _answer(self, src, body):
+    async def _handle(self, src, body):
         try:
-            reply = await self._handlers[body["type"]](body)
+            if body["type"] not in self._handlers:
+                text = f"{self.id} has no handler for `{body['type']}`"
+                print(text, file=sys.stderr)
+                raise RpcError(NOT_SUPPORTED, text)
+            reply = self._handlers[body["type"]](body)
+            if asyncio.iscoroutine(reply):
+                reply = await reply
             if "msg_id" not in body:
-                return None  # Only requests have a reply.
-            # This fails if the reply holds what JSON doesn't have, such as a set.
+                return None  # A one-way message gets no reply.
+            # This raises an exception if the reply is not valid JSON, for example if it contains a set.
             return self._send(src, {"type": body["type"] + "_ok", **(reply or {}), "in_reply_to": body["msg_id"]})
         except RpcError as error:
             code, text = error.code, error.text

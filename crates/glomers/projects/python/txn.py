@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Transactions: each is carried out in one go where it arrives, and told to the others as a whole."""
+"""Transactions: a node executes each transaction atomically, and replicates its writes in one message."""
 
 import asyncio
 
@@ -8,25 +8,25 @@ from node import Node, RpcError
 INTERVAL_MS = 50
 
 node = Node()
-# For each key the stamp of its last write and the value.
+# The timestamp and value of the last write to each key.
 registers: dict = {}
 latest = 0
-# What this node's own transactions wrote, in order.
+# The writes of this node's own transactions, in order.
 own: list = []
 
 
-def apply(stamp, written):
-    """Of two transactions that wrote a register, the one with the higher stamp counts."""
+def apply(timestamp, written):
+    """Merges a transaction's writes. For each key, the higher timestamp wins."""
     global latest
-    latest = max(latest, stamp[0])
+    latest = max(latest, timestamp[0])
     for key, value in written:
-        if key not in registers or registers[key][0] < stamp:
-            registers[key] = (stamp, value)
+        if key not in registers or registers[key][0] < timestamp:
+            registers[key] = (timestamp, value)
 
 
 @node.on("txn")
 async def txn(request):
-    # Nothing here waits, so no other transaction comes between.
+    # This handler never awaits, so transactions cannot interleave.
     done, written = [], {}
     for function, key, value in request["txn"]:
         if function == "w":
@@ -35,35 +35,35 @@ async def txn(request):
             value = written[key] if key in written else registers.get(key, (None, None))[1]
         done.append([function, key, value])
     if written:
-        # Higher than all that this node has seen, and its name, so that no two are equal.
+        # A Lamport timestamp: a counter above all that this node has seen, and its ID to break ties.
         writes = [[latest + 1, node.id], list(written.items())]
         apply(*writes)
         own.append(writes)
     return {"txn": done}
 
 
-@node.on("tell")
-async def tell(request):
-    for stamp, written in request["writes"]:
-        apply(stamp, written)
+@node.on("replicate")
+async def replicate(request):
+    for timestamp, written in request["writes"]:
+        apply(timestamp, written)
 
 
-async def keep_telling(peer):
+async def replicate_loop(peer):
     acknowledged = 0
     while True:
         await asyncio.sleep(INTERVAL_MS / 1000)
         writes = own[acknowledged:]
         if writes:
             try:
-                await node.rpc(peer, {"type": "tell", "writes": writes})
+                await node.rpc(peer, {"type": "replicate", "writes": writes})
                 acknowledged += len(writes)
             except RpcError:
-                pass  # The next round tells it again.
+                pass  # Retry in the next round.
 
 
 def start():
     for peer in node.peers:
-        node.spawn(keep_telling(peer))
+        node.spawn(replicate_loop(peer))
 
 
 node.run(start)

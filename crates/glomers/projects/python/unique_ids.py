@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Unique ids: the node's name and a count, which nobody has to be asked about."""
+"""Unique IDs: the node's ID and a counter, which need no coordination."""
 
 from itertools import count
 

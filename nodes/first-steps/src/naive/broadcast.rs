@@ -6,27 +6,28 @@ use std::collections::BTreeSet;
 use glomers_node::{Node, NodeId, RawValue, Router, RpcError, messages};
 
 messages! {
-    "broadcast" struct Say { message: u64 } => "broadcast_ok" struct SayOk {};
+    "broadcast" struct BroadcastRequest { message: u64 }
+        => "broadcast_ok" struct BroadcastOk {};
     "read" struct Read {} => "read_ok" struct ReadOk { messages: BTreeSet<u64> };
     "topology" struct Topology { topology: Box<RawValue> } => "topology_ok" struct TopologyOk {};
-    "tell" struct Tell { value: u64 };
+    "gossip" struct Gossip { value: u64 };
 }
 
-/// Keeps the values of its own clients.
+/// Stores only the values from its own clients.
 #[derive(Debug, Default)]
 pub struct Alone {
     all: RefCell<BTreeSet<u64>>,
 }
 
 impl Alone {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(_node: Node) -> Router<Self> {
-        Router::new(Self::default()).on(Self::say).on(Self::read).on(Self::topology)
+        Router::new(Self::default()).on(Self::broadcast).on(Self::read).on(Self::topology)
     }
 
-    async fn say(&self, request: Say) -> Result<SayOk, RpcError> {
+    async fn broadcast(&self, request: BroadcastRequest) -> Result<BroadcastOk, RpcError> {
         self.all.borrow_mut().insert(request.message);
-        Ok(SayOk {})
+        Ok(BroadcastOk {})
     }
 
     async fn read(&self, _request: Read) -> Result<ReadOk, RpcError> {
@@ -46,26 +47,30 @@ pub struct Flood {
 }
 
 impl Flood {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         let server = Self { node, all: RefCell::default() };
-        Router::new(server).on(Self::say).on(Self::read).on(Self::topology).on_notice(Self::told)
+        Router::new(server)
+            .on(Self::broadcast)
+            .on(Self::read)
+            .on(Self::topology)
+            .on_notice(Self::on_gossip)
     }
 
     fn learn(&self, value: u64) {
         if self.all.borrow_mut().insert(value) {
             for peer in self.node.peers() {
-                self.node.send(peer, &Tell { value });
+                self.node.send(peer, &Gossip { value });
             }
         }
     }
 
-    async fn say(&self, request: Say) -> Result<SayOk, RpcError> {
+    async fn broadcast(&self, request: BroadcastRequest) -> Result<BroadcastOk, RpcError> {
         self.learn(request.message);
-        Ok(SayOk {})
+        Ok(BroadcastOk {})
     }
 
-    async fn told(&self, _src: NodeId, notice: Tell) {
+    async fn on_gossip(&self, _src: NodeId, notice: Gossip) {
         self.learn(notice.value);
     }
 

@@ -6,12 +6,12 @@ messages! {
     "echo" struct EchoRequest { text: String } => "echo_ok" struct EchoOk { text: String };
 }
 
-/// Answers with the `text` that it is sent. There is none: the field is called `echo`.
+/// Expects a field named `text`, but the field is named `echo`.
 #[derive(Debug)]
 pub struct Echo;
 
 impl Echo {
-    /// The server with its handler.
+    /// Creates the node and registers its handler.
     pub fn router(_node: Node) -> Router<Self> {
         Router::new(Self).on(Self::echo)
     }

@@ -14,7 +14,7 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self { node }).on(Self::add).on(Self::read)
     }

@@ -1,4 +1,4 @@
-//! A node that polls from the wrong offset, one that numbers messages without asking the others,
+//! A node that polls from the wrong offset, one that assigns offsets without coordination,
 //! and one that keeps everything in the store.
 
 use std::cell::RefCell;
@@ -18,7 +18,7 @@ messages! {
     "list_committed_offsets_ok" struct ListOk { offsets: Offsets };
 }
 
-/// Keeps logs of its own, without the other nodes.
+/// Keeps its own logs, and ignores the other nodes.
 #[derive(Debug, Default)]
 pub struct OwnLogs {
     logs: RefCell<BTreeMap<String, Vec<Box<RawValue>>>>,
@@ -26,7 +26,7 @@ pub struct OwnLogs {
 }
 
 impl OwnLogs {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(_node: Node) -> Router<Self> {
         Router::new(Self::default()).on(Self::send).on(Self::poll).on(Self::commit).on(Self::list)
     }
@@ -64,7 +64,7 @@ impl OwnLogs {
     }
 }
 
-/// As [`OwnLogs`], but polls begin after the requested offset.
+/// Like [`OwnLogs`], but polls begin after the requested offset.
 #[derive(Debug)]
 pub struct OffByOne {
     logs: OwnLogs,
@@ -72,11 +72,12 @@ pub struct OffByOne {
 
 impl OffByOne {
     async fn poll(&self, request: Poll) -> Result<PollOk, RpcError> {
-        let behind = request.offsets.into_iter().map(|(key, first)| self.logs.from(key, first + 1));
-        Ok(PollOk { msgs: behind.collect() })
+        let shifted =
+            request.offsets.into_iter().map(|(key, first)| self.logs.from(key, first + 1));
+        Ok(PollOk { msgs: shifted.collect() })
     }
 
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(_node: Node) -> Router<Self> {
         Router::new(Self { logs: OwnLogs::default() })
             .on(Self::send)
@@ -137,7 +138,7 @@ impl Expensive {
         Ok(PollOk { msgs })
     }
 
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self { node }).on(Self::send).on(Self::poll).on(Self::commit).on(Self::list)
     }

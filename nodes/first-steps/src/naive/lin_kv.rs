@@ -12,7 +12,7 @@ messages! {
     "copy" struct Copy { key: Json, value: Json };
 }
 
-/// Answers from its own copy, and sends each change to the other nodes.
+/// Replies from its own copy, and sends each change to the other nodes.
 #[derive(Debug)]
 pub struct Copies {
     node: Node,
@@ -20,7 +20,7 @@ pub struct Copies {
 }
 
 impl Copies {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         let server = Self { node, registers: RefCell::default() };
         Router::new(server).on(Self::read).on(Self::write).on(Self::cas).on_notice(Self::copy)
@@ -49,7 +49,10 @@ impl Copies {
 
     async fn cas(&self, request: Cas) -> Result<CasOk, RpcError> {
         if self.get(&request.key)? != request.from {
-            return Err(RpcError::new(ErrorCode::PRECONDITION_FAILED, "the key has another value"));
+            return Err(RpcError::new(
+                ErrorCode::PRECONDITION_FAILED,
+                "the key has a different value",
+            ));
         }
         self.set(request.key, request.to);
         Ok(CasOk {})

@@ -1,4 +1,4 @@
-//! A node whose transactions read their own later writes, and one that sends each write by itself
+//! A node whose transactions read their own later writes, and one that sends each write separately
 //! and waits for the other nodes.
 
 use std::cell::RefCell;
@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use glomers_node::{Node, Router, RpcError, messages};
 
-type Micro = (String, u64, Option<u64>);
+type MicroOp = (String, u64, Option<u64>);
 
 messages! {
-    "txn" struct Txn { txn: Vec<Micro> } => "txn_ok" struct TxnOk { txn: Vec<Micro> };
+    "txn" struct Txn { txn: Vec<MicroOp> } => "txn_ok" struct TxnOk { txn: Vec<MicroOp> };
     "set" struct Set { key: u64, value: u64 } => "set_ok" struct SetOk {};
 }
 
@@ -20,7 +20,7 @@ pub struct WritesFirst {
 }
 
 impl WritesFirst {
-    /// The server with its handler.
+    /// Creates the node and registers its handler.
     pub fn router(_node: Node) -> Router<Self> {
         Router::new(Self::default()).on(Self::txn)
     }
@@ -45,7 +45,7 @@ pub struct Transactions {
 }
 
 impl Transactions {
-    /// The server with its handlers.
+    /// Creates the node and registers its handlers.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self { node, registers: RefCell::default() }).on(Self::txn).on(Self::set)
     }

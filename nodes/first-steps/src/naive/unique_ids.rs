@@ -1,4 +1,4 @@
-//! A node that counts from one, as all others do.
+//! Every node counts from one, so their IDs collide.
 
 use std::cell::Cell;
 
@@ -15,7 +15,7 @@ pub struct UniqueIds {
 }
 
 impl UniqueIds {
-    /// The server with its handler.
+    /// Creates the node and registers its handler.
     pub fn router(_node: Node) -> Router<Self> {
         Router::new(Self::default()).on(Self::generate)
     }

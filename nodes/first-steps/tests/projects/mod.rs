@@ -1,5 +1,5 @@
-//! Two projects as `glomers new` makes them, built and tested here so that their libraries are
-//! compiled only once. A test of the workbench holds the files equal to what it writes.
+//! Two projects as `glomers new` creates them, built and tested here so that their libraries are
+//! compiled only once. A test in `crates/glomers` keeps these files up to date.
 
 #![expect(unreachable_pub, dead_code, reason = "each is a program of its own elsewhere")]
 
@@ -21,7 +21,7 @@ mod written;
 fn an_unsolved_node_says_what_to_write_and_is_valid_once_it_is_written() {
     let simulation = Simulation::new("broadcast").node_count(1).rate_hz(10.0);
     let simulation = simulation.time_limit(Duration::from_secs(20));
-    let missing = "write the handler of `topology` in src/broadcast.rs";
+    let missing = "write the handler for `topology` in src/broadcast.rs";
     simulation.run(unsolved::Server::router).assert_invalid(missing);
     simulation.run(written::Server::router).assert_valid();
 }

@@ -1,4 +1,4 @@
-// Broadcast: each node tells every other what its own clients said, again and again until that is acknowledged.
+// Broadcast: each node sends its own clients' values to every peer, and retries until they are acknowledged.
 package main
 
 import (
@@ -13,14 +13,14 @@ import (
 )
 
 func main() {
-	// Values are gathered for so long and sent together: a longer interval means fewer messages and more latency.
+	// The batching interval. A longer interval means fewer messages and higher latency.
 	interval := 50 * time.Millisecond
 	if len(os.Args) > 1 {
-		given, err := time.ParseDuration(os.Args[1] + "ms")
+		parsed, err := time.ParseDuration(os.Args[1] + "ms")
 		if err != nil {
 			log.Fatal(err)
 		}
-		interval = given
+		interval = parsed
 	}
 
 	node := maelstrom.NewNode()
@@ -28,7 +28,7 @@ func main() {
 	var own []int
 	known := map[int]bool{}
 
-	tell := func(peer string) {
+	gossip := func(peer string) {
 		acknowledged := 0
 		for range time.Tick(interval) {
 			mutex.Lock()
@@ -37,10 +37,10 @@ func main() {
 			if len(values) == 0 {
 				continue
 			}
-			within, cancel := context.WithTimeout(context.Background(), time.Second)
-			_, err := node.SyncRPC(within, peer, map[string]any{"type": "tell", "values": values})
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			_, err := node.SyncRPC(ctx, peer, map[string]any{"type": "gossip", "values": values})
 			cancel()
-			// After an error the next round tells it again.
+			// After an error, retry in the next round.
 			if err == nil {
 				acknowledged += len(values)
 			}
@@ -50,7 +50,7 @@ func main() {
 	node.Handle("init", func(maelstrom.Message) error {
 		for _, peer := range node.NodeIDs() {
 			if peer != node.ID() {
-				go tell(peer)
+				go gossip(peer)
 			}
 		}
 		return nil
@@ -82,7 +82,7 @@ func main() {
 		return node.Reply(request, map[string]any{"type": "topology_ok"})
 	})
 
-	node.Handle("tell", func(request maelstrom.Message) error {
+	node.Handle("gossip", func(request maelstrom.Message) error {
 		var body struct{ Values []int }
 		if err := json.Unmarshal(request.Body, &body); err != nil {
 			return err
@@ -92,7 +92,7 @@ func main() {
 			known[value] = true
 		}
 		mutex.Unlock()
-		return node.Reply(request, map[string]any{"type": "tell_ok"})
+		return node.Reply(request, map[string]any{"type": "gossip_ok"})
 	})
 
 	if err := node.Run(); err != nil {

@@ -1,4 +1,4 @@
-// The counter: each node keeps its own part in seq-kv, under its name, so that no two ever write the same key.
+// Grow-only counter: each node stores its own subtotal in seq-kv under its ID, so nodes never write the same key.
 package main
 
 import (
@@ -16,12 +16,12 @@ func main() {
 	store := maelstrom.NewSeqKV(node)
 	var fence atomic.Int64
 
-	partOf := func(within context.Context, name string) (int, error) {
-		part, err := store.ReadInt(within, name)
+	subtotalOf := func(ctx context.Context, name string) (int, error) {
+		subtotal, err := store.ReadInt(ctx, name)
 		if maelstrom.ErrorCode(err) == maelstrom.KeyDoesNotExist {
 			return 0, nil
 		}
-		return part, err
+		return subtotal, err
 	}
 
 	node.Handle("add", func(request maelstrom.Message) error {
@@ -29,19 +29,19 @@ func main() {
 		if err := json.Unmarshal(request.Body, &body); err != nil {
 			return err
 		}
-		within, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		// A plain write that timed out could arrive later and replace a newer part. A compare-and-set can't.
+		// Use compare-and-set, because a plain write that timed out could arrive late and overwrite a newer subtotal.
 		for {
-			part, err := partOf(within, node.ID())
+			subtotal, err := subtotalOf(ctx, node.ID())
 			if err != nil {
 				return err
 			}
-			err = store.CompareAndSwap(within, node.ID(), part, part+body.Delta, true)
+			err = store.CompareAndSwap(ctx, node.ID(), subtotal, subtotal+body.Delta, true)
 			if err == nil {
 				return node.Reply(request, map[string]any{"type": "add_ok"})
 			}
-			// After a timeout the addition may have been made, so it must not be repeated.
+			// After a timeout the add may have taken effect, so retrying could count it twice.
 			if maelstrom.ErrorCode(err) != maelstrom.PreconditionFailed {
 				return err
 			}
@@ -49,20 +49,20 @@ func main() {
 	})
 
 	node.Handle("read", func(request maelstrom.Message) error {
-		within, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		// A sequentially consistent store may answer from the past, but not from before what this node last did there.
-		// A write of something new happens now, so the reads after it are of now, too.
-		if err := store.Write(within, "fence of "+node.ID(), fence.Add(1)); err != nil {
+		// Reads from seq-kv may be stale, but are never older than this node's last change.
+		// Writing a new value first therefore makes the following reads current.
+		if err := store.Write(ctx, "fence of "+node.ID(), fence.Add(1)); err != nil {
 			return err
 		}
 		total := 0
 		for _, name := range node.NodeIDs() {
-			part, err := partOf(within, name)
+			subtotal, err := subtotalOf(ctx, name)
 			if err != nil {
 				return err
 			}
-			total += part
+			total += subtotal
 		}
 		return node.Reply(request, map[string]any{"type": "read_ok", "value": total})
 	})

@@ -1,4 +1,4 @@
-// The log: each key has one node that owns it, and the others ask that one.
+// Kafka-style log: each key has one owner, and the other nodes forward requests to it.
 package main
 
 import (
@@ -23,7 +23,7 @@ type server struct {
 	committed offsets
 }
 
-// owner is the node that owns a key: every node comes to the same answer without asking.
+// owner returns the node that owns a key. Every node computes the same owner.
 func (s *server) owner(key string) string {
 	sum := 0
 	for _, char := range []byte(key) {
@@ -32,7 +32,7 @@ func (s *server) owner(key string) string {
 	return s.node.NodeIDs()[sum%len(s.node.NodeIDs())]
 }
 
-// byOwner says what belongs to whom.
+// byOwner groups offsets by the owners of their keys.
 func (s *server) byOwner(all offsets) map[string]offsets {
 	shares := map[string]offsets{}
 	for key, offset := range all {
@@ -45,11 +45,11 @@ func (s *server) byOwner(all offsets) map[string]offsets {
 	return shares
 }
 
-// ask sends a request to another node and reads its reply.
-func (s *server) ask(node string, request, reply any) error {
-	within, cancel := context.WithTimeout(context.Background(), time.Second)
+// call sends a request to another node and decodes its reply.
+func (s *server) call(node string, request, reply any) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	message, err := s.node.SyncRPC(within, node, request)
+	message, err := s.node.SyncRPC(ctx, node, request)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (s *server) send(request maelstrom.Message) error {
 	}
 	var reply struct{ Offset int }
 	if owner := s.owner(body.Key); owner != s.node.ID() {
-		if err := s.ask(owner, map[string]any{"type": "send", "key": body.Key, "msg": body.Msg}, &reply); err != nil {
+		if err := s.call(owner, map[string]any{"type": "send", "key": body.Key, "msg": body.Msg}, &reply); err != nil {
 			return err
 		}
 	} else {
@@ -87,7 +87,7 @@ func (s *server) poll(request maelstrom.Message) error {
 	for owner, share := range s.byOwner(body.Offsets) {
 		if owner != s.node.ID() {
 			var reply struct{ Msgs map[string][]entry }
-			if err := s.ask(owner, map[string]any{"type": "poll", "offsets": share}, &reply); err != nil {
+			if err := s.call(owner, map[string]any{"type": "poll", "offsets": share}, &reply); err != nil {
 				return err
 			}
 			for key, entries := range reply.Msgs {
@@ -115,7 +115,7 @@ func (s *server) commit(request maelstrom.Message) error {
 	for owner, share := range s.byOwner(body.Offsets) {
 		if owner != s.node.ID() {
 			var reply struct{}
-			if err := s.ask(owner, map[string]any{"type": "commit_offsets", "offsets": share}, &reply); err != nil {
+			if err := s.call(owner, map[string]any{"type": "commit_offsets", "offsets": share}, &reply); err != nil {
 				return err
 			}
 			continue
@@ -134,19 +134,19 @@ func (s *server) list(request maelstrom.Message) error {
 	if err := json.Unmarshal(request.Body, &body); err != nil {
 		return err
 	}
-	asked := offsets{}
+	requested := offsets{}
 	for _, key := range body.Keys {
-		asked[key] = 0
+		requested[key] = 0
 	}
 	known := offsets{}
-	for owner, share := range s.byOwner(asked) {
+	for owner, share := range s.byOwner(requested) {
 		if owner != s.node.ID() {
 			keys := []string{}
 			for key := range share {
 				keys = append(keys, key)
 			}
 			var reply struct{ Offsets offsets }
-			if err := s.ask(owner, map[string]any{"type": "list_committed_offsets", "keys": keys}, &reply); err != nil {
+			if err := s.call(owner, map[string]any{"type": "list_committed_offsets", "keys": keys}, &reply); err != nil {
 				return err
 			}
 			for key, offset := range reply.Offsets {

@@ -1,4 +1,4 @@
-// Transactions: each is carried out in one go where it arrives, and told to the others as a whole.
+// Transactions: a node executes each transaction atomically, and replicates its writes in one message.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 
 const interval = 50 * time.Millisecond
 
-// writes is what one transaction left behind. Its count is higher than all that its node had seen.
+// writes holds one transaction's writes. Count and Node form its Lamport timestamp.
 type writes struct {
 	Count  int         `json:"count"`
 	Node   string      `json:"node"`
@@ -31,11 +31,11 @@ type server struct {
 	mutex     sync.Mutex
 	registers map[int]register
 	latest    int
-	// What this node's own transactions wrote, in order.
+	// The writes of this node's own transactions, in order.
 	own []writes
 }
 
-// apply takes over a transaction's writes. Of two that wrote a register, the later one counts; of two with one count, that of the greater name.
+// apply merges a transaction's writes. The higher count wins, and the node ID breaks ties.
 func (s *server) apply(writes writes) {
 	s.latest = max(s.latest, writes.Count)
 	for key, value := range writes.Values {
@@ -51,17 +51,17 @@ func (s *server) txn(request maelstrom.Message) error {
 	if err := json.Unmarshal(request.Body, &body); err != nil {
 		return err
 	}
-	// No other transaction comes between.
+	// The lock keeps transactions from interleaving.
 	s.mutex.Lock()
 	written := map[int]int{}
-	for place, operation := range body.Txn {
+	for index, operation := range body.Txn {
 		key := int(operation[1].(float64))
 		if operation[0] == "w" {
 			written[key] = int(operation[2].(float64))
 		} else if value, ok := written[key]; ok {
-			body.Txn[place][2] = value
+			body.Txn[index][2] = value
 		} else if known, ok := s.registers[key]; ok {
-			body.Txn[place][2] = known.value
+			body.Txn[index][2] = known.value
 		}
 	}
 	if len(written) > 0 {
@@ -73,7 +73,7 @@ func (s *server) txn(request maelstrom.Message) error {
 	return s.node.Reply(request, map[string]any{"type": "txn_ok", "txn": body.Txn})
 }
 
-func (s *server) told(request maelstrom.Message) error {
+func (s *server) onReplicate(request maelstrom.Message) error {
 	var body struct{ Writes []writes }
 	if err := json.Unmarshal(request.Body, &body); err != nil {
 		return err
@@ -83,11 +83,11 @@ func (s *server) told(request maelstrom.Message) error {
 		s.apply(writes)
 	}
 	s.mutex.Unlock()
-	return s.node.Reply(request, map[string]any{"type": "tell_ok"})
+	return s.node.Reply(request, map[string]any{"type": "replicate_ok"})
 }
 
-// tell tells a peer what it has not acknowledged, again and again.
-func (s *server) tell(peer string) {
+// replicate sends a peer its unacknowledged writes, in an endless loop.
+func (s *server) replicate(peer string) {
 	acknowledged := 0
 	for range time.Tick(interval) {
 		s.mutex.Lock()
@@ -96,8 +96,8 @@ func (s *server) tell(peer string) {
 		if len(writes) == 0 {
 			continue
 		}
-		within, cancel := context.WithTimeout(context.Background(), time.Second)
-		_, err := s.node.SyncRPC(within, peer, map[string]any{"type": "tell", "writes": writes})
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		_, err := s.node.SyncRPC(ctx, peer, map[string]any{"type": "replicate", "writes": writes})
 		cancel()
 		if err == nil {
 			acknowledged += len(writes)
@@ -111,13 +111,13 @@ func main() {
 	node.Handle("init", func(maelstrom.Message) error {
 		for _, peer := range node.NodeIDs() {
 			if peer != node.ID() {
-				go s.tell(peer)
+				go s.replicate(peer)
 			}
 		}
 		return nil
 	})
 	node.Handle("txn", s.txn)
-	node.Handle("tell", s.told)
+	node.Handle("replicate", s.onReplicate)
 	if err := node.Run(); err != nil {
 		log.Fatal(err)
 	}

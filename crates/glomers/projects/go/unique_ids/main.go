@@ -1,4 +1,4 @@
-// Unique ids: the node's name and a count, which nobody has to be asked about.
+// Unique IDs: the node's ID and a counter, which need no coordination.
 package main
 
 import (

@@ -63,6 +63,6 @@ impl Server {
 
 /// The answer of a handler that is not written yet.
 fn to_write(handler: &str) -> RpcError {
-    let text = format!("write the handler of `{handler}` in src/broadcast.rs");
+    let text = format!("write the handler for `{handler}` in src/broadcast.rs");
     RpcError::new(ErrorCode::NOT_SUPPORTED, text)
 }
