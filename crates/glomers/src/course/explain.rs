@@ -1,9 +1,10 @@
 //! `glomers explain`: the guarantees of the services and the effects of the faults, with examples,
-//! as in `glomers explain seq-kv`. Workloads have pages, too.
+//! as in `glomers explain seq-kv`. Workloads, anomalies and consistency models have pages, too.
 //!
 //! The examples are not canned. Each is run on the real service with a fixed seed whenever the page
-//! is printed, and every answer that a linearizable service would not have given is marked.
+//! is printed, and every reply that a linearizable service could not have sent is marked.
 
+pub(crate) mod consistency;
 mod scene;
 mod services;
 
@@ -33,8 +34,8 @@ pub fn contents() -> String {
         let _ = writeln!(page, "{line}");
     }
     page.push_str(
-        "\nWorkloads and challenges have pages, too:\n`glomers explain broadcast`, `glomers \
-         explain 3c`.\n",
+        "\nTOPIC can also be a workload (broadcast), a challenge (3c), an anomaly (G1b,\n\
+         lost-write) or a consistency model (read-committed).\n",
     );
     page
 }
@@ -45,9 +46,9 @@ pub fn workload(name: &str) -> Option<String> {
     let workload = workloads::find(name)?;
     let mut page = wrap::markdown(&doc::workload_section(workload)) + "\n";
     let mut challenges =
-        challenges::ALL.iter().filter(|challenge| challenge.runs[0].workload() == name).peekable();
+        challenges::ALL.iter().filter(|challenge| challenge.workload() == name).peekable();
     if challenges.peek().is_some() {
-        page.push_str("\nIts challenges:\n\n");
+        page.push_str("\nChallenges with this workload:\n\n");
     }
     for challenge in challenges {
         let _ = writeln!(page, "  glomers explain {:<4} {}", challenge.number, challenge.title);
@@ -87,10 +88,7 @@ mod tests {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/faults-and-services.md");
         let book = std::fs::read_to_string(path).expect("the page of the book is there");
         let shown = page("seq-kv").expect("seq-kv is explained");
-        assert!(
-            book.contains(&shown),
-            "{path} shows another page than `glomers explain seq-kv`:\n{shown}"
-        );
+        assert!(book.contains(&shown), "{path} differs from `glomers explain seq-kv`:\n{shown}");
         for (name, _) in topics() {
             assert!(book.contains(&format!("`{name}`")), "{path} does not mention {name}");
         }

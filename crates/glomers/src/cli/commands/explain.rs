@@ -1,7 +1,9 @@
 //! `glomers explain`.
 
-use clap::Args;
-use clap::builder::PossibleValue;
+use std::ffi::OsStr;
+
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{Arg, Args, Command};
 use glomers_workbench::workloads;
 
 use super::challenge;
@@ -9,18 +11,44 @@ use crate::cli::args::{Sources, values, words};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
+use crate::course::explain::consistency;
 use crate::course::{challenges, explain};
 
 /// The options of `glomers explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArguments {
-    /// A service, a fault, a workload, or a challenge such as 3c. Without a topic, services and
-    /// faults are listed.
-    #[arg(value_name = "TOPIC", value_parser = values::Name::new(topics()))]
+    /// A service, fault, workload, challenge (3c), anomaly (G1b) or consistency model. Omit it to
+    /// list the services and faults.
+    #[arg(value_name = "TOPIC", value_parser = Topic(values::Name::new(topics())))]
     topic: Option<String>,
 }
 
-/// The names that have a page. If a service and a workload share a name, the workload is only in
+/// Accepts the listed topics, and also anomalies and consistency models, which are too many to
+/// list.
+#[derive(Clone)]
+struct Topic(values::Name);
+
+impl TypedValueParser for Topic {
+    type Value = String;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        argument: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<String, clap::Error> {
+        self.0.parse_ref(command, argument, value).or_else(|error| {
+            let topic = value.to_str().filter(|topic| consistency::page(topic).is_some());
+            topic.map(str::to_owned).ok_or(error)
+        })
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        self.0.possible_values()
+    }
+}
+
+/// The listed topics. If a service and a workload share a name, the workload is only in
 /// `glomers doc`.
 fn topics() -> Vec<PossibleValue> {
     let mut names: Vec<&str> = explain::topics().map(|(name, _)| name).collect();
@@ -39,7 +67,10 @@ impl ExplainArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         let page = match self.topic.as_deref() {
             None => explain::contents(),
-            Some(topic) => match explain::page(topic).or_else(|| explain::workload(topic)) {
+            Some(topic) => match explain::page(topic)
+                .or_else(|| explain::workload(topic))
+                .or_else(|| consistency::page(topic))
+            {
                 Some(page) => page,
                 None => challenge::explanation(words::challenge(topic)?, &sources.project_store),
             },

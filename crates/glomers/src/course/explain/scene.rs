@@ -37,17 +37,17 @@ pub(super) struct Step {
     pub(super) answer: Answer,
 }
 
-/// Plays the calls on a service, each after the answer to the one before.
+/// Executes the calls on a service, one at a time.
 pub(super) fn play(service: &'static str, seed: u64, script: &[(&'static str, Call)]) -> Vec<Step> {
     let mut world = World::new(WorldOptions::new(ClockKind::Virtual, seed), Journal::hash_only());
     world.add_services();
     script
         .iter()
-        .map(|&(node, call)| Step { node, call, answer: ask(&mut world, node, service, call) })
+        .map(|&(node, call)| Step { node, call, answer: request(&mut world, node, service, call) })
         .collect()
 }
 
-fn ask(world: &mut World, name: &'static str, service: &'static str, call: Call) -> Answer {
+fn request(world: &mut World, name: &'static str, service: &'static str, call: Call) -> Answer {
     let host = world.find(&name.into()).unwrap_or_else(|| {
         let options = CoreOptions::new(world.random(name));
         let core = NodeCore::started(options, name.into(), Vec::new(), |_| Router::new(()));
@@ -84,14 +84,14 @@ fn ask(world: &mut World, name: &'static str, service: &'static str, call: Call)
 }
 
 fn raw(value: impl serde::Serialize) -> Box<RawValue> {
-    to_raw_value(&value).expect("texts and integers are JSON")
+    to_raw_value(&value).expect("strings and integers are JSON")
 }
 
-/// A model of a service: its registers, and the number of time stamps issued.
+/// A model of a service: its registers, and the number of timestamps issued.
 #[derive(Debug, Clone, Default)]
 struct Registers {
     values: BTreeMap<&'static str, u64>,
-    time_stamps: u64,
+    timestamps: u64,
 }
 
 impl Registers {
@@ -112,15 +112,15 @@ impl Registers {
                 None => Answer::Refused(ErrorCode::KEY_DOES_NOT_EXIST),
             },
             Call::Timestamp => {
-                self.time_stamps += 1;
-                Answer::Value(self.time_stamps - 1)
+                self.timestamps += 1;
+                Answer::Value(self.timestamps - 1)
             }
         }
     }
 }
 
 /// What a linearizable service would have answered to each call.
-pub(super) fn answers_in_time(steps: &[Step]) -> Vec<Answer> {
+pub(super) fn linearizable_answers(steps: &[Step]) -> Vec<Answer> {
     let mut registers = Registers::default();
     steps.iter().map(|step| registers.apply(step.call)).collect()
 }
@@ -163,7 +163,7 @@ impl fmt::Display for Call {
             Self::Cas(key, from, to) => {
                 write!(formatter, "compares and sets {key} from {from} to {to}")
             }
-            Self::Timestamp => formatter.write_str("asks for a time stamp"),
+            Self::Timestamp => formatter.write_str("requests a timestamp"),
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-use super::scene::{Call, Step, answers_in_time, explaining_order, play};
+use super::scene::{Call, Step, explaining_order, linearizable_answers, play};
 use crate::text::wrap;
 
 /// The explanation of a service.
 pub(super) struct Explanation {
     service: &'static str,
-    promise: &'static str,
+    guarantee: &'static str,
     scenes: &'static [SceneDefinition],
     advice: &'static str,
 }
@@ -23,15 +23,15 @@ struct SceneDefinition {
 const ALL: &[Explanation] = &[
     Explanation {
         service: "lin-kv",
-        promise: "\
-Every operation takes effect at one moment between its request and its reply, and all nodes agree
-on the order of these moments. A read sees every write that was acknowledged before the read began.
+        guarantee: "\
+Every operation takes effect at one instant between its request and its reply, and all nodes agree
+on the order of operations. A read sees every write that was acknowledged before the read began.
 
-A read followed by a write is not one operation: another node may write in between. Only
-compare-and-set is atomic.",
+A read followed by a write is not atomic: another node may write in between. Use compare-and-set
+instead.",
         scenes: &[
             SceneDefinition {
-                title: "Two nodes count to two with reads and writes, and one increment is lost",
+                title: "Two nodes increment with a read and a write, and one increment is lost",
                 seed: 0,
                 script: &[
                     ("n1", Call::Write("x", 0)),
@@ -43,8 +43,7 @@ compare-and-set is atomic.",
                 ],
             },
             SceneDefinition {
-                title: "The same with compare-and-set: the second node gets an error and can try \
-                    again",
+                title: "With compare-and-set, the second node receives an error and retries",
                 seed: 0,
                 script: &[
                     ("n1", Call::Write("x", 0)),
@@ -58,21 +57,21 @@ compare-and-set is atomic.",
             },
         ],
         advice: "\
-A request that is not answered in time may have taken effect, or may still do so. A compare-and-set that
-is retried may fail because its first attempt succeeded. Write values that show which node wrote them.",
+A request that times out may have taken effect, or may still take effect. A retried compare-and-set
+may fail because its first attempt succeeded. To detect this, write values that identify their writer.",
     },
     Explanation {
         service: "seq-kv",
-        promise: "\
-There is one order of all operations that explains every answer, and each node's own operations are in
-it in the order in which the node sent them. Nothing more is promised: it need not be the order of time.
+        guarantee: "\
+All operations appear to execute in a single order, which respects the order in which each node sent its
+own requests. That order need not match real time.
 
-So a node may read from the past: from any of the last 32 states of the whole store. It never sees time
-run backwards, and it sees its own writes. An operation that changes a value acts on the newest state, and
-its node has seen that state from then on.",
+A read may therefore be stale: it may see any of the last 32 states of the store. A node always sees its
+own writes, and never sees an older state after a newer one. An operation that changes a value applies to
+the latest state, so its node has seen that state from then on.",
         scenes: &[
             SceneDefinition {
-                title: "A read is stale, until the reader changes something itself",
+                title: "Reads are stale until the reader changes a value",
                 seed: STALE_READ_SEED,
                 script: &[
                     ("n1", Call::Write("x", 1)),
@@ -99,19 +98,19 @@ its node has seen that state from then on.",
             },
         ],
         advice: "\
-To read the newest state, write first: a value that has never been written before, to any key, and then
-read. Writing the value that the key already has is not enough, because such a write may take effect in
-the past. A counter that is only changed by compare-and-set never loses an increment; only its reads lag.",
+To read the latest state, first write a value that has never been written before, to any key. Rewriting
+a key's existing value is not enough, because that write may take effect in the past. A counter that is
+changed only by compare-and-set never loses an increment, although its reads may be stale.",
     },
     Explanation {
         service: "lww-kv",
-        promise: "\
-Each request goes to one of two replicas at random, and the replicas exchange their state from time to
-time. Of two values of a key, the one with the later time stamp wins, and each replica counts its own time
-stamps. Once writes stop, the replicas converge. Nothing else is promised.
+        guarantee: "\
+Each request goes to one of two replicas at random, and the replicas merge their state periodically. Of
+two values for a key, the one with the later timestamp wins; each replica has its own clock. Once writes
+stop, the replicas converge. There are no other guarantees.
 
-So a node may not see its own writes, may see time run backwards, and may lose an acknowledged write to
-an earlier one. Compare-and-set compares with the state of one replica, and creates no keys.",
+A node may therefore miss its own writes, see an older value after a newer one, or lose an acknowledged
+write to an earlier one. Compare-and-set checks only one replica, and does not create keys.",
         scenes: &[SceneDefinition {
             title: "A node reads its first write, then its second, then its first again",
             seed: UNSTEADY_SEED,
@@ -128,19 +127,18 @@ an earlier one. Compare-and-set compares with the state of one replica, and crea
             ],
         }],
         advice: "\
-Store only what never changes once it is written, each value under its own key, and read again if a key
-is missing.",
+Store only immutable values, each under its own key, and retry a read if its key is missing.",
     },
     Explanation {
         service: "lin-tso",
-        promise: "\
-Each request gets an integer, starting from 0, greater than every integer that was returned before the
+        guarantee: "\
+Each request returns an integer, starting from 0, that is greater than every integer returned before the
 request was sent.
 
-The integers have nothing to do with the time of day. A request whose reply is lost has used one up, so
-there may be gaps. A node that waits may use its time stamp after others have used later ones.",
+The integers are unrelated to the time of day. A request whose reply is lost still consumes one, so there
+may be gaps. A slow node may use its timestamp after other nodes have used later ones.",
         scenes: &[SceneDefinition {
-            title: "Two nodes ask in turn",
+            title: "Two nodes request timestamps",
             seed: 0,
             script: &[
                 ("n1", Call::Timestamp),
@@ -150,8 +148,8 @@ there may be gaps. A node that waits may use its time stamp after others have us
             ],
         }],
         advice: "\
-Transactions that take one time stamp when they begin and one when they commit can be ordered by them, as
-in Percolator.",
+To order transactions as Percolator does, take one timestamp when a transaction begins and another when
+it commits.",
     },
 ];
 
@@ -159,17 +157,17 @@ in Percolator.",
 const STALE_READ_SEED: u64 = 7;
 /// The second write of n1 comes before the compare-and-set of n2.
 const PAST_WRITE_SEED: u64 = 1;
-/// Both writes have the same time stamp, and for a while each replica has a different one of them.
+/// Both writes have the same timestamp, and for a while each replica has a different one of them.
 const UNSTEADY_SEED: u64 = 22;
 
-/// The explanation of the service of that name.
+/// The explanation of the service with this name.
 pub(super) fn find(service: &str) -> Option<&'static Explanation> {
     ALL.iter().find(|explanation| explanation.service == service)
 }
 
 impl Explanation {
     pub(super) fn write(&self, page: &mut String) {
-        let _ = write!(page, "\n{}\n", wrap::paragraphs(self.promise));
+        let _ = write!(page, "\n{}\n", wrap::paragraphs(self.guarantee));
         for scene in self.scenes {
             let steps = play(self.service, scene.seed, scene.script);
             let _ = write!(page, "\n{}:\n\n", wrap::paragraphs(scene.title));
@@ -183,7 +181,7 @@ impl Explanation {
 /// Writes the steps in real-time order, with a remark where a linearizable service would have
 /// answered differently.
 fn write_steps(page: &mut String, steps: &[Step]) {
-    for (number, (step, expected)) in (1..).zip(steps.iter().zip(answers_in_time(steps))) {
+    for (number, (step, expected)) in (1..).zip(steps.iter().zip(linearizable_answers(steps))) {
         let asked = format!("{} {}", step.node, step.call);
         let answer = step.answer.to_string();
         let line = if step.answer == expected {
@@ -197,15 +195,19 @@ fn write_steps(page: &mut String, steps: &[Step]) {
 
 fn write_order(page: &mut String, steps: &[Step]) {
     let Some(order) = explaining_order(steps) else {
-        page.push_str("\nNo order of these operations explains all the answers.\n");
+        page.push_str("\nNo order of these operations explains all the replies.\n");
         return;
     };
-    let is_in_time = order.is_sorted();
+    let is_real_time_order = order.is_sorted();
     let order: Vec<String> = order.iter().map(|index| (index + 1).to_string()).collect();
-    if is_in_time {
-        page.push_str("\nThe order in time explains every answer.\n");
+    if is_real_time_order {
+        page.push_str("\nThe real-time order explains every reply.\n");
     } else {
-        let _ = writeln!(page, "\nLegal: this order explains every answer: {}.", order.join(", "));
+        let _ = writeln!(
+            page,
+            "\nThis is legal, because the order {} explains every reply.",
+            order.join(", ")
+        );
     }
 }
 
@@ -222,7 +224,7 @@ mod tests {
 
     /// The numbers of the steps whose answers a linearizable service would not have given.
     fn surprises(steps: &[Step]) -> Vec<usize> {
-        let expected = answers_in_time(steps);
+        let expected = linearizable_answers(steps);
         (0..steps.len())
             .filter(|index| steps[*index].answer != expected[*index])
             .map(|index| index + 1)
@@ -263,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn time_explains_the_linearizable_services() {
+    fn real_time_explains_the_linearizable_services() {
         for (service, scene) in [("lin-kv", 0), ("lin-kv", 1), ("lin-tso", 0)] {
             assert_eq!(surprises(&steps(service, scene)), [] as [usize; 0]);
         }
