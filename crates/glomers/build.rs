@@ -1,10 +1,9 @@
-//! Records where the sources of this program come from, so that `glomers new` can make projects
-//! that use the same. `src/new/source.rs` reads it: `registry`, or `URL?rev=COMMIT`, or
-//! `URL?tag=NAME`, or nothing if that is not known. `GLOMERS_SOURCE` in the environment says it
-//! instead.
+//! Records where the sources of this program come from, so that `glomers new` can create projects
+//! that depend on the same sources. `src/course/new/source.rs` reads the value: `registry`,
+//! `URL?rev=COMMIT`, `URL?tag=NAME`, or empty if unknown. `GLOMERS_SOURCE` overrides it.
 //!
-//! It also collects the pages of the book for `src/book.rs` and the files of the playground for
-//! `src/serve/site.rs`, so that an installed program has them.
+//! It also collects the pages of the book for `src/course/book.rs` and the files of the playground
+//! for `src/report/serve/site.rs`, so that an installed program has them.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -47,12 +46,11 @@ fn collect_playground() {
 /// Writes the pages as a Rust expression: a list of names and texts. A package from the registry
 /// comes without the book.
 fn collect_book(directory: &Path) {
-    // In a debug build the pages may be older, so that an edited page does not compile the program
-    // anew.
+    // Debug builds may embed stale pages, so that editing a page does not trigger a rebuild.
     if env::var("PROFILE").is_ok_and(|profile| profile == "release") {
         println!("cargo::rerun-if-changed={}", directory.display());
     }
-    // A web page has the book beside it.
+    // The playground serves the book separately.
     let is_page = env::var("CARGO_CFG_TARGET_FAMILY").is_ok_and(|family| family == "wasm");
     let entries = fs::read_dir(directory).into_iter().flatten().flatten().filter(|_| !is_page);
     let files = entries.map(|entry| entry.path());
@@ -75,7 +73,7 @@ fn source(package: &Path) -> Option<String> {
         return Some("registry".to_owned());
     }
     let root = package.ancestors().nth(2)?;
-    // Without this, git would take a repository that these sources merely lie in.
+    // Without this, git would use any repository that happens to enclose the sources.
     if !root.join(".git").exists() {
         return None;
     }
@@ -97,8 +95,8 @@ fn source(package: &Path) -> Option<String> {
     Some(format!("{origin}?rev={pushed}"))
 }
 
-/// Cargo and uv check sources out of a bare repository of their own, `git/db/NAME`, in which git
-/// notes from where it was fetched.
+/// Cargo and uv check sources out of a bare repository of their own, `git/db/NAME`, whose
+/// `FETCH_HEAD` records the original URL.
 fn original(origin: &str) -> Option<String> {
     let database = Path::new(origin.strip_prefix("file://").unwrap_or(origin));
     if database.parent()?.file_name()? != "db" {
@@ -108,7 +106,7 @@ fn original(origin: &str) -> Option<String> {
     fetched.lines().next()?.split_whitespace().last().map(str::to_owned)
 }
 
-/// An address as Cargo takes it: a URL, without a name or password for HTTP.
+/// Converts a git address to a URL that Cargo accepts, and strips HTTP credentials.
 fn url(origin: &str, root: &Path) -> String {
     if let Some((scheme, rest)) = origin.split_once("://") {
         let (host, path) = rest.split_once('/').unwrap_or((rest, ""));

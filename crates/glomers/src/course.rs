@@ -1,4 +1,4 @@
-//! What a learner needs besides the workbench.
+//! Material for learners.
 //!
 //! - [`challenges`]: the official commands, with their tasks, hints and targets;
 //! - [`new`]: starter projects in five languages;

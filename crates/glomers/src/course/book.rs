@@ -8,11 +8,11 @@ use super::doc;
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/book.rs"));
 
 /// Pages that are generated from the registries, so they are available without the book.
-const WRITTEN: [Written; 2] =
+const GENERATED: [Generated; 2] =
     [("protocol", doc::protocol_page), ("workload-file", doc::workload_file_page)];
 
 /// A page's name and the function that generates it.
-type Written = (&'static str, fn() -> String);
+type Generated = (&'static str, fn() -> String);
 
 /// A page by its name, in Markdown.
 ///
@@ -20,8 +20,8 @@ type Written = (&'static str, fn() -> String);
 /// If there is no such page. The error suggests known pages.
 pub(crate) fn page(name: &str) -> Result<String, String> {
     let name = name.trim_end_matches(".md").to_lowercase().replace(['_', ' '], "-");
-    if let Some((_, write)) = WRITTEN.iter().find(|(known, _)| *known == name) {
-        return Ok(write());
+    if let Some((_, generate)) = GENERATED.iter().find(|(known, _)| *known == name) {
+        return Ok(generate());
     }
     match PAGES.iter().find(|(known, _)| *known == name) {
         // HTML comments mark the blocks that tests compare with their sources.
@@ -29,10 +29,10 @@ pub(crate) fn page(name: &str) -> Result<String, String> {
             Ok(text.split_inclusive('\n').filter(|line| !line.starts_with("<!--")).collect())
         }
         None => {
-            let mut known = WRITTEN.map(|(name, _)| name).to_vec();
-            let is_new = |name: &&str| !WRITTEN.iter().any(|(written, _)| written == name);
+            let mut known = GENERATED.map(|(name, _)| name).to_vec();
+            let is_new = |name: &&str| !GENERATED.iter().any(|(generated, _)| generated == name);
             known.extend(PAGES.iter().map(|(name, _)| *name).filter(is_new));
-            Err(format!("there is no page {name:?}. {}", advice(&name, &known)))
+            Err(format!("there is no page named {name:?}. {}", advice(&name, &known)))
         }
     }
 }

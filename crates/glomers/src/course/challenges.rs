@@ -22,7 +22,8 @@ pub struct Challenge {
     pub node: &'static str,
     /// The arguments of that node.
     pub node_arguments: &'static [&'static str],
-    /// The best published figures that we found.
+    /// Always empty; kept for programs written for earlier versions.
+    #[doc(hidden)]
     pub published: &'static str,
 }
 
@@ -31,9 +32,9 @@ pub struct Challenge {
 pub struct Run {
     /// The official options, without `--bin`.
     pub options: &'static str,
-    /// Limits that its figures must meet. The run must also be valid.
+    /// Limits that its metrics must meet. The run must also be valid.
     pub targets: &'static [&'static str],
-    /// Further figures to show.
+    /// Additional metrics to display.
     pub figures: &'static [&'static str],
 }
 
@@ -47,7 +48,22 @@ impl Challenge {
             .all(|(name, value)| name != "time-limit" || value == seconds)
     }
 
-    /// The figure by which solutions are ranked: the lower, the better.
+    /// Unofficial limits, in the syntax of `--expect`. Missing one does not fail the challenge.
+    pub fn goals(&self) -> &'static [&'static str] {
+        if self.number == "5c" { &["net.servers.msgs-per-op<3.5"] } else { &[] }
+    }
+
+    /// The challenge that follows this one in the official order.
+    pub fn next(&self) -> Option<&'static Self> {
+        ALL.iter().skip_while(|other| other.number != self.number).nth(1)
+    }
+
+    /// The workload of its runs. One program can solve all challenges of a workload.
+    pub fn workload(&self) -> &'static str {
+        self.runs[0].workload()
+    }
+
+    /// The metric that ranks solutions. Lower is better.
     pub fn rank(&self) -> &'static str {
         if self.number == "3d" { "stable-latency.p50" } else { "net.servers.msgs-per-op" }
     }
@@ -74,19 +90,16 @@ const fn run(options: &'static str) -> Run {
 
 const AVAILABILITY: &[&str] = &["availability.ok-fraction"];
 const TRAFFIC: &[&str] = &["net.servers.msgs-per-op"];
-const SPREAD: &[&str] = &["net.servers.msgs-per-op", "stable-latency.p50", "stable-latency.max"];
+const PROPAGATION: &[&str] =
+    &["net.servers.msgs-per-op", "stable-latency.p50", "stable-latency.max"];
 
-/// The extra run of 3d and 3e, in addition to the official one.
+/// The second run of 3d and 3e, whose solutions must still tolerate partitions.
 const BROADCAST_UNDER_PARTITIONS: Run = Run {
-    figures: SPREAD,
+    figures: PROPAGATION,
     ..run(
         "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100 --nemesis partition",
     )
 };
-
-/// The target of 5c: half the best published figure for 5b, since the challenge asks for clearly
-/// fewer messages than 5b.
-const CLEARLY_FEWER: &[&str] = &["net.servers.msgs-per-op<3.5"];
 
 /// Every challenge, in the official order.
 pub const ALL: &[Challenge] = &[
@@ -101,7 +114,7 @@ pub const ALL: &[Challenge] = &[
     },
     Challenge {
         number: "2",
-        title: "Unique ids, with total availability under partitions",
+        title: "Unique IDs",
         advice: advice::UNIQUE_IDS,
         runs: &[Run {
             figures: AVAILABILITY,
@@ -126,7 +139,7 @@ pub const ALL: &[Challenge] = &[
         title: "Broadcast on five nodes",
         advice: advice::BROADCAST,
         runs: &[Run {
-            figures: SPREAD,
+            figures: PROPAGATION,
             ..run("-w broadcast --node-count 5 --time-limit 20 --rate 10")
         }],
         node: "broadcast",
@@ -138,7 +151,7 @@ pub const ALL: &[Challenge] = &[
         title: "Broadcast under partitions",
         advice: advice::BROADCAST_PARTITIONED,
         runs: &[Run {
-            figures: SPREAD,
+            figures: PROPAGATION,
             ..run("-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition")
         }],
         node: "broadcast",
@@ -162,7 +175,7 @@ pub const ALL: &[Challenge] = &[
         ],
         node: "broadcast",
         node_arguments: &["--profile", "low-latency"],
-        published: "11.79, 84 / 105 ms (loses data under partition)",
+        published: "",
     },
     Challenge {
         number: "3e",
@@ -181,11 +194,11 @@ pub const ALL: &[Challenge] = &[
         ],
         node: "broadcast",
         node_arguments: &["--profile", "low-traffic"],
-        published: "1.92, 764 / 1087 ms; 1.99, 339 / 678 ms",
+        published: "",
     },
     Challenge {
         number: "4",
-        title: "A counter that grows, under partitions",
+        title: "Grow-only counter",
         advice: advice::COUNTER,
         runs: &[Run {
             figures: TRAFFIC,
@@ -197,7 +210,7 @@ pub const ALL: &[Challenge] = &[
     },
     Challenge {
         number: "5a",
-        title: "A log on one node",
+        title: "Kafka-style log on one node",
         advice: advice::LOG_ALONE,
         runs: &[run("-w kafka --node-count 1 --concurrency 2n --time-limit 20 --rate 1000")],
         node: "kafka",
@@ -206,7 +219,7 @@ pub const ALL: &[Challenge] = &[
     },
     Challenge {
         number: "5b",
-        title: "A log on two nodes",
+        title: "Kafka-style log on two nodes",
         advice: advice::LOG,
         runs: &[Run {
             figures: TRAFFIC,
@@ -214,20 +227,19 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "kafka",
         node_arguments: &[],
-        published: "6.95",
+        published: "",
     },
     Challenge {
         number: "5c",
-        title: "A log on two nodes with clearly fewer messages",
+        title: "Kafka-style log with few messages",
         advice: advice::LOG_THRIFTY,
         runs: &[Run {
-            targets: CLEARLY_FEWER,
             figures: AVAILABILITY,
             ..run("-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000")
         }],
         node: "kafka",
         node_arguments: &[],
-        published: "1.39",
+        published: "",
     },
     Challenge {
         number: "6a",
@@ -243,7 +255,7 @@ pub const ALL: &[Challenge] = &[
     },
     Challenge {
         number: "6b",
-        title: "Transactions on two nodes, read uncommitted, also under partitions",
+        title: "Read-uncommitted transactions",
         advice: advice::TRANSACTIONS,
         runs: &[
             Run {
@@ -264,7 +276,7 @@ pub const ALL: &[Challenge] = &[
     },
     Challenge {
         number: "6c",
-        title: "Transactions on two nodes, read committed, under partitions",
+        title: "Read-committed transactions",
         advice: advice::TRANSACTIONS_COMMITTED,
         runs: &[Run {
             figures: AVAILABILITY,
@@ -277,7 +289,7 @@ pub const ALL: &[Challenge] = &[
     },
 ];
 
-/// The challenge of that number.
+/// Finds a challenge by its number.
 pub fn find(number: &str) -> Option<&'static Challenge> {
     ALL.iter().find(|challenge| challenge.number == number)
 }

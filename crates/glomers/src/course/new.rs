@@ -1,41 +1,63 @@
 //! `glomers new`: a directory with a node for a challenge, its test, a Makefile and a CI file.
 //!
-//! The node either solves the challenge or leaves its handlers to the user. The files are in
-//! `projects/`, where tests build and run them. The Rust solutions are also the first nodes of the
-//! book.
+//! The node is either a solution or a skeleton whose handlers the user writes. The sources are in
+//! `projects/`, where tests build and run them. The Rust solutions also appear in the book.
 
+mod makefile;
 mod nodes;
 mod rust;
+mod skeleton;
 mod source;
-mod unsolved;
 mod workflow;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use glomers_workbench::regressions::FOLDER;
+pub(crate) use makefile::challenge_of_project;
 pub(crate) use nodes::is_unchanged_solution;
 pub use source::{Repository, Revision, Source};
 
+use self::makefile::Recipes;
 use super::challenges::Challenge;
-use crate::platform::system;
+use crate::platform::{atomic_file, system};
 
 /// The language of a project.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Language {
-    /// On `glomers-node`.
+    /// Uses `glomers-node`.
     Rust,
-    /// On Maelstrom's Go library.
+    /// Uses Maelstrom's Go library.
     #[value(alias = "golang")]
     Go,
-    /// On asyncio, without a library.
+    /// Uses asyncio; no dependencies.
     #[value(aliases = ["py", "python3"])]
     Python,
-    /// On Node.js, without a library.
+    /// Uses Node.js; no dependencies.
     #[value(name = "javascript", aliases = ["js", "node"])]
     JavaScript,
-    /// Java 17 or newer, without a library.
+    /// Needs Java 17 or newer; no dependencies.
     Java,
+}
+
+impl Language {
+    /// The language of the project in a directory, judging by its files.
+    pub(crate) fn of_directory(directory: &Path) -> Option<Self> {
+        let markers = [
+            ("go.mod", Self::Go),
+            ("Cargo.toml", Self::Rust),
+            ("Node.java", Self::Java),
+            ("node.py", Self::Python),
+            ("package.json", Self::JavaScript),
+        ];
+        let marker = markers.into_iter().find(|(file, _)| directory.join(file).is_file());
+        marker.map(|(_, language)| language)
+    }
+
+    /// Its name for `--language`.
+    pub(crate) fn name(self) -> String {
+        let value = clap::ValueEnum::to_possible_value(&self).expect("no language is hidden");
+        value.get_name().to_owned()
+    }
 }
 
 /// A project to write.
@@ -59,7 +81,10 @@ pub struct Project<'a> {
 #[derive(Debug, thiserror::Error)]
 pub enum ProjectError {
     /// The directory exists and is not empty.
-    #[error("{} exists and is not empty. Choose another name, or remove it.", .0.display())]
+    #[error(
+        "the directory `{}` is not empty. Name a new directory, as in `glomers new my-node`.",
+        .0.display()
+    )]
     Exists(PathBuf),
     /// A file can't be written.
     #[error("can't write {}: {source}", path.display())]
@@ -88,19 +113,8 @@ impl File {
     }
 }
 
-/// How a project is built and tested: the recipes of its Makefile.
-struct Recipes {
-    /// The program that the workbench runs.
-    program: String,
-    /// The build command, if there is one.
-    build: Option<String>,
-    /// The test command. If `None`, the test is the challenge under virtual time.
-    test: Option<&'static str>,
-}
-
 impl Project<'_> {
-    /// Writes the project with a node that solves the challenge into a directory that is new or
-    /// empty.
+    /// Writes the project, with a solution to the challenge, into a new or empty directory.
     ///
     /// # Errors
     /// If the directory is not empty, or can't be written.
@@ -131,7 +145,7 @@ impl Project<'_> {
         for file in self.files(is_solved) {
             let path = directory.join(&file.path);
             let written = fs::create_dir_all(path.parent().unwrap_or(directory))
-                .and_then(|()| fs::write(&path, &file.text))
+                .and_then(|()| atomic_file::write(&path, &file.text))
                 .and_then(|()| match file.is_program {
                     true => system::make_executable(&path),
                     false => Ok(()),
@@ -147,10 +161,10 @@ impl Project<'_> {
     }
 
     fn files(&self, is_solved: bool) -> Vec<File> {
-        let node = nodes::of(self.workload());
+        let node = nodes::for_workload(self.challenge.workload());
         let text = match is_solved {
             true => node.solution(self.language),
-            false => unsolved::text(self.challenge, node, self.language),
+            false => skeleton::text(self.challenge, node, self.language),
         };
         let main = File::new(node.file(self.language), text);
         let (mut files, recipes) = match self.language {
@@ -168,7 +182,7 @@ impl Project<'_> {
             let package = include_str!("../../projects/javascript/package.json");
             files.push(File::new("package.json", package));
         }
-        files.push(File::new("Makefile", self.makefile(&recipes, is_solved)));
+        files.push(File::new("Makefile", makefile::text(self, &recipes, is_solved)));
         files.push(File::new(WORKFLOW, workflow::text(self)));
         files.push(File::new(
             ".gitignore",
@@ -177,69 +191,28 @@ impl Project<'_> {
         files
     }
 
-    fn workload(&self) -> &'static str {
-        self.challenge.runs[0].workload()
-    }
-
-    /// How long the broadcast node gathers values, in milliseconds: 3e wants few messages, the
-    /// others low latency.
+    /// The batching interval of the broadcast node. 3e needs few messages, and the other challenges
+    /// need low latency.
     fn interval_ms(&self) -> u32 {
         if self.challenge.number == "3e" { 1000 } else { 50 }
     }
 
-    fn makefile(&self, recipes: &Recipes, is_solved: bool) -> String {
-        let Challenge { number, title, .. } = self.challenge;
-        let program = &recipes.program;
-        let takes_interval =
-            is_solved && self.workload() == "broadcast" && self.language != Language::Rust;
-        let arguments =
-            if takes_interval { format!(" -- {}", self.interval_ms()) } else { String::new() };
-        let build = recipes
-            .build
-            .as_ref()
-            .map(|command| format!("\nbuild:\n\t{command}\n"))
-            .unwrap_or_default();
-        let needs = if recipes.build.is_some() { " build" } else { "" };
-        let (variables, test) = match recipes.test {
-            Some(test) => (String::new(), format!("test:\n\t{test}\n")),
-            None => (
-                format!(
-                    "# Virtual time needs x86-64 Linux. Elsewhere the test takes as long as the \
-                     run.\n\
-                     VIRTUAL := $(if $(filter Linux-x86_64,$(shell uname -sm | tr ' ' \
-                     -)),--virtual)\n\
-                     # The failed runs that `glomers keep` has written.\n\
-                     KEPT := $(if $(VIRTUAL),$(wildcard {FOLDER}/*.txt))\n\n"
-                ),
-                format!(
-                    "test:{needs}\n\
-                     \t$(if $(KEPT),$(GLOMERS) replay {FOLDER} --bin {program}{arguments})\n\
-                     \t$(GLOMERS) challenge {number} $(VIRTUAL) --seed 1 --bin \
-                     {program}{arguments}\n"
-                ),
-            ),
-        };
-        format!(
-            "# Challenge {number}: {title}\n\
-             #   make run    the official command, in real time\n\
-             #   make test   the same under virtual time, the same again each time\n\n\
-             GLOMERS ?= glomers\n\n\
-             {variables}.PHONY: run test{needs}\n\n\
-             run:{needs}\n\t$(GLOMERS) challenge {number} --bin {program}{arguments}\n\n\
-             {test}{build}"
-        )
+    /// If GitHub can't run the project's CI as written: a file to edit, and the text in it to
+    /// replace with the URL of a repository that GitHub can reach.
+    pub fn unreachable(&self) -> Option<(&'static str, &str)> {
+        self.placeholders().into_iter().next()
     }
 
-    /// If GitHub can't run the project's CI as it is: the file to edit, and the text in it to
-    /// replace by the URL of a repository that GitHub can reach.
-    pub fn unreachable(&self) -> Option<(&'static str, &str)> {
+    /// Every file and text that [`Project::unreachable`] applies to.
+    pub(crate) fn placeholders(&self) -> Vec<(&'static str, &str)> {
+        let workflow = (WORKFLOW, workflow::UNKNOWN_URL);
         match (self.language, self.source) {
-            _ if self.repository.is_some() => None,
-            (_, Some(Source::Registry)) => None,
-            (Language::Rust, Some(Source::Git(repository))) => {
-                Some(("Cargo.toml", &repository.url))
+            _ if self.repository.is_some() => Vec::new(),
+            (_, Some(Source::Registry)) => Vec::new(),
+            (Language::Rust, Some(Source::Git(local))) => {
+                vec![("Cargo.toml", &local.url), workflow]
             }
-            _ => Some((WORKFLOW, workflow::UNKNOWN_URL)),
+            _ => vec![workflow],
         }
     }
 }
@@ -247,7 +220,7 @@ impl Project<'_> {
 /// The path of the file with the handlers in a project for this challenge, relative to the
 /// project's directory.
 pub(crate) fn node_file(challenge: &Challenge, language: Language) -> String {
-    nodes::of(challenge.runs[0].workload()).file(language)
+    nodes::for_workload(challenge.workload()).file(language)
 }
 
 /// The path of the CI file, relative to the project's directory.
@@ -273,7 +246,7 @@ const CLONE: &str = ".glomers";
 fn script(main: File, library: &'static str, library_text: &'static str) -> (Vec<File>, Recipes) {
     let program = format!("./{}", main.path);
     let files = vec![File { is_program: true, ..main }, File::new(library, library_text)];
-    (files, Recipes { program, build: None, test: None })
+    (files, Recipes { program, build: None })
 }
 
 fn go(name: &str, main: File) -> (Vec<File>, Recipes) {
@@ -284,13 +257,13 @@ fn go(name: &str, main: File) -> (Vec<File>, Recipes) {
         File::new("go.sum", include_str!("../../projects/go/go.sum")),
     ];
     let build = Some("go build -o build/node .".to_owned());
-    (files, Recipes { program: "build/node".to_owned(), build, test: None })
+    (files, Recipes { program: "build/node".to_owned(), build })
 }
 
 fn java(main: File) -> (Vec<File>, Recipes) {
     let class = main.path.trim_end_matches(".java");
     let script = format!(
-        "#!/bin/sh\n# The workbench runs a program, and a class is none.\n\
+        "#!/bin/sh\n# Glomers runs an executable, so this script starts the class.\n\
          exec java -XX:+UseSerialGC -cp \"$(dirname \"$0\")/build\" {class} \"$@\"\n"
     );
     let files = vec![
@@ -300,5 +273,5 @@ fn java(main: File) -> (Vec<File>, Recipes) {
         File::program("node.sh", script),
     ];
     let build = Some("javac -d build *.java".to_owned());
-    (files, Recipes { program: "./node.sh".to_owned(), build, test: None })
+    (files, Recipes { program: "./node.sh".to_owned(), build })
 }

@@ -24,7 +24,7 @@ fn a_project_within_a_repository_has_its_ci_file_at_the_root() {
     assert!(text.contains("working-directory: challenges/3c\n"), "{text}");
     let project = sandbox.path().join("challenges/3c");
     assert!(!project.join(".github").exists());
-    // One that is there already stays as it is.
+    // An existing workflow is not overwritten.
     fs::remove_dir_all(&project).expect("it is ours");
     fs::write(sandbox.path().join(workflow), "mine").expect("writable");
     let said = new();
@@ -65,11 +65,11 @@ fn ci_installs_a_release_by_its_action_and_compiles_a_commit_once() {
 }
 
 #[test]
-fn ci_of_a_project_in_rust_needs_no_program_and_keeps_what_is_compiled() {
+fn ci_of_a_rust_project_installs_glomers_and_caches_its_build() {
     let commit = Revision::Commit("0123abc".to_owned());
     let text =
         workflow(Language::Rust, "https://example.com/glomers", commit, Some("challenges/mine"));
-    assert!(!text.contains("glomers"), "{text}");
+    assert!(text.contains("--rev 0123abc glomers\n"), "{text}");
     assert!(text.contains("working-directory: challenges/mine\n"), "{text}");
     assert!(text.contains("\n            challenges/mine/target\n"), "{text}");
 }

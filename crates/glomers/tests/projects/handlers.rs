@@ -1,32 +1,31 @@
-//! What a learner writes into the handlers of challenge 3a.
+//! A learner's solution to challenge 3a, as edits of the skeleton.
 
-/// What a learner writes into the handlers of challenge 3a: each line with the first text is
-/// replaced by the second.
+/// Edits of a file: each line that contains the first text is replaced with the second.
 pub(crate) type Lines = &'static [(&'static str, &'static str)];
 
 pub(crate) const PYTHON: Lines = &[
     ("node = Node()", "node = Node()\nmessages = []"),
-    ("handler of `topology`", "    return {}"),
-    ("handler of `broadcast`", "    messages.append(request[\"message\"])"),
-    ("handler of `read`", "    return {\"messages\": messages}"),
+    ("handler for `topology`", "    return {}"),
+    ("handler for `broadcast`", "    messages.append(request[\"message\"])"),
+    ("handler for `read`", "    return {\"messages\": messages}"),
 ];
 
 pub(crate) const JAVASCRIPT: Lines = &[
     ("from './node.js'", "import { on, run } from './node.js';\n\nconst messages = [];"),
-    ("handler of `topology`", "  return {};"),
-    ("handler of `broadcast`", "  messages.push(request.message);"),
-    ("handler of `read`", "  return { messages };"),
+    ("handler for `topology`", "  return {};"),
+    ("handler for `broadcast`", "  messages.push(request.message);"),
+    ("handler for `read`", "  return { messages };"),
 ];
 
 pub(crate) const GO: Lines = &[
     ("\t\"log\"", "\t\"encoding/json\"\n\t\"log\"\n\t\"sync\""),
     ("NewNode()", "\tnode := maelstrom.NewNode()\n\tvar mutex sync.Mutex\n\tmessages := []any{}"),
     (
-        "handler of `topology`",
+        "handler for `topology`",
         "\t\treturn node.Reply(request, map[string]any{\"type\": \"topology_ok\"})",
     ),
     (
-        "handler of `broadcast`",
+        "handler for `broadcast`",
         "\t\tvar body struct{ Message any }
 \t\tif err := json.Unmarshal(request.Body, &body); err != nil {
 \t\t\treturn err
@@ -37,7 +36,7 @@ pub(crate) const GO: Lines = &[
 \t\treturn node.Reply(request, map[string]any{\"type\": \"broadcast_ok\"})",
     ),
     (
-        "handler of `read`",
+        "handler for `read`",
         "\t\tmutex.Lock()
 \t\tdefer mutex.Unlock()
 \t\treturn node.Reply(request, map[string]any{\"type\": \"read_ok\", \"messages\": messages})",
@@ -55,12 +54,12 @@ pub(crate) const JAVA: Lines = &[
         "    private final Node node = new Node();\n    private final List<Object> messages = new \
          CopyOnWriteArrayList<>();",
     ),
-    ("handler of `topology`", "            return Map.of();"),
+    ("handler for `topology`", "            return Map.of();"),
     (
-        "handler of `broadcast`",
+        "handler for `broadcast`",
         "            messages.add(request.get(\"message\"));\n            return Map.of();",
     ),
-    ("handler of `read`", "            return Map.of(\"messages\", messages);"),
+    ("handler for `read`", "            return Map.of(\"messages\", messages);"),
 ];
 
 pub(crate) const RUST: Lines = &[
@@ -71,16 +70,16 @@ pub(crate) const RUST: Lines = &[
         "        let server = Self { node, messages: RefCell::default() };
         Router::new(server).on(Self::topology).on(Self::broadcast).on(Self::read)",
     ),
-    ("Err(to_write(\"topology\"))", "        Ok(TopologyOk {})"),
+    ("Err(unwritten(\"topology\"))", "        Ok(TopologyOk {})"),
     (
         "_request: Broadcast)",
         "    async fn broadcast(&self, request: Broadcast) -> Result<BroadcastOk, RpcError> {",
     ),
     (
-        "Err(to_write(\"broadcast\"))",
+        "Err(unwritten(\"broadcast\"))",
         "        self.messages.borrow_mut().push(request.message);\n        Ok(BroadcastOk {})",
     ),
-    ("Err(to_write(\"read\"))", "        Ok(ReadOk { messages: self.messages.borrow().clone() })"),
+    ("Err(unwritten(\"read\"))", "        Ok(ReadOk { messages: self.messages.borrow().clone() })"),
 ];
 
 /// A file after a learner's work.
@@ -88,9 +87,9 @@ pub(crate) fn written(text: &str, lines: Lines) -> String {
     let mut used = vec![false; lines.len()];
     let text =
         text.lines().map(|line| match lines.iter().position(|(part, _)| line.contains(part)) {
-            Some(place) => {
-                used[place] = true;
-                lines[place].1
+            Some(index) => {
+                used[index] = true;
+                lines[index].1
             }
             None => line,
         });

@@ -49,7 +49,7 @@ fn new_project(sandbox: &Sandbox, language: &str, challenge: &str) -> PathBuf {
         new.push_str(&format!(" --clone {link}"));
     }
     let ended = sandbox.glomers(new);
-    ended.expect_code(0).expect_said(&["make run", "make test"]);
+    ended.expect_code(0).expect_said(&["make test"]);
     sandbox.path().join(name)
 }
 
@@ -59,7 +59,7 @@ fn assert_unsolved_project_works(sandbox: &Sandbox, language: &str, file: &str, 
     let new = format!("new {name} --challenge 3a --unsolved --language {language}");
     sandbox.glomers(new).expect_code(0).expect_said(&[file, "make test"]);
     let project = sandbox.path().join(&name);
-    let missing = format!("write the handler of `topology` in {file}");
+    let missing = format!("write the handler for `topology` in {file}");
     make(sandbox, &project, "test").expect_code(2).expect_said(&[&missing]);
     let text = fs::read_to_string(project.join(file)).expect("it has a node");
     sandbox.write(&format!("{name}/{file}"), written(&text, lines));
@@ -110,13 +110,14 @@ fn in_python() {
         assert_project_works(&sandbox, "python");
         assert_unsolved_project_works(&sandbox, "python", "broadcast.py", PYTHON);
         // A bundled node does not count as a solution, and a learner's node counts wherever it is.
-        let said = ["only the example", "Solved: 1 of 14.", "Next is 1, Echo"];
+        let said = ["example only", "Solved: 1 of 14.", "Next is 1, Echo"];
         sandbox.glomers("challenge").expect_code(0).expect_said(&said);
         assert_nodes_work(&sandbox, |_, name| templates("python").join(format!("{name}.py")));
+        assert_missing_handler_is_named(&sandbox, &templates("python").join("echo.py"));
     }
 }
 
-/// From the first failure to the mended bug, as a user types it.
+/// From the first failure to the fix, as a user types it.
 #[test]
 fn a_failed_run_becomes_a_test_of_the_project() {
     if !can_try("python3", "--version") {
@@ -127,8 +128,7 @@ fn a_failed_run_becomes_a_test_of_the_project() {
     let glomers = |line: &str| sandbox.run(sandbox.command(line).current_dir(&project));
     let node = project.join("broadcast.py");
     let solution = fs::read_to_string(&node).expect("it has a node");
-    let bug =
-        solution.replace("pass  # The next round tells it again.", "acknowledged += len(values)");
+    let bug = solution.replace("pass  # Retry in the next round.", "acknowledged += len(values)");
     assert_ne!(bug, solution);
     fs::write(&node, bug).expect("writable");
     let options = "--node-count 2 --time-limit 5 --nemesis partition --nemesis-interval 2";
@@ -151,6 +151,33 @@ fn a_failed_run_becomes_a_test_of_the_project() {
     glomers("keep").expect_code(2).expect_noted(&["This run can't be kept as a test"]);
 }
 
+/// A project moves on with the command that a passed challenge suggests.
+#[test]
+fn the_next_step_keeps_the_node_and_the_language() {
+    if !can_try("python3", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    for (number, next) in [("3a", " test CHALLENGE=3b"), ("1", "2 --unsolved --language python")] {
+        let project = new_project(&sandbox, "python", number);
+        // An edited solution counts as the user's own.
+        let file = project.join(if number == "1" { "echo.py" } else { "broadcast.py" });
+        fs::write(&file, fs::read_to_string(&file).expect("readable") + "\n").expect("writable");
+        make(&sandbox, &project, "test").expect_code(0).expect_said(&[next]);
+    }
+    let overview = ["Solved: 2 of 14.", "new 2 --unsolved --language python"];
+    sandbox.glomers("challenge").expect_code(0).expect_said(&overview);
+}
+
+/// Asserts that an echo node rejects a `generate` request with error 10, and names the type.
+fn assert_missing_handler_is_named(sandbox: &Sandbox, echo: &Path) {
+    let options = "-w unique-ids --node-count 1 --time-limit 1 --virtual --seed 1";
+    sandbox.glomers(format!("test {options} --bin {}", echo.display())).expect_code(1);
+    let history = sandbox.read("history.edn");
+    assert!(history.contains(":not-supported"), "{history}");
+    assert!(history.contains("n0 has no handler for `generate`"), "{history}");
+}
+
 #[test]
 fn in_javascript() {
     if can_try("node", "--version") {
@@ -158,6 +185,7 @@ fn in_javascript() {
         assert_project_works(&sandbox, "javascript");
         assert_unsolved_project_works(&sandbox, "javascript", "broadcast.js", JAVASCRIPT);
         assert_nodes_work(&sandbox, |_, name| templates("javascript").join(format!("{name}.js")));
+        assert_missing_handler_is_named(&sandbox, &templates("javascript").join("echo.js"));
     }
 }
 
@@ -202,6 +230,7 @@ fn in_java() {
         );
         sandbox.path().join(class)
     });
+    assert_missing_handler_is_named(&sandbox, &sandbox.path().join("Echo"));
 }
 
 /// Apart from the others, since each run starts Java several times.
@@ -222,7 +251,7 @@ fn assert_built(path: &Path, text: &str) {
     assert_eq!(
         built,
         text,
-        "{}: run this test with GLOMERS_UPDATE_DOCS=1 to write it anew",
+        "{}: run this test with GLOMERS_UPDATE_DOCS=1 to regenerate it",
         path.display()
     );
 }
@@ -310,8 +339,10 @@ fn every_challenge_has_an_unsolved_project_with_a_handler_for_each_of_its_messag
         }
         let solved = new_project(&sandbox, "python", number);
         // Messages between nodes are part of the solution.
-        let asked: Vec<String> =
-            handlers(&solved).into_iter().filter(|name| name != "tell").collect();
+        let asked: Vec<String> = handlers(&solved)
+            .into_iter()
+            .filter(|name| name != "gossip" && name != "replicate")
+            .collect();
         let mut found = handlers(&sandbox.path().join(format!("python-{number}-unsolved")));
         found.sort_by_key(|name| asked.iter().position(|other| other == name));
         assert_eq!(found, asked, "{number}");
@@ -327,6 +358,9 @@ fn every_challenge_has_a_project_whose_run_is_the_official_command() {
             let project = new_project(&sandbox, language, challenge.number);
             let said = make(&sandbox, &project, "-n run").stdout;
             assert!(said.contains(&format!(" challenge {} --bin ", challenge.number)), "{said}");
+            // `make test` runs a challenge in every language, and can move on to another one.
+            let said = make(&sandbox, &project, "-n test CHALLENGE=3c").stdout;
+            assert!(said.contains(" challenge 3c ") && !said.contains("cargo test"), "{said}");
             let workflow = project.join(".github/workflows/test.yml");
             let workflow = fs::read_to_string(workflow).expect("it has a CI file");
             assert!(workflow.ends_with("- run: make test\n"), "{workflow}");
@@ -341,14 +375,18 @@ fn every_challenge_has_a_project_whose_run_is_the_official_command() {
 }
 
 #[test]
-fn nothing_is_written_over_and_what_is_no_clone_is_refused() {
+fn existing_files_are_kept_and_an_invalid_clone_is_refused() {
     let sandbox = Sandbox::new();
     new_project(&sandbox, "python", "1");
-    sandbox.glomers("new python-1").expect_code(254).expect_noted(&["not empty"]);
+    for directory in ["python-1", "."] {
+        let ended = sandbox.glomers(format!("new {directory}"));
+        ended.expect_code(254).expect_noted(&["not empty"]);
+        assert!(!ended.stderr.contains("remove"), "{}", ended.stderr);
+    }
     sandbox
         .glomers("new other --clone /usr")
         .expect_code(254)
-        .expect_noted(&["no clone of Glomers"]);
+        .expect_noted(&["not a clone of Glomers"]);
 }
 
 /// People name directories after challenges, which then selects the challenge. Packages can't have

@@ -2,6 +2,7 @@
 //! bundled ones.
 
 mod list;
+mod next;
 mod official;
 mod page;
 mod score;
@@ -33,19 +34,18 @@ use crate::text::shell;
 /// The options of `glomers challenge`.
 #[derive(Debug, Args)]
 pub(crate) struct ChallengeArguments {
-    /// A challenge, such as 3d, or `all`. Without a number: which are solved, and what to try next.
+    /// A challenge, such as 3d, or `all`. Omit it to list your progress.
     number: Option<String>,
 
-    /// The program that every node runs, instead of --bin.
+    /// The program that every node runs; short for --bin.
     #[arg(id = "words", value_name = "PROGRAM")]
     _words: Vec<String>,
 
-    /// Say what the challenge asks for and how to begin, instead of running it.
+    /// Print the task instead of running the challenge.
     #[arg(long, conflicts_with = "bin")]
     explain: bool,
 
-    /// Give a hint, instead of running it: the first one, or the one with this number. Each says
-    /// more than the one before.
+    /// Print the first hint, or the hint with this number. Each hint reveals more.
     #[arg(
         long,
         value_name = "NUMBER",
@@ -56,12 +56,12 @@ pub(crate) struct ChallengeArguments {
     #[arg(conflicts_with_all = ["bin", "explain"])]
     hint: Option<usize>,
 
-    /// The program that every node runs. Without it, the bundled node that solves the challenge.
+    /// The program that every node runs. Defaults to the bundled solution.
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
-    /// Run it for another time than the official one, in seconds unless a unit is given. Such a run
-    /// does not count as solved.
+    /// Override the official duration, in seconds unless a unit is given. Such a run does not count
+    /// as solved.
     #[arg(long, value_name = "TIME", value_parser = values::seconds)]
     time_limit: Option<Duration>,
 
@@ -82,19 +82,34 @@ pub(crate) struct DemoArguments {
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = values::seconds)]
     time_limit: Duration,
 
+    /// The number of nodes in each test.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    node_count: Option<u16>,
+
+    /// The mean number of operations per second in each test.
+    #[arg(long, value_name = "HZ", value_parser = values::rate_hz)]
+    rate: Option<f64>,
+
+    /// The mean latency between nodes, in milliseconds unless a unit is given.
+    #[arg(long, value_name = "TIME", value_parser = values::milliseconds)]
+    latency: Option<Duration>,
+
+    /// Show what the nodes print to stderr.
+    #[arg(long)]
+    log_stderr: bool,
+
     #[command(flatten)]
     common: CommonArguments,
 }
 
-/// What `challenge` and `demo` share.
+/// The options that `challenge` and `demo` share.
 #[derive(Debug, Args)]
 struct CommonArguments {
-    /// A directory with programs of the bundled nodes, to run these and not the ones that are part
-    /// of glomers.
+    /// Run the bundled nodes from this directory instead of the built-in copies.
     #[arg(long, value_name = "DIR")]
     nodes: Option<PathBuf>,
 
-    /// The random seed. Without this option a new one is drawn and printed.
+    /// The random seed. By default, a new seed is generated and printed.
     #[arg(long, value_name = "NUMBER")]
     seed: Option<u64>,
 
@@ -116,12 +131,12 @@ struct CommonArguments {
 /// `--format`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum TableFormat {
-    /// The verdict of each test, then a table with the figures.
+    /// The verdict and metrics of each test.
     Human,
-    /// JUnit XML, one test for each run. The report for people goes to stderr.
+    /// JUnit XML, one test per run. The human-readable report goes to stderr.
     Junit,
-    /// The results of each run, as `glomers test` prints them. Instead of a run: an array of
-    /// challenges, with task, hints, options and how far each one is.
+    /// The results of each run, as `glomers test` prints them. If no challenge is run, an array of
+    /// challenges with their tasks, hints, options and your progress.
     Json,
 }
 
@@ -146,6 +161,7 @@ struct Task<'a> {
     figures: &'a [&'a str],
     /// `None` for a demonstration.
     challenge: Option<&'a Challenge>,
+    log_stderr: bool,
     program: NodeProgram,
 }
 
@@ -163,8 +179,7 @@ impl ChallengeArguments {
         }
         if self.bin.is_some() {
             if chosen.len() > 1 {
-                let advice = "`all` runs every challenge on the node that solves it. Name one \
-                    challenge to run it on --bin.";
+                let advice = "`all` runs the bundled solutions. To use --bin, name one challenge.";
                 return Err(CliError::Arguments(advice.to_owned()));
             }
             sources.warn_unused(&["nodes"], "with a program of your own");
@@ -179,13 +194,14 @@ impl ChallengeArguments {
                 targets: run.targets,
                 figures: run.figures,
                 challenge: Some(challenge),
+                log_stderr: false,
                 program: program.clone(),
             }));
         }
         self.common.run("glomers challenge", &tasks)
     }
 
-    /// Prints the table of all challenges, or the texts of the chosen ones.
+    /// Prints the table of all challenges, or the tasks or hints of the chosen ones.
     fn describe(&self, chosen: &[&Challenge]) -> Result<(), CliError> {
         let refuse = |text: &str| Err(CliError::Arguments(text.to_owned()));
         if self.number.is_none() && (self.explain || self.hint.is_some()) {
@@ -203,7 +219,11 @@ impl ChallengeArguments {
                 return Ok(output::print_document(&format!("{:#}\n", Value::from_iter(entries)))?);
             }
             (Some(number), [challenge]) => page::hint(challenge, number)?,
-            (Some(_), _) => return refuse("a hint is for one challenge. Name it."),
+            (Some(_), _) => {
+                return refuse(
+                    "--hint needs a single challenge, as in `glomers challenge 3c --hint`.",
+                );
+            }
             (None, _) if self.explain => {
                 let pages =
                     described.map(|(challenge, standing)| page::explanation(challenge, standing));
@@ -224,7 +244,7 @@ impl ChallengeArguments {
     fn program(&self, challenge: &Challenge) -> Result<NodeProgram, CliError> {
         let arguments = &self.node.arguments;
         if let Some(path) = &self.bin {
-            return program::check(path, "--bin", arguments);
+            return program::resolve(path, arguments);
         }
         let mut program = bundled::program(challenge.node, self.common.nodes.as_deref())?;
         let official = challenge.node_arguments.iter().filter(|_| arguments.is_empty());
@@ -235,18 +255,37 @@ impl ChallengeArguments {
 
 impl DemoArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        let tasks = challenges::DEMONSTRATIONS.iter().map(|demonstration| {
+        let demonstrations = challenges::DEMONSTRATIONS.iter();
+        let options: Vec<_> = demonstrations.clone().map(|it| self.options(it.options)).collect();
+        let tasks = demonstrations.zip(&options).map(|(demonstration, options)| {
             Ok(Task {
                 title: demonstration.node,
-                options: demonstration.options,
+                options,
                 time_limit: Some(self.time_limit),
                 targets: &[],
                 figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],
                 challenge: None,
+                log_stderr: self.log_stderr,
                 program: bundled::program(demonstration.node, self.common.nodes.as_deref())?,
             })
         });
         self.common.run("glomers demo", &tasks.collect::<Result<Vec<_>, CliError>>()?)
+    }
+
+    /// A demonstration's options, overridden by those on the command line.
+    fn options(&self, defaults: &str) -> String {
+        let overrides = [
+            ("--node-count", self.node_count.map(f64::from)),
+            ("--rate", self.rate),
+            ("--latency", self.latency.map(|latency| latency.as_secs_f64() * 1000.0)),
+        ];
+        let mut words: Vec<String> = defaults.split_whitespace().map(str::to_owned).collect();
+        for (name, value) in overrides {
+            if let Some(value) = value {
+                words = shell::with_options(&words, &[name], [name.to_owned(), value.to_string()]);
+            }
+        }
+        words.join(" ")
     }
 }
 
@@ -261,7 +300,7 @@ pub(super) fn explanation(challenge: &Challenge, store: &Path) -> String {
 /// `nodes` has the bundled nodes, whose runs don't count.
 fn standings(store: &Path, nodes: Option<&Path>) -> Vec<score::Standing> {
     let bundled = nodes.map(Path::to_owned).or_else(bundled::directory).unwrap_or_default();
-    // A store of another name was chosen on purpose.
+    // An explicitly chosen store is the only one that counts.
     let stores = if store == Path::new(DEFAULT_STORE) {
         score::stores_of_course(Path::new("."))
     } else {
@@ -316,12 +355,13 @@ impl CommonArguments {
         let request = Request {
             clock: test::clock(self.is_virtual),
             show_operations: self.noise.verbose,
+            log_stderr: task.log_stderr,
             ..Request::quiet(&plan, &task.program, &self.store.path, &argv)
         };
         test::run_on_terminal(&request, self.noise.quiet)
     }
 
-    /// The `glomers test` command that makes the same run, for the user to paste.
+    /// The `glomers test` command that performs the same run, for the user to paste.
     fn equivalent_test(&self, task: &Task<'_>, seed: u64) -> Vec<String> {
         let mut words = vec![shell::program(), "test".to_owned()];
         words.extend(task.options.split_whitespace().map(str::to_owned));
@@ -343,9 +383,8 @@ impl CommonArguments {
     }
 }
 
-/// The number of a hint.
+/// Parses the value of `--hint`.
 fn hint_number(text: &str) -> Result<usize, String> {
-    text.parse().map_err(|_| {
-        "the number of a hint is expected, as in `glomers challenge 3c --hint 2`".to_owned()
-    })
+    text.parse()
+        .map_err(|_| "expected a hint number, as in `glomers challenge 3c --hint 2`".to_owned())
 }

@@ -16,20 +16,19 @@ use crate::text::shell;
 /// The options of `glomers new`.
 #[derive(Debug, Args)]
 pub(crate) struct NewArguments {
-    /// The directory to make, or an empty one. Its name becomes that of the project.
+    /// A new or empty directory for the project, which is named after it.
     #[arg(id = "name", index = 1, value_name = "NAME")]
     directory: PathBuf,
 
-    /// The challenge and the language, instead of --challenge and --language: `3c go`.
+    /// The challenge and the language, as in `3c go`: short for --challenge and --language.
     #[arg(id = "words", index = 2, value_name = "WORDS")]
     _words: Vec<String>,
 
-    /// Leave out the solution: an empty handler for each message, and a test that fails until they
-    /// are written.
+    /// Create a skeleton with a stub handler for each request, instead of a solution.
     #[arg(long)]
     unsolved: bool,
 
-    /// The challenge, such as 3b [default: the one that the name begins with, or 1].
+    /// The challenge, such as 3b [default: the one that NAME begins with, or 1].
     #[arg(short, long, value_name = "NUMBER")]
     challenge: Option<String>,
 
@@ -37,16 +36,17 @@ pub(crate) struct NewArguments {
     #[arg(long, value_name = "LANGUAGE", default_value = "rust", ignore_case = true)]
     language: Language,
 
-    /// Where the project gets Glomers from: the directory of a clone, or the URL of a repository
-    /// [default: where this program came from].
+    /// The project's source of Glomers: the path of a clone, or the URL of a repository [default:
+    /// the source of this program].
     #[arg(long, value_name = "SOURCE")]
     clone: Option<String>,
 }
 
 impl NewArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        let whole = std::path::absolute(&self.directory).unwrap_or_else(|_| self.directory.clone());
-        let name = whole.file_name().unwrap_or_default().to_string_lossy();
+        let absolute =
+            std::path::absolute(&self.directory).unwrap_or_else(|_| self.directory.clone());
+        let name = absolute.file_name().unwrap_or_default().to_string_lossy();
         let challenge = match &self.challenge {
             Some(number) => words::challenge(number)?,
             None => words::challenge_of_folder(&name).unwrap_or(&challenges::ALL[0]),
@@ -54,44 +54,48 @@ impl NewArguments {
         let source = self.source()?;
         let recorded = Source::recorded();
         let known = source.iter().chain(&recorded);
-        let root = whole.ancestors().find(|directory| directory.join(".git").exists());
-        let place = root
-            .and_then(|root| whole.strip_prefix(root).ok())
-            .filter(|place| *place != Path::new(""));
+        let root = absolute.ancestors().find(|directory| directory.join(".git").exists());
+        let subdirectory = root
+            .and_then(|root| absolute.strip_prefix(root).ok())
+            .filter(|path| *path != Path::new(""));
         let project = Project {
             name: package_name(&name),
             challenge,
             language: self.language,
             source: source.as_ref(),
             repository: known.filter_map(Source::public_repository).next(),
-            place: place.map(|place| place.display().to_string()),
+            place: subdirectory.map(|path| path.display().to_string()),
         };
         match self.unsolved {
             true => project.write_unsolved(&self.directory)?,
             false => project.write(&self.directory)?,
         }
-        output::print(&self.what_next(&project, &name))?;
-        let mut workflow = whole.join(WORKFLOW);
-        if let (Some(root), Some(place)) = (root, &project.place) {
-            let wanted =
-                root.join(".github/workflows").join(format!("{}.yml", place.replace('/', "-")));
-            match move_workflow(&whole, &wanted) {
+        output::print(&self.summary(&project, &name))?;
+        let mut workflow = absolute.join(WORKFLOW);
+        if let (Some(root), Some(path)) = (root, &project.place) {
+            let destination =
+                root.join(".github/workflows").join(format!("{}.yml", path.replace('/', "-")));
+            match move_workflow(&absolute, &destination) {
                 Ok(()) => {
-                    output::note(&format!("GitHub will run its test: {}", shell::path(&wanted)));
-                    workflow = wanted;
+                    output::note(&format!(
+                        "Added a GitHub workflow: {}",
+                        shell::path(&destination)
+                    ));
+                    workflow = destination;
                 }
                 Err(error) => output::note(&format!(
                     "GitHub reads workflows only at the root of a repository, and {} can't be \
-                     written: {error}. This one is in {}.",
-                    shell::path(&wanted),
+                     written: {error}. The workflow is in {} instead.",
+                    shell::path(&destination),
                     shell::path(&workflow)
                 )),
             }
         }
-        if let Some((file, text)) = project.unreachable() {
-            let file = if file == WORKFLOW { workflow } else { whole.join(file) };
+        // Outside a repository there is nothing to push yet, and the workflow has a reminder.
+        for (file, text) in project.placeholders().into_iter().filter(|_| root.is_some()) {
+            let file = if file == WORKFLOW { workflow.clone() } else { absolute.join(file) };
             output::note(&format!(
-                "Before you push, replace {text} in {} by the URL of a Glomers repository that \
+                "Before you push, replace {text} in {} with the URL of a Glomers repository that \
                  GitHub can reach.",
                 shell::path(&file)
             ));
@@ -100,29 +104,22 @@ impl NewArguments {
     }
 
     /// Describes the new project and the commands to type next.
-    fn what_next(&self, project: &Project<'_>, name: &str) -> String {
+    fn summary(&self, project: &Project<'_>, name: &str) -> String {
         let Challenge { number, title, .. } = project.challenge;
-        let directory = shell::command_line([&self.directory.display().to_string()]);
-        let enter = if self.directory == Path::new(".") {
-            String::new()
-        } else {
-            format!("  cd {directory}\n")
+        let enter = match self.directory == Path::new(".") {
+            true => String::new(),
+            false => format!("  cd {}\n", shell::quoted(&self.directory.display().to_string())),
         };
-        let (what, advice) = if self.unsolved {
-            let file = project.node_file();
-            (
-                "the frame of a node",
-                format!("Write its handlers in {file}. The test says which is missing:"),
-            )
-        } else {
-            (
-                "a finished node",
-                "To write the node yourself, add --unsolved. To try this one:".to_owned(),
-            )
+        let file = project.node_file();
+        let (kind, advice) = match self.unsolved {
+            true => ("a skeleton for", format!("Write the handlers in {file}, and test them:")),
+            false => (
+                "a solution to",
+                format!("The node is in {file}. (For a skeleton, add --unsolved.) To test it:"),
+            ),
         };
         format!(
-            "{} has {what} for challenge {number}: {title}.\n{advice}\n{enter}  make test\n  make \
-             run\n",
+            "Created {}, {kind} challenge {number} ({title}).\n{advice}\n{enter}  make test\n",
             shell::quoted(name)
         )
     }
@@ -131,13 +128,15 @@ impl NewArguments {
     fn source(&self) -> Result<Option<Source>, CliError> {
         let source = match &self.clone {
             Some(text) => Some(Source::named(text).ok_or_else(|| {
-                CliError::Arguments(format!("{text} is no clone of Glomers: it has no crates/node"))
+                CliError::Arguments(format!(
+                    "{text} is not a clone of Glomers: it has no crates/node"
+                ))
             })?),
             None => Source::of_this_program(),
         };
         if source.is_none() && self.language == Language::Rust {
-            let advice = "this program does not know where its libraries are. Name a clone of \
-                Glomers, or the URL of its repository, with --clone.";
+            let advice = "a Rust project needs the source of Glomers. Pass the path of a clone \
+                or the URL of a repository with --clone.";
             return Err(CliError::Arguments(advice.to_owned()));
         }
         Ok(source)
@@ -145,13 +144,13 @@ impl NewArguments {
 }
 
 /// Moves a project's CI file to where GitHub reads it, unless a file is already there.
-fn move_workflow(project: &Path, wanted: &Path) -> io::Result<()> {
-    if wanted.exists() {
+fn move_workflow(project: &Path, destination: &Path) -> io::Result<()> {
+    if destination.exists() {
         return Err(io::ErrorKind::AlreadyExists.into());
     }
     let written = project.join(WORKFLOW);
-    fs::create_dir_all(wanted.parent().unwrap_or(wanted))?;
-    fs::rename(&written, wanted)?;
+    fs::create_dir_all(destination.parent().unwrap_or(destination))?;
+    fs::rename(&written, destination)?;
     // Remove the two directories that were created for it.
     written.ancestors().skip(1).take(2).try_for_each(fs::remove_dir)
 }

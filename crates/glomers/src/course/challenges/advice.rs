@@ -1,5 +1,5 @@
-//! The texts of the challenges: the task, a series of hints, and what to try afterwards. The
-//! command line, the book and the web page show them.
+//! The task, hints and follow-up exercise of each challenge, for the command line, the book and the
+//! playground. They must be true in every language that `glomers new` supports.
 //!
 //! The texts are Markdown with paragraphs, lists and code blocks only. Each workload has one file,
 //! which also holds the example messages that its challenges share.
@@ -22,7 +22,7 @@ pub(super) use self::kafka::{LOG, LOG_ALONE, LOG_THRIFTY};
 pub(super) use self::txn::{TRANSACTIONS, TRANSACTIONS_ALONE, TRANSACTIONS_COMMITTED};
 pub(super) use self::unique_ids::UNIQUE_IDS;
 
-/// The texts of a challenge.
+/// The task and hints of a challenge.
 #[derive(Debug)]
 pub struct Advice {
     /// What the nodes must do, in one paragraph.
@@ -59,14 +59,14 @@ mod tests {
 
     use super::super::ALL;
 
-    /// A page has half a screen for the task.
-    const MOST_CHARACTERS: usize = 1200;
+    /// The playground has half a screen for the task.
+    const MAX_CHARACTERS: usize = 1200;
 
     #[test]
     fn every_example_is_a_message_of_the_workload() {
         for challenge in ALL {
             let workload =
-                workloads::find(challenge.runs[0].workload()).expect("a workload of ours");
+                workloads::find(challenge.runs[0].workload()).expect("a built-in workload");
             let lines: Vec<&str> = challenge.advice.messages.lines().collect();
             let with_clients = lines.iter().take_while(|line| !line.is_empty());
             let mut requests = 0;
@@ -81,7 +81,7 @@ mod tests {
                 let rpc =
                     workload.rpcs.iter().find(|rpc| [rpc.name, rpc.reply_name].contains(&name));
                 let rpc =
-                    rpc.unwrap_or_else(|| panic!("{name} is no message of {}", workload.name));
+                    rpc.unwrap_or_else(|| panic!("{name} is not a message of {}", workload.name));
                 let expected = if is_request {
                     Reply { name: rpc.name, fields: rpc.request }
                 } else {
@@ -98,13 +98,9 @@ mod tests {
     fn a_task_names_the_limits_of_its_run_and_is_short() {
         for challenge in ALL {
             let task = challenge.advice.task();
-            assert!(
-                task.len() < MOST_CHARACTERS,
-                "{}: {} characters",
-                challenge.number,
-                task.len()
-            );
-            for target in challenge.runs.iter().flat_map(|run| run.targets) {
+            assert!(task.len() < MAX_CHARACTERS, "{}: {} characters", challenge.number, task.len());
+            let targets = challenge.runs.iter().flat_map(|run| run.targets);
+            for target in targets.chain(challenge.goals()) {
                 let (_, limit) = target.split_once('<').expect("a target is an upper limit");
                 let number = limit.trim_end_matches(char::is_alphabetic);
                 assert!(task.contains(&format!(" {number} ")), "{}: {target}", challenge.number);

@@ -50,10 +50,10 @@ const ALL: [Node; 6] = [
 /// The node for a workload.
 ///
 /// # Panics
-/// When no challenge has that workload.
-pub(super) fn of(workload: &str) -> &'static Node {
+/// If no challenge has that workload.
+pub(super) fn for_workload(workload: &str) -> &'static Node {
     let node = ALL.iter().find(|node| node.workload == workload);
-    node.unwrap_or_else(|| panic!("there is no first node for {workload}"))
+    node.unwrap_or_else(|| panic!("there is no starter node for {workload}"))
 }
 
 impl Node {
@@ -87,7 +87,7 @@ impl Node {
 
 /// Whether a program belongs to a new project whose solution file is unchanged.
 pub(crate) fn is_unchanged_solution(program: &Path) -> bool {
-    /// The program of a project in Rust is in `target/release`.
+    /// A Rust project's executable is in `target/release`.
     const MAX_DEPTH: usize = 3;
     let is_solution = |directory: &Path| {
         ALL.iter().any(|node| {

@@ -1,4 +1,5 @@
-//! Projects in Rust: the node, and the challenge as a test under virtual time.
+//! Rust projects. `make test` compiles only the node; the workbench is a dev-dependency for the
+//! in-process simulations of `cargo test`.
 
 use std::fmt::Write;
 
@@ -25,7 +26,7 @@ pub(super) fn files(
     ];
     let build = Some("cargo build --release".to_owned());
     let program = format!("$(or $(CARGO_TARGET_DIR),target)/release/{}", project.name);
-    (files, Recipes { program, build, test: Some("cargo test") })
+    (files, Recipes { program, build })
 }
 
 fn manifest(project: &Project<'_>) -> String {
@@ -58,7 +59,7 @@ fn manifest(project: &Project<'_>) -> String {
          glomers-node = {}\n\n\
          [dev-dependencies]\n\
          glomers-workbench = {}\n\n\
-         # A workspace of its own, whatever directory it lies in.\n\
+         # Keeps this package out of any enclosing workspace.\n\
          [workspace]\n\
          {exclude}",
         project.name,
@@ -78,9 +79,8 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
     if module == "broadcast" && is_solved {
         (duration, argument) = ("use std::time::Duration;\n", ", INTERVAL");
         interval = format!(
-            "/// Values are gathered for so long and sent together: a longer interval means fewer \
-             messages and\n\
-             /// more latency.\n\
+            "/// The batching interval. A longer interval means fewer messages and higher \
+             latency.\n\
              const INTERVAL: Duration = Duration::from_millis({});\n\n",
             project.interval_ms()
         );
@@ -107,7 +107,7 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
         names.join(", "),
     );
     for Test { name, calls } in &tests {
-        // As rustfmt writes it: the calls on one line if there is room.
+        // Like rustfmt, put the calls on one line if they fit.
         let line = calls.replace("\n            ", "");
         let calls = match line.len() {
             0..=74 => format!(" {line}"),
@@ -129,16 +129,16 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
     let _ = write!(
         text,
         "\n    \
-         /// Those that `glomers keep` has written.\n    \
+         /// Replays the regression tests that `glomers keep` has saved.\n    \
          #[test]\n    \
-         fn kept_failures_do_not_come_back() {{\n        \
+         fn passes_the_regression_tests() {{\n        \
          Simulation::assert_no_regression(\"{FOLDER}\", start);\n    \
          }}\n"
     );
     text + "}\n"
 }
 
-/// An official command as a test: its name, and the calls that make the simulation.
+/// An official command as a test: its name, and the calls that build the simulation.
 struct Test {
     name: &'static str,
     calls: String,
@@ -172,11 +172,7 @@ impl Test {
         }
         let has_partitions = run.options.contains("--nemesis");
         Self {
-            name: if has_partitions {
-                "stays_right_under_partitions"
-            } else {
-                "solves_the_challenge"
-            },
+            name: if has_partitions { "tolerates_partitions" } else { "solves_the_challenge" },
             calls,
         }
     }

@@ -1,4 +1,4 @@
-//! The CI file of a project, for GitHub.
+//! A project's GitHub Actions workflow.
 
 use super::source::{Repository, Revision, Source};
 use super::{CLONE, Language, Project};
@@ -14,12 +14,16 @@ pub(super) fn text(project: &Project<'_>) -> String {
         })
         .unwrap_or_default();
     let steps = match project.language {
-        Language::Rust => libraries(project) + &dependencies(directory),
+        Language::Rust => libraries(project) + &dependencies(directory) + &program(project),
         _ => program(project),
+    };
+    let reminder = match project.unreachable() {
+        Some(_) => format!("# Replace {UNKNOWN_URL} with the URL of a Glomers repository.\n"),
+        None => String::new(),
     };
     format!(
         "# GitHub reads this file only in .github/workflows at the root of a repository.\n\
-         name: test\n\
+         {reminder}name: test\n\
          on: [push, pull_request]\n\n\
          jobs:\n  \
          test:\n    \

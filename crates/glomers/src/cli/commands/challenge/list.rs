@@ -3,31 +3,33 @@
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
-use super::page::beginning;
+use super::next;
 use super::score::Standing;
 use crate::course::challenges::{Challenge, Run};
 use crate::course::new::{Language, node_file};
 
 /// Everything about a challenge. Texts are Markdown with paragraphs, lists and code blocks.
 pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
-    let Challenge { number, title, advice, published, .. } = challenge;
+    let Challenge { number, title, advice, .. } = challenge;
     let attempt = standing.attempt();
     json!({
         "number": number,
         "title": title,
-        "workload": challenge.runs[0].workload(),
+        "workload": challenge.workload(),
         "task": advice.task(),
         "hints": advice.hints(),
         "further": advice.further,
         "runs": challenge.runs.iter().map(run).collect::<Vec<_>>(),
-        "published": Some(published).filter(|published| !published.is_empty()),
+        "goals": challenge.goals().iter().map(|goal| target(goal)).collect::<Vec<_>>(),
+        // Released key; it no longer has a value.
+        "published": null,
         "standing": standing.name(),
         "solved": matches!(standing, Standing::Solved(_)),
         "run": attempt.map(|attempt| attempt.directory.display().to_string()),
         "sentence": attempt.map(|attempt| &attempt.sentence),
         "frames": Language::value_variants()
             .iter()
-            .map(|language| frame(challenge, *language))
+            .map(|language| skeleton(challenge, *language))
             .collect::<Vec<_>>(),
     })
 }
@@ -39,29 +41,28 @@ fn run(run: &Run) -> Value {
     })
 }
 
-/// A target as `--expect` takes it, in its parts, and in words.
+/// A target or goal: in the syntax of `--expect`, split into parts, and in words.
 fn target(target: &str) -> Value {
-    let (figure, limit) = target.split_once('<').expect("every target is an upper limit");
-    let meaning = match figure {
-        "net.servers.msgs-per-op" => "messages between servers for each operation",
-        "stable-latency.p50" => "median time until a value is everywhere",
-        "stable-latency.max" => "longest time until a value is everywhere",
+    let (metric, limit) = target.split_once('<').expect("every target is an upper limit");
+    let meaning = match metric {
+        "net.servers.msgs-per-op" => "messages between nodes per operation",
+        "stable-latency.p50" => "median time for a value to reach all nodes",
+        "stable-latency.max" => "longest time for a value to reach all nodes",
         other => other,
     };
     json!({
         "expect": target,
-        "figure": figure,
+        "figure": metric,
         "limit": limit,
         "text": format!("{meaning}: below {limit}"),
     })
 }
 
-/// The command that creates the project with empty handlers, and the file that the user edits.
-fn frame(challenge: &Challenge, language: Language) -> Value {
-    let name = language.to_possible_value().expect("no language is hidden").get_name().to_owned();
+/// The command that creates a skeleton, and the file that the user edits.
+fn skeleton(challenge: &Challenge, language: Language) -> Value {
     json!({
-        "command": beginning(challenge, &name),
+        "command": format!("glomers {}", next::new_project(challenge.number, language)),
         "file": node_file(challenge, language),
-        "language": name,
+        "language": language.name(),
     })
 }

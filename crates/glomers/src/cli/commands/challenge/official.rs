@@ -38,7 +38,7 @@ impl OfficialArguments {
         let Some(challenge) = words::challenge_of_folder(&self.challenge) else {
             return Ok(ExitStatus::Valid);
         };
-        // Of several runs, the one with targets, or else the hardest.
+        // Choose the run with targets, or else the last run, which is the hardest.
         let run = challenge.runs.iter().rev().min_by_key(|run| run.targets.is_empty());
         let run = run.expect("every challenge has a run");
         let words: Vec<&str> = match self.part {

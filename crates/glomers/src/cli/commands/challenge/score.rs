@@ -42,15 +42,15 @@ pub(super) struct Attempt {
     /// The verdict in a sentence.
     pub(super) sentence: String,
     has_passed: bool,
-    /// Messages between servers for each operation, median and maximum of the stable latency in
-    /// milliseconds.
-    figures: [Option<f64>; 3],
+    meets_goals: bool,
+    /// Messages between nodes per operation.
+    traffic: Option<f64>,
+    /// The median time for a value to reach all nodes.
+    median_ms: Option<f64>,
     rank: f64,
 }
 
-const FIGURES: [&str; 3] = ["net.servers.msgs-per-op", "stable-latency.p50", "stable-latency.max"];
-
-/// The most directory levels between a course and its projects.
+/// The maximum number of directory levels between a course and its projects.
 const MAX_DEPTH: usize = 1;
 
 /// The stores of a course. `glomers new` creates one project per challenge, each with its own
@@ -98,14 +98,14 @@ pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
         }
         let plan = comparable(run.plan.clone());
         let mut results = None;
-        for (place, (challenge, plans)) in challenges::ALL.iter().zip(&official).enumerate() {
+        for (index, (challenge, plans)) in challenges::ALL.iter().zip(&official).enumerate() {
             for part in (0..plans.len()).filter(|&part| plans[part] == plan) {
                 if is_bundled {
-                    has_example[place] = true;
+                    has_example[index] = true;
                     continue;
                 }
                 if let Some(results) = results.get_or_insert_with(|| reading::results(&directory)) {
-                    attempts[place].push(Attempt::new(challenge, part, &run, &directory, results));
+                    attempts[index].push(Attempt::new(challenge, part, &run, &directory, results));
                 }
             }
         }
@@ -152,12 +152,12 @@ impl Attempt {
         results: &Value,
     ) -> Self {
         // Results don't include the latency of operations, but no target needs it.
-        let figure =
+        let metric =
             |path: &str| verdict::figure(&path.parse().ok()?, results, &Latencies::default());
         let is_met = |target: &&str| {
             let expectation: Expectation = target.parse().expect("a target is a comparison");
             verdict::figure(expectation.figure(), results, &Latencies::default())
-                .is_some_and(|figure| expectation.is_met_by(figure))
+                .is_some_and(|value| expectation.is_met_by(value))
         };
         let is_valid =
             results.get("valid?").and_then(Validity::from_value) == Some(Validity::Valid);
@@ -167,20 +167,20 @@ impl Attempt {
             directory: directory.to_owned(),
             sentence: run.sentence.clone().unwrap_or_default(),
             has_passed: is_valid && challenge.runs[part].targets.iter().all(is_met),
-            figures: FIGURES.map(figure),
-            rank: figure(challenge.rank()).unwrap_or_default(),
+            meets_goals: challenge.goals().iter().all(is_met),
+            traffic: metric("net.servers.msgs-per-op"),
+            median_ms: metric("stable-latency.p50"),
+            rank: metric(challenge.rank()).unwrap_or_default(),
         }
     }
 
-    /// The figures in the format of the best published ones.
-    fn figures(&self) -> String {
-        match self.figures {
-            [Some(traffic), Some(median), Some(most)] if traffic > 0.0 => {
-                format!("{traffic:.2}, {median:.0} / {most:.0} ms")
-            }
-            [Some(traffic), ..] if traffic > 0.0 => format!("{traffic:.2}"),
-            _ => String::new(),
-        }
+    /// The metrics for the table, if the nodes exchanged any messages.
+    fn metrics(&self) -> Option<String> {
+        let traffic = self.traffic.filter(|traffic| *traffic > 0.0)?;
+        let latency = self.median_ms.filter(|median| *median > 0.0);
+        let latency = latency.map(|median| format!(", median {median:.0} ms")).unwrap_or_default();
+        let goal = if self.meets_goals { "" } else { ", goal missed" };
+        Some(format!("{traffic:.2} msgs/op{latency}{goal}"))
     }
 }
 
@@ -203,7 +203,12 @@ impl Standing {
         }
     }
 
-    /// The run to look at: the best one that solved the challenge, or the newest one that failed.
+    pub(super) fn is_solved(&self) -> bool {
+        matches!(self, Self::Solved(_))
+    }
+
+    /// The most relevant run: the best one that solved the challenge, or the newest one that
+    /// failed.
     pub(super) fn attempt(&self) -> Option<&Attempt> {
         match self {
             Self::New | Self::Example => None,
@@ -227,12 +232,12 @@ impl Standing {
     pub(super) fn to_text(&self) -> String {
         match self {
             Self::New => "-".to_owned(),
-            Self::Example => "only the example".to_owned(),
+            Self::Example => "example only".to_owned(),
             Self::Tried(Some(_)) => "failed".to_owned(),
-            Self::Tried(None) => "one run to go".to_owned(),
-            Self::Solved(best) => match best.figures() {
-                figures if figures.is_empty() => "solved".to_owned(),
-                figures => format!("solved: {figures}"),
+            Self::Tried(None) => "one run left".to_owned(),
+            Self::Solved(best) => match best.metrics() {
+                None => "solved".to_owned(),
+                Some(metrics) => format!("solved: {metrics}"),
             },
         }
     }
@@ -243,16 +248,16 @@ mod tests {
     use super::super::page::{explanation, page};
     use super::*;
     use crate::store::run_directory::files;
-    use crate::text::wrap;
+    use crate::text::{shell, wrap};
 
-    /// Adds a run of one part of a challenge to a store, with its program, figures and validity.
+    /// Adds a run of one part of a challenge to a store, with its program, metrics and validity.
     fn add_run(
         store: &Path,
         time: u32,
         number: &str,
         part: usize,
         program: &str,
-        figures: [f64; 3],
+        metrics: [f64; 3],
         is_valid: bool,
     ) {
         let challenge = challenges::find(number).expect("there is such a challenge");
@@ -268,18 +273,18 @@ mod tests {
             "sentence": "n1 forgot 3.", "trace_hash": null,
         });
         fs::write(directory.join(files::RUN), run.to_string()).expect("writable");
-        let [traffic, median, most] = figures;
+        let [traffic, median, max] = metrics;
         let results = format!(
             "{{:net {{:servers {{:msgs-per-op {traffic}}}}} :workload {{:stable-latencies {{0.5 \
-             {median} 1 {most}}}}} :valid? {is_valid}}}"
+             {median} 1 {max}}}}} :valid? {is_valid}}}"
         );
         fs::write(directory.join(files::RESULTS_EDN), results).expect("writable");
     }
 
     fn standing(store: &Path, number: &str) -> String {
-        let place = challenges::ALL.iter().position(|challenge| challenge.number == number);
+        let index = challenges::ALL.iter().position(|challenge| challenge.number == number);
         standings(&[store.to_owned()], Path::new("/bundled"))
-            [place.expect("there is such a challenge")]
+            [index.expect("there is such a challenge")]
         .to_text()
     }
 
@@ -289,11 +294,11 @@ mod tests {
         let store = scratch.path();
         assert_eq!(standing(store, "3d"), "-");
         add_run(store, 1, "3d", 0, "/mine", [21.0, 122.0, 345.0], true);
-        assert_eq!(standing(store, "3d"), "one run to go");
+        assert_eq!(standing(store, "3d"), "one run left");
         add_run(store, 2, "3d", 1, "/other", [21.0, 122.0, 9000.0], true);
-        assert_eq!(standing(store, "3d"), "one run to go");
+        assert_eq!(standing(store, "3d"), "one run left");
         add_run(store, 3, "3d", 1, "/mine", [21.0, 122.0, 9000.0], true);
-        assert_eq!(standing(store, "3d"), "solved: 21.00, 122 / 345 ms");
+        assert_eq!(standing(store, "3d"), "solved: 21.00 msgs/op, median 122 ms");
         // The same runs miss the target of 3e, which has the same plan.
         assert_eq!(standing(store, "3e"), "failed");
         assert_eq!(standing(store, "1"), "-");
@@ -305,7 +310,7 @@ mod tests {
         let store = scratch.path();
         add_run(store, 0, "5b", 0, "/elsewhere/kafka", [0.5, 0.0, 0.0], true);
         add_run(store, 1, "5b", 0, "/bundled/kafka", [0.5, 0.0, 0.0], true);
-        assert_eq!(standing(store, "5b"), "only the example");
+        assert_eq!(standing(store, "5b"), "example only");
         add_run(store, 2, "5b", 0, "/mine", [0.1, 0.0, 0.0], false);
         assert_eq!(standing(store, "5b"), "failed");
         for (time, traffic) in [(3, 7.0), (4, 1.32), (5, 5.0)] {
@@ -315,7 +320,16 @@ mod tests {
     }
 
     #[test]
-    fn the_runs_of_all_projects_count_from_wherever_they_are_asked_for() {
+    fn a_missed_goal_is_reported_but_does_not_fail_the_challenge() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        add_run(scratch.path(), 1, "5c", 0, "/mine", [7.0, 0.0, 0.0], true);
+        assert_eq!(standing(scratch.path(), "5c"), "solved: 7.00 msgs/op, goal missed");
+        add_run(scratch.path(), 2, "5c", 0, "/mine", [2.0, 0.0, 0.0], true);
+        assert_eq!(standing(scratch.path(), "5c"), "solved: 2.00 msgs/op");
+    }
+
+    #[test]
+    fn runs_of_all_projects_count_from_any_directory_of_the_course() {
         let scratch = tempfile::tempdir().expect("a scratch directory");
         let course = scratch.path();
         for (project, number) in [("1", "1"), ("2-ids", "2"), ("broadcast/3a", "3a")] {
@@ -325,7 +339,7 @@ mod tests {
         }
         let solved = |directory: &Path| {
             let standings = standings(&stores_of_course(directory), Path::new("/bundled"));
-            standings.iter().filter(|standing| matches!(standing, Standing::Solved(_))).count()
+            standings.iter().filter(|standing| standing.is_solved()).count()
         };
         assert_eq!(solved(course), 3);
         assert_eq!(solved(&course.join("1")), 3);
@@ -341,7 +355,7 @@ mod tests {
         let standings = standings(&[scratch.path().to_owned()], Path::new("/bundled"));
         let page = page(&standings);
         assert!(
-            page.contains("Solved: 2 of 14.\n Next is 2,") && page.contains("n1 forgot 3."),
+            page.contains("Solved: 2 of 14. Next is 2,") && page.contains("n1 forgot 3."),
             "{page}"
         );
         let explanations = challenges::ALL.iter().zip(&standings);
@@ -350,7 +364,7 @@ mod tests {
         for text in explanations.chain([page]) {
             let is_narrow = |line: &str| {
                 line.chars().count() <= wrap::PAGE_COLUMNS
-                    || line.contains("/store/")
+                    || line.contains(&shell::own_name())
                     || line.contains("/tmp")
             };
             assert!(text.lines().all(is_narrow), "{text}");

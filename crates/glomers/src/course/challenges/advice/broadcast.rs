@@ -1,4 +1,4 @@
-//! The texts of challenges 3a to 3e.
+//! The tasks and hints of challenges 3a to 3e.
 
 use super::Advice;
 
@@ -10,114 +10,111 @@ client: {"type": "read"}
 node:   {"type": "read_ok", "messages": [3, 7]}"#;
 
 pub(in crate::course::challenges) const BROADCAST_ALONE: Advice = Advice {
-    asks: "Keep the values that clients send with `broadcast`, and return all of them to each \
-        `read`.",
+    asks: "Store the values that clients send with `broadcast`, and return all of them in reply to \
+        each `read`.",
     details: "\
-`topology` suggests neighbours for each node. You may ignore it, but it needs a reply.
+`topology` suggests neighbors for each node. You may ignore the suggestion, but you must reply.
 
-The test runs one node for 20 seconds and then reads once more. Every value that the node has acknowledged must be in the
-later reads.",
+The test runs one node for 20 seconds and then makes a final read. Once the node has acknowledged a value, later reads
+must return it.",
     messages: MESSAGES,
-    first: "The replies to `topology` and `broadcast` have nothing but a type, so an empty object \
-        is enough.",
+    first: "The replies to `topology` and `broadcast` have no fields besides their type.",
     more: &[
-        "The values must outlive the request that brought them: keep them in a list outside of the \
-         handlers.",
-        "`broadcast` appends the request's `message` to the list, and `read` returns an object \
-         whose `messages` is that list.",
+        "The values must outlive each request, so keep them in a list that the handlers share. In \
+         Go and Java, handlers run in parallel and the list needs a lock.",
+        "`broadcast` appends the request's `message` to the list, and `read` returns the list as \
+         `messages`.",
     ],
-    further: "Continue with 3b. It runs the same node five times.",
+    further: "Continue with 3b, which runs the same program on five nodes.",
 };
 
 pub(in crate::course::challenges) const BROADCAST: Advice = Advice {
-    asks: "A client sends a value to one of five nodes. Soon after, a read on any of them must \
-        return it.",
+    asks: "A client sends a value to one of five nodes. Soon afterward, a read on any node must \
+        return that value.",
     details: "\
-The nodes have to send each other the values. For messages between nodes, invent a type and write a handler for it.
+The nodes must send the values to each other. Define your own message type for this, and write a handler for it.
 
-The test runs five nodes for 20 seconds, waits for 10 seconds, and reads from every node. Each read must have every value
-that was acknowledged.",
+The test runs five nodes for 20 seconds, waits 10 seconds, and then reads from every node. Each of these final reads must
+return every acknowledged value.",
     messages: MESSAGES,
-    first: "When a node gets a `broadcast`, which other nodes need the value? `peers` has their \
-        names.",
+    first: "When a node receives a `broadcast`, which other nodes need the value? The library \
+        knows the IDs of all nodes.",
     more: &[
-        "Send the value to the others with a type of your own, such as `tell`. If nodes send each \
-         other `broadcast`, each one passes it on again, and that never ends.",
-        "`broadcast` adds the value to the node's list and sends `tell` with the value to each of \
-         the `peers`. `tell` only adds the value to the list.",
+        "Send the value to the other nodes in a message type of your own, such as `gossip`. If you \
+         reuse `broadcast`, each receiver forwards the value again, and the messages never stop.",
+        "The `broadcast` handler stores the value and sends it to every other node in a `gossip` \
+         message. The `gossip` handler only stores the value.",
     ],
-    further: "Look at the messages between servers for each operation: how few can it be?",
+    further: "Look at the number of messages per operation. How low can you get it?",
 };
 
 pub(in crate::course::challenges) const BROADCAST_PARTITIONED: Advice = Advice {
-    asks: "As 3b, but partitions cut the network between the nodes. After a partition, every value \
-        must still reach every node.",
+    asks: "As in 3b, but partitions cut nodes off from each other. Every value must still reach \
+        every node after the partition heals.",
     details: "\
-A message that a partition stops is lost, and its sender is not informed. Clients can always reach all nodes.
+A partition drops messages without notifying the sender. Clients can always reach every node.
 
-The test runs five nodes for 20 seconds, with partitions. Then the network is whole again. After 10 more seconds a read on
-every node must have every value that was acknowledged.",
+The test runs five nodes for 20 seconds with partitions, heals the network, and waits 10 seconds. A final read on each
+node must then return every acknowledged value.",
     messages: MESSAGES,
-    first: "How does a node find out that a message was lost? A request to another node fails if \
-        no reply comes within a second.",
+    first: "How can a node detect a dropped message? It has to request an acknowledgment, and time \
+        out if none arrives. `rpc` times out after one second. In Go, `SyncRPC` waits forever \
+        unless its context has a deadline.",
     more: &[
-        "Send a value again until the other node has acknowledged it. The client must not wait for \
-         that: a partition may last longer than the client does.",
-        "Keep the values that come from clients in a list, in order. For each other node, remember \
+        "Retry each value until the other node acknowledges it. Retry in the background and reply \
+         to the client immediately, because a partition can outlast the client's timeout.",
+        "Keep the values from this node's clients in a list, in order. For each other node, track \
          how many of them it has acknowledged.",
-        "Start one loop for each of the `peers`, beside the handlers. Each round waits 50 ms, \
-         sends the values that are not acknowledged yet in one `tell`, and counts them as \
-         acknowledged only when the reply has come.",
+        "Start one background loop per peer. Each round sleeps 50 ms, sends all unacknowledged \
+         values in one `gossip` request, and marks them as acknowledged only if a reply arrives.",
     ],
-    further: "Add `--nemesis partition,kill`. What was only in memory is gone.",
+    further: "Run `glomers test` with `--nemesis partition,kill`. A killed node loses everything \
+        that it kept in memory.",
 };
 
 pub(in crate::course::challenges) const BROADCAST_FAST: Advice = Advice {
-    asks: "Spread values quickly and with few messages over 25 nodes. Each message between two \
-        nodes takes 100 ms.",
+    asks: "Spread values across 25 nodes quickly and with few messages. Each message between nodes \
+        takes 100 ms.",
     details: "\
-The test sends 100 requests a second for 20 seconds; half of them are reads. The limits:
+The test sends 100 requests per second for 20 seconds; half of them are reads. The limits are:
 
-- fewer than 30 messages between nodes for each request
-- half of the values are on all nodes within 400 ms
-- every value is on all nodes within 600 ms
+- fewer than 30 messages between nodes per operation
+- half of the values reach all nodes within 400 ms
+- every value reaches all nodes within 600 ms
 
-A second run has partitions. It has no such limits, but no value may be lost.",
+A second run adds partitions. The limits do not apply to it, but no value may be lost.",
     messages: MESSAGES,
-    first: "Every time that a value is passed on costs 100 ms. How often may that happen on its \
-        way to the last node?",
+    first: "Each hop costs 100 ms. How many hops can a value afford on its way to the last node?",
     more: &[
-        "Only the node that got a value from a client sends it to the others. If all 25 nodes pass \
-         it on to all others, each value takes 600 messages.",
-        "One message can carry several values: gather those of the last 50 ms.",
-        "The node of 3c can do it: each value goes from the node that got it directly to all \
-         others, in batches. A round takes 50 ms of gathering, and 200 ms until the reply has \
-         come.",
+        "Only the node that received a value from a client should send it to the others. If all 25 \
+         nodes forward it to all their peers, each value costs 600 messages.",
+        "One message can carry several values, so batch the values of the last 50 ms.",
+        "Send each value directly from the node that received it to all other nodes, in batches, \
+         as in the last hint for 3c. A round takes 50 ms for batching and 200 ms for the round \
+         trip.",
     ],
-    further: "Send the values of all nodes to one of them, which sends them to all others. That \
-        takes two steps and far fewer messages. What happens when that node is cut off?",
+    further: "Route all values through one relay node, which takes two hops and far fewer \
+        messages. What happens when the relay is cut off?",
 };
 
 pub(in crate::course::challenges) const BROADCAST_THRIFTY: Advice = Advice {
-    asks: "As 3d, with fewer messages. In exchange, values may take longer.",
+    asks: "As in 3d, but with fewer messages. In exchange, values may take longer to spread.",
     details: "\
-The test is that of 3d, with these limits:
+The test is the same as in 3d, with these limits:
 
-- fewer than 20 messages between nodes for each request
-- half of the values are on all nodes within 1 second
-- every value is on all nodes within 2 seconds
+- fewer than 20 messages between nodes per operation
+- half of the values reach all nodes within 1 second
+- every value reaches all nodes within 2 seconds
 
-A second run has partitions. It has no such limits, but no value may be lost.",
+A second run adds partitions. The limits do not apply to it, but no value may be lost.",
     messages: MESSAGES,
-    first: "A message can carry any number of values. What has to change so that it carries more \
-        of them?",
+    first: "A message can carry any number of values. How can you make each batch larger?",
     more: &[
-        "Wait longer before you send: the longer a node gathers values, the fewer messages it \
+        "Wait longer before sending. The longer a node collects values, the fewer messages it \
          needs.",
-        "If each node sends once a second, a value waits half a second on average and one second \
-         at most. The way takes 100 ms more.",
+        "If each node sends once per second, a value waits half a second on average and one second \
+         at most. Delivery adds 100 ms.",
     ],
-    further: "Let one node gather the values of all others and send them on, and let the next \
-        message carry the acknowledgement of the last. Fewer than one message for each request is \
-        possible.",
+    further: "Relay all values through one node, and piggyback each acknowledgment on the next \
+        batch. You can get below one message per operation.",
 };

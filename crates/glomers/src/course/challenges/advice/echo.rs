@@ -1,22 +1,21 @@
-//! The texts of challenge 1.
+//! The task and hints of challenge 1.
 
 use super::Advice;
 
 pub(in crate::course::challenges) const ECHO: Advice = Advice {
-    asks: "Answer each `echo` with the value that came with it.",
+    asks: "Reply to each `echo` request with the value that it contains.",
     details: "\
-A node is a program that reads messages from stdin and writes messages to stdout, each as one line of JSON. The library
-of your project does that, and it answers the first message, `init`. You write what happens with a request. (Without a
-library, `glomers doc protocol` has all that a node needs.)
+A node is a program that reads messages from stdin and writes messages to stdout, one line of JSON per message. Your
+project's library does this, and replies to the first message, `init`. You write a handler for each request type. (To
+work without a library, see `glomers doc protocol`.)
 
-The test starts one node and sends it requests for 10 seconds. Each reply must have the value of its request.",
+The test starts one node and sends it requests for 10 seconds. Each reply must contain the value of its request.",
     messages: r#"client: {"type": "echo", "echo": "Please echo 59"}
 node:   {"type": "echo_ok", "echo": "Please echo 59"}"#,
-    first: "A handler gets the body of the request as an object. What it returns becomes the body \
-        of the reply.",
+    first: "The handler receives the request. Its reply needs one field besides the type.",
     more: &[
-        "The reply needs the key `echo`. The library adds its `type`.",
-        "Return an object with one key, `echo`. Its value is the `echo` of the request.",
+        "The reply needs the field `echo`. The library adds `in_reply_to` for you.",
+        "Copy the request's `echo` field into an `echo_ok` reply.",
     ],
-    further: "Try it with `--rate 10000`: does your node still answer at once?",
+    further: "Run `glomers test` with `--rate 10000`. Does the latency stay low?",
 };

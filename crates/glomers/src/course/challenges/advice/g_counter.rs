@@ -1,15 +1,15 @@
-//! The texts of challenge 4.
+//! The task and hints of challenge 4.
 
 use super::Advice;
 
 pub(in crate::course::challenges) const COUNTER: Advice = Advice {
-    asks: "Clients add to one counter on any of three nodes. In the end, each node must read the \
-        sum of all additions.",
+    asks: "Clients add to one counter through any of three nodes. Eventually, a read on every node \
+        must return the sum of all adds.",
     details: "\
-Partitions cut the nodes off from each other, but not from `seq-kv`, a store that all of them can ask. It may answer a read
-with an old value: see `glomers explain seq-kv`.
+Partitions cut the nodes off from each other, but not from `seq-kv`, a sequentially consistent key-value store. Its reads
+may be stale: see `glomers explain seq-kv`.
 
-The test runs for 20 seconds, with partitions. After 10 more seconds it reads from every node.",
+The test runs for 20 seconds with partitions, waits 10 seconds, and then reads from every node.",
     messages: r#"client: {"type": "add", "delta": 3}
 node:   {"type": "add_ok"}
 client: {"type": "read"}
@@ -19,17 +19,18 @@ node:   {"type": "write", "key": "x", "value": 8}
 seq-kv: {"type": "write_ok"}
 node:   {"type": "read", "key": "x"}
 seq-kv: {"type": "read_ok", "value": 8}"#,
-    first: "If two nodes read the total from the store and both write it back, one addition is \
-        lost. Which key could only one node write?",
+    first: "If two nodes read the total concurrently and both write it back, one add is lost. How \
+        can a write detect that the value has changed since it was read?",
     more: &[
-        "Each node writes the sum of its own additions to a key with its own name. A read adds up \
+        "Use `cas` (compare-and-set) instead of `write`. If it fails with error 22, another write \
+         came first: read again and retry. Error 20 means that the key does not exist yet, so \
+         count it as 0.",
+        "To reduce conflicts, let each node keep its own adds under its own key. A read then sums \
          the keys of all nodes.",
-        "The store answers error 20 for a key that was never written: count it as 0. And of two \
-         writes that are under way at the same time, the older one may arrive last: send the next \
-         one only after the reply to the last, or use `cas`.",
-        "The store may answer from the past, but never from before this node's last change. So \
-         before you add up the keys, write something new: a number that grows, to a key of its \
-         own.",
+        "A read from `seq-kv` may be stale, but it is never older than the same node's last \
+         change. Before reading, write a new value, such as an increasing number, to a separate \
+         key.",
     ],
-    further: "Add `--nemesis kill`. What does a node write to its key after a restart?",
+    further: "Run `glomers test` with `--nemesis kill`. Is the total still right after a node \
+        restarts?",
 };

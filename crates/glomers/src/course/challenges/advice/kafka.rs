@@ -1,4 +1,4 @@
-//! The texts of challenges 5a to 5c.
+//! The tasks and hints of challenges 5a to 5c.
 
 use super::Advice;
 
@@ -12,60 +12,59 @@ client: {"type": "list_committed_offsets", "keys": ["k1"]}
 node:   {"type": "list_committed_offsets_ok", "offsets": {"k1": 5}}"#;
 
 pub(in crate::course::challenges) const LOG_ALONE: Advice = Advice {
-    asks: "Keep a log for each key: its messages in order, each with an offset.",
+    asks: "Keep an append-only log for each key, in which every message has an offset.",
     details: "\
-`send` appends a message, and `poll` reads from an offset on. `commit_offsets` stores how far clients have read, and
-`list_committed_offsets` returns that.
+`send` appends a message, and `poll` returns messages starting at an offset. `commit_offsets` records how far clients have
+read, and `list_committed_offsets` returns the recorded offsets.
 
-The test sends 1,000 requests a second to one node, for 20 seconds. Offsets must grow, and no poll may skip a message.",
+The test sends 1,000 requests per second to one node for 20 seconds. Offsets must increase, and no poll may skip a message.",
     messages: MESSAGES,
-    first: "If a log is a list, what could the offset of a message be?",
+    first: "If a log is a list, what could serve as a message's offset?",
     more: &[
-        "The offset is the position in the list. A poll from offset 4 begins with the message at \
-         offset 4, not after it.",
-        "`poll` returns `[offset, message]` pairs for each key. Ten pairs are enough: the client \
-         polls again for the rest.",
-        "The committed offsets are a map of their own. `list_committed_offsets` leaves out the \
-         keys that have none.",
+        "The offset is the index in the list. A poll from offset 4 starts with the message at \
+         offset 4, not with the next one.",
+        "`poll` returns `[offset, message]` pairs for each key, sorted by offset. Ten pairs are \
+         enough, because the client polls again for the rest.",
+        "Keep the committed offsets in a separate map. `list_committed_offsets` omits keys that \
+         have no committed offset.",
     ],
-    further: "Continue with 5b. It runs the same node twice.",
+    further: "Continue with 5b, which runs the same program on two nodes.",
 };
 
 pub(in crate::course::challenges) const LOG: Advice = Advice {
-    asks: "As 5a, on two nodes. Clients use both, and both must return the same logs.",
+    asks: "As in 5a, but on two nodes. Clients use both nodes, and both must return the same logs.",
     details: "\
-No two messages of a key may get the same offset, and no acknowledged message may be lost. The nodes can ask each other, or
-`lin-kv`, a store that always answers with the newest value: see `glomers explain lin-kv`.
+No two messages of a key may have the same offset, and no acknowledged message may be lost. The nodes can send requests to
+each other, or to `lin-kv`, a linearizable key-value store: see `glomers explain lin-kv`.
 
-The test sends 1,000 requests a second for 20 seconds.",
+The test sends 1,000 requests per second for 20 seconds.",
     messages: MESSAGES,
-    first: "If both nodes choose offsets for the same key, two messages get the same one. Who \
-        could choose?",
+    first: "If both nodes assign offsets for the same key independently, two messages get the same \
+        offset. How could the nodes agree on the next offset?",
     more: &[
-        "Let each key belong to one node, which keeps its log. Both nodes must come to the same \
-         owner without asking.",
-        "Add up the character codes of the key. The remainder after division by the number of \
-         nodes is the owner's place in the list of all nodes.",
-        "If a request is about a key of the other node, send it there with `rpc` and return the \
-         reply. A `poll` may be about keys of both: divide it, and merge the replies.",
+        "Either claim each offset with a compare-and-set in `lin-kv` and retry if it fails, or \
+         give each key one owner that keeps its log. Both nodes must compute the same owner.",
+        "To choose an owner, sum the bytes of the key, take the result modulo the number of nodes, \
+         and use it as an index into the list of node IDs.",
+        "If the other node owns a key, forward the request to it and return its reply. A `poll` \
+         may contain keys of both nodes: split it by owner, and merge the replies.",
     ],
-    further: "Look at the messages between servers for each operation, and continue with 5c.",
+    further: "Note the number of messages per operation, and reduce it in 5c.",
 };
 
 pub(in crate::course::challenges) const LOG_THRIFTY: Advice = Advice {
-    asks: "As 5b, with clearly fewer messages between the nodes and to the store.",
+    asks: "As in 5b, but with fewer messages between the nodes and to the key-value store.",
     details: "\
-The limit here is fewer than 3.5 messages for each request, half of what the best published solution of 5b takes. All else is
-as in 5b.",
+The test is the same as in 5b, and the official challenge sets no limit. Glomers suggests a goal of fewer than 3.5 messages
+per operation. Missing the goal does not fail the challenge.",
     messages: MESSAGES,
-    first: "Which requests cause messages? A compare-and-set is a request and a reply, and twice \
-        that if it has to be repeated.",
+    first: "Which operations cause messages? A read followed by a compare-and-set costs four, and \
+        each retry costs four more.",
     more: &[
-        "If each key belongs to one node, requests for keys of the node that was asked need no \
-         message at all.",
-        "A request for several keys of the other node needs one message to it, not one for each \
-         key.",
+        "If each key has one owner, a request that arrives at the owner needs no further messages.",
+        "If a request contains several keys of the other node, forward them in one message, not in \
+         one message per key.",
     ],
-    further: "Add `--nemesis partition`. A node can't answer for the keys of the other one then. \
-        Is there a way that can?",
+    further: "Run `glomers test` with `--nemesis partition`. A node then can't reach the owner of \
+        half of the keys. Can you keep those keys available?",
 };

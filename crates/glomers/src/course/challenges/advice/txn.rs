@@ -1,4 +1,4 @@
-//! The texts of challenges 6a to 6c.
+//! The tasks and hints of challenges 6a to 6c.
 
 use super::Advice;
 
@@ -6,60 +6,63 @@ const MESSAGES: &str = r#"client: {"type": "txn", "txn": [["r", 1, null], ["w", 
 node:   {"type": "txn_ok", "txn": [["r", 1, 3], ["w", 1, 6], ["w", 2, 9]]}"#;
 
 pub(in crate::course::challenges) const TRANSACTIONS_ALONE: Advice = Advice {
-    asks: "Carry out transactions: lists of reads and writes of registers.",
+    asks: "Execute transactions, which are lists of reads and writes of keys.",
     details: "\
-`[\"r\", 1, null]` reads register 1, and `[\"w\", 1, 6]` writes 6 to it. The reply repeats the list, with the values that were
-read in place of `null`. A register that was never written reads as `null`.
+`[\"r\", 1, null]` reads key 1, and `[\"w\", 1, 6]` writes value 6 to key 1. The reply contains the same list, with the
+result of each read filled in. A key that was never written reads as `null`.
 
-The test sends 1,000 transactions a second to one node, for 20 seconds. Every one must succeed.",
+The test sends 1,000 transactions per second to one node for 20 seconds. Every transaction must succeed.",
     messages: MESSAGES,
-    first: "Keep the registers in a map from the key to the value.",
+    first: "Keep the values in a map. A missing key must read as `null`, not as 0.",
     more: &[
-        "Go through the steps of the transaction in order. A read puts the value of the map in the \
-         third place, and a write changes the map.",
-        "Don't wait for anything between two steps, so that no other transaction runs in between.",
+        "Execute the steps of a transaction in order. A read replaces its `null` with the value \
+         from the map, and a write updates the map.",
+        "No other transaction may run between two steps. In Go and Java, hold a lock for the whole \
+         transaction. In the other languages, don't await anything between steps.",
     ],
-    further: "Ask for a stronger level: `--consistency-models serializable`.",
+    further: "Run `glomers test` with a stronger model: `--consistency-models serializable`.",
 };
 
 pub(in crate::course::challenges) const TRANSACTIONS: Advice = Advice {
-    asks: "As 6a, on two nodes that have the same registers. During a partition, both must still \
-        answer.",
+    asks: "As in 6a, but on two nodes that replicate their writes to each other. Both nodes must \
+        keep replying during a partition.",
     details: "\
-What one node writes, the other must get later. If two transactions write the same registers at the same time, one of them
-must win in all of these registers, on both nodes. Anything else is a dirty write, G0.
+Each write must eventually reach the other node. If two concurrent transactions write the same keys, one of them must win
+on all of these keys, on both nodes. Any other outcome is a dirty write (G0).
 
-The test has two runs of 20 seconds, the second with partitions. There every transaction must succeed.",
+The test has two runs of 20 seconds. The second run adds partitions, and every transaction in it must succeed.",
     messages: MESSAGES,
-    first: "A node that waits for the other one can't answer during a partition. When could it \
-        send its writes instead?",
+    first: "A node that waits for the other node can't reply during a partition. When else could \
+        it send its writes?",
     more: &[
-        "Answer at once, and send the writes afterwards, again and again until they are \
+        "Reply immediately, and replicate the writes in the background. Retry until they are \
          acknowledged, as in 3c.",
-        "If both nodes write a register at the same time, which value stays? Both must decide the \
-         same without asking.",
-        "Give each transaction a number, one higher than all that the node has seen, and the \
-         node's name. Store both with each value. A write replaces a value only if its number is \
-         higher or, with equal numbers, its name is greater.",
+        "If both nodes write a key concurrently, which value wins? Both nodes must make the same \
+         choice without coordinating.",
+        "Give each transaction a Lamport timestamp: a counter that exceeds every counter the node \
+         has seen, with the node's ID to break ties. Store the timestamp with each value, and \
+         apply a write only if its timestamp is higher.",
     ],
-    further: "Send each transaction as a whole, and 6c is solved as well.",
+    further: "Replicate each transaction in one message, and the node solves 6c as well.",
 };
 
 pub(in crate::course::challenges) const TRANSACTIONS_COMMITTED: Advice = Advice {
-    asks: "As 6b, and no transaction may read what another one has not finished writing.",
+    asks: "As in 6b, but transactions may read only committed writes.",
     details: "\
-A read must not return a value of a transaction that failed (G1a), nor one that its own transaction replaced later (G1b). And
-no two transactions may each read what the other one wrote (G1c).
+A read must not return a value from a failed transaction (G1a), or a value that its writer overwrote in the same
+transaction (G1b). No two transactions may each read the other's writes (G1c).
 
-The test runs two nodes for 20 seconds, with partitions. Every transaction must succeed.",
+The test runs two nodes for 20 seconds with partitions. Every transaction must succeed, and the nodes must still replicate
+their writes.",
     messages: MESSAGES,
-    first: "When can another transaction see the first write of yours, but not the second? Look at \
-        both nodes.",
+    first: "When could a reader see a transaction's first write, but not its second? Consider both \
+        nodes.",
     more: &[
-        "On the node itself nothing may run between the steps of a transaction. On the other node \
-         its writes must arrive together.",
-        "Collect the writes of a transaction, the last one for each register. Apply them in one \
-         go, send them in one message, and apply that in one go, too.",
+        "On the node that executes a transaction, nothing may run between its steps. On the other \
+         node, its writes must be applied together.",
+        "Collect the last write to each key in the transaction. Apply these writes atomically, \
+         send them in one message, and apply them atomically on the other node too.",
     ],
-    further: "Ask for a stronger level: `--consistency-models monotonic-atomic-view`.",
+    further: "Run `glomers test` with a stronger model: `--consistency-models \
+        monotonic-atomic-view`.",
 };

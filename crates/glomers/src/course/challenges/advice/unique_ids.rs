@@ -1,23 +1,24 @@
-//! The texts of challenge 2.
+//! The task and hints of challenge 2.
 
 use super::Advice;
 
 pub(in crate::course::challenges) const UNIQUE_IDS: Advice = Advice {
-    asks: "Answer each `generate` with an id that no other request gets, on any node.",
+    asks: "Reply to each `generate` request with an ID that is unique across all nodes.",
     details: "\
-An id may be any JSON value. Partitions keep the nodes from reaching each other, and they have to answer all the same.
+An ID may be any JSON value. Partitions cut the nodes off from each other, but every node must keep replying.
 
-The test sends 1,000 requests a second to three nodes, for 30 seconds. Every request must succeed, and no id may appear
+The test sends 1,000 requests per second to three nodes for 30 seconds. Every request must succeed, and no ID may appear
 twice.",
     messages: r#"client: {"type": "generate"}
 node:   {"type": "generate_ok", "id": "any JSON value"}"#,
-    first: "A counter gives each request another number. What happens if all three nodes count \
-        from 1?",
+    first: "A counter yields a different number for each request. What happens if all three nodes \
+        count from 1?",
     more: &[
-        "Don't ask the other nodes: during a partition they can't answer. What does a node have \
-         that no other node has?",
-        "Each node has a name of its own. Make the id of the name and a counter, such as `n1-42`.",
+        "Don't coordinate with the other nodes, because they are unreachable during a partition. \
+         What is already unique about each node?",
+        "Combine the node's ID and a counter in a string, such as `n1-42`. A string is safer than \
+         a large number: JavaScript and Maelstrom's Go library round integers above 2^53.",
     ],
-    further: "Add `--nemesis kill`. A counter that starts again from 1 after a restart returns the \
-        same ids a second time.",
+    further: "Run `glomers test` with `--nemesis kill`. A counter that restarts from 1 generates \
+        duplicate IDs.",
 };

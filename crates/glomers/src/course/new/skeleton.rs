@@ -1,6 +1,5 @@
-//! The node without its solution: for each message of the challenge, an empty handler that
-//! describes what to write. The messages come from the workload, and each language has a template
-//! in `projects/unsolved`.
+//! Skeletons: a node with a stub handler for each request of the challenge. The requests come from
+//! the workload, and each language has a template in `projects/skeletons`.
 
 use askama::Template;
 use glomers_workbench::workloads;
@@ -17,24 +16,24 @@ const RUST_COLUMNS: usize = 100;
 /// Requests that clients send only with options that no challenge uses, as (workload, name).
 const NOT_SENT: [(&str, &str); 2] = [("kafka", "subscribe"), ("kafka", "txn")];
 
-/// The services that tasks are about, as (challenge, name).
-const SERVICES: [(&str, &str); 2] = [("4", "seq-kv"), ("5b", "lin-kv")];
+/// The key-value services that the challenges use, as (workload, service).
+const SERVICES: [(&str, &str); 2] = [("g-counter", "seq-kv"), ("kafka", "lin-kv")];
 
 /// The text of the file with the handlers.
 pub(super) fn text(challenge: &Challenge, node: &Node, language: Language) -> String {
-    let workload = challenge.runs[0].workload();
-    let definition = workloads::find(workload).expect("a challenge has one of our workloads");
+    let workload = challenge.workload();
+    let definition = workloads::find(workload).expect("challenges use built-in workloads");
     let is_sent = |rpc: &&&Rpc| !NOT_SENT.contains(&(workload, rpc.name));
     let handlers = definition.rpcs.iter().filter(is_sent).map(|rpc| Handler(rpc)).collect();
-    let frame = &Frame { challenge, file: node.file(language), handlers };
+    let skeleton = &Skeleton { challenge, file: node.file(language), handlers };
     let text = match language {
-        Language::Rust => Rust { frame }.render(),
-        Language::Go => Go { frame }.render(),
-        Language::Python => Python { frame }.render(),
-        Language::JavaScript => JavaScript { frame }.render(),
-        Language::Java => Java { frame }.render(),
+        Language::Rust => Rust { skeleton }.render(),
+        Language::Go => Go { skeleton }.render(),
+        Language::Python => Python { skeleton }.render(),
+        Language::JavaScript => JavaScript { skeleton }.render(),
+        Language::Java => Java { skeleton }.render(),
     };
-    text.expect("the templates have no part that can fail") + "\n"
+    text.expect("the templates are infallible") + "\n"
 }
 
 macro_rules! templates {
@@ -42,61 +41,67 @@ macro_rules! templates {
         #[derive(Template)]
         #[template(path = $path)]
         struct $language<'a> {
-            frame: &'a Frame<'a>,
+            skeleton: &'a Skeleton<'a>,
         }
     )*};
 }
 
 templates! {
-    Rust "unsolved/rust.txt",
-    Go "unsolved/go.txt",
-    Python "unsolved/python.txt",
-    JavaScript "unsolved/javascript.txt",
-    Java "unsolved/java.txt"
+    Rust "skeletons/rust.txt",
+    Go "skeletons/go.txt",
+    Python "skeletons/python.txt",
+    JavaScript "skeletons/javascript.txt",
+    Java "skeletons/java.txt"
 }
 
 /// The data for the templates.
-struct Frame<'a> {
+struct Skeleton<'a> {
     challenge: &'a Challenge,
     file: String,
     handlers: Vec<Handler>,
 }
 
-impl Frame<'_> {
+impl Skeleton<'_> {
     fn title(&self) -> String {
         format!("Challenge {}: {}.", self.challenge.number, self.challenge.title)
     }
 
     /// The challenge's task, as lines that begin with the comment marker `mark`.
-    fn asks(&self, mark: &str) -> String {
+    fn task(&self, mark: &str) -> String {
         let number = self.challenge.number;
-        let hint = format!(
-            "`glomers challenge {number} --explain` has the whole task, and `--hint` a hint."
-        );
-        wrap::lines(&format!("{} {hint}", self.challenge.advice.asks), mark, mark)
+        let task = wrap::lines(self.challenge.advice.asks, mark, mark);
+        format!(
+            "{task}\n{mark}Full task: glomers challenge {number} --explain\n\
+             {mark}Hints:     glomers challenge {number} --hint"
+        )
     }
 
-    /// The service that the task is about, if there is one.
+    /// Whether this workload's challenges need messages to other nodes or to a service.
+    fn needs_peers(&self) -> bool {
+        !["echo", "unique-ids"].contains(&self.challenge.workload())
+    }
+
+    /// The key-value service that this workload's challenges use, if there is one.
     fn service(&self) -> Option<&'static str> {
-        let service = SERVICES.iter().find(|(number, _)| *number == self.challenge.number);
+        let service = SERVICES.iter().find(|(workload, _)| *workload == self.challenge.workload());
         service.map(|(_, name)| *name)
     }
 
-    /// The reply of an empty handler, so that the report of a failed test says what to write.
-    fn task(&self, handler: &str) -> String {
-        format!("write the handler of `{handler}` in {}", self.file)
+    /// The error text of a stub handler, so that a failed test says what to write next.
+    fn todo(&self, handler: &str) -> String {
+        format!("write the handler for `{handler}` in {}", self.file)
     }
 
     fn class(&self) -> &str {
         self.file.trim_end_matches(".java")
     }
 
-    /// Whether a type in Rust is needed.
+    /// Whether the Rust messages use this type.
     fn uses(&self, name: &str) -> bool {
         self.handlers.iter().any(|handler| handler.declaration().contains(name))
     }
 
-    /// The router in Rust, as rustfmt writes it.
+    /// The Rust router, formatted like rustfmt.
     fn routes(&self) -> String {
         let mut parts = vec!["Router::new(Self { node })".to_owned()];
         parts.extend(self.handlers.iter().map(|handler| format!(".on(Self::{})", handler.name())));
@@ -128,22 +133,22 @@ impl Handler {
     /// Both messages in Rust, for `messages!`.
     fn declaration(&self) -> String {
         let Rpc { name, request, reply_name, reply, .. } = self.0;
-        let name_of_type = self.type_name();
+        let type_name = self.type_name();
         // A field of the reply has the same type as the request's field of that name.
         let sent = |field: &&'static Field| request.iter().find(|other| other.name == field.name);
         let request = fields(request.iter());
         let reply = fields(reply.iter().map(|field| sent(&field).unwrap_or(field)));
         format!(
-            "\"{name}\" struct {name_of_type} {request} =>\n        \"{reply_name}\" struct \
-             {name_of_type}Ok {reply};"
+            "\"{name}\" struct {type_name} {request} =>\n        \"{reply_name}\" struct \
+             {type_name}Ok {reply};"
         )
     }
 
-    /// The first line of the handler in Rust, as rustfmt writes it.
+    /// The Rust handler's signature, formatted like rustfmt.
     fn signature(&self) -> String {
-        let (name, name_of_type) = (self.name(), self.type_name());
+        let (name, type_name) = (self.name(), self.type_name());
         let (request, reply) =
-            (format!("_request: {name_of_type}"), format!("Result<{name_of_type}Ok, RpcError>"));
+            (format!("_request: {type_name}"), format!("Result<{type_name}Ok, RpcError>"));
         let line = format!("async fn {name}(&self, {request}) -> {reply} {{");
         if line.len() + 4 <= RUST_COLUMNS {
             return line;

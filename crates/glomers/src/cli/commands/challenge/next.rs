@@ -1,0 +1,93 @@
+//! The command that starts a challenge, given the projects in and around the working directory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::course::challenges::{self, Challenge};
+use crate::course::new::{Language, challenge_of_project, is_unchanged_solution};
+use crate::store::run_directory::manifest::NodeProgram;
+use crate::text::shell;
+
+/// The command that starts challenge `next`, after `program` has passed the previous one.
+pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {
+    let projects = Projects::find();
+    let is_first = challenges::ALL
+        .iter()
+        .find(|challenge| challenge.workload() == next.workload())
+        .is_some_and(|first| first.number == next.number);
+    if is_first || program.is_bundled || projects.is_inside {
+        return projects.start(next);
+    }
+    let path = shell::path(&Path::new(".").join(shell::relative(&program.program)));
+    let mut command = shell::own(&format!("challenge {} {path}", next.number));
+    if !program.arguments.is_empty() {
+        command = format!("{command} -- {}", shell::command_line(&program.arguments));
+    }
+    command
+}
+
+/// The command that creates a skeleton in `directory`, which must be quoted.
+pub(super) fn new_project(directory: &str, language: Language) -> String {
+    format!("new {directory} --unsolved --language {}", language.name())
+}
+
+/// The user's starter projects.
+pub(super) struct Projects {
+    /// Whether the working directory is a starter project. If so, the other projects are its
+    /// siblings; otherwise they are its subdirectories.
+    is_inside: bool,
+    /// The working directory first, then the other projects, most recently changed first.
+    all: Vec<(PathBuf, &'static Challenge)>,
+}
+
+impl Projects {
+    pub(super) fn find() -> Self {
+        let current = challenge_of_project(Path::new(".")).map(|it| (PathBuf::from("."), it));
+        let is_inside = current.is_some();
+        let entries = fs::read_dir(if is_inside { ".." } else { "." }).into_iter().flatten();
+        let mut others = Vec::new();
+        for path in entries.flatten().map(|entry| entry.path()) {
+            // An unchanged example is not the user's work.
+            if let Some(challenge) = challenge_of_project(&path)
+                && !is_unchanged_solution(&path.join("Makefile"))
+            {
+                others.push((path.strip_prefix(".").unwrap_or(&path).to_owned(), challenge));
+            }
+        }
+        let modified = |path: &Path| fs::metadata(path).and_then(|it| it.modified()).ok();
+        let mut all: Vec<_> = current.into_iter().collect();
+        while let Some(newest) = (0..others.len()).max_by_key(|&index| modified(&others[index].0)) {
+            all.push(others.swap_remove(newest));
+        }
+        Self { is_inside, all }
+    }
+
+    /// The language that the user works in, or the default of `glomers new`.
+    pub(super) fn language(&self) -> Language {
+        let projects = self.all.iter().map(|(directory, _)| directory.as_path());
+        let mut directories = [Path::new(".")].into_iter().chain(projects);
+        directories.find_map(Language::of_directory).unwrap_or(Language::Rust)
+    }
+
+    /// The command that tests the user's node for this workload, or else creates a skeleton.
+    pub(super) fn start(&self, challenge: &Challenge) -> String {
+        let number = challenge.number;
+        let project = self.all.iter().find(|(_, other)| other.workload() == challenge.workload());
+        let Some((directory, default)) = project else {
+            return shell::own(&new_project(&self.sibling(number), self.language()));
+        };
+        let mut command = match shell::path(directory).as_str() {
+            "." => "make test".to_owned(),
+            directory => format!("make -C {directory} test"),
+        };
+        if default.number != number {
+            command = format!("{command} CHALLENGE={number}");
+        }
+        command
+    }
+
+    /// The quoted path for a new project next to the existing ones.
+    pub(super) fn sibling(&self, name: &str) -> String {
+        shell::path(&Path::new(if self.is_inside { ".." } else { "" }).join(name))
+    }
+}
