@@ -1,21 +1,21 @@
 name: Glomers
-description: Installs Glomers, runs it on your nodes, and keeps the runs as an artifact if one is not valid.
+description: Installs Glomers, tests your nodes, and uploads the runs as an artifact if one is not valid.
 
 inputs:
   arguments:
-    description: The arguments of glomers, such as `challenge 3c --bin ./my-node`. Without them it is only installed.
+    description: The arguments of glomers, such as `challenge 3c --bin ./my-node`. If empty, Glomers is only installed.
     default: ""
   working-directory:
-    description: Where to run it.
+    description: The directory to run Glomers in.
     default: "."
   version:
-    description: The release to use, such as v0.1.0. Without it, that of the Action.
+    description: The release to use, such as v0.1.0. Defaults to the Action's own.
     default: ""
   repository:
-    description: The repository that has the releases. Without it, that of the Action.
+    description: The repository that has the releases. Defaults to the Action's own.
     default: ""
   artifact:
-    description: The name of the artifact with the runs. Without it, one that begins with `glomers-runs` and is used once.
+    description: The name of the artifact with the runs. Defaults to a unique name that starts with `glomers-runs`.
     default: ""
 
 runs:
@@ -26,7 +26,7 @@ runs:
       env:
         GH_TOKEN: ${{ github.token }}
         VERSION: ${{ inputs.version }}
-        # GitHub says which Action this is in `env` only. It is empty for one that the workflow's own repository has.
+        # `github.action_repository` is only correct in `env`, and is empty for a local Action.
         REPOSITORY: ${{ inputs.repository || github.action_repository || github.repository }}
       run: |
         version=${VERSION:-v$(sed -n 's/^version = "\(.*\)"/\1/p' "$GITHUB_ACTION_PATH/Cargo.toml")}
@@ -44,7 +44,7 @@ runs:
         tar -xzf glomers-*.tar.gz --strip-components 1
         echo "$directory" >>"$GITHUB_PATH"
 
-    # The arguments are words for a shell, as on a terminal. They come from the workflow file, like any `run`.
+    # The shell splits the arguments, as on a terminal. They come from the workflow file, like any `run`.
     - name: Run Glomers
       id: run
       if: inputs.arguments != ''
@@ -55,12 +55,12 @@ runs:
         ARTIFACT: ${{ inputs.artifact }}
         JOB: ${{ github.job }}-${{ strategy.job-index }}
       run: |
-        # No two artifacts of a workflow run may have the same name, also those of a matrix.
+        # Artifact names must be unique within a workflow run, including across a matrix.
         echo "artifact=${ARTIFACT:-glomers-runs-$JOB-$(date +%s)}" >>"$GITHUB_OUTPUT"
         eval "glomers $ARGUMENTS"
 
-    # The links in the store lead to runs that are there already, and would be followed.
-    - name: Keep the runs
+    # Exclude the store's links, which would be followed and duplicate their runs.
+    - name: Upload the runs
       if: failure() && steps.run.outcome == 'failure'
       uses: actions/upload-artifact@v7
       with:

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Starts the program for this machine, which is in PLATFORM/bin beside this file.
+// Starts the binary for this platform, which is in PLATFORM/bin beside this file.
 "use strict";
 
 const { spawn } = require("node:child_process");
@@ -11,7 +11,7 @@ const platform = `${process.platform}-${process.arch}`;
 const program = join(__dirname, platform, "bin", "glomers");
 if (!existsSync(program)) {
   const has = readdirSync(__dirname).filter((name) => existsSync(join(__dirname, name, "bin")));
-  console.error(`glomers: this package has no program for ${platform}, only for ${has.join(", ") || "no machine"}.`);
+  console.error(`glomers: this package has no binary for ${platform}. Available: ${has.join(", ") || "none"}.`);
   process.exit(255);
 }
 

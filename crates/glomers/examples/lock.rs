@@ -1,6 +1,6 @@
-//! The `glomers` program with a workload of its own: locks that one client holds at a time.
+//! The `glomers` program with a custom workload: locks that one client holds at a time.
 //!
-//! `cargo run --example lock -- test -w lock --bin ./lock` runs it, and all other commands know it
+//! `cargo run --example lock -- test -w lock --bin ./lock` runs it. All other commands support it
 //! too.
 
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ static LOCK: Definition = Definition {
 
 const ACQUIRE: Rpc = Rpc {
     name: "acquire",
-    doc: "Asks for a lock. Answer with error 22 if another client holds it.",
+    doc: "Acquires a lock. Reply with error 22 if another client holds it.",
     request: &[Field { name: "lock", shape: Shape::Integer }],
     reply_name: "acquire_ok",
     reply: &[],
@@ -32,25 +32,21 @@ const ACQUIRE: Rpc = Rpc {
 
 const RELEASE: Rpc = Rpc {
     name: "release",
-    doc: "Gives a lock back. Answer with error 22 if the client does not hold it.",
+    doc: "Releases a lock. Reply with error 22 if the client does not hold it.",
     request: &[Field { name: "lock", shape: Shape::Integer }],
     reply_name: "release_ok",
     reply: &[],
 };
 
-const LOCK_COUNT: Setting = Setting {
-    name: "lock-count",
-    doc: "How many locks there are",
-    default: "2",
-    kind: SettingKind::Count,
-};
+const LOCK_COUNT: Setting =
+    Setting { name: "lock-count", doc: "Number of locks", default: "2", kind: SettingKind::Count };
 
 fn build(plan: &Plan) -> Workload {
     let lock_count = plan.settings.count(&LOCK_COUNT) as u64;
     Workload::new(Turns { lock_count, held: BTreeMap::new() }, LockClient)
 }
 
-/// Each client asks for a lock until it gets one, and then gives it back.
+/// Each client tries to acquire a lock until it succeeds, and then releases it.
 struct Turns {
     lock_count: u64,
     /// The lock that each client holds.

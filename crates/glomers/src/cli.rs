@@ -1,8 +1,8 @@
 //! The command line: parses the arguments, runs the command, and sets the exit status.
 //!
-//! `args` resolves all sources of options into typed arguments, `settings` has what the runs of a
-//! command share, `commands` has one file per command, `help` lays out the help pages, and
-//! `terminal` prints.
+//! `args` resolves all sources of options into typed arguments, `settings` holds the settings
+//! shared by a command's runs, `commands` has one file per command, `help` lays out the help pages,
+//! and `terminal` prints.
 
 mod args;
 mod bundled;
@@ -73,7 +73,7 @@ fn run() -> Result<ExitStatus, CliError> {
 }
 
 impl CliError {
-    /// Prints the sentence to stderr and returns the status.
+    /// Prints the error to stderr and returns its exit status.
     pub fn report(&self) -> ExitStatus {
         if matches!(self, Self::Search(ExecuteError::Canceled))
             && let Some(signal) = signals::cancel().signal()
@@ -86,7 +86,7 @@ impl CliError {
     }
 }
 
-/// Prints the help or the version that was asked for, or else the mistake in the arguments.
+/// Prints the requested help or version, or else the usage error.
 fn print_usage(root: &clap::Command, argv: &[String], error: &clap::Error) -> ExitStatus {
     if !error.use_stderr() {
         let _ = error.print();
@@ -112,7 +112,7 @@ fn advice_on_challenge(
     let is_of_challenge = arguments.get(1).is_some_and(|word| word == "challenge");
     (is_of_test && is_of_challenge).then(|| {
         let line = shell::own(&format!("test NUMBER ./my-node {refused} …"));
-        format!("A challenge has official options. `{line}` changes them.")
+        format!("A challenge always uses its official options. To change them, run `{line}`.")
     })
 }
 
@@ -132,11 +132,11 @@ fn delete_expired(
     let pruned = retention::prune(&store, expired);
     if !pruned.deleted.is_empty() && !is_quiet {
         let runs = text::count(pruned.deleted.len() as u64, "old run");
-        output::note(&format!("Deleted {runs}, as glomers.toml says."));
+        output::note(&format!("Deleted {runs} to stay within the limits in glomers.toml."));
     }
     for (expired, error) in &pruned.failed {
         output::note(&format!(
-            "warning: {} is not deleted: {error}.",
+            "warning: can't delete {}: {error}.",
             text::escape(&expired.run.relative)
         ));
     }
@@ -144,7 +144,7 @@ fn delete_expired(
 
 /// Shows the workbench's warnings about processes on stderr, such as a guard that is gone.
 /// `GLOMERS_LOG` is for the nodes and has no effect here. Commands with thousands of runs show no
-/// warnings: the verdicts have all that matters.
+/// warnings: their verdicts are enough.
 fn show_warnings(has_many_runs: bool) {
     let subscriber = tracing_subscriber::fmt()
         .with_max_level(if has_many_runs { tracing::Level::ERROR } else { tracing::Level::WARN })

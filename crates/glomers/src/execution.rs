@@ -1,5 +1,4 @@
-//! A test with real processes, from its plan to its directory: the run, the record, the results,
-//! the reports.
+//! Executes a plan, and stores its journal, results and reports in a run directory.
 //!
 //! - [`run`] executes a [`Request`]; [`status`] reports its progress, and [`history`] and
 //!   [`publish`] write its files;
@@ -57,9 +56,9 @@ pub struct Request<'a> {
     pub plan: &'a CheckedPlan,
     /// The program that every node runs.
     pub program: &'a NodeProgram,
-    /// The directory that holds the runs.
+    /// Directory of the stored runs.
     pub store: &'a Path,
-    /// Whether the verdict is ours or Maelstrom's.
+    /// Whether to use the strict verdict or Maelstrom's.
     pub mode: Mode,
     /// Whether the nodes run in real time, or in lock step with a virtual clock.
     pub clock: ClockKind,
@@ -71,16 +70,16 @@ pub struct Request<'a> {
     pub log_received: bool,
     /// Whether to show every operation as it begins and ends.
     pub show_operations: bool,
-    /// Whether to write `report.html` also for a run that is valid.
+    /// Whether to write `report.html` even for a valid run.
     pub always_report: bool,
-    /// How many entries `history.edn` and `history.txt` hold at most.
+    /// The maximum number of entries in `history.edn` and `history.txt`.
     pub history_limit: u64,
-    /// The command line that repeats the run, word by word.
+    /// The arguments of the command that reruns the test.
     pub argv: &'a [String],
 }
 
 impl<'a> Request<'a> {
-    /// A run under virtual time that shows nothing, with our verdict.
+    /// A run under virtual time, with no output and the strict verdict.
     pub fn quiet(
         plan: &'a CheckedPlan,
         program: &'a NodeProgram,
@@ -108,9 +107,9 @@ impl<'a> Request<'a> {
 pub trait Screen {
     /// Shows an event, which is also in the run's log.
     fn event(&mut self, line: &str);
-    /// Shows a line that was asked for: what a node prints, a message, an operation.
+    /// Shows a line that an option requested: a node's output, a message or an operation.
     fn line(&mut self, line: &str);
-    /// Whether the status was asked for. Called once a turn.
+    /// Whether the user has requested the status. Called once per turn.
     fn is_status_wanted(&mut self) -> bool;
     /// Shows the current status.
     fn status(&mut self, status: &Status);
@@ -126,11 +125,11 @@ pub struct Report {
     pub workload: String,
     /// The random seed.
     pub seed: u64,
-    /// Which clock the run had.
+    /// Whether the run used real or virtual time.
     pub clock: ClockKind,
     /// How long the run took in real time, up to its end and without its reports.
     pub real_time: Duration,
-    /// How the run ended, its verdict and its figures.
+    /// How the run ended, its verdict and its metrics.
     pub conclusion: Conclusion,
     /// The operations that the first finding names.
     pub excerpt: Vec<Call>,
@@ -138,7 +137,7 @@ pub struct Report {
     pub problems: Vec<String>,
     /// The run's directory.
     pub directory: PathBuf,
-    /// The command line that repeats the run, word by word.
+    /// The arguments of the command that reruns the test.
     pub argv: Vec<String>,
 }
 
@@ -148,7 +147,7 @@ impl Report {
         State::of(&self.conclusion)
     }
 
-    /// A figure of the results by its path, as `--expect` names it. `None` if the results don't
+    /// A metric of the results, by the path that `--expect` uses. `None` if the results don't
     /// have it.
     pub fn figure(&self, path: &str) -> Option<f64> {
         verdict::figure(
@@ -168,7 +167,7 @@ pub enum TestError {
     /// The run itself failed.
     #[error(transparent)]
     Run(#[from] RunError),
-    /// A report can't be made.
+    /// A report can't be generated.
     #[error(transparent)]
     Publish(#[from] PublishError),
 }
@@ -179,7 +178,7 @@ pub fn fresh_seed() -> u64 {
     u64::from(RandomState::new().build_hasher().finish() as u32)
 }
 
-/// Carries out a test.
+/// Runs a test and stores it.
 ///
 /// # Errors
 /// [`TestError`], when the workbench can't continue. Failures of the nodes are part of the report.
@@ -192,7 +191,7 @@ pub fn run(request: &Request<'_>, screen: &mut dyn Screen) -> Result<Report, Tes
         directory.write(files::WORKLOAD, workload.text())?;
     }
     // The log is locked until the directory is complete, so it outlives everything else here.
-    let result = carry_out(request, &directory, &mut file, screen);
+    let result = run_in(request, &directory, &mut file, screen);
     if let Err(error) = &result {
         file.fail(error.to_string());
         // On a full disk this fails too; the run then looks as if the workbench had ended early.
@@ -201,8 +200,8 @@ pub fn run(request: &Request<'_>, screen: &mut dyn Screen) -> Result<Report, Tes
     result
 }
 
-/// Carries out a test in its directory.
-fn carry_out(
+/// Runs a test, and writes its results and reports to `directory`.
+fn run_in(
     request: &Request<'_>,
     directory: &RunDirectory,
     file: &mut RunFile,
@@ -210,14 +209,14 @@ fn carry_out(
 ) -> Result<Report, TestError> {
     let plan = request.plan;
     let mut recorder = Recorder::new(request, directory, screen)?;
-    recorder.say(&format!(
+    recorder.announce(&format!(
         "Running {} on {} with seed {}",
         plan.workload,
         request.program.program.display(),
         plan.seed
     ));
     let stopwatch = clock::Stopwatch::start();
-    let (ended, history, leftovers) = operate(request, directory, &mut recorder)?;
+    let (ended, history, leftovers) = run_nodes(request, directory, &mut recorder)?;
     let real_time = stopwatch.elapsed();
     let (analysis, mut log) = recorder.close()?;
     let mut conclusion = Conclusion::draw(plan, ended, analysis).map_err(RunError::Journal)?;
@@ -239,12 +238,12 @@ fn carry_out(
                         excerpt = why::calls(journal, finding);
                     }
                 });
-                problems
-                    .extend(damage.map(|damage| format!("the trail is not complete: {damage}")));
+                problems.extend(
+                    damage.map(|damage| format!("the explanation is incomplete: {damage}")),
+                );
             }
             Err(error) => {
-                problems
-                    .push(format!("there is no trail, as the journal can't be opened: {error}"));
+                problems.push(format!("can't open the journal to explain the result: {error}"));
             }
         }
     }
@@ -254,7 +253,7 @@ fn carry_out(
     file.write(directory, request.mode)?;
     if let Err(error) = publish::write_reports(directory, &conclusion, history, plan, request.mode)
     {
-        problems.push(format!("the reports are not complete: {error}"));
+        problems.push(format!("the reports are incomplete: {error}"));
     }
     if request.always_report || conclusion.validity != Validity::Valid {
         let page = one_file::page(directory.path()).map_err(|error| error.to_string());
@@ -262,7 +261,7 @@ fn carry_out(
             directory.write(files::REPORT, page).map_err(|error| error.to_string())
         });
         problems
-            .extend(written.err().map(|error| format!("{} is not there: {error}", files::REPORT)));
+            .extend(written.err().map(|error| format!("can't write {}: {error}", files::REPORT)));
     }
     for line in std::iter::once(&conclusion.sentence).chain(&problems) {
         log.write(line)?;
@@ -282,8 +281,8 @@ fn carry_out(
     })
 }
 
-/// Runs the nodes and carries out the plan.
-fn operate(
+/// Starts the nodes and executes the plan.
+fn run_nodes(
     request: &Request<'_>,
     directory: &RunDirectory,
     recorder: &mut Recorder<'_>,
@@ -291,7 +290,7 @@ fn operate(
     let plan = request.plan;
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
     let mut world = World::new(plan.world_options(request.clock), journal);
-    watch_messages(&mut world, request, &recorder.passages);
+    watch_messages(&mut world, request, &recorder.message_lines);
     // It is removed when the run is over, so that no run finds another's files.
     let scratch = virtual_run::scratch_directory(plan)?;
     let logs = directory.file(files::NODE_LOGS);
@@ -321,8 +320,8 @@ struct Recorder<'a> {
     directory: &'a RunDirectory,
     follower: Option<Follower>,
     /// The lines of `--log-net-send` and `--log-net-recv` since the last turn.
-    passages: Rc<RefCell<Vec<String>>>,
-    /// The first write error. It ends the run after its tear-down.
+    message_lines: Rc<RefCell<Vec<String>>>,
+    /// The first write error. It is returned after the run's teardown.
     failure: Option<StoreError>,
 }
 
@@ -344,7 +343,7 @@ impl<'a> Recorder<'a> {
             screen,
             directory,
             follower: request.log_stderr.then(Follower::default),
-            passages: Rc::default(),
+            message_lines: Rc::default(),
             failure: None,
         })
     }
@@ -361,7 +360,7 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    /// Shows what the nodes have printed on stderr, if that is wanted.
+    /// Shows the nodes' new stderr output, with `--log-stderr`.
     fn follow_logs(&mut self) {
         if let Some(follower) = &mut self.follower {
             for node in self.activity.members() {
@@ -377,7 +376,7 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    fn say(&mut self, line: &str) {
+    fn announce(&mut self, line: &str) {
         self.screen.event(line);
         self.write(line);
     }
@@ -402,7 +401,7 @@ impl Observer for Recorder<'_> {
     fn event(&mut self, event: &Event<'_>) {
         self.analysis.observe_event(event);
         self.activity.observe_event(event);
-        self.say(&event.to_string());
+        self.announce(&event.to_string());
         self.flush();
     }
 
@@ -423,9 +422,9 @@ impl Observer for Recorder<'_> {
     }
 
     fn turn(&mut self, world: &World, elapsed: Time) {
-        for passage in self.passages.take() {
-            self.screen.line(&passage);
-            self.write(&passage);
+        for line in self.message_lines.take() {
+            self.screen.line(&line);
+            self.write(&line);
         }
         if self.screen.is_status_wanted() {
             let status = self.activity.status(world, self.progress(world, elapsed));
@@ -439,23 +438,27 @@ impl Observer for Recorder<'_> {
     }
 }
 
-/// Collects a line for each message that the request wants to see.
-fn watch_messages(world: &mut World, request: &Request<'_>, passages: &Rc<RefCell<Vec<String>>>) {
+/// Collects the lines of `--log-net-send` and `--log-net-recv`.
+fn watch_messages(
+    world: &mut World,
+    request: &Request<'_>,
+    message_lines: &Rc<RefCell<Vec<String>>>,
+) {
     let (log_sent, log_received) = (request.log_sent, request.log_received);
     if !log_sent && !log_received {
         return;
     }
-    let passages = Rc::clone(passages);
-    world.watch(move |passage| {
-        let word = match passage.end {
+    let message_lines = Rc::clone(message_lines);
+    world.watch(move |event| {
+        let word = match event.end {
             MessageEnd::Sent if log_sent => "send",
             MessageEnd::Delivered if log_received => "recv",
             MessageEnd::Sent | MessageEnd::Delivered => return,
         };
-        let MessageEvent { message, src, dest, body, .. } = passage;
+        let MessageEvent { message, src, dest, body, .. } = event;
         let line = format!(
             "{word} {{\"id\":{message},\"src\":\"{src}\",\"dest\":\"{dest}\",\"body\":{body}}}"
         );
-        passages.borrow_mut().push(text::escape_lines(&line));
+        message_lines.borrow_mut().push(text::escape_lines(&line));
     });
 }

@@ -1,8 +1,8 @@
-//! `glomers export`: a run for other tools.
+//! `glomers export`: converts a run for other tools.
 //!
 //! - `perfetto`: a trace for Perfetto, hosts as processes, operations as slices, messages as flows.
 //! - `shiviz`: every event with its vector clock, for ShiViz.
-//! - `otlp`: spans of OpenTelemetry as JSON lines, which `glomers check --otlp` reads back.
+//! - `otlp`: OpenTelemetry spans as JSON lines, which `glomers check --otlp` reads back.
 
 pub(crate) mod otlp;
 mod perfetto;
@@ -25,12 +25,12 @@ const MAX_TEXT: usize = 2_000;
 /// The tool that a run is exported for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Target {
-    /// A trace in Perfetto's own format, for <https://ui.perfetto.dev> and `trace_processor`.
+    /// A native Perfetto trace, for <https://ui.perfetto.dev> and `trace_processor`.
     Perfetto,
     /// Events with vector clocks, for ShiViz.
     Shiviz,
-    /// Spans of OpenTelemetry as JSON lines, as the collector writes them; `glomers check --otlp`
-    /// reads them back.
+    /// OpenTelemetry spans as JSON lines, in the collector's format; `glomers check --otlp` reads
+    /// them.
     Otlp,
 }
 
@@ -38,7 +38,7 @@ pub enum Target {
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
     /// The path is not a run directory.
-    #[error("{} can't be exported: its {file} can't be read: {source}. Name the directory of a \
+    #[error("can't export {}: its {file} is unreadable: {source}. Pass the directory of a \
         run.", path.display())]
     Run {
         /// The directory.
@@ -49,7 +49,7 @@ pub enum ExportError {
         source: io::Error,
     },
     /// The export can't be written.
-    #[error("the export can't be written: {0}")]
+    #[error("can't write the export: {0}")]
     Write(#[from] io::Error),
 }
 
@@ -80,8 +80,7 @@ pub fn export(
     });
     let left_out = written?;
     out.flush()?;
-    let damage =
-        damage.map(|damage: Damage| format!("Only what came before is exported: {damage}."));
+    let damage = damage.map(|damage: Damage| format!("the export is incomplete: {damage}."));
     Ok(Exported { notes: damage.into_iter().chain(left_out).collect() })
 }
 

@@ -1,5 +1,4 @@
-//! The `glomers` program: its command line, the directories that runs are kept in, reports, and the
-//! web view.
+//! The `glomers` program: its command line, the store of runs, reports, and the web server.
 //!
 //! Each module uses only those below it in this list:
 //!

@@ -1,10 +1,10 @@
 //! The store, which has a directory `store/WORKLOAD/TIME/` for each run. This module lists,
-//! summarises and deletes its runs.
+//! summarizes and deletes its runs.
 //!
 //! - [`run_directory`] writes and reads the files of one run; [`sweep_file`] those of a sweep.
-//! - [`summary`] reads one run's figures from its directory.
-//! - [`overview`] is a run's entry in a list. It is cached, so that ten thousand runs are listed at
-//!   once.
+//! - [`summary`] reads one run's metrics from its directory.
+//! - [`overview`] is a run's entry in a list. It is cached, so that listing thousands of runs is
+//!   fast.
 //! - [`retention`] chooses the runs to delete, by their age, number and size.
 
 pub mod overview;
@@ -38,10 +38,10 @@ pub struct Store {
 #[derive(Debug, thiserror::Error)]
 pub enum DeleteError {
     /// The run is still in progress.
-    #[error("the run is going on. Stop it before you delete it")]
+    #[error("the run is still in progress; stop it first")]
     UnderWay,
     /// It, or the directory that holds it, is a link.
-    #[error("it is a link, which is not followed")]
+    #[error("it is a symbolic link, which is not followed")]
     Link,
     /// An I/O error.
     #[error(transparent)]
@@ -53,7 +53,7 @@ const DELETED: &str = ".deleted-";
 
 /// A run that began this recently may not have its log yet, whose lock shows that it is in
 /// progress.
-const BEGINNING: Duration = Duration::from_secs(10);
+const STARTUP_TIME: Duration = Duration::from_secs(10);
 
 /// Why a path can't be resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -235,7 +235,8 @@ fn has_just_begun(directory: &Path) -> bool {
     }
     let changed = fs::metadata(directory).and_then(|metadata| metadata.modified());
     let changed = changed.ok().and_then(|time| Timestamp::try_from(time).ok());
-    changed.is_some_and(|time| clock::time_of_day().duration_since(time).unsigned_abs() < BEGINNING)
+    changed
+        .is_some_and(|time| clock::time_of_day().duration_since(time).unsigned_abs() < STARTUP_TIME)
 }
 
 /// The names of the directories in a directory, sorted; hidden ones and links are left out.

@@ -1,4 +1,4 @@
-//! `glomers export`: what other tools read of a run.
+//! `glomers export`: other tools can read an exported run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -32,8 +32,7 @@ fn export(sandbox: &Sandbox, tool: &str) -> PathBuf {
     sandbox.path().join("exported")
 }
 
-/// What the run itself says: how many operations were begun, ended, by how many processes; how many
-/// messages were sent.
+/// The counts of operations, processes, nemesis actions and messages in the run's own files.
 struct Expected {
     begun: u64,
     processes: u64,
@@ -357,10 +356,10 @@ fn a_damaged_journal_is_exported_up_to_the_damage_and_a_directory_without_a_run_
     fs::write(&journal, &bytes[..bytes.len() - 3]).expect("writable");
     for tool in ["perfetto", "shiviz", "otlp"] {
         let ended = sandbox.glomers(format!("export --to {tool} --out exported"));
-        ended.expect_code(0).expect_noted(&["warning: Only what came before is exported"]);
+        ended.expect_code(0).expect_noted(&["warning: the export is incomplete"]);
     }
     let refused = sandbox.glomers("export /tmp --to otlp --out none");
-    refused.expect_code(254).expect_noted(&["Name the directory of a run"]);
+    refused.expect_code(254).expect_noted(&["Pass the directory of a run"]);
     assert!(!sandbox.path().join("none").exists(), "nothing is left of an export that failed");
 }
 
@@ -395,6 +394,6 @@ fn a_run_in_a_zip_file_is_checked_as_the_run_and_other_zip_files_are_refused() {
     packed(&directory.join("node-logs"), &sandbox.path().join("other.zip"));
     for command in ["check", "serve"] {
         let refused = sandbox.glomers(format!("{command} other.zip"));
-        refused.expect_code(254).expect_noted(&["there is no run in it"]);
+        refused.expect_code(254).expect_noted(&["it contains no run"]);
     }
 }

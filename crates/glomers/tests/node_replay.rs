@@ -1,4 +1,4 @@
-//! `glomers replay --node`: one node of a recorded run again, whatever it does this time.
+//! `glomers replay --node`: replays one node of a recorded run.
 
 use std::fs;
 
@@ -14,14 +14,14 @@ fn recorded(node: &str, options: &str) -> Sandbox {
     sandbox
 }
 
-/// Repeats n1 with other options, or with another program.
+/// Replays n1 with other options, or with another program.
 fn replay(sandbox: &Sandbox, options: &str) -> Ended {
     sandbox.glomers(format!("replay --node n1 {options}"))
 }
 
-/// Repeats n1 without gaps, with the hostile node in its place.
-fn replay_hostile(sandbox: &Sandbox, misdeed: &str) -> Ended {
-    replay(sandbox, &format!("--fast --bin {} -- {misdeed}", program("hostile")))
+/// Replays n1's input to the hostile node, without delays.
+fn replay_hostile(sandbox: &Sandbox, misbehavior: &str) -> Ended {
+    replay(sandbox, &format!("--fast --bin {} -- {misbehavior}", program("hostile")))
 }
 
 #[test]
@@ -35,9 +35,9 @@ fn the_same_program_prints_the_same_with_and_without_gaps() {
 }
 
 #[test]
-fn another_program_is_told_where_it_differs() {
+fn the_first_difference_of_another_program_is_reported() {
     let sandbox = recorded("echo", "");
-    for (misdeed, said) in [
+    for (misbehavior, said) in [
         (
             "wrong-echo",
             &["n1 differs at message 2 of ", ", in body.echo,", "recorded  to c", "now       to c"]
@@ -55,16 +55,19 @@ fn another_program_is_told_where_it_differs() {
         ("log-to-stdout", &["could not be compared, for want of a message in it. The first: "]),
         ("invalid-utf8", &["could not be compared"]),
     ] {
-        let ended = replay_hostile(&sandbox, misdeed);
+        let ended = replay_hostile(&sandbox, misbehavior);
         ended.expect_said(said);
-        assert!(!ended.stdout.contains('\u{1b}') && !ended.stderr.contains('\u{1b}'), "{misdeed}");
+        assert!(
+            !ended.stdout.contains('\u{1b}') && !ended.stderr.contains('\u{1b}'),
+            "{misbehavior}"
+        );
     }
 }
 
 #[test]
 fn whatever_a_program_does_the_replay_ends_and_leaves_nothing() {
     let sandbox = recorded("echo", "");
-    for misdeed in [
+    for misbehavior in [
         "daemon",
         "daemon-holds-streams-and-exit",
         "fork-tree",
@@ -78,17 +81,20 @@ fn whatever_a_program_does_the_replay_ends_and_leaves_nothing() {
         "terminal-escape",
         "stop-itself",
     ] {
-        let ended = replay_hostile(&sandbox, misdeed);
+        let ended = replay_hostile(&sandbox, misbehavior);
         let has_ended = matches!(ended.code, Some(0 | 1));
-        assert!(has_ended, "{misdeed}: {:?}\n{}{}", ended.code, ended.stdout, ended.stderr);
+        assert!(has_ended, "{misbehavior}: {:?}\n{}{}", ended.code, ended.stdout, ended.stderr);
         let output_bytes = ended.stdout.len() + ended.stderr.len();
-        assert!(output_bytes < 4 << 20, "{misdeed}: {output_bytes} bytes on the terminal");
-        assert!(!ended.stdout.contains('\u{1b}') && !ended.stderr.contains('\u{1b}'), "{misdeed}");
+        assert!(output_bytes < 4 << 20, "{misbehavior}: {output_bytes} bytes on the terminal");
+        assert!(
+            !ended.stdout.contains('\u{1b}') && !ended.stderr.contains('\u{1b}'),
+            "{misbehavior}"
+        );
     }
 }
 
 #[test]
-fn a_crash_is_repeated_as_a_crash() {
+fn a_crash_is_reproduced() {
     let sandbox = recorded("hostile", "-- die-on-request");
     replay(&sandbox, "--fast").expect_code(0).expect_said(&["It exited with status 4, as it did"]);
     let ended = replay_hostile(&sandbox, "none");
@@ -96,16 +102,16 @@ fn a_crash_is_repeated_as_a_crash() {
 }
 
 #[test]
-fn a_life_after_a_kill_is_repeated_too() {
+fn a_restart_after_a_kill_can_be_replayed() {
     let sandbox = recorded("echo", "--nemesis kill --nemesis-interval 0.2 --time-limit 3");
     replay(&sandbox, "--fast --start 2").expect_code(0).expect_said(&["n1 printed the same: "]);
     let refused = replay(&sandbox, "--start 999");
     refused.expect_code(254).expect_noted(&["so there is no start 999"]);
 }
 
-/// Replaying the node's earlier lives recreates its files.
+/// Replaying the node's earlier starts recreates its files.
 #[test]
-fn a_life_that_goes_on_from_files_is_repeated_after_those_before_it() {
+fn earlier_starts_are_replayed_first_to_recreate_files() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;
     }
@@ -121,7 +127,7 @@ fn a_life_that_goes_on_from_files_is_repeated_after_those_before_it() {
     ended
         .expect_code(0)
         .expect_said(&["n0 printed the same: "])
-        .expect_noted(&["Start 1 of n0 comes first"]);
+        .expect_noted(&["Replaying start 1 of n0 first"]);
 }
 
 #[test]
@@ -155,13 +161,13 @@ fn gdb_reads_the_lines() {
 }
 
 #[test]
-fn what_cannot_be_repeated_is_refused_with_the_reason() {
+fn an_impossible_replay_is_refused_with_the_reason() {
     let sandbox = recorded("echo", "");
     for (line, reason) in [
-        ("--node n7", "there is no node n7 in this run; it has n0, n1"),
+        ("--node n7", "this run has no node n7; its nodes are n0, n1"),
         ("--node n1 --start 2", "node n1 was started 1 time, so there is no start 2"),
         ("--node n1 --start 0", "so there is no start 0"),
-        ("--node n1 --bin /no/such/program", "does not exist: /no/such/program"),
+        ("--node n1 --bin /no/such/program", "/no/such/program: the file does not exist"),
         ("--node n1 /tmp", "it is not the directory of a run"),
     ] {
         sandbox.glomers(format!("replay {line}")).expect_code(254).expect_noted(&[reason]);
@@ -169,7 +175,7 @@ fn what_cannot_be_repeated_is_refused_with_the_reason() {
 }
 
 #[test]
-fn a_damaged_journal_is_repeated_up_to_the_damage_and_it_is_said() {
+fn a_damaged_journal_is_replayed_up_to_the_reported_damage() {
     // A frame holds a second at most, and only the last one is damaged.
     let sandbox = recorded("echo", "--time-limit 3");
     let journal = sandbox.run_directory().join("run.journal");
@@ -180,7 +186,7 @@ fn a_damaged_journal_is_repeated_up_to_the_damage_and_it_is_said() {
         .expect_said(&["What came later in the recorded run is not known"])
         .expect_noted(&["the journal can't be read after"]);
     fs::write(&journal, b"nothing of the kind").expect("it can be written");
-    replay(&sandbox, "--fast").expect_code(254).expect_noted(&["damaged from the beginning on"]);
+    replay(&sandbox, "--fast").expect_code(254).expect_noted(&["its journal is unreadable"]);
     fs::remove_file(&journal).expect("it can be removed");
     replay(&sandbox, "--fast").expect_code(254).expect_noted(&["can't be read"]);
 }

@@ -1,5 +1,4 @@
-//! Workloads of your own, from a file and in Rust, on nodes in Go: one that is right, and one that
-//! is wrong.
+//! Custom workloads, defined in a file and in Rust, against correct and broken Go nodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::support::requirements::is_installed;
 use crate::support::{Ended, Sandbox, build, compile, has_virtual_time, workbench_program};
 
-/// What the book shows.
+/// A file that the book lists.
 fn listing(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/own-workloads").join(file)
 }
@@ -43,7 +42,7 @@ fn proposed(ended: &Ended, command: &str) -> String {
 }
 
 #[test]
-fn a_queue_from_a_file_is_judged_in_real_time_and_its_run_knows_the_file() {
+fn a_workload_file_runs_in_real_time_and_is_stored_with_its_run() {
     let sandbox = Sandbox::new();
     let Some(queue) = node(&sandbox, "queue") else { return };
     let file = sandbox.path().join("queue.toml");
@@ -64,7 +63,7 @@ fn a_queue_from_a_file_is_judged_in_real_time_and_its_run_knows_the_file() {
 }
 
 #[test]
-fn a_queue_that_loses_a_job_is_found_shrunk_and_repeated() {
+fn a_lost_job_is_found_shrunk_and_replayed() {
     if !has_virtual_time() {
         return;
     }
@@ -80,7 +79,7 @@ fn a_queue_that_loses_a_job_is_found_shrunk_and_repeated() {
 }
 
 #[test]
-fn all_that_is_wrong_with_a_file_is_told_before_anything_runs() {
+fn errors_in_a_workload_file_are_reported_before_the_run() {
     let sandbox = Sandbox::new();
     let text = fs::read_to_string(listing("queue.toml")).expect("readable");
     sandbox.write("queue.toml", text.replace("\"queue\"", "\"queu\"").replace("request", "reqest"));
@@ -118,5 +117,5 @@ fn a_program_with_a_workload_in_rust_has_the_whole_command_line() {
     shrink.expect_code(1).expect_said(&["lock replay "]);
     // Another program does not know the workload, and says so.
     let unknown = sandbox.glomers("replay store/current");
-    unknown.expect_code(254).expect_noted(&["there is no workload \"lock\""]);
+    unknown.expect_code(254).expect_noted(&["workload \"lock\""]);
 }

@@ -3,7 +3,7 @@
 //! An option is declared once, as a field of a clap struct: in the file of its command, or here if
 //! several commands obey it. `glomers.toml` and the printed command lines follow from that field.
 //!
-//! - [`sources`] ranks the places that can set an option, and merges them into the struct;
+//! - [`sources`] ranks the sources that can set an option, and merges them into the struct;
 //! - [`words`], [`runs`] and [`config`] read bare words, the names of runs, and `glomers.toml`;
 //! - [`plan`], [`program`], [`store`] and [`workload`] are shared groups of options, and [`values`]
 //!   has their parsers;
@@ -32,11 +32,11 @@ use super::error::CliError;
 /// `--quiet` and `--verbose`.
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub(super) struct NoiseArguments {
-    /// Print only the verdict and its reasons.
+    /// Print only the verdict.
     #[arg(short, long, conflicts_with = "verbose")]
     pub(super) quiet: bool,
 
-    /// Also show each operation as it begins and ends.
+    /// Print the full report, and each event and operation as it happens.
     #[arg(short, long)]
     pub(super) verbose: bool,
 }
@@ -44,16 +44,16 @@ pub(super) struct NoiseArguments {
 /// `--format` of a command that prints text or JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum PlainFormat {
-    /// For people.
+    /// Human-readable text.
     Human,
-    /// For scripts.
+    /// JSON.
     Json,
 }
 
 /// `--compat`.
 #[derive(Debug, Clone, Copy, Args)]
 pub(super) struct ModeArgument {
-    /// Use Maelstrom's verdict where ours is stricter.
+    /// Use Maelstrom's verdict where Glomers is stricter.
     #[arg(long)]
     compat: bool,
 }

@@ -54,7 +54,7 @@ pub(crate) fn program(name: &str, directory: Option<&Path>) -> Result<NodeProgra
         problem: "this bundled node has not been built".to_owned(),
         path: program,
         advice: format!(
-            "Name your own node with --bin, or build this one with `make build MODULE={name}`."
+            "Pass your own node with --bin, or build this one with `make build MODULE={name}`."
         ),
     })
 }

@@ -145,7 +145,7 @@ impl Command {
         }
     }
 
-    /// Whether the command makes many runs and stores few of them.
+    /// Whether the command executes many runs and stores few of them.
     pub(super) fn is_search(&self) -> bool {
         matches!(self, Self::Sweep(_) | Self::Shrink(_) | Self::Diff(_))
     }

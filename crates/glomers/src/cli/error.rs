@@ -20,15 +20,18 @@ use crate::store::sweep_file::SweepFileError;
 #[derive(Debug, thiserror::Error)]
 pub enum CliError {
     /// An argument that is not UTF-8.
-    #[error("the argument {argument:?} is not valid UTF-8. Type it again, or rename the file.")]
+    #[error(
+        "the argument {argument:?} is not valid UTF-8. If it is a path, rename the file, or use a \
+         relative path that avoids the invalid part."
+    )]
     NotText {
         /// The argument, with its bad bytes replaced.
         argument: String,
     },
     /// An option with a typographic dash.
     #[error(
-        "{argument:?} begins with a typographic dash, as copied from some web pages, so it is not \
-         an option. Did you mean {meant}? If it is an argument for the node, put it after `--`."
+        "{argument:?} starts with a typographic dash, which often comes from copying a web page. \
+         Did you mean {meant}? If it is an argument for the node, put it after `--`."
     )]
     WrongDash {
         /// The argument as given.
@@ -52,27 +55,27 @@ pub enum CliError {
     /// The configuration is wrong.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// A plan that can't be carried out.
+    /// The plan is invalid.
     #[error(transparent)]
     Plan(#[from] PlanError),
-    /// A test could not be carried out.
+    /// A test could not be run.
     #[error(transparent)]
     Test(#[from] TestError),
     /// A search was interrupted, or could not start a thread.
     #[error(transparent)]
     Search(ExecuteError),
-    /// There is no history of that name.
+    /// A history can't be opened.
     #[error(transparent)]
     History(#[from] OpenError),
     /// The system can't start a thread.
     #[error("can't start a thread for the check: {0}")]
     Thread(#[source] std::io::Error),
-    /// The JUnit report can't be made.
-    #[error("can't make the JUnit report: {0}")]
+    /// The JUnit report can't be generated.
+    #[error("can't generate the JUnit report: {0}")]
     Junit(#[from] std::fmt::Error),
     /// The JUnit report can't be written.
-    #[error("can't write the JUnit report to {}: {source}. Is the disk full, or the directory not \
-        writable?", path.display())]
+    #[error("can't write the JUnit report to {}: {source}. Check that the directory is writable \
+        and the disk is not full.", path.display())]
     JunitFile {
         /// The path of the report.
         path: PathBuf,
@@ -179,5 +182,5 @@ pub struct FileError {
 
 /// Stdout can't be written.
 #[derive(Debug, thiserror::Error)]
-#[error("can't write to stdout: {0}. The results are in the store.")]
+#[error("can't write to stdout: {0}.")]
 pub struct OutputError(#[source] pub(super) std::io::Error);

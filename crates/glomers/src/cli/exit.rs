@@ -13,14 +13,14 @@ pub enum ExitStatus {
     Invalid,
     /// Nothing was invalid, but something could not be decided.
     Unknown,
-    /// Ended by this signal; the record up to then has been analysed.
+    /// A signal interrupted the command.
     Interrupted {
         /// The signal's number: 2 for Ctrl-C.
         signal: u8,
     },
-    /// The arguments are wrong, so nothing was run.
+    /// The arguments are invalid, so nothing was run.
     BadArguments,
-    /// The workbench itself failed.
+    /// Glomers itself failed.
     Internal,
 }
 
@@ -36,19 +36,22 @@ impl ExitStatus {
 
     /// The meaning of each status, for the reference page.
     pub(crate) const MEANINGS: [(Self, &str); 6] = [
-        (Self::Valid, "All is valid."),
-        (Self::Invalid, "Something is invalid."),
-        (Self::Unknown, "Nothing is invalid, but something could not be decided."),
+        (Self::Valid, "Valid: everything was checked, and no violation was found."),
+        (Self::Invalid, "Invalid: a violation was found."),
+        (
+            Self::Unknown,
+            "Unknown: no violation was found, but the check was incomplete or inconclusive.",
+        ),
         (
             Self::Interrupted { signal: 2 },
-            "Interrupted by Ctrl-C; other signals likewise, 128 and their number. What was \
-             recorded has been judged.",
+            "Interrupted by Ctrl-C. For other signals, the status is 128 plus the signal's number.",
         ),
         (
             Self::BadArguments,
-            "The arguments make no sense, or name what is not there. Nothing was run.",
+            "The arguments are invalid, or refer to something that does not exist. Nothing was \
+             run.",
         ),
-        (Self::Internal, "The workbench itself failed."),
+        (Self::Internal, "Glomers itself failed, for example because the disk is full."),
     ];
 
     /// The number that a shell sees.

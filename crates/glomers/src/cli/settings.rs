@@ -17,13 +17,13 @@ use super::terminal::progress::Terminal;
 use crate::execution::{self, Report, Request, virtual_run};
 use crate::store::run_directory::manifest::NodeProgram;
 
-/// What all runs of a command have in common.
+/// The settings that all runs of a command share.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
     pub(super) program: NodeProgram,
     pub(super) mode: Mode,
     pub(super) store: PathBuf,
-    /// The command line that a stored run shows as the way to run it again.
+    /// The command line that reruns a stored run.
     pub(super) argv: Vec<String>,
 }
 

@@ -104,22 +104,22 @@ impl fmt::Display for Difference {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [one, other] = &self.events;
         let or_end = |event: &Option<String>| {
-            event.clone().unwrap_or_else(|| "(the run had ended)".to_owned())
+            event.clone().unwrap_or_else(|| "(the run had already ended)".to_owned())
         };
-        writeln!(formatter, "The two runs differ from event {} on:", self.sequence)?;
+        writeln!(formatter, "The two runs first differ at event {}:", self.sequence)?;
         writeln!(formatter, "  first run   {}", or_end(one))?;
         writeln!(formatter, "  second run  {}", or_end(other))?;
         let who =
             self.node.as_deref().map_or_else(|| "A node".to_owned(), |node| format!("Node {node}"));
         write!(
             formatter,
-            "{who} did something else although its input, its clock and its random numbers were \
-             the same. Usual causes:"
+            "{who} behaved differently despite identical input, clock readings and random numbers. \
+             Common causes:"
         )?;
         let usual = [
             "a file or a cache that the first run left behind",
-            "the time or the owner of a file, /proc, or a service outside of the node",
-            "random numbers of the processor itself (RDRAND, as in C++'s std::random_device)",
+            "file timestamps or owners, /proc, or an external service",
+            "hardware random numbers (RDRAND, as in C++'s std::random_device)",
         ];
         let mut causes = self.notices.iter().map(String::as_str).chain(usual);
         causes.try_for_each(|cause| write!(formatter, "\n  - {cause}"))
@@ -181,7 +181,7 @@ mod tests {
         assert_eq!(difference.node.as_deref(), Some("n0"));
         let text = difference.to_string();
         assert!(
-            text.contains("n0 sent to n0: ") && text.contains("Node n0 did something else"),
+            text.contains("n0 sent to n0: ") && text.contains("Node n0 behaved differently"),
             "{text}"
         );
         let shorter = run(&["a"]);
@@ -189,11 +189,11 @@ mod tests {
             .expect("readable")
             .expect("one ends")
             .to_string();
-        assert!(text.contains("second run  (the run had ended)"), "{text}");
+        assert!(text.contains("second run  (the run had already ended)"), "{text}");
     }
 
     #[test]
-    fn a_damaged_journal_is_no_shorter_run() {
+    fn a_damaged_journal_is_an_error_and_not_a_difference() {
         let (whole, damaged) = (directory_with_reads(&[1, 2]), directory_with_reads(&[1, 2]));
         cut_short(&damaged);
         let error = first_difference(whole.path(), damaged.path()).expect_err("one can't be read");

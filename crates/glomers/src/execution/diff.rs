@@ -21,14 +21,14 @@ const MAX_SHOWN: usize = 5;
 #[derive(Debug, Serialize)]
 pub(crate) struct Comparison {
     workload: String,
-    /// How many seeds there were.
+    /// The number of seeds that were compared.
     seeds: u64,
-    /// How many of them had a difference in behaviour.
+    /// The number of seeds with different behavior.
     seeds_that_differ: u64,
-    programs: [Figures; 2],
+    programs: [Metrics; 2],
     /// The seeds with different verdicts.
     verdicts_that_differ: Vec<Verdicts>,
-    /// The first difference in behaviour of the first seed that has one.
+    /// The first difference in behavior of the first seed that has one.
     first_difference: Option<Difference>,
 }
 
@@ -40,7 +40,7 @@ pub(crate) struct SeedComparison {
     pub(crate) difference: Option<Difference>,
 }
 
-/// The figures of one run that are compared.
+/// The metrics of one run.
 #[derive(Debug)]
 pub(crate) struct Run {
     validity: Validity,
@@ -53,14 +53,14 @@ pub(crate) struct Run {
 
 /// One program over all seeds.
 #[derive(Debug, Serialize)]
-struct Figures {
+struct Metrics {
     program: String,
     valid: u64,
     invalid: u64,
     unknown: u64,
     operations: u64,
     ok_operations: u64,
-    /// Messages between servers for each operation.
+    /// Messages between nodes per operation.
     messages_per_operation: f64,
     latency_p50_ms: f64,
     latency_p95_ms: f64,
@@ -102,7 +102,7 @@ impl Difference {
         let [one, other] = journals.map(|journal| sent_messages(journal, nodes));
         let first_difference = |(one, other): (&Vec<Message>, &Vec<Message>)| {
             let count = one.len().max(other.len());
-            let mut pairs = (0..count).map(|place| [one.get(place), other.get(place)]);
+            let mut pairs = (0..count).map(|index| [one.get(index), other.get(index)]);
             let pair = pairs
                 .find(|[one, other]| one.map(Message::content) != other.map(Message::content))?;
             let first_ns = pair.iter().flatten().map(|message| message.time_ns).min();
@@ -134,14 +134,14 @@ fn sent_messages(journal: &[u8], nodes: &[NodeId]) -> Vec<Vec<Message>> {
     let mut messages: Vec<Vec<Message>> = nodes.iter().map(|_| Vec::new()).collect();
     for message in trace::messages(records(journal)) {
         let trace::Message { src, dest, body, sent, .. } = &*message;
-        let Some(place) = nodes.iter().position(|node| node == src) else { continue };
+        let Some(index) = nodes.iter().position(|node| node == src) else { continue };
         let mut body = serde_json::from_str(body).unwrap_or_else(|_| Value::from(&**body));
         if let Value::Object(body) = &mut body {
             body.remove("msg_id");
             body.remove("in_reply_to");
         }
         let (time_ns, src, dest) = (sent.world_time.as_ns(), src.clone(), dest.clone());
-        messages[place].push(Message { time_ns, src, dest, body });
+        messages[index].push(Message { time_ns, src, dest, body });
     }
     messages
 }
@@ -162,11 +162,11 @@ impl Comparison {
         mut seeds: Vec<SeedComparison>,
     ) -> Self {
         seeds.sort_by_key(|seed| seed.seed);
-        let figures = |side: usize, program: String| {
-            Figures::new(program, &seeds.iter().map(|seed| &seed.runs[side]).collect::<Vec<_>>())
+        let metrics = |side: usize, program: String| {
+            Metrics::new(program, &seeds.iter().map(|seed| &seed.runs[side]).collect::<Vec<_>>())
         };
         let [one, other] = programs;
-        let programs = [figures(0, one), figures(1, other)];
+        let programs = [metrics(0, one), metrics(1, other)];
         let differ = seeds.iter().filter(|seed| seed.runs[0].validity != seed.runs[1].validity);
         let verdicts_that_differ = differ
             .map(|seed| Verdicts {
@@ -187,14 +187,14 @@ impl Comparison {
     /// The verdict on the second program, which is the changed one.
     pub(crate) fn validity(&self) -> Validity {
         match &self.programs[1] {
-            Figures { invalid: 1.., .. } => Validity::Invalid,
-            Figures { unknown: 0, valid: 1.., .. } => Validity::Valid,
+            Metrics { invalid: 1.., .. } => Validity::Invalid,
+            Metrics { unknown: 0, valid: 1.., .. } => Validity::Valid,
             _ => Validity::Unknown,
         }
     }
 
     pub(crate) fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).expect("figures and texts are JSON") + "\n"
+        serde_json::to_string_pretty(self).expect("numbers and strings are JSON") + "\n"
     }
 
     /// The comparison as text for a terminal.
@@ -202,25 +202,25 @@ impl Comparison {
         let table = self.table(presets::NOTHING);
         let mut text = format!("\n{table}\n\n");
         for Verdicts { seed, sentences } in self.verdicts_that_differ.iter().take(MAX_SHOWN) {
-            let _ = writeln!(text, "The verdicts on seed {seed} differ:");
+            let _ = writeln!(text, "The verdicts for seed {seed} differ:");
             self.add_pair(&mut text, &sentences.clone().map(Some), "  ");
         }
-        text.push_str(&self.behaviour());
+        text.push_str(&self.behavior());
         if let Some(difference) = &self.first_difference {
             self.add_pair(&mut text, &difference.events, "  ");
         }
         escape_lines(&text)
     }
 
-    /// The comparison as Markdown, for the description of a change.
+    /// The comparison as Markdown, for a pull request.
     pub(crate) fn to_markdown(&self) -> String {
         let mut text = format!("{}\n\n", self.table(presets::ASCII_MARKDOWN));
         for Verdicts { seed, sentences } in self.verdicts_that_differ.iter().take(MAX_SHOWN) {
-            let _ = write!(text, "The verdicts on seed {seed} differ:\n\n```text\n");
+            let _ = write!(text, "The verdicts for seed {seed} differ:\n\n```text\n");
             self.add_pair(&mut text, &sentences.clone().map(Some), "");
             text.push_str("```\n\n");
         }
-        text.push_str(&self.behaviour());
+        text.push_str(&self.behavior());
         if let Some(difference) = &self.first_difference {
             text.push_str("\n```text\n");
             self.add_pair(&mut text, &difference.events, "");
@@ -237,32 +237,32 @@ impl Comparison {
             one.program.clone(),
             other.program.clone(),
         ]);
-        let mut add = |name: &str, cell: &dyn Fn(&Figures) -> String| {
+        let mut add = |name: &str, cell: &dyn Fn(&Metrics) -> String| {
             table.add_row(vec![name.to_owned(), cell(one), cell(other)]);
         };
-        add("valid", &|figures| figures.valid.to_string());
-        add("invalid", &|figures| figures.invalid.to_string());
-        add("unknown", &|figures| figures.unknown.to_string());
-        add("operations that succeeded", &|figures| {
-            format!("{} of {}", figures.ok_operations, figures.operations)
+        add("valid", &|metrics| metrics.valid.to_string());
+        add("invalid", &|metrics| metrics.invalid.to_string());
+        add("unknown", &|metrics| metrics.unknown.to_string());
+        add("successful operations", &|metrics| {
+            format!("{} of {}", metrics.ok_operations, metrics.operations)
         });
-        add("messages between servers per operation", &|figures| {
-            format!("{:.2}", figures.messages_per_operation)
+        add("messages between nodes per operation", &|metrics| {
+            format!("{:.2}", metrics.messages_per_operation)
         });
-        add("latency, median", &|figures| format!("{:.1} ms", figures.latency_p50_ms));
-        add("latency, 95 %", &|figures| format!("{:.1} ms", figures.latency_p95_ms));
-        add("latency, maximum", &|figures| format!("{:.1} ms", figures.latency_max_ms));
+        add("latency, median", &|metrics| format!("{:.1} ms", metrics.latency_p50_ms));
+        add("latency, 95th percentile", &|metrics| format!("{:.1} ms", metrics.latency_p95_ms));
+        add("latency, maximum", &|metrics| format!("{:.1} ms", metrics.latency_max_ms));
         for column in table.column_iter_mut().skip(1) {
             column.set_cell_alignment(CellAlignment::Right);
         }
         table.trim_fmt()
     }
 
-    fn behaviour(&self) -> String {
+    fn behavior(&self) -> String {
         match &self.first_difference {
-            None => "In every run each node sent the same messages.\n".to_owned(),
+            None => "Both programs sent the same messages in every run.\n".to_owned(),
             Some(difference) => format!(
-                "The nodes behaved differently with {} of {}. The first difference with seed {}:\n",
+                "The programs behaved differently in {} of {}. First difference, with seed {}:\n",
                 self.seeds_that_differ,
                 count(self.seeds, "seed"),
                 difference.seed
@@ -273,18 +273,18 @@ impl Comparison {
     /// One line for each program.
     fn add_pair(&self, text: &mut String, pair: &[Option<String>; 2], indent: &str) {
         let width =
-            self.programs.iter().map(|figures| figures.program.len()).max().unwrap_or_default();
-        for (figures, what) in self.programs.iter().zip(pair) {
-            let what = what.as_deref().unwrap_or("nothing more");
-            let _ = writeln!(text, "{indent}{:<width$}  {}", figures.program, escape(what));
+            self.programs.iter().map(|metrics| metrics.program.len()).max().unwrap_or_default();
+        for (metrics, what) in self.programs.iter().zip(pair) {
+            let what = what.as_deref().unwrap_or("no further message");
+            let _ = writeln!(text, "{indent}{:<width$}  {}", metrics.program, escape(what));
         }
     }
 }
 
-impl Figures {
+impl Metrics {
     fn new(program: String, runs: &[&Run]) -> Self {
         let count = |validity| runs.iter().filter(|run| run.validity == validity).count() as u64;
-        let sum = |figure: &dyn Fn(&Run) -> u64| runs.iter().map(|run| figure(run)).sum::<u64>();
+        let sum = |metric: &dyn Fn(&Run) -> u64| runs.iter().map(|run| metric(run)).sum::<u64>();
         let operations = sum(&|run| run.operations);
         let mut latencies_ns: Vec<u64> =
             runs.iter().flat_map(|run| run.latencies_ns.iter().copied()).collect();
@@ -324,20 +324,20 @@ mod tests {
     }
 
     #[test]
-    fn the_figures_are_those_of_all_runs_together() {
+    fn metrics_cover_all_runs() {
         let (one, other) = (run(&[4, 1, 2], Validity::Valid), run(&[3], Validity::Unknown));
-        let figures = Figures::new("node".to_owned(), &[&one, &other]);
-        assert_eq!((figures.valid, figures.invalid, figures.unknown), (1, 0, 1));
-        assert_eq!((figures.operations, figures.ok_operations), (6, 4));
-        assert_eq!(figures.messages_per_operation, 2.0);
+        let metrics = Metrics::new("node".to_owned(), &[&one, &other]);
+        assert_eq!((metrics.valid, metrics.invalid, metrics.unknown), (1, 0, 1));
+        assert_eq!((metrics.operations, metrics.ok_operations), (6, 4));
+        assert_eq!(metrics.messages_per_operation, 2.0);
         assert_eq!(
-            (figures.latency_p50_ms, figures.latency_p95_ms, figures.latency_max_ms),
+            (metrics.latency_p50_ms, metrics.latency_p95_ms, metrics.latency_max_ms),
             (2.0, 4.0, 4.0)
         );
     }
 
     #[test]
-    fn the_second_program_decides() {
+    fn the_new_program_determines_the_verdict() {
         let verdict = |validity| {
             let seed = SeedComparison {
                 seed: 1,

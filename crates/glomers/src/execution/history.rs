@@ -24,7 +24,7 @@ use crate::report::pictures::messages::Messages;
 use crate::report::pictures::timeline::Timeline;
 use crate::store::run_directory::{RunDirectory, StoreError, files};
 
-/// How many entries the history files hold unless `--history-limit` says otherwise.
+/// The default of `--history-limit`.
 pub const DEFAULT_LIMIT: u64 = 1_000_000;
 
 /// The mean size of an entry that the limit allows for. A read of a large set takes many times as
@@ -62,7 +62,7 @@ pub(crate) struct HistoryFollower {
 }
 
 impl HistoryFollower {
-    /// Begins to follow the journal of a run, which exists already.
+    /// Starts to follow a run's journal, which must already exist.
     pub(crate) fn start(directory: &RunDirectory, limit: u64) -> Self {
         let (directory, is_complete) = (directory.clone(), Arc::new(AtomicBool::new(false)));
         let (followed, end) = (directory.clone(), Arc::clone(&is_complete));
@@ -74,8 +74,8 @@ impl HistoryFollower {
         Self { directory, is_complete, worker }
     }
 
-    /// Reads the rest of the complete journal, and moves the files to their final names. This
-    /// thread does it, since a busy machine leaves the other one no time.
+    /// Reads the rest of the complete journal, and moves the files to their final names. The
+    /// calling thread does this, since a busy machine may starve the low-priority one.
     pub(crate) fn finish(self) -> Result<Collected, HistoryError> {
         let Self { directory, is_complete, worker } = self;
         is_complete.store(true, Ordering::Relaxed);
@@ -149,7 +149,7 @@ struct GrowingFile {
 impl Read for GrowingFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
-            // What was written before the end is read after it.
+            // Load the flag first, so that the read sees everything written before it was set.
             let was_complete = self.is_complete.load(Ordering::Relaxed);
             let count = self.file.read(buffer)?;
             if count > 0 || was_complete || buffer.is_empty() {
@@ -160,7 +160,7 @@ impl Read for GrowingFile {
     }
 }
 
-/// `history.edn` and `history.txt`, written side by side.
+/// `history.edn` and `history.txt`, written together.
 struct HistoryFiles {
     edn: BufWriter<File>,
     text: BufWriter<File>,

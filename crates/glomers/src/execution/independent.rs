@@ -1,5 +1,4 @@
-//! `independent/KEY/`: the history and the results of each key, in the place where Jepsen writes
-//! them.
+//! `independent/KEY/`: the history and the results of each key, in Jepsen's layout.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -40,7 +39,7 @@ pub(super) fn write(directory: &RunDirectory, results: &Value) -> Result<(), Sto
         }
     }
     for (key, results) in of_keys {
-        // The key becomes a file name, and clients may have learnt it from a node.
+        // The key becomes a file name, and clients may have learned it from a node.
         let name = key.as_str().map_or_else(|| key.to_string(), str::to_owned);
         if !Name::is_plain(&name) || name.contains('/') || name.starts_with('.') {
             continue;
@@ -58,7 +57,7 @@ pub(super) fn write(directory: &RunDirectory, results: &Value) -> Result<(), Sto
 }
 
 fn add(history: &mut String, operation: &Operation) {
-    writeln!(history, "{operation}").expect("a string grows without errors");
+    writeln!(history, "{operation}").expect("writing to a string can't fail");
 }
 
 /// Splits a client operation's value into its key and the value proper.

@@ -24,7 +24,7 @@ use crate::store::run_directory::log::Follower;
 use crate::store::run_directory::manifest::NodeProgram;
 
 /// How much longer than in the recorded run the node may take.
-const PATIENCE: Duration = Duration::from_secs(2);
+const GRACE_PERIOD: Duration = Duration::from_secs(2);
 /// How much earlier than in the recorded run a timer may send a message.
 const TIMER_SLACK: Duration = Duration::from_millis(100);
 /// How often the node's log is polled.
@@ -38,7 +38,7 @@ pub(crate) struct Repeat<'a> {
     pub(crate) seed: u64,
     /// Where its stderr goes.
     pub(crate) log_file: PathBuf,
-    /// Whether the recorded gaps are left out.
+    /// Whether to skip the recorded delays between inputs.
     pub(crate) is_fast: bool,
 }
 
@@ -60,19 +60,23 @@ impl Repeat<'_> {
         let scratch =
             scratch.map_err(|source| SpawnError::System { node: self.node.into(), source })?;
         for (starts, life) in (0..).zip(earlier) {
-            show(&format!("Start {} of {} comes first, for its files", starts + 1, self.node));
-            if self.live(starts, life, true, scratch.path(), show)?.difference.is_some() {
+            show(&format!(
+                "Replaying start {} of {} first, to recreate its files",
+                starts + 1,
+                self.node
+            ));
+            if self.replay_start(starts, life, true, scratch.path(), show)?.difference.is_some() {
                 show(&format!(
-                    "{} did something else than in the recorded run, so its files may differ",
+                    "{} behaved differently from the recorded run, so its files may differ",
                     self.node
                 ));
             }
         }
-        self.live(earlier.len() as u64, recording, self.is_fast, scratch.path(), show)
+        self.replay_start(earlier.len() as u64, recording, self.is_fast, scratch.path(), show)
     }
 
     /// Replays one start of the node; `earlier_starts` came before it.
-    fn live<'r>(
+    fn replay_start<'r>(
         &self,
         earlier_starts: u64,
         recording: &'r Recording,
@@ -124,14 +128,14 @@ impl Feeder<'_, '_> {
     fn feed_in_time(&mut self, recording: &Recording) {
         for input in &recording.inputs {
             self.read_until(input.at, |_| false);
-            if !self.give(&input.line) {
+            if !self.send(&input.line) {
                 break;
             }
         }
         let end = recording.end.saturating_sub(TIMER_SLACK);
         self.comparison.may_end(recording.end);
         self.read_until(end, |_| false);
-        self.await_rest(recording.end + PATIENCE);
+        self.await_rest(recording.end + GRACE_PERIOD);
     }
 
     /// Sends each line once the node has printed all the output that preceded it, or has taken too
@@ -141,21 +145,21 @@ impl Feeder<'_, '_> {
         for input in &recording.inputs {
             let gap = input.at.saturating_sub(last);
             last = input.at;
-            let limit = self.clock.elapsed() + gap + PATIENCE;
+            let limit = self.clock.elapsed() + gap + GRACE_PERIOD;
             self.read_until(limit, |comparison| comparison.equal() >= input.outputs_before);
             if self.comparison.equal() < input.outputs_before {
                 self.comparison
-                    .nothing_came(&format!("nothing within {}", seconds(gap + PATIENCE)));
+                    .missing_output(&format!("nothing within {}", seconds(gap + GRACE_PERIOD)));
             }
-            if !self.give(&input.line) {
+            if !self.send(&input.line) {
                 break;
             }
         }
         // Without the gaps, timers send different messages than in the recorded run.
-        self.comparison.ignore_surplus_of_timers();
+        self.comparison.ignore_extra_timer_messages();
         self.comparison.may_end(Duration::ZERO);
         let rest = recording.end.saturating_sub(last);
-        self.await_rest(self.clock.elapsed() + rest + PATIENCE);
+        self.await_rest(self.clock.elapsed() + rest + GRACE_PERIOD);
         self.read_until(self.clock.elapsed() + TIMER_SLACK, |_| false);
     }
 
@@ -163,12 +167,12 @@ impl Feeder<'_, '_> {
     fn await_rest(&mut self, limit: Duration) {
         let is_complete = |comparison: &Comparison<'_>| comparison.is_complete();
         self.read_until(limit, is_complete);
-        let limit = seconds(PATIENCE);
+        let limit = seconds(GRACE_PERIOD);
         self.comparison.finish(&format!("nothing within {limit} after the recorded time"));
     }
 
     /// Sends a line to the node. Returns `false` if the comparison is already over.
-    fn give(&mut self, line: &str) -> bool {
+    fn send(&mut self, line: &str) -> bool {
         if self.comparison.is_over() {
             return false;
         }

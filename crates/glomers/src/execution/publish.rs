@@ -12,13 +12,13 @@ use crate::report::pictures::cycles::write_cycles;
 use crate::report::pictures::plots::write_plots;
 use crate::store::run_directory::{RunDirectory, StoreError, files};
 
-/// Why a report can't be made.
+/// Why a report can't be generated.
 #[derive(Debug, thiserror::Error)]
 pub enum PublishError {
     /// A file can't be written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A drawing can't be made or written.
+    /// A picture can't be rendered or written.
     #[error(transparent)]
     Report(#[from] ReportError),
     /// The history can't be written.

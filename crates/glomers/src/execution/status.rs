@@ -95,8 +95,8 @@ impl Activity {
         let Event::Fault { at, fault, has_begun } = event else { return };
         if *has_begun {
             self.faults.push(((*fault).to_owned(), *at));
-        } else if let Some(place) = self.faults.iter().position(|(active, _)| active == fault) {
-            self.faults.remove(place);
+        } else if let Some(index) = self.faults.iter().position(|(active, _)| active == fault) {
+            self.faults.remove(index);
         }
     }
 
@@ -134,7 +134,7 @@ impl fmt::Display for Status {
         const MAX_OPERATIONS: usize = 10;
         let now = self.progress.elapsed;
         let lasting = |since: Time| format!("{:.1} s", now.since(since.min(now)).as_secs_f64());
-        writeln!(formatter, "Under way after {:.1} s:", now.since(Time::ZERO).as_secs_f64())?;
+        writeln!(formatter, "Status after {:.1} s:", now.since(Time::ZERO).as_secs_f64())?;
         let nodes = |state| self.nodes.iter().filter(move |(_, of)| *of == state);
         write!(formatter, "  nodes       {} alive", nodes(NodeState::Alive).count())?;
         for (state, word) in [(NodeState::Paused, "paused"), (NodeState::Dead, "dead")] {
@@ -143,7 +143,7 @@ impl fmt::Display for Status {
                 write!(formatter, ", {} {word} ({})", names.len(), names.join(", "))?;
             }
         }
-        write!(formatter, "\n  operations  {} open", grouped(self.operations.len() as u64))?;
+        write!(formatter, "\n  operations  {} in progress", grouped(self.operations.len() as u64))?;
         for operation in self.operations.iter().take(MAX_OPERATIONS) {
             let OpenOperation { index, f, node, since } = operation;
             let (f, node) = (escape(f), escape(node.as_str()));
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_status_names_what_does_not_move() {
+    fn a_status_lists_pending_operations_and_active_faults() {
         let plan = Plan::new("lin-kv", 1);
         let mut activity = Activity::new(&plan);
         let operation = |process, kind, index| Operation {
@@ -203,9 +203,9 @@ mod tests {
             ..Progress::default()
         };
         let text = activity.status(&world, progress).to_string();
-        let expected = "Under way after 5.0 s:
+        let expected = "Status after 5.0 s:
   nodes       0 alive, 5 dead (n1, n2, n3, n4, n5)
-  operations  1 open
+  operations  1 in progress
               2 (read) on n3 for 3.0 s
   messages    0 in flight, 1,234 so far
   faults      cut n1 from n2, for 3.0 s";

@@ -58,7 +58,7 @@ fn node_directory(scratch: &Path, node: &NodeId, disk: u64) -> PathBuf {
     scratch.join(format!("{node}-{disk}"))
 }
 
-/// Where the nodes of one run keep their files, until it ends.
+/// A temporary directory for the nodes' files during one run.
 pub(crate) fn scratch_directory(plan: &Plan) -> Result<Scratch, RunError> {
     Scratch::new().map_err(|source| {
         let node = plan.nodes.first().cloned().unwrap_or_else(|| NodeId::from("n0"));

@@ -387,11 +387,11 @@ pub(crate) fn read(mut source: impl BufRead) -> Result<Recorded, String> {
     }
     entries.sort_by_key(|(operation, _)| operation.index);
     entries.dedup_by(|(one, _), (other, _)| one == other);
-    for (place, (operation, label)) in (0_u64..).zip(entries) {
-        if operation.index != place {
+    for (index, (operation, label)) in (0_u64..).zip(entries) {
+        if operation.index != index {
             recorded.entries.push(Err(format!(
-                "The trace lacks entry {place} of the history: a collector has dropped its span, \
-                 perhaps"
+                "The trace lacks entry {index} of the history; a collector may have dropped its \
+                 span"
             )));
             break;
         }

@@ -82,11 +82,11 @@ impl<'a, W: Write> Writer<'a, W> {
             EventKind::Sent(sent) => {
                 let title = format!("{} to {}", kind_of(sent), name(&sent.dest));
                 let body = text("body", &shown(&sent.body, MAX_TEXT));
-                self.passage(time_ns, &sent.src, "sent", &title, sent.number, &[body])
+                self.message_event(time_ns, &sent.src, "sent", &title, sent.number, &[body])
             }
             EventKind::Delivered { message, .. } => {
                 let title = format!("{} from {}", kind_of(message), name(&message.src));
-                self.passage(time_ns, &message.dest, "received", &title, message.number, &[])
+                self.message_event(time_ns, &message.dest, "received", &title, message.number, &[])
             }
             EventKind::Dropped { message, reason, .. } | EventKind::Revoked { message, reason } => {
                 let title = format!("{} to {} lost", kind_of(message), name(&message.dest));
@@ -94,7 +94,7 @@ impl<'a, W: Write> Writer<'a, W> {
                 let exists = self.hosts.contains_key(&message.dest);
                 let host = if exists { &message.dest } else { &message.src };
                 let reason = text("reason", &shown(&reason.to_string(), MAX_TEXT));
-                self.passage(time_ns, host, "lost", &title, message.number, &[reason])
+                self.message_event(time_ns, host, "lost", &title, message.number, &[reason])
             }
             EventKind::RuleInstalled(rule, description) => {
                 self.fault_begins(time_ns, &format!("rule {rule}"), description)
@@ -171,7 +171,7 @@ impl<'a, W: Write> Writer<'a, W> {
     }
 
     /// Writes one event of a message on the track of a host.
-    fn passage(
+    fn message_event(
         &mut self,
         time_ns: u64,
         host: &NodeId,

@@ -41,8 +41,8 @@ pub(super) fn write(journal: &Passes<'_>, out: &mut impl Write) -> io::Result<Op
         if count >= MAX_EVENTS {
             let time_s = time_ns as f64 / 1e9;
             return Ok(Some(format!(
-                "Only the first {MAX_EVENTS} events are exported, up to {time_s:.3} s: ShiViz \
-                 draws no more."
+                "only the first {MAX_EVENTS} events (up to {time_s:.3} s) were exported, because \
+                 ShiViz can't display more."
             )));
         }
     }
@@ -60,11 +60,11 @@ fn describe(event: &Event, losses: &FxHashMap<u64, String>) -> Option<String> {
             format!("sends {kind} to {dest}{loss}: {}", shown(&message.body, MAX_BODY))
         }
         EventKind::Delivered { message, .. } => {
-            format!("gets {} from {}", kind_of(message), name(&message.src))
+            format!("receives {} from {}", kind_of(message), name(&message.src))
         }
         EventKind::Host(_, HostEvent::Killed) => "is killed".to_owned(),
         EventKind::Host(_, HostEvent::Paused) => "is paused".to_owned(),
-        EventKind::Host(_, HostEvent::Resumed) => "goes on".to_owned(),
+        EventKind::Host(_, HostEvent::Resumed) => "resumes".to_owned(),
         EventKind::Host(_, HostEvent::Exited(text) | HostEvent::Violation(text)) => {
             shown(text, MAX_BODY)
         }

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_nobody_uses_is_removed_and_nothing_else() {
+    fn only_abandoned_scratch_directories_are_removed() {
         let parent = tempfile::tempdir().unwrap();
         let used = Scratch::new_in(parent.path()).unwrap();
         let abandoned = parent.path().join(format!("{PREFIX}dead00"));

@@ -1,5 +1,5 @@
-//! A run's entry in a list, and the file that caches these entries. Reading ten thousand results
-//! takes a minute; reading the cache takes an instant.
+//! A run's entry in a list, and the file that caches these entries. Without the cache, reading ten
+//! thousand results takes a minute.
 //!
 //! A cached entry is used only while `run.json` and `results.edn` have the same inode, size and
 //! change time as when it was read. Only runs with results are cached: the state of any other run
@@ -26,7 +26,7 @@ const MAX_BYTES: u64 = 1 << 30;
 
 /// The file is rewritten only for at least this many new entries. Fewer are quick enough to read
 /// again.
-const WORTH_KEEPING: usize = 50;
+const MIN_NEW_ENTRIES: usize = 50;
 
 /// How much of the verdict's sentence is kept, in characters.
 const SENTENCE_CHARS: usize = 600;
@@ -40,15 +40,15 @@ pub struct Overview {
     pub workload: String,
     /// The random seed.
     pub seed: Option<String>,
-    /// The command that repeats it, quoted for a shell.
+    /// The command that reruns it, quoted for a shell.
     pub command: Option<String>,
     /// The verdict in one sentence.
     pub sentence: String,
     /// How many operations completed.
     pub operations: Option<u64>,
-    /// The share of them that succeeded, from 0 to 1.
+    /// The fraction that succeeded, from 0 to 1.
     pub ok_share: Option<f64>,
-    /// Messages between servers for each operation.
+    /// Messages between nodes per operation.
     pub messages_per_operation: Option<f64>,
     /// The name of the program that the nodes ran.
     pub program: Option<String>,
@@ -79,23 +79,23 @@ impl From<RunSummary> for Overview {
 pub(super) struct Overviews {
     root: PathBuf,
     /// By the path of the run in the store. `None` until the first request.
-    kept: Option<BTreeMap<String, Kept>>,
+    cached: Option<BTreeMap<String, Cached>>,
     new_entries: usize,
 }
 
 /// Must change whenever the same files yield a different overview.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+2");
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+3");
 
 /// The cache file's content. It is ignored if its version differs.
 #[derive(Serialize, Deserialize)]
 struct Content {
     version: String,
-    runs: BTreeMap<String, Kept>,
+    runs: BTreeMap<String, Cached>,
 }
 
 /// An overview, and the files that it was read from.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Kept {
+struct Cached {
     files: [Identity; 2],
     overview: Overview,
 }
@@ -126,23 +126,23 @@ impl Identity {
 
 impl Overviews {
     pub(super) fn of(root: &Path) -> Self {
-        Self { root: root.to_owned(), kept: None, new_entries: 0 }
+        Self { root: root.to_owned(), cached: None, new_entries: 0 }
     }
 
     pub(super) fn get(&mut self, run: &RunPath) -> Overview {
-        let kept = self.kept.get_or_insert_with(|| read(&self.root).unwrap_or_default());
+        let cached = self.cached.get_or_insert_with(|| read(&self.root).unwrap_or_default());
         // Take the files' identity before reading them, so that a file that changes meanwhile is
         // read again next time.
         let Some(files) = Identity::of_run(&run.directory) else {
-            kept.remove(&run.relative);
+            cached.remove(&run.relative);
             return RunSummary::read(&run.directory).into();
         };
-        if let Some(kept) = kept.get(&run.relative).filter(|kept| kept.files == files) {
-            return kept.overview.clone();
+        if let Some(cached) = cached.get(&run.relative).filter(|cached| cached.files == files) {
+            return cached.overview.clone();
         }
         let overview = Overview::from(RunSummary::read(&run.directory));
         if matches!(overview.state, State::Finished(_)) {
-            kept.insert(run.relative.clone(), Kept { files, overview: overview.clone() });
+            cached.insert(run.relative.clone(), Cached { files, overview: overview.clone() });
             self.new_entries += 1;
         }
         overview
@@ -150,21 +150,21 @@ impl Overviews {
 
     /// Writes the cache file. If the store is not writable, it keeps working without one.
     pub(super) fn save(&mut self) {
-        let Some(kept) = self.kept.as_mut().filter(|_| self.new_entries >= WORTH_KEEPING) else {
+        let Some(cached) = self.cached.as_mut().filter(|_| self.new_entries >= MIN_NEW_ENTRIES)
+        else {
             return;
         };
-        kept.retain(|run, _| self.root.join(run).exists());
-        let content = Content { version: VERSION.to_owned(), runs: std::mem::take(kept) };
-        let text =
-            serde_json::to_vec(&content).expect("an overview has no part that JSON can't write");
-        *kept = content.runs;
+        cached.retain(|run, _| self.root.join(run).exists());
+        let content = Content { version: VERSION.to_owned(), runs: std::mem::take(cached) };
+        let text = serde_json::to_vec(&content).expect("an overview serializes to JSON");
+        *cached = content.runs;
         let _ = atomic_file::replace(&self.root.join(FILE), &mut |file| file.write_all(&text));
         self.new_entries = 0;
     }
 }
 
 /// Reads the cache. `None` if it is missing or of another version.
-fn read(root: &Path) -> Option<BTreeMap<String, Kept>> {
+fn read(root: &Path) -> Option<BTreeMap<String, Cached>> {
     let text = reading::read_text(&root.join(FILE), MAX_BYTES).ok()?;
     let content: Content = serde_json::from_str(&text).ok()?;
     (content.version == VERSION).then_some(content.runs)

@@ -35,7 +35,7 @@ impl fmt::Display for Reason {
         formatter.write_str(match self {
             Self::Age => "too old",
             Self::Count => "too many",
-            Self::Size => "too large in all",
+            Self::Size => "over the size limit",
         })
     }
 }
@@ -58,7 +58,7 @@ impl Retention {
     }
 
     /// The runs of a store to delete, the newest first. Runs in progress and runs that began at
-    /// `kept_from` or later are kept, but count towards the limits. A directory that is not named
+    /// `kept_from` or later are kept, but count toward the limits. A directory that is not named
     /// like a run, such as one of Maelstrom's, is left alone.
     ///
     /// With a limit on the size, this visits every file of the store.

@@ -45,7 +45,7 @@ pub mod files {
     pub const HISTORY_EDN: &str = "history.edn";
     /// The operations, one per line, as columns.
     pub const HISTORY_TEXT: &str = "history.txt";
-    /// The faults that were injected, as a script that repeats them.
+    /// The faults that were injected, as a script that replays them.
     pub const FAULTS: &str = "faults.txt";
     /// The file that describes the workload, if there is one.
     pub const WORKLOAD: &str = "workload.toml";
@@ -67,8 +67,8 @@ pub mod files {
 
 /// Why the store can't hold a run.
 #[derive(Debug, thiserror::Error)]
-#[error("can't {action} {}: {source}. Is the disk full, or the directory not writable? --store DIR \
-    chooses another directory.", path.display())]
+#[error("can't {action} {}: {source}. Check that the directory is writable and the disk is not \
+    full, or choose another directory with --store DIR.", path.display())]
 pub struct StoreError {
     action: &'static str,
     path: PathBuf,
@@ -92,7 +92,7 @@ pub struct RunDirectory {
 }
 
 impl RunDirectory {
-    /// Makes a fresh directory below `store` and points `store/current` at it.
+    /// Creates a new directory below `store` and points `store/current` at it.
     ///
     /// # Errors
     /// When the store can't be written.
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_is_a_file_is_refused_by_name() {
+    fn a_store_that_is_a_file_is_an_error_with_its_path() {
         let scratch = tempfile::tempdir().expect("a scratch directory");
         let file = scratch.path().join("store");
         fs::write(&file, "").expect("writable");

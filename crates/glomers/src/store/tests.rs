@@ -80,7 +80,7 @@ fn links_lead_to_the_newest_run_that_is_left() {
 }
 
 #[test]
-fn what_is_no_ended_run_of_this_store_is_never_deleted() {
+fn links_and_running_tests_are_never_deleted() {
     let (root, store) = store_with(&RUNS);
     let outside = tempfile::tempdir().unwrap();
     fs::create_dir(outside.path().join("20261101T000000.000Z")).unwrap();
@@ -106,7 +106,7 @@ fn what_is_no_ended_run_of_this_store_is_never_deleted() {
 }
 
 #[test]
-fn a_retention_keeps_the_newest_and_what_has_just_ended() {
+fn retention_keeps_the_newest_runs_and_those_of_this_command() {
     let (root, store) = store_with(&RUNS);
     fs::write(store.runs()[1].directory.join("large"), vec![1; 100 << 10]).unwrap();
     fs::create_dir_all(root.path().join("notes/by hand")).unwrap();
@@ -155,7 +155,7 @@ fn a_run_that_another_process_has_pruned_is_not_an_error() {
 }
 
 #[test]
-fn an_overview_is_never_older_than_the_run() {
+fn a_cached_overview_is_never_stale() {
     let (root, store) = store_with(&RUNS);
     let directory = store.runs()[0].directory.clone();
     let write = |name: &str, text: &str| {

@@ -1,4 +1,4 @@
-//! The manual and the completions have all that `--help` has.
+//! The manual and the completions cover everything in `--help`.
 
 use std::fs;
 use std::process::Command;
@@ -17,7 +17,7 @@ fn options_of(help: &str) -> Vec<&str> {
 }
 
 #[test]
-fn the_manual_has_a_page_for_each_command_with_all_that_its_help_says() {
+fn the_manual_covers_every_command_and_option() {
     let sandbox = Sandbox::new();
     sandbox.glomers("man man").expect_code(0);
     let mut count = 0;

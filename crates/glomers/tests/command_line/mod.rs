@@ -31,7 +31,7 @@ fn json(ended: &Ended) -> serde_json::Value {
 }
 
 #[test]
-fn edn_and_json_stand_alone_on_stdout() {
+fn edn_and_json_are_the_only_output_on_stdout() {
     let sandbox = Sandbox::new();
     let ended = sandbox.glomers(echo_test("--time-limit 1 --format edn"));
     ended.expect_code(0);
@@ -54,7 +54,7 @@ fn the_sentence_the_seed_and_the_command_are_printed() {
 }
 
 #[test]
-fn two_runs_with_one_seed_ask_for_the_same() {
+fn two_runs_with_one_seed_send_the_same_requests() {
     let sandbox = Sandbox::new();
     let asked = || {
         sandbox.glomers(echo_test("--time-limit 1 --rate 50 --seed 9")).expect_code(0);
@@ -125,7 +125,7 @@ const TYPED: [(&str, i32, &str); 28] = [
 ];
 
 #[test]
-fn what_people_type_by_habit_runs_what_they_meant_or_names_it() {
+fn habitual_command_lines_work_or_suggest_the_right_one() {
     let sandbox = Sandbox::new();
     for node in ["echo", "broadcast"] {
         symlink(program(node), sandbox.path().join(node)).expect("writable");
@@ -234,7 +234,7 @@ fn a_configuration_gives_options_and_limits_the_store() {
 }
 
 #[test]
-fn a_history_beyond_its_limit_is_cut_with_a_note_and_judged_whole() {
+fn a_truncated_history_has_a_note_and_is_checked_from_the_journal() {
     let sandbox = Sandbox::new();
     sandbox.glomers(echo_test("--time-limit 1 --rate 100 --history-limit 20")).expect_code(0);
     for file in ["history.edn", "history.txt"] {

@@ -296,6 +296,11 @@ fn the_options_of_the_demonstration_have_an_effect() {
     let run = RunFile::read(&sandbox.path().join("other/latest")).expect("it is stored");
     let limit = Duration::from_millis(50);
     assert_eq!((run.clock, run.plan.seed, run.plan.time_limit), (RunClock::Virtual, 7, limit));
+    let of_maelstrom = "--node-count 2 --rate 7 --latency 3 --log-stderr --nemesis partition";
+    let overridden = sandbox.glomers(format!("{demo} {of_maelstrom}"));
+    overridden.expect_noted(&["\nn1: ", "warning: --nemesis "]);
+    let plan = RunFile::read(&sandbox.path().join("other/latest")).expect("it is stored").plan;
+    assert_eq!((plan.nodes.len(), plan.rate_hz, plan.latency.mean_ms), (2, 7.0, 3.0));
     let quiet = sandbox.glomers(format!("{demo} --quiet")).stderr;
     assert!(!quiet.contains(":invoke") && !quiet.contains("test -w echo"), "{quiet}");
 }

@@ -9,14 +9,14 @@ use crate::support::requirements::skip;
 use crate::support::{Sandbox, eventually};
 
 #[test]
-fn a_store_that_cannot_be_written_is_an_error_with_the_way_out() {
+fn an_unwritable_store_is_an_error_with_advice() {
     let sandbox = Sandbox::new();
     sandbox.write("store", "a file");
     sandbox.glomers(echo_test("--time-limit 1")).expect_code(255).expect_noted(&["--store DIR"]);
 }
 
 #[test]
-fn a_full_disk_ends_the_run_with_its_reason_and_keeps_what_there_is() {
+fn a_full_disk_ends_the_run_and_leaves_it_readable() {
     let sandbox = Sandbox::new();
     let store = sandbox.store();
     let Some(_small) = SmallDisk::mount(&store) else { return };
@@ -68,7 +68,7 @@ fn output_that_cannot_be_written_is_an_error_and_not_a_panic() {
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_error() {
+fn a_closed_pipe_is_not_an_error() {
     let sandbox = Sandbox::new();
     let mut child = sandbox.command("doc").spawn().expect("the workbench starts");
     drop(child.stdout.take());
@@ -88,7 +88,7 @@ fn a_picture_that_cannot_be_drawn_does_not_take_the_verdict_away() {
     ended
         .expect_code(0)
         .expect_said(&["Everything looks good!"])
-        .expect_noted(&["the reports are not complete"]);
+        .expect_noted(&["the reports are incomplete"]);
     assert!(sandbox.read("run.json").contains("\"status\": \"finished\""));
 }
 

@@ -1,4 +1,4 @@
-//! Signals: the run ends, is analysed as far as it went, and leaves no process behind.
+//! Signals: the run ends, its partial history is analyzed, and leaves no process behind.
 
 use std::fs;
 use std::path::Path;
@@ -37,7 +37,7 @@ fn long_test(sandbox: &Sandbox, stderr: impl Into<Stdio>) -> Child {
 }
 
 #[test]
-fn one_interrupt_ends_the_run_and_analyses_what_there_is() {
+fn one_interrupt_ends_the_run_and_stores_its_partial_results() {
     let sandbox = Sandbox::new();
     let child = long_test(&sandbox, Stdio::piped());
     send(&child, Signal::SIGINT);
@@ -70,7 +70,7 @@ fn a_second_interrupt_ends_at_once_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn an_interrupt_that_comes_twice_at_the_same_time_is_one() {
+fn simultaneous_signals_count_as_one() {
     let sandbox = Sandbox::new();
     let child = long_test(&sandbox, Stdio::piped());
     for _ in 0..3 {
@@ -92,14 +92,14 @@ fn a_killed_workbench_leaves_no_node_behind_and_a_directory_that_opens() {
 }
 
 #[test]
-fn a_run_tells_what_is_under_way_when_asked_by_a_signal() {
+fn sigusr1_prints_the_status() {
     let sandbox = Sandbox::new();
     let said = sandbox.path().join("said");
     let child = long_test(&sandbox, fs::File::create(&said).expect("writable"));
     send(&child, Signal::SIGUSR1);
     let has_answered = || {
         let said = fs::read_to_string(&said).unwrap_or_default();
-        ["Under way after", "nodes       1 alive", "faults      none"]
+        ["Status after", "nodes       1 alive", "faults      none"]
             .iter()
             .all(|part| said.contains(part))
     };

@@ -123,10 +123,10 @@ fn no_option_has_left_its_page_of_help() {
 }
 
 /// The paths of all values, such as `stats.count`.
-fn paths(value: &Value, place: &str, found: &mut BTreeSet<String>) {
-    found.insert(place.to_owned());
+fn paths(value: &Value, path: &str, found: &mut BTreeSet<String>) {
+    found.insert(path.to_owned());
     for (key, value) in value.as_object().into_iter().flatten() {
-        paths(value, &if place.is_empty() { key.clone() } else { format!("{place}.{key}") }, found);
+        paths(value, &if path.is_empty() { key.clone() } else { format!("{path}.{key}") }, found);
     }
 }
 

@@ -43,18 +43,18 @@ pub(crate) fn copy(from: &Path, to: &Path) {
 }
 
 /// Asserts that `new` has everything in `old`. Keys may be added, and sentences reworded.
-fn assert_includes(new: &Value, old: &Value, place: &str) {
+fn assert_includes(new: &Value, old: &Value, path: &str) {
     match old {
         Value::Object(old) => {
             for (key, value) in
                 old.iter().filter(|(key, _)| !["errors", "error"].contains(&key.as_str()))
             {
-                let new = new.get(key).unwrap_or_else(|| panic!("{place}.{key} is gone"));
-                assert_includes(new, value, &format!("{place}.{key}"));
+                let new = new.get(key).unwrap_or_else(|| panic!("{path}.{key} is gone"));
+                assert_includes(new, value, &format!("{path}.{key}"));
             }
         }
         Value::Null => {}
-        _ => assert_eq!(new, old, "{place}"),
+        _ => assert_eq!(new, old, "{path}"),
     }
 }
 

@@ -29,10 +29,10 @@ pub(crate) fn program(package: &str) -> String {
     workbench_program().with_file_name(package).display().to_string()
 }
 
-/// The command line of a test of the hostile node with a misdeed, for a second.
-pub(crate) fn hostile(misdeed: &str, options: &str) -> String {
+/// The command line of a test of the hostile node with one kind of misbehavior, for one second.
+pub(crate) fn hostile(misbehavior: &str, options: &str) -> String {
     let always = "--node-count 1 --time-limit 1 --rate 20 --seed 7";
-    format!("test -w echo --bin {} {always} {options} -- {misdeed}", program("hostile"))
+    format!("test -w echo --bin {} {always} {options} -- {misbehavior}", program("hostile"))
 }
 
 /// The `glomers` program. An interrupt ends it even if this process ignores interrupts, as a
@@ -315,7 +315,7 @@ pub(crate) fn eventually(holds: impl FnMut() -> bool) -> bool {
 }
 
 /// Waits until a condition holds, for at most `limit`.
-#[expect(clippy::disallowed_methods, reason = "other processes tell nobody when they are gone")]
+#[expect(clippy::disallowed_methods, reason = "there is no notification to wait for")]
 pub(crate) fn eventually_within(limit: Duration, mut holds: impl FnMut() -> bool) -> bool {
     let end = std::time::Instant::now() + limit;
     while std::time::Instant::now() < end {

@@ -28,22 +28,22 @@ use super::path_as_text;
 use super::sources::{Entry, Source, Sources};
 use crate::cli::error::{CliError, ConfigError};
 
-/// The file's name. It is looked for in the working directory and then in each ancestor.
+/// The file's name. The search starts in the working directory and continues in its ancestors.
 const NAME: &str = "glomers.toml";
 /// The commands that take options from profiles.
 const COMMANDS: [&str; 3] = ["test", "sweep", "challenge"];
 /// The profile that always applies.
 const DEFAULT: &str = "default";
 
-/// The options that say which configuration applies.
+/// The options that select a configuration.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigArguments {
-    /// The profile of glomers.toml to use, on top of the profile `default`. Options on the command
-    /// line override both.
+    /// Profile of glomers.toml to use. It overrides the `default` profile, and the command line
+    /// overrides both.
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
 
-    /// Take no options from glomers.toml.
+    /// Ignore glomers.toml.
     #[arg(long, conflicts_with = "profile")]
     no_config: bool,
 }
@@ -68,7 +68,7 @@ fn is_flag(argument: &Arg) -> bool {
     matches!(argument.get_action(), ArgAction::SetTrue)
 }
 
-/// Adds what the file says below the other sources.
+/// Adds the file's options, with the lowest precedence.
 ///
 /// # Errors
 /// If the file is invalid, or lacks the chosen profile.
@@ -90,8 +90,8 @@ pub(super) fn read(
     let Some(path) = paths.find(|path| path.is_file()) else {
         return profile.map_or(Ok(()), |_| {
             Err(ConfigError::Profile(format!(
-                "--profile needs a {NAME}, and there is none in {} or above it. An option of the \
-                 node's program belongs after `--`.",
+                "--profile needs a {NAME}, but there is none in {} or its parents. To pass \
+                 --profile to the nodes, put it after `--`.",
                 directory.display()
             ))
             .into())
@@ -113,7 +113,7 @@ pub(super) fn read(
                 sources.add_below(inherited);
             }
         }
-        sources.notes.push(format!("Options from {}, profile {profile}", shown.display()));
+        sources.notes.push(format!("Using options from {}, profile {profile}", shown.display()));
     }
     if let Some(store) = file.store {
         if obeys(sources, "store") {

@@ -37,7 +37,7 @@ pub(crate) fn add(root: Command) -> Command {
             short.into_iter().chain([format!("--{}", name_of(option))])
         });
         let help = format!(
-            "Accepted with a warning, but without effect: {}",
+            "Accepted for compatibility, and ignored with a warning: {}",
             spellings.collect::<Vec<_>>().join(", ")
         );
         root.mut_subcommand(command, |command| command.args(options).after_long_help(help))

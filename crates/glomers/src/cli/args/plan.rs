@@ -28,56 +28,56 @@ pub(crate) struct PlanArguments {
     #[command(flatten)]
     workload: WorkloadArguments,
 
-    /// How many nodes to run, named n0, n1, …. Without this option there are five, n1 to n5.
+    /// Number of nodes, named n0, n1, and so on. The default is five nodes, named n1 to n5.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=1000))]
     node_count: Option<u16>,
 
-    /// A node to run, by name; may be repeated. A number alone says how many nodes to run.
+    /// Name of a node to run; may be repeated. A single number sets the node count instead.
     #[arg(short = 'n', long = "node", value_name = "NAME")]
     node: Vec<String>,
 
-    /// The nodes to run, separated by commas.
+    /// Comma-separated names of the nodes to run.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     nodes: Vec<String>,
 
-    /// A file with the names of the nodes to run, one a line.
+    /// File with the names of the nodes to run, one per line.
     #[arg(long, value_name = "FILE")]
     nodes_file: Option<PathBuf>,
 
-    /// How long to invoke operations, in seconds unless a unit is given.
+    /// How long clients send requests. In seconds, or with a unit such as 500ms.
     #[arg(long, value_name = "TIME", default_value = "60", value_parser = values::seconds)]
     time_limit: Duration,
 
-    /// The mean number of operations a second, over all clients; 0 means none.
+    /// Mean operations per second. This is the total for all clients; 0 disables operations.
     #[arg(long, value_name = "HZ", default_value = "5", value_parser = values::rate_hz)]
     rate: f64,
 
-    /// How many clients work at once: a number such as 10, or a number for each node such as 2n.
+    /// Number of concurrent clients. Either a total such as 10, or a number per node such as 2n.
     #[arg(long, value_name = "NUMBER", default_value = "1n")]
     concurrency: Concurrency,
 
-    /// The mean delay between nodes, in milliseconds unless a unit is given. Links with clients
-    /// have none.
+    /// Mean latency between nodes, in milliseconds. Accepts a unit, such as 2s. Links to clients
+    /// have no latency.
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = values::milliseconds)]
     latency: Duration,
 
-    /// How the delays are distributed; uniform is from 0 to twice the mean. With long-tail, one
-    /// message in 100 takes up to 100 times the mean, and the others up to the mean.
+    /// Distribution of the latency. `uniform` ranges from 0 to twice the mean. With `long-tail`,
+    /// one message in 100 takes up to 100 times the mean, and the others take up to the mean.
     #[arg(long, value_name = "KIND", default_value = "constant")]
     latency_dist: Distribution,
 
-    /// Whether messages between two nodes keep their order: `unordered`; `ordered`, as with TCP; or
-    /// `ordered,notify`, which also notifies both nodes when their connection breaks.
+    /// Whether messages between two nodes keep their order. Either `unordered`; `ordered`, as with
+    /// TCP; or `ordered,notify`, which also notifies both nodes when their connection breaks.
     #[arg(long, value_name = "ORDER", default_value = "unordered")]
     links: LinkOrder,
 
-    /// How to choose the order in which messages between servers arrive, under virtual time.
-    /// `random` draws a delay for each message; `pct` (priorities of links) and `pos` (partial
-    /// order sampling) find rare orders sooner. No message takes longer than twice the mean delay.
+    /// How the delivery order of messages between nodes is chosen under virtual time. `random`
+    /// gives each message a random latency. `pct` (link priorities) and `pos` (partial order
+    /// sampling) find rare orders sooner, and delay no message by more than twice the mean latency.
     #[arg(long, value_name = "KIND", default_value = "random")]
     schedule: Schedule,
 
-    /// The faults to inject, separated by commas.
+    /// Comma-separated faults to inject. `glomers explain FAULT` describes each one.
     #[arg(
         long,
         value_name = "FAULTS",
@@ -86,42 +86,41 @@ pub(crate) struct PlanArguments {
     )]
     nemesis: Vec<String>,
 
-    /// The mean pause between two actions of the nemesis, in seconds unless a unit is given.
+    /// Mean time between the starts and ends of faults. In seconds, or with a unit.
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = values::positive_seconds)]
     nemesis_interval: Duration,
 
-    /// How long after the first operation the first random fault may begin, in seconds unless a
-    /// unit is given.
+    /// Time from the first operation until random faults may start. In seconds, or with a unit.
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = values::seconds)]
     nemesis_delay: Duration,
 
-    /// Which files in its own directory a node still has after a kill: all (`kept`), none (`lost`),
-    /// what was synced (`unsynced-lost`), or that and a part of the rest (`torn`). The last two
+    /// What happens to a node's files when it is killed. `kept` keeps everything, `lost` nothing,
+    /// `unsynced-lost` only synced data, and `torn` synced data and part of the rest. The last two
     /// need --virtual.
-    #[arg(long, value_name = "WHAT", default_value = "kept", value_parser = values::kill_storage)]
+    #[arg(long, value_name = "MODE", default_value = "kept", value_parser = values::kill_storage)]
     nemesis_kill_storage: KillStorage,
 
-    /// A file with faults and their times, such as `at 2s for 4s cut n1 from n2, n3`; see
+    /// File that schedules faults, such as `at 2s for 4s cut n1 from n2, n3`. See
     /// `glomers explain nemesis-script`.
     #[arg(long, value_name = "FILE")]
     nemesis_script: Option<PathBuf>,
 
-    /// The share of operations that must succeed: `total`, or a number from 0 to 1. Without this
-    /// option there is no minimum.
-    #[arg(long, value_name = "SHARE", value_parser = values::availability)]
+    /// Fraction of operations that must succeed: `total`, or a number from 0 to 1. By default there
+    /// is no minimum.
+    #[arg(long, value_name = "FRACTION", value_parser = values::availability)]
     availability: Option<AvailabilityGoal>,
 
-    /// How long the nodes may recover from faults before a workload's final operations, in seconds
-    /// unless a unit is given.
+    /// Time for the nodes to recover from faults before a workload's final operations. In seconds,
+    /// or with a unit.
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = values::seconds)]
     recovery_time: Duration,
 
-    /// A limit for a figure of the results, such as net.servers.msgs-per-op<20 or
+    /// Limit on a metric of the results, such as net.servers.msgs-per-op<20 or
     /// stable-latency.p50<400ms; may be repeated.
     #[arg(long, value_name = "COMPARISON")]
     expect: Vec<Expectation>,
 
-    /// End the run at the first violation.
+    /// Stop the run at the first violation.
     #[arg(long)]
     fail_fast: bool,
 
@@ -196,8 +195,8 @@ impl PlanArguments {
 
     /// The plan without the options of its workload and faults.
     fn unchecked(&self, seed: u64) -> Result<Plan, CliError> {
-        let of_workload = self.workload.plan(seed)?;
-        let nodes = self.node_names()?.unwrap_or_else(|| of_workload.nodes.clone());
+        let workload_plan = self.workload.plan(seed)?;
+        let nodes = self.node_names()?.unwrap_or_else(|| workload_plan.nodes.clone());
         Ok(Plan {
             concurrency: self.concurrency.clients(nodes.len()),
             nodes,
@@ -218,7 +217,7 @@ impl PlanArguments {
             recovery: self.recovery_time,
             fail_fast: self.fail_fast,
             expectations: self.expect.clone(),
-            ..of_workload
+            ..workload_plan
         })
     }
 
@@ -226,14 +225,14 @@ impl PlanArguments {
         let may_kill =
             plan.nemesis_script.is_some() || self.nemesis.iter().any(|fault| fault == "kill");
         if plan.nemesis_kill_storage != KillStorage::Kept && !may_kill {
-            let text = "--nemesis-kill-storage would do nothing, since no node is killed. Add \
-                --nemesis kill.";
+            let text =
+                "--nemesis-kill-storage has no effect unless nodes are killed. Add --nemesis kill.";
             return Err(CliError::Arguments(text.to_owned()));
         }
         CheckedPlan::new(plan).map_err(|error| match (error, &self.nemesis_script) {
             (PlanError::Script(error), Some(path)) => CliError::Arguments(format!(
-                "--nemesis-script {}, {error}. `glomers explain nemesis-script` shows the \
-                 language.",
+                "--nemesis-script {}, {error}. `glomers explain nemesis-script` describes the \
+                 syntax.",
                 path.display()
             )),
             (error, _) => error.into(),
@@ -258,7 +257,7 @@ impl PlanArguments {
         };
         if let Some(count) = count.filter(|count| !(1..=1000).contains(count)) {
             return Err(CliError::Arguments(format!(
-                "a run has from 1 to 1000 nodes, not {count}."
+                "a run needs from 1 to 1000 nodes, not {count}."
             )));
         }
         let names = count.map_or(names, |count| numbered_nodes(usize::from(count)));
@@ -273,7 +272,7 @@ fn read_script(path: &Path) -> Result<FaultScript, CliError> {
 /// The text of the file that an option names.
 fn read(option: &str, path: &Path) -> Result<String, CliError> {
     fs::read_to_string(path).map_err(|cause| {
-        CliError::Arguments(format!("{option} {} can't be read: {cause}.", path.display()))
+        CliError::Arguments(format!("can't read {option} {}: {cause}.", path.display()))
     })
 }
 

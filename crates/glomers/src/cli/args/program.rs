@@ -22,11 +22,11 @@ use crate::text::shell;
 /// The program of a test.
 #[derive(Debug, Args)]
 pub(crate) struct ProgramArguments {
-    /// The program that every node runs. It gets the environment of this command.
+    /// Program that every node runs. It inherits this command's environment.
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
-    /// The workload or challenge, then the program, instead of --workload and --bin: `3c ./node`.
+    /// Workload or challenge, and program: `3c ./node`. Short for --workload and --bin.
     #[arg(id = "words", value_name = "WORDS")]
     _words: Vec<String>,
 
@@ -37,7 +37,7 @@ pub(crate) struct ProgramArguments {
 /// The arguments of the nodes' program.
 #[derive(Debug, Args)]
 pub(crate) struct NodeArguments {
-    /// Arguments for the node's program: everything after `--`.
+    /// Arguments for the nodes, after `--`.
     #[arg(value_name = "ARGUMENTS", last = true)]
     pub(crate) arguments: Vec<String>,
 }

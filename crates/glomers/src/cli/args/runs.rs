@@ -16,7 +16,7 @@ use crate::text::shell;
 /// The run that a command reads.
 #[derive(Debug, Args)]
 pub(crate) struct RunArgument {
-    /// A run: its directory, or its path in the store.
+    /// Directory of a run, or its path in the store.
     #[arg(id = "run", value_name = "RUN", default_value = "store/latest")]
     pub(crate) path: PathBuf,
 }
@@ -44,12 +44,11 @@ pub(super) fn resolve(sources: &mut Sources, directory: &Path) -> Result<(), Cli
     let run = run.ok_or_else(|| {
         CliError::Arguments(match typed {
             Some(text) => format!(
-                "there is no run {text:?}. `{}` lists the runs of this directory.",
+                "there is no run {text:?}. `{}` lists the stored runs.",
                 shell::own("store list")
             ),
             None => format!(
-                "there is no run in {} yet. Run a test first, or name a run in another \
-                 directory:\n  {}",
+                "there is no run in {} yet. Run a test first, or pass the path of a run:\n  {}",
                 shell::path(&sources.project_store),
                 shell::own(&format!("{} my-project/store/latest", sources.command_name()))
             ),

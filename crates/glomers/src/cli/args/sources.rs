@@ -1,4 +1,4 @@
-//! The places that can set an option, and their order of precedence.
+//! The sources that can set an option, and their order of precedence.
 
 use std::path::PathBuf;
 
@@ -80,7 +80,7 @@ pub(crate) struct Sources {
     pub(crate) project_store: PathBuf,
     /// The limits under `[store]` in `glomers.toml`.
     pub(crate) limits: LimitArguments,
-    /// Where options came from, for a user who did not ask for quiet.
+    /// Notes on where options came from, printed unless `--quiet` is set.
     pub(crate) notes: Vec<String>,
 }
 
@@ -117,7 +117,7 @@ impl Sources {
         }
     }
 
-    /// Adds a source below those that are there. Leaves out the entries that they override.
+    /// Adds a source with lower precedence than the existing ones, except for overridden entries.
     pub(super) fn add_below(&mut self, mut entries: Vec<Entry>) {
         let is_open = |new: &Entry| !self.entries.iter().any(|old| self.compete(old, new));
         entries.retain(is_open);
@@ -138,7 +138,7 @@ impl Sources {
             || conflicts(other, one)
     }
 
-    /// Sets an option to what a bare word means.
+    /// Sets an option from a bare word.
     pub(super) fn set(&mut self, name: &str, values: &[impl ToString]) {
         self.remove(name);
         self.entries.push(Entry::new(Source::Word, name, values));

@@ -8,13 +8,13 @@ use clap::Args;
 use super::values;
 use crate::store::retention::Retention;
 
-/// Where runs are stored unless an option says otherwise.
+/// The default directory for runs.
 pub(crate) const DEFAULT_STORE: &str = "store";
 
 /// `--store`.
 #[derive(Debug, Args)]
 pub(crate) struct StoreArgument {
-    /// The directory that holds the runs.
+    /// Directory of the stored runs.
     #[arg(id = "store", long = "store", value_name = "DIR", default_value = DEFAULT_STORE)]
     pub(crate) path: PathBuf,
 }
@@ -22,15 +22,15 @@ pub(crate) struct StoreArgument {
 /// The limits of a store. `[store]` of `glomers.toml` has them too.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct LimitArguments {
-    /// Delete runs that began longer ago, such as 30d, 2w or 12h.
+    /// Delete runs older than this, such as 30d, 2w or 12h.
     #[arg(long, value_name = "TIME", value_parser = values::age)]
     max_age: Option<Duration>,
 
-    /// Delete all but the newest runs.
+    /// Keep only this many of the newest runs.
     #[arg(long, value_name = "NUMBER")]
     max_runs: Option<u64>,
 
-    /// Delete the oldest runs until the others take no more room than this, such as 2GB or 500MB.
+    /// Delete the oldest runs until the rest fit in this size, such as 2GB or 500MB.
     #[arg(long, value_name = "SIZE", value_parser = values::size_bytes)]
     max_size: Option<u64>,
 }

@@ -53,7 +53,7 @@ impl Project {
 }
 
 #[test]
-fn bare_words_set_the_options_that_they_stand_for() {
+fn bare_words_set_the_corresponding_options() {
     let project = Project::new(None);
     let official = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
     let run = "./runs/echo/20260101T000000.000Z";
@@ -107,23 +107,23 @@ fn bare_words_set_the_options_that_they_stand_for() {
 }
 
 #[test]
-fn what_can_not_be_meant_is_refused_with_a_command_that_works() {
+fn invalid_words_are_refused_with_a_suggested_command() {
     let project = Project::new(None);
     for (line, expected) in [
         ("test ./node", "glomers test echo ./node"),
         ("sweep ./node", "glomers sweep echo ./node"),
         ("test brodcast ./node", "Did you mean broadcast?\n  glomers test broadcast ./my-node"),
         ("test --bin ./node brodcast", "Did you mean broadcast?"),
-        ("test gossip --bin ./node", "Arguments for the nodes follow after `--`"),
+        ("test gossip --bin ./node", "Arguments for the nodes go after `--`"),
         ("test 3 ./node", "3a, 3b, 3c, 3d, 3e"),
-        ("test echo ./missing", "there is no file \"./missing\""),
+        ("test echo ./missing", "can't run ./missing: the file does not exist"),
         ("challenge ./node", "glomers challenge 1 ./node"),
         ("challenge broadcast ./node", "3a, 3b, 3c, 3d, 3e"),
-        ("challenge 1 ./missing", "there is no file \"./missing\""),
+        ("challenge 1 ./missing", "can't run ./missing: the file does not exist"),
         ("test echo --rate 5 -- one", "glomers test -w echo --rate 5 --bin ./my-node"),
         ("brodcast", "glomers test broadcast ./my-node"),
         ("test echo sh ./node", "--bin \"$(command -v sh)\" -- ./node"),
-        ("test echo sh -- ./node", "PATH is not searched, so write the whole path:\n  --bin /"),
+        ("test echo sh -- ./node", "PATH is not searched, so pass the full path:\n  --bin /"),
         ("challenge 1 sh ./node", "--bin \"$(command -v sh)\" -- ./node"),
         ("challenge --bin ./node", "glomers challenge 1 ./node"),
         ("why ./missing", "there is no run \"./missing\""),
@@ -222,7 +222,7 @@ fn an_error_in_the_file_has_its_location_and_a_suggestion() {
     let table = [
         (
             "[profile.default.test]\nrate = \"fast\"",
-            "line 2, column 8: expected operations a second",
+            "line 2, column 8: expected operations per second",
         ),
         ("[profile.default.test]\nworkload = \"ecko\"", "(did you mean echo?), found \"ecko\""),
         (
@@ -231,19 +231,19 @@ fn an_error_in_the_file_has_its_location_and_a_suggestion() {
         ),
         ("[profile.ci.sweep]\nfail-fast = 1", "column 13: expected true or false, found 1"),
         ("[profile.default.test]\nprofile = \"ci\"", "`profile` is not an option"),
-        ("[profile.default]\nrate = 3", "write it below [profile.default.test]"),
+        ("[profile.default]\nrate = 3", "move this one under [profile.default.test]"),
         (
             "[profile.default.tets]\n",
-            "column 18: `tets` is not a command with options. Did you mean `test`?",
+            "column 18: `tets` is not a configurable command. Did you mean `test`?",
         ),
         ("[profil.default.test]\n", "column 2: `profil` is not a table. Did you mean `profile`?"),
         (
             "[store]\nmax-age = 30",
-            "line 2, column 11: expected a time such as 30d, 2w or 12h, found 30",
+            "line 2, column 11: expected a duration such as 30d, 2w or 12h, found 30",
         ),
         ("[store]\nmax-agee = \"30d\"", "Did you mean `max-age`?"),
         ("[profile.default.test\nrate = 3", "line 1, column 22"),
-        ("[profile.default.test]\nrate = { a = 1 }", "expected a text or a number"),
+        ("[profile.default.test]\nrate = { a = 1 }", "expected a string or a number"),
     ];
     for (text, expected) in table {
         let error = Project::new(Some(text)).read("test --bin x");

@@ -11,19 +11,22 @@ use glomers_workbench::plan::{KillStorage, span};
 
 /// A time in seconds unless it has a unit.
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
-    duration(text, "s")
-        .ok_or_else(|| "expected seconds, such as 10, 1.5s, 500ms or 2m, at most a year".to_owned())
+    duration(text, "s").ok_or_else(|| {
+        "expected a duration of at most a year, such as 10 (seconds), 1.5s, 500ms or 2m".to_owned()
+    })
 }
 
 /// A time above zero, in seconds.
 pub(crate) fn positive_seconds(text: &str) -> Result<Duration, String> {
     let time = seconds(text)?;
-    if time.is_zero() { Err("expected a time above 0".to_owned()) } else { Ok(time) }
+    if time.is_zero() { Err("expected a duration above 0".to_owned()) } else { Ok(time) }
 }
 
 /// A time in milliseconds unless it has a unit.
 pub(crate) fn milliseconds(text: &str) -> Result<Duration, String> {
-    duration(text, "ms").ok_or_else(|| "expected milliseconds, such as 100, 0.5ms or 2s".to_owned())
+    duration(text, "ms").ok_or_else(|| {
+        "expected a duration of at most a year, such as 100 (milliseconds), 0.5ms or 2s".to_owned()
+    })
 }
 
 /// A rate: `5`, `0.5`, `100/s`, `100Hz`.
@@ -31,11 +34,11 @@ pub(crate) fn rate_hz(text: &str) -> Result<f64, String> {
     let number = ["hz", "Hz", "/s"].iter().find_map(|unit| text.strip_suffix(unit)).unwrap_or(text);
     match number.trim().parse::<f64>() {
         Ok(rate) if rate.is_finite() && rate >= 0.0 => Ok(rate),
-        _ => Err("expected operations a second, such as 5, 0.5 or 100/s".to_owned()),
+        _ => Err("expected operations per second, such as 5, 0.5 or 100/s".to_owned()),
     }
 }
 
-/// `total`, or a share.
+/// `total`, or a fraction.
 pub(crate) fn availability(text: &str) -> Result<AvailabilityGoal, String> {
     if text == "total" {
         return Ok(AvailabilityGoal::Total);
@@ -66,9 +69,10 @@ pub(crate) fn edn(text: &str) -> Result<Value, String> {
 /// An age: `30d`, `2w`, `12h`. `1m` is refused: some users mean a month by it, and would lose their
 /// runs.
 pub(crate) fn age(text: &str) -> Result<Duration, String> {
-    let age = Span::with_default_unit(text, "").ok_or("expected a time such as 30d, 2w or 12h")?;
+    let age =
+        Span::with_default_unit(text, "").ok_or("expected a duration such as 30d, 2w or 12h")?;
     match text.ends_with('m') {
-        true => Err("expected a time such as 30d, 2w or 12h; a minute is 1min".to_owned()),
+        true => Err("expected a duration such as 30d, 2w or 12h; write min for minutes".to_owned()),
         false => Ok(age.0),
     }
 }
@@ -135,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_have_the_unit_that_is_typed_or_that_of_the_option() {
+    fn durations_default_to_the_unit_of_their_option() {
         assert_eq!(
             (seconds("1.5"), seconds("2m")),
             (Ok(Duration::from_millis(1500)), Ok(Duration::from_secs(120)))
@@ -150,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_may_be_a_ratio() {
+    fn a_fraction_may_be_a_ratio() {
         assert_eq!(availability("1/2"), Ok(AvailabilityGoal::Fraction(0.5)));
         assert!(availability("3/2").is_err() && availability("1/0").is_err());
     }
@@ -173,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_known_as_people_type_them() {
+    fn names_ignore_case_spaces_and_underscores() {
         let command = Command::new("test")
             .arg(Arg::new("name").value_parser(Name::new(["g-set", "My_Lock"])));
         let read = |typed| {
@@ -191,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_operations_a_second() {
+    fn rates_are_operations_per_second() {
         assert_eq!(
             (rate_hz("5"), rate_hz("0.5/s"), rate_hz("100 Hz")),
             (Ok(5.0), Ok(0.5), Ok(100.0))

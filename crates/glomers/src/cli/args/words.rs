@@ -8,7 +8,7 @@
 //! 4. the name of a file or a directory
 //! 5. a whole number, such as a port
 //!
-//! [`read`] enters them as the options that they stand for.
+//! [`read`] converts them to the corresponding options.
 
 mod names;
 mod subject;
@@ -99,7 +99,7 @@ const SYNONYMS: [(&str, &[&str]); 4] = [
 /// `--exhaustive 4`, whose value is optional.
 ///
 /// # Errors
-/// If the command is missing, and the word in its place shows which one was meant.
+/// If the command is missing, but the first word shows which one was meant.
 pub(crate) fn respell(root: &Command, mut argv: Vec<String>) -> Result<Vec<String>, CliError> {
     let is_command = |name: &str| root.find_subcommand(name).is_some();
     if let Some(name) = argv.get(1).filter(|name| !is_command(name)) {
@@ -119,7 +119,7 @@ pub(crate) fn respell(root: &Command, mut argv: Vec<String>) -> Result<Vec<Strin
     Ok(argv)
 }
 
-/// Replaces a command's bare words by the options that they stand for.
+/// Replaces a command's bare words with the corresponding options.
 ///
 /// # Errors
 /// If the command has no use for a word. The error suggests a command that works.
@@ -140,12 +140,12 @@ pub(super) fn read(sources: &mut Sources, argv: &[String]) -> Result<(), CliErro
     }
 }
 
-/// The error for a word in place of a command, such as `3c`, if the intent is clear. Misspelt
+/// The error for a word in place of a command, such as `3c`, if the intent is clear. Misspelled
 /// commands are left to clap.
 fn no_command(root: &Command, name: &str) -> Option<CliError> {
     let commands = root.get_subcommands().map(Command::get_name);
     let names: Vec<&str> = workloads::names().collect();
-    let misspelt =
+    let misspelled =
         most_alike(name, commands.chain(names.iter().copied())).and_then(names::workload);
     let meant = match Word::of(name) {
         Word::Challenge(challenge) => format!("challenge {} ./my-node", challenge.number),
@@ -153,12 +153,9 @@ fn no_command(root: &Command, name: &str) -> Option<CliError> {
         Word::Path(Place::File) if name.contains('/') => {
             format!("test echo {}", shell::quoted(name))
         }
-        _ => format!("test {} ./my-node", misspelt?),
+        _ => format!("test {} ./my-node", misspelled?),
     };
-    Some(CliError::Arguments(format!(
-        "there is no command {name:?}. Try:\n  {}",
-        shell::own(&meant)
-    )))
+    Some(CliError::Arguments(format!("unknown command {name:?}. Try:\n  {}", shell::own(&meant))))
 }
 
 /// Reads the bare words of `new`: a name, a language beside it, and a challenge after it.
@@ -175,7 +172,8 @@ fn project(sources: &mut Sources, words: &[String]) -> Result<(), CliError> {
                 sources.set("challenge", &[challenge.number]);
             }
             _ => {
-                let problem = format!("unexpected argument {text:?}: the project has a name.");
+                let problem =
+                    format!("unexpected argument {text:?}: the project already has a name.");
                 return Err(CliError::Arguments(problem));
             }
         }

@@ -13,7 +13,7 @@ use crate::cli::error::CliError;
 /// The options that choose a workload.
 #[derive(Debug, Args)]
 pub(crate) struct WorkloadArguments {
-    /// The workload: the operations of the clients, and how they are checked.
+    /// Workload to run. It defines the clients' requests and how the replies are checked.
     #[arg(
         short,
         long,
@@ -23,7 +23,7 @@ pub(crate) struct WorkloadArguments {
     )]
     workload: String,
 
-    /// A file that describes a workload of your own; see `glomers doc workload-file`.
+    /// File that defines a custom workload. See `glomers doc workload-file`.
     #[arg(long, value_name = "FILE", conflicts_with = "workload")]
     workload_file: Option<PathBuf>,
 }
@@ -44,7 +44,7 @@ impl WorkloadArguments {
 pub(crate) fn read(path: &Path) -> Result<(&'static Definition, String), CliError> {
     let shown = path.display();
     let text = fs::read_to_string(path).map_err(|cause| {
-        CliError::Arguments(format!("--workload-file {shown} can't be read: {cause}."))
+        CliError::Arguments(format!("can't read --workload-file {shown}: {cause}."))
     })?;
     let workload = workloads::file::read(&text).map_err(|error| {
         let mistakes = error.mistakes.iter().map(|mistake| format!("\n  {shown}, {mistake}"));

@@ -1,7 +1,7 @@
-//! `glomers completions` and `glomers man`, both made from the command line's own definition.
+//! `glomers completions` and `glomers man`, both generated from the definition of the command line.
 
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use clap::{Args, Command};
 use clap_complete::Shell;
@@ -9,24 +9,25 @@ use clap_complete::Shell;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
+use crate::platform::atomic_file;
 
 /// The options of `glomers completions`.
 #[derive(Debug, Args)]
-#[command(after_help = "Where they belong:
+#[command(after_help = "Where to save the script:
   bash        ~/.local/share/bash-completion/completions/glomers
-  zsh         a directory of $fpath, as _glomers
+  zsh         a directory in $fpath, as _glomers
   fish        ~/.config/fish/completions/glomers.fish
-  elvish      ~/.config/elvish/lib/glomers.elv, and `use glomers` in rc.elv
-  powershell  the end of the file that $PROFILE names")]
+  elvish      ~/.config/elvish/lib/glomers.elv, and add `use glomers` to rc.elv
+  powershell  at the end of the file $PROFILE")]
 pub(crate) struct CompletionArguments {
-    /// The shell.
+    /// Shell to print completions for.
     shell: Shell,
 }
 
 /// The options of `glomers man`.
 #[derive(Debug, Args)]
 pub(crate) struct ManArguments {
-    /// The directory. It is made if it is not there.
+    /// Directory to write to. It is created if necessary.
     #[arg(value_name = "DIR")]
     directory: PathBuf,
 }
@@ -42,9 +43,19 @@ impl CompletionArguments {
 
 impl ManArguments {
     pub(crate) fn run(self, command_line: Command) -> Result<ExitStatus, CliError> {
+        let mut command_line = command_line.disable_help_subcommand(true);
+        command_line.build();
         let written = fs::create_dir_all(&self.directory)
-            .and_then(|()| clap_mangen::generate_to(command_line, &self.directory));
+            .and_then(|()| write_pages(&command_line, &self.directory));
         written.map_err(|source| CliError::Man { directory: self.directory, source })?;
         Ok(ExitStatus::Valid)
     }
+}
+
+/// Writes the manual pages of a command and its visible subcommands.
+fn write_pages(command: &Command, directory: &Path) -> io::Result<()> {
+    let page = clap_mangen::Man::new(command.clone());
+    atomic_file::write_with(&directory.join(page.get_filename()), &mut |file| page.render(file))?;
+    let mut visible = command.get_subcommands().filter(|inner| !inner.is_hide_set());
+    visible.try_for_each(|inner| write_pages(inner, directory))
 }

@@ -1,4 +1,4 @@
-//! `glomers diff`: two programs in the same runs.
+//! `glomers diff`: compares two programs on the same runs.
 
 use std::num::NonZero;
 use std::ops::{ControlFlow, Range};
@@ -25,15 +25,15 @@ use crate::execution::virtual_run;
 /// The options of `glomers diff`.
 #[derive(Debug, Args)]
 pub(crate) struct DiffArguments {
-    /// The program to compare with.
+    /// Baseline program.
     #[arg(value_name = "OLD")]
     old: PathBuf,
 
-    /// The program to judge. The exit status is that of its runs.
+    /// Program under test. Its runs determine the exit status.
     #[arg(value_name = "NEW")]
     new: PathBuf,
 
-    /// The seeds to run, such as 0..100; the last is not among them.
+    /// Seeds to run; the end is exclusive.
     #[arg(long, value_name = "RANGE", default_value = "0..20", value_parser = seed_range)]
     seeds: Range<u64>,
 
@@ -41,11 +41,11 @@ pub(crate) struct DiffArguments {
     #[arg(long, value_name = "NUMBER")]
     jobs: Option<NonZero<usize>>,
 
-    /// Print Markdown, for the description of a change.
+    /// Print Markdown, for a pull request.
     #[arg(long, conflicts_with = "format")]
     markdown: bool,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     format: PlainFormat,
 
@@ -55,7 +55,7 @@ pub(crate) struct DiffArguments {
     #[command(flatten)]
     mode: ModeArgument,
 
-    /// The workload or challenge, instead of --workload: `3c`.
+    /// Workload or challenge, such as `3c`. Short for --workload.
     #[arg(id = "words", value_name = "WORDS")]
     _words: Vec<String>,
 
@@ -98,8 +98,8 @@ impl DiffArguments {
     }
 }
 
-/// Runs one seed with both programs. An initial run of the first program draws the operations and
-/// faults, since the draws can depend on the replies.
+/// Runs one seed with both programs. An initial run of the first program fixes the operations and
+/// faults, since they can depend on the replies.
 fn compare(
     programs: [&Executor<'_>; 2],
     plan: &CheckedPlan,

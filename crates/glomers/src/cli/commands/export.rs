@@ -1,4 +1,4 @@
-//! `glomers export`: a run for other tools.
+//! `glomers export`: converts a run for other tools.
 
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -20,11 +20,11 @@ pub(crate) struct ExportArguments {
     #[command(flatten)]
     run: RunArgument,
 
-    /// The tool to export the run for.
+    /// Tool to export the run for.
     #[arg(long, value_name = "TOOL")]
     to: Target,
 
-    /// The file to write. Without this option, or for -, it is standard output.
+    /// File to write. The default, or `-`, is stdout.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -40,7 +40,7 @@ impl ExportArguments {
             output::note(&escape_lines(&format!("warning: {note}")));
         }
         if let Some(path) = out {
-            output::note(&format!("{} {}", path.display(), self.next_step(path)));
+            output::note(&format!("Wrote {}. {}", path.display(), self.next_step(path)));
         }
         Ok(ExitStatus::Valid)
     }
@@ -64,7 +64,7 @@ impl ExportArguments {
         let stdout = io::stdout();
         if self.to == Target::Perfetto && stdout.is_terminal() {
             return Err(CliError::Arguments(
-                "A trace for Perfetto is no text for a terminal. Name a file with --out FILE."
+                "a Perfetto trace is binary, and can't be printed to a terminal. Use --out FILE."
                     .to_owned(),
             ));
         }
@@ -84,15 +84,18 @@ impl ExportArguments {
     fn next_step(&self, path: &Path) -> String {
         match self.to {
             Target::Perfetto => {
-                "can be opened at https://ui.perfetto.dev, or by trace_processor.".to_owned()
+                "Open it at https://ui.perfetto.dev, or with trace_processor.".to_owned()
             }
             Target::Shiviz => {
-                "can be opened by ShiViz, which finds the regular expression in it.".to_owned()
+                "Open it in ShiViz; the file includes the parser's regular expression.".to_owned()
             }
             Target::Otlp => {
                 let path =
                     shell::path(&system::canonical(path).unwrap_or_else(|_| path.to_owned()));
-                format!("is for OpenTelemetry's tools. `glomers check --otlp {path}` checks it.")
+                format!(
+                    "Load it into an OpenTelemetry tool, or check it with `glomers check --otlp \
+                     {path}`."
+                )
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The command that runs a bundled node, which is a part of this program.
+//! The command that runs a bundled node, which is built into this program.
 
 use std::env;
 use std::ffi::OsString;
@@ -21,7 +21,7 @@ pub(crate) fn run() -> Option<ExitCode> {
 /// The options of `glomers node`.
 #[derive(Debug, Args)]
 pub(crate) struct NodeArguments {
-    /// The node.
+    /// Name of the bundled node.
     #[arg(value_parser = PossibleValuesParser::new(NODES.map(|(name, _)| name)))]
     name: String,
 

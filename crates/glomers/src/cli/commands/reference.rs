@@ -17,12 +17,11 @@ use crate::course::{book, doc};
 /// The options of `glomers doc`.
 #[derive(Debug, Args)]
 pub(crate) struct DocArguments {
-    /// The page: `protocol`, `reference`, `workload-file`, or any other of the book, such as
-    /// `getting-started`.
+    /// Page to print, such as `getting-started`, `protocol`, `reference` or `workload-file`.
     #[arg(default_value = "protocol")]
     page: String,
 
-    /// Print the messages of the workload that this file describes, for those who write its nodes.
+    /// Print the protocol of the workload that this file defines.
     #[arg(long, value_name = "FILE", conflicts_with = "page")]
     workload_file: Option<PathBuf>,
 }
@@ -34,21 +33,21 @@ const REFERENCE: &str = "reference";
 const ENVIRONMENT: [(&str, &str); 7] = [
     (
         "GLOMERS_LOG",
-        "What nodes in Rust log to stderr: `error`, `warn`, `info` (the default), `debug` for each \
-         line received and sent, `trace`.",
+        "The log level of Rust nodes: `error`, `warn`, `info` (the default), `debug` (every line \
+         received and sent) or `trace`.",
     ),
     (
         "GLOMERS_NODE_SEED",
-        "Set for each node: a number from the run's seed, for the node's own random numbers. Nodes \
-         in Rust use it by themselves.",
+        "Set for each node: a seed for the node's random numbers, derived from the run's seed. \
+         Rust nodes use it automatically.",
     ),
     ("GLOMERS_DATA_DIR", "Set for each node: its own directory, which survives a kill."),
     ("ANTITHESIS_SDK_LOCAL_OUTPUT", "Set for each node: the file for its assertions."),
     ("GLOMERS_SEEDS", "In `cargo test`: how many seeds `glomers_workbench::seeds` returns."),
-    ("GLOMERS_FIRST_SEED", "In `cargo test`: the first of them."),
+    ("GLOMERS_FIRST_SEED", "In `cargo test`: the first of those seeds."),
     (
         "GLOMERS_SCHEDULE",
-        "In `cargo test`: the schedule of simulations that choose none: `random`, `pct` or `pos`.",
+        "In `cargo test`: the default schedule of simulations: `random`, `pct` or `pos`.",
     ),
 ];
 
@@ -69,10 +68,12 @@ impl DocArguments {
 
 /// Every command with its options, in Markdown.
 fn reference_page(command_line: &Command) -> String {
-    let mut page =
-        "# Commands\n\n`glomers COMMAND --help` prints the same.\n\n## Exit statuses\n\n\
-        | status | meaning |\n|---|---|\n"
-            .to_owned();
+    let mut page = "# Commands\n\n\
+         `glomers COMMAND --help` prints the same descriptions, and `-h` a summary.\n\n\
+         ## Exit statuses\n\n\
+         | status | meaning |\n\
+         |---|---|\n"
+        .to_owned();
     for (status, meaning) in ExitStatus::MEANINGS {
         let _ = writeln!(page, "| {} | {meaning} |", status.code());
     }
@@ -83,7 +84,7 @@ fn reference_page(command_line: &Command) -> String {
     page.push_str(
         "\n\
          ## Commands\n\n\
-         A word without an option stands for what it names: a challenge, a workload, a file or a \
+         Positional arguments are recognized by their form: a challenge, a workload, a path or a \
          number. `glomers test 3c ./my-node` runs the test of challenge 3c on that program, and \
          `glomers serve 9000` uses that port.\n",
     );
@@ -110,7 +111,8 @@ fn section(command: &Command, title: &str, test: &Command) -> String {
         let lacking: Vec<&str> = lacking.filter_map(Arg::get_long).collect();
         let _ = writeln!(
             text,
-            "\nIt takes the options of [`glomers test`](#glomers-test) except `--{}`, and these:",
+            "\nIt accepts the options of [`glomers test`](#glomers-test), except `--{}`. It also \
+             accepts:",
             lacking.join("`, `--")
         );
     }
@@ -148,7 +150,7 @@ fn name(argument: &Arg) -> String {
 
 fn meaning(argument: &Arg) -> String {
     let mut text = help::full_text(argument).replace("\n\n", " ");
-    // Clap removes the final full stop.
+    // Clap removes the final period.
     if !text.ends_with(['.', ']', ')']) {
         text.push('.');
     }
@@ -174,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_in_the_book_is_the_one_that_the_command_line_writes() {
+    fn the_reference_page_is_up_to_date() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/reference.md");
         let written = std::fs::read_to_string(path).unwrap_or_default();
         let page = reference_page(&super::super::definition());

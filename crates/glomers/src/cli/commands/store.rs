@@ -30,32 +30,32 @@ pub(crate) struct StoreArguments {
 
 #[derive(Debug, Subcommand)]
 enum StoreCommand {
-    /// List the runs, the newest first.
+    /// List stored runs, newest first.
     List(ListArguments),
-    /// Show one run: its verdict, its figures, and what can be done with it.
+    /// Show a run's verdict, metrics and command line.
     Show(ShowArguments),
-    /// Delete old runs, by age, number or size. Runs that are going on stay.
+    /// Delete old runs by age, count or total size, except those in progress.
     Prune(PruneArguments),
 }
 
-/// What all of them take.
+/// The options of every `glomers store` command.
 #[derive(Debug, Args)]
 struct CommonArguments {
     #[command(flatten)]
     store: StoreArgument,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     format: PlainFormat,
 }
 
 #[derive(Debug, Args)]
 struct ListArguments {
-    /// Only runs of this workload.
+    /// List only runs of this workload.
     #[arg(short, long, value_name = "NAME")]
     workload: Option<String>,
 
-    /// Only runs that ended so, or are in this state.
+    /// List only runs with this verdict or state.
     #[arg(
         long,
         value_name = "STATE",
@@ -63,7 +63,7 @@ struct ListArguments {
     )]
     verdict: Option<String>,
 
-    /// How many runs to list; 0 means all.
+    /// Maximum number of runs to list; 0 lists all.
     #[arg(short = 'n', long, value_name = "NUMBER", default_value_t = 20)]
     limit: usize,
 
@@ -73,7 +73,7 @@ struct ListArguments {
 
 #[derive(Debug, Args)]
 struct ShowArguments {
-    /// The run: its directory, or its path in the store.
+    /// Directory of a run, or its path in the store.
     #[arg(value_name = "RUN", default_value = "latest")]
     path: String,
 
@@ -86,7 +86,7 @@ struct PruneArguments {
     #[command(flatten)]
     limits: LimitArguments,
 
-    /// Only say what would be deleted.
+    /// List the runs that would be deleted, without deleting them.
     #[arg(long)]
     dry_run: bool,
 
@@ -115,13 +115,13 @@ fn open(path: &Path) -> Result<Store, CliError> {
         CliError::Arguments(match error.kind() {
             io::ErrorKind::NotFound => {
                 format!(
-                    "there is no directory {path} with runs yet. Run a test first, or name another \
-                     one with --store."
+                    "the store {path} does not exist. Run a test first, or choose another store \
+                     with --store."
                 )
             }
-            _ => format!(
-                "the store {path} can't be opened: {error}. --store names another directory."
-            ),
+            _ => {
+                format!("can't open the store {path}: {error}. Choose another store with --store.")
+            }
         })
     })
 }
@@ -147,9 +147,10 @@ impl ListArguments {
                 let runs = listed.iter().map(|(run, overview)| listed_json(run, overview));
                 print_json(&Value::Array(runs.collect()))?;
             }
-            PlainFormat::Human if listed.is_empty() => output::print("There is no such run.\n")?,
+            PlainFormat::Human if listed.is_empty() => output::print("No matching runs.\n")?,
             PlainFormat::Human => {
-                let more = if is_cut { "There are older ones; --limit 0 lists all.\n" } else { "" };
+                let more =
+                    if is_cut { "Older runs are not shown; --limit 0 lists all.\n" } else { "" };
                 output::print(&format!("{}\n{more}", table(&listed)))?;
             }
         }
@@ -200,7 +201,8 @@ impl ShowArguments {
         let Some(run) = run else {
             let store = shell::path(&self.common.store.path);
             return Err(CliError::Arguments(format!(
-                "there is no run {:?} in {store}. `glomers store list --store {store}` lists them.",
+                "there is no run {:?} in {store}. `glomers store list --store {store}` lists the \
+                 stored runs.",
                 self.path
             )));
         };
@@ -231,7 +233,7 @@ fn shown(run: &RunPath, summary: &RunSummary) -> String {
         table.add_row([name.to_owned(), text::escape(&value).into_owned()]);
     };
     row("workload", summary.workload.clone().unwrap_or_default());
-    row("began", run.started().map(|time| time.to_string()).unwrap_or_default());
+    row("started", run.started().map(|time| time.to_string()).unwrap_or_default());
     if let Some(operations) = operations(summary) {
         row("operations", operations);
     }
@@ -274,8 +276,8 @@ impl PruneArguments {
         let typed = self.limits.retention();
         let retention = if typed.is_empty() { configured.retention() } else { typed };
         if retention.is_empty() {
-            let advice = "nothing says which runs to delete. Name a limit, such as --max-age 30d, \
-                --max-runs 100 or --max-size 2GB, or put one under [store] in glomers.toml.";
+            let advice = "no limit is set. Pass one, such as --max-age 30d, \
+                --max-runs 100 or --max-size 2GB, or set one under [store] in glomers.toml.";
             return Err(CliError::Arguments(advice.to_owned()));
         }
         let store = open(&self.common.store.path)?;
@@ -295,7 +297,7 @@ impl PruneArguments {
         }
         for (expired, error) in &failed {
             output::note(&format!(
-                "{} is not deleted: {error}.",
+                "error: can't delete {}: {error}.",
                 text::escape(&expired.run.relative)
             ));
         }
@@ -314,14 +316,14 @@ fn expired_json(expired: &Expired) -> Value {
 fn pruned_text(gone: &[Expired], is_dry_run: bool) -> String {
     let mut text = String::new();
     for expired in gone {
-        let (run, room) = (text::escape(&expired.run.relative), size(expired.size_bytes));
-        text.push_str(&format!("{run}  {room}  {}\n", expired.reason));
+        let (run, freed) = (text::escape(&expired.run.relative), size(expired.size_bytes));
+        text.push_str(&format!("{run}  {freed}  {}\n", expired.reason));
     }
     let total: u64 = gone.iter().map(|expired| expired.size_bytes).sum();
-    let (runs, room) = (text::count(gone.len() as u64, "run"), size(total));
+    let (runs, freed) = (text::count(gone.len() as u64, "run"), size(total));
     text.push_str(&match is_dry_run {
-        true => format!("{runs} would be deleted, {room} in all.\n"),
-        false => format!("{runs} deleted, {room} in all.\n"),
+        true => format!("{runs} would be deleted, freeing {freed}.\n"),
+        false => format!("{runs} deleted, freeing {freed}.\n"),
     });
     text
 }

@@ -12,12 +12,12 @@ use serde_json::value::RawValue;
 use super::recording::Output;
 use super::{Recording, shorten};
 
-/// How a repeated node compares with the recorded one.
+/// How a replayed node compares with the recorded one.
 #[derive(Debug)]
 pub(crate) struct Comparison<'a> {
     recording: &'a Recording,
     equal: usize,
-    /// How many lines the node was given.
+    /// The number of input lines sent to the node.
     pub(crate) given: usize,
     /// The first difference.
     pub(crate) difference: Option<Difference>,
@@ -28,7 +28,7 @@ pub(crate) struct Comparison<'a> {
     /// The time from which the node may exit, as it did in the recording.
     end_from: Option<Duration>,
     are_timers_ignored: bool,
-    /// Maps the node's recorded `msg_id`s to its new ones. A node may draw them at random.
+    /// Maps the node's recorded `msg_id`s to its new ones. A node may generate them at random.
     ids: BTreeMap<String, String>,
 }
 
@@ -87,7 +87,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// From now on, extra messages that are not replies don't count as differences.
-    pub(super) fn ignore_surplus_of_timers(&mut self) {
+    pub(super) fn ignore_extra_timer_messages(&mut self) {
         self.are_timers_ignored = true;
     }
 
@@ -107,7 +107,7 @@ impl<'a> Comparison<'a> {
             let is_known = self.recording.damage.is_none();
             if is_known && !(self.are_timers_ignored && is_timer) {
                 let now = shorten(&format!("to {}: {body}", message.dest));
-                self.differs(None, "nothing more".into(), now);
+                self.differs(None, "no further message".into(), now);
             }
             return;
         };
@@ -156,7 +156,7 @@ impl<'a> Comparison<'a> {
                 self.differs(None, format!("it {recorded}"), format!("it {words}"));
             }
             (None, None) if !is_time => {
-                self.differs(None, "it went on".into(), format!("it {words}"));
+                self.differs(None, "it kept running".into(), format!("it {words}"));
             }
             _ => {}
         }
@@ -164,7 +164,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Records that the next expected message did not arrive.
-    pub(super) fn nothing_came(&mut self, words: &str) {
+    pub(super) fn missing_output(&mut self, words: &str) {
         if self.is_over() {
             return;
         }
@@ -175,11 +175,11 @@ impl<'a> Comparison<'a> {
 
     /// Stops waiting. Anything that is still missing is a difference.
     pub(super) fn finish(&mut self, words: &str) {
-        self.nothing_came(words);
+        self.missing_output(words);
         if !self.is_over()
             && let Some(recorded) = &self.recording.exit
         {
-            self.differs(None, format!("it {recorded}"), "it goes on".into());
+            self.differs(None, format!("it {recorded}"), "it keeps running".into());
         }
     }
 
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_name_the_ids_of_today() {
+    fn replies_use_the_msg_ids_of_the_replay() {
         let recording = recording(&[r#"{"type":"read","msg_id":41}"#], None);
         let mut comparison = Comparison::new(&recording);
         comparison.compare(&line(r#"{"type":"read","msg_id":"x7"}"#));
@@ -275,17 +275,20 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_too_much_or_not_at_all_is_a_difference() {
+    fn extra_or_missing_output_is_a_difference() {
         let one = recording(&[r#"{"type":"a"}"#], None);
         let mut comparison = Comparison::new(&one);
         comparison.compare(b"Server started \xff");
         comparison.compare(&line(r#"{"type":"a"}"#));
         assert_eq!(comparison.rubbish.as_ref().map(|(_, count)| *count), Some(1));
-        comparison.ignore_surplus_of_timers();
+        comparison.ignore_extra_timer_messages();
         comparison.compare(&line(r#"{"type":"gossip"}"#));
         assert!(comparison.difference.is_none());
         comparison.compare(&line(r#"{"type":"a_ok","in_reply_to":1}"#));
-        assert_eq!(comparison.difference.expect("one reply too many").recorded, "nothing more");
+        assert_eq!(
+            comparison.difference.expect("one reply too many").recorded,
+            "no further message"
+        );
 
         let cut_off =
             Recording { damage: Some("the journal ends early".into()), ..recording(&[], None) };
@@ -303,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_counts_as_much_as_a_message() {
+    fn exits_are_compared_like_messages() {
         let second = Duration::from_secs(1);
         let died = recording(&[], Some("exited with status 1"));
         let lived = recording(&[], None);
@@ -321,7 +324,7 @@ mod tests {
             difference(&died, Some("exited with status 2"), second),
             Some("it exited with status 2".into())
         );
-        assert_eq!(difference(&died, None, second), Some("it goes on".into()));
+        assert_eq!(difference(&died, None, second), Some("it keeps running".into()));
         assert_eq!(
             difference(&lived, Some("exited with status 0"), second),
             Some("it exited with status 0".into())

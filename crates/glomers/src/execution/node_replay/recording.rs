@@ -41,11 +41,11 @@ pub(super) struct Output {
     pub(super) body: Box<str>,
 }
 
-/// Why there is nothing to repeat.
+/// Why a node can't be replayed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RecordingError {
     /// The run has no such node.
-    #[error("there is no node {node} in this run; it has {known}")]
+    #[error("this run has no node {node}; its nodes are {known}")]
     NoNode { node: String, known: String },
     /// The node was started fewer times.
     #[error(
@@ -54,7 +54,7 @@ pub(crate) enum RecordingError {
     )]
     NoStart { node: String, starts: u64, start: u64 },
     /// No part of the journal can be read.
-    #[error("its journal is damaged from the beginning on: {}", .0.cause)]
+    #[error("its journal is unreadable: {}", .0.cause)]
     Unreadable(Damage),
 }
 
@@ -67,7 +67,7 @@ impl Recording {
             let mut end = Duration::ZERO;
             for event in trace::read(journal.records()) {
                 end = event.position.world_time.since(glomers_node::Time::ZERO);
-                reader.take(end, event.kind);
+                reader.observe(end, event.kind);
             }
             end
         });
@@ -93,30 +93,31 @@ struct Reader<'a> {
     recording: Recording,
     known: Vec<NodeId>,
     starts: u64,
-    born: Duration,
+    started_at: Duration,
     is_over: bool,
 }
 
 impl Reader<'_> {
-    fn take(&mut self, time: Duration, event: EventKind) {
+    fn observe(&mut self, time: Duration, event: EventKind) {
         let is_node = |host: &NodeId| host.as_str() == self.node;
-        let is_its_life = self.starts == self.start && !self.is_over;
+        let is_selected_start = self.starts == self.start && !self.is_over;
         let Recording { inputs, outputs, exit, .. } = &mut self.recording;
         match event {
             EventKind::Host(host, HostEvent::Added(HostRole::Node)) if is_node(&host) => {
                 self.starts += 1;
-                self.born = if self.starts == self.start { time } else { self.born };
+                self.started_at = if self.starts == self.start { time } else { self.started_at };
             }
             EventKind::Host(host, HostEvent::Added(HostRole::Node))
                 if !self.known.contains(&host) =>
             {
                 self.known.push(host);
             }
-            EventKind::Sent(message) if is_node(&message.src) && is_its_life => {
+            EventKind::Sent(message) if is_node(&message.src) && is_selected_start => {
                 outputs.push(Output { dest: message.dest.to_string(), body: message.body.clone() });
             }
-            EventKind::Delivered { message, .. } if is_node(&message.dest) && is_its_life => {
-                let (at, outputs_before, line) = (time - self.born, outputs.len(), line(&message));
+            EventKind::Delivered { message, .. } if is_node(&message.dest) && is_selected_start => {
+                let (at, outputs_before, line) =
+                    (time - self.started_at, outputs.len(), line(&message));
                 inputs.push(Input { at, outputs_before, line, message: message.number });
             }
             // Input that a dead program never read is recorded after its end.
@@ -128,7 +129,7 @@ impl Reader<'_> {
                 }
             }
             EventKind::Host(host, end @ (HostEvent::Killed | HostEvent::Exited(_)))
-                if is_node(&host) && is_its_life =>
+                if is_node(&host) && is_selected_start =>
             {
                 *exit = end.text().map(str::to_owned);
                 self.end(time);
@@ -139,7 +140,7 @@ impl Reader<'_> {
 
     fn end(&mut self, time: Duration) {
         self.is_over = true;
-        self.recording.end = time.saturating_sub(self.born);
+        self.recording.end = time.saturating_sub(self.started_at);
     }
 
     /// `time` is that of the last record.

@@ -41,7 +41,8 @@ impl Message {
         self
     }
 
-    /// Seven bits a byte, the lowest first. All bytes but the last have their highest bit set.
+    /// Seven bits per byte, least significant first. All bytes but the last have their highest bit
+    /// set.
     fn varint(&mut self, mut value: u64) {
         while value > 0x7f {
             self.0.push(value as u8 | 0x80);

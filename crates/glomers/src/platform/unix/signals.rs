@@ -96,7 +96,7 @@ pub(crate) fn cancel() -> &'static Cancel {
     CANCEL.get_or_init(|| Cancel::on_signal(watch()))
 }
 
-/// Whether the status was asked for since the last call.
+/// Whether the status was requested since the last call.
 pub(crate) fn is_status_wanted() -> bool {
     STATUS.get().is_some_and(|status| {
         status.load(Ordering::Relaxed) && status.swap(false, Ordering::Relaxed)

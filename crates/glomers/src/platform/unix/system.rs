@@ -43,19 +43,22 @@ pub(crate) fn open_without_waiting(path: &Path) -> io::Result<File> {
     let flags = OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_NOCTTY;
     OpenOptions::new().read(true).custom_flags(flags.bits()).open(path).map_err(|error| {
         if error.raw_os_error() == Some(nix::errno::Errno::ELOOP as i32) {
-            io::Error::new(io::ErrorKind::InvalidInput, "it is a link, which is not followed")
+            io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "it is a symbolic link, which is not followed",
+            )
         } else {
             error
         }
     })
 }
 
-/// Makes a file that only its owner may read.
+/// Creates a file that only its owner may read.
 pub(crate) fn create_private(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)
 }
 
-/// Makes a symbolic link.
+/// Creates a symbolic link.
 pub(crate) fn link(target: &Path, link: &Path) -> io::Result<()> {
     std::os::unix::fs::symlink(target, link)
 }
@@ -102,7 +105,7 @@ pub(crate) fn this_program() -> io::Result<PathBuf> {
 /// so.
 pub(crate) fn enter_working_directory() {}
 
-/// Where temporary directories are made.
+/// The parent of temporary directories.
 pub(crate) fn temporary_directory() -> PathBuf {
     env::temp_dir()
 }

@@ -39,7 +39,7 @@ pub(crate) fn restore() {
     }
     let saved = SAVED.lock().unwrap_or_else(PoisonError::into_inner).take();
     if let Some(saved) = saved
-        && is_ours(io::stdin().as_fd())
+        && is_foreground(io::stdin().as_fd())
     {
         let _ = tcsetattr(io::stdin(), SetArg::TCSANOW, &saved);
     }
@@ -47,7 +47,7 @@ pub(crate) fn restore() {
 
 /// Whether this process is in the terminal's foreground. A background process is stopped when it
 /// reads or changes the terminal.
-fn is_ours(terminal: BorrowedFd<'_>) -> bool {
+fn is_foreground(terminal: BorrowedFd<'_>) -> bool {
     tcgetpgrp(terminal).is_ok_and(|group| group == getpgrp())
 }
 
@@ -62,7 +62,7 @@ impl Keys {
     /// Begins to read, if stdin and stderr are a terminal in whose foreground this process runs.
     pub(crate) fn read(on_t: fn()) -> Option<Self> {
         let stdin = io::stdin();
-        if !stdin.is_terminal() || !io::stderr().is_terminal() || !is_ours(stdin.as_fd()) {
+        if !stdin.is_terminal() || !io::stderr().is_terminal() || !is_foreground(stdin.as_fd()) {
             return None;
         }
         let saved = tcgetattr(&stdin).ok()?;
@@ -104,8 +104,8 @@ fn follow(is_over: &PipeReader, on_t: fn()) {
         if is_readable {
             descriptors.push(PollFd::new(terminal.as_fd(), PollFlags::POLLIN));
         }
-        let patience = if is_readable { PollTimeout::NONE } else { PollTimeout::from(500_u16) };
-        let _ = poll(&mut descriptors, patience);
+        let timeout = if is_readable { PollTimeout::NONE } else { PollTimeout::from(500_u16) };
+        let _ = poll(&mut descriptors, timeout);
         if descriptors[0].any().unwrap_or(true) {
             return;
         }

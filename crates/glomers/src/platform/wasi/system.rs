@@ -50,7 +50,10 @@ pub(crate) fn canonical(path: &Path) -> io::Result<PathBuf> {
         if fs::symlink_metadata(&canonical)?.is_symlink() {
             links += 1;
             if links > MAX_LINKS {
-                return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is a circle of links"));
+                return Err(io::Error::new(
+                    io::ErrorKind::InvalidInput,
+                    "too many levels of symbolic links",
+                ));
             }
             let target = fs::read_link(&canonical)?;
             canonical.pop();

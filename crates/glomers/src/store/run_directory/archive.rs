@@ -1,6 +1,6 @@
 //! Runs in a zip file, sent by `glomers serve` or packed by hand. Archives are untrusted: each is
 //! unpacked into a fresh directory that no file may escape, and the declared number and sizes of
-//! its files are not believed.
+//! its files are not trusted.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -42,7 +42,7 @@ impl Unpacked {
 
 /// Why an archive can't be opened.
 #[derive(Debug, thiserror::Error)]
-#[error("{} can't be opened as an archive of runs: {reason}", path.display())]
+#[error("can't open {} as an archive of runs: {reason}", path.display())]
 pub struct ArchiveError {
     path: PathBuf,
     reason: Reason,
@@ -52,25 +52,24 @@ pub struct ArchiveError {
 enum Reason {
     #[error("{0}.")]
     Io(#[from] io::Error),
-    #[error("it is no zip file, or a damaged one: {0}.")]
+    #[error("it is damaged or not a zip file: {0}.")]
     Zip(#[from] zip::result::ZipError),
     #[error(
-        "its file {0:?} would lie outside of the run's directory. Don't trust where it comes from."
+        "its file {0:?} would be unpacked outside the run's directory, so the archive is unsafe."
     )]
     Outside(String),
-    #[error("its file {0:?} is a link or is encrypted, which no archive of a run has.")]
+    #[error("its file {0:?} is a link or is encrypted, which is not supported.")]
     Kind(String),
-    #[error("it has two files of the name {0:?}.")]
+    #[error("it contains {0:?} twice.")]
     Twice(String),
     #[error("it has more than {0} files.")]
     Files(usize),
     #[error(
-        "unpacked, it has more than {0} bytes. Unpack it with another program, and name the \
-         directory."
+        "it unpacks to more than {0} bytes. Unpack it with another program, and pass the directory."
     )]
     Bytes(u64),
     #[error(
-        "there is no run in it: no directory in it has a {}, {} or {}.",
+        "it contains no run: none of its directories has a {}, {} or {}.",
         files::RUN,
         files::JOURNAL,
         files::HISTORY_EDN
@@ -140,16 +139,16 @@ fn unpack_within(path: &Path, limits: Limits) -> Result<Unpacked, Reason> {
     let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     let mut unpacked = Unpacked { store: scratch, runs: Vec::new() };
     for (run, name) in runs_in(&raw, &stem)? {
-        let (workload, name) = place_of(&run, &name);
+        let (workload, name) = store_location(&run, &name);
         let parent = unpacked.store().join(workload);
         fs::create_dir_all(&parent)?;
-        let place = (1..).map(|count| match count {
+        let target = (1..).map(|count| match count {
             1 => parent.join(&name),
             count => parent.join(format!("{name}-{count}")),
         });
-        let place = place.into_iter().find(|place| !place.exists()).unwrap_or(parent);
-        fs::rename(&run, &place)?;
-        unpacked.runs.push(place);
+        let target = target.into_iter().find(|target| !target.exists()).unwrap_or(parent);
+        fs::rename(&run, &target)?;
+        unpacked.runs.push(target);
     }
     // Remove everything that is not a run. If the whole archive was one run, `raw` has already been
     // moved.
@@ -186,7 +185,7 @@ fn runs_in(directory: &Path, name: &str) -> io::Result<Vec<(PathBuf, String)>> {
 
 /// Where a run belongs in a store: its workload and its name. `glomers serve` packs `WORKLOAD/TIME`
 /// as `WORKLOAD-TIME`.
-fn place_of(run: &Path, name: &str) -> (String, String) {
+fn store_location(run: &Path, name: &str) -> (String, String) {
     let run = RunFile::read_json(run).unwrap_or_default();
     // The workload becomes a directory name, and the file is untrusted.
     let is_word = |word: &&str| {
@@ -228,7 +227,7 @@ mod tests {
     const RUN: &[u8] = br#"{"plan":{"workload":"echo"}}"#;
 
     #[test]
-    fn a_run_takes_its_place_in_a_store_wherever_it_lies_in_the_archive() {
+    fn runs_at_any_depth_of_an_archive_are_laid_out_as_a_store() {
         for (name, expected) in [
             ("echo-20261101T000000/run.json", "echo/20261101T000000"),
             ("store/echo/20261101T000000/run.json", "echo/20261101T000000"),
@@ -264,7 +263,7 @@ mod tests {
                 continue;
             }
             let refusal = refusal.expect_err("it is refused").to_string();
-            assert!(refusal.contains("outside of the run's directory"), "{name}: {refusal}");
+            assert!(refusal.contains("outside the run's directory"), "{name}: {refusal}");
             assert_eq!(fs::read_dir(scratch.path()).expect("readable").count(), 1, "{name}");
         }
         let hostile = br#"{"plan":{"workload":"../../x"}}"#;
@@ -274,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn links_and_second_files_are_refused() {
+    fn links_are_refused() {
         let directory = tempfile::tempdir().expect("a scratch directory");
         let path = directory.path().join("some.zip");
         let mut writer = ZipWriter::new(File::create(&path).expect("writable"));
@@ -288,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bomb_is_stopped_by_what_comes_out_of_it() {
+    fn a_zip_bomb_is_stopped_by_its_unpacked_size() {
         let zeros = vec![0; 1 << 20];
         let (_scratch, path) = archive(&[("a/run.json", RUN), ("a/b", &zeros), ("a/c", &zeros)]);
         let limits = Limits { bytes: (1 << 20) + 1000, ..LIMITS };
@@ -301,10 +300,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_archive_or_has_no_run_is_refused() {
+    fn other_files_and_archives_without_runs_are_refused() {
         let (_scratch, path) = archive(&[("a/readme.txt", b"hello")]);
-        assert!(unpack(&path).expect_err("no run").to_string().contains("there is no run in it"));
+        assert!(unpack(&path).expect_err("no run").to_string().contains("it contains no run"));
         fs::write(&path, "something else").expect("writable");
-        assert!(unpack(&path).expect_err("no archive").to_string().contains("no zip file"));
+        assert!(unpack(&path).expect_err("no archive").to_string().contains("not a zip file"));
     }
 }

@@ -121,7 +121,7 @@ impl Passes<'_> {
 
 /// Where a journal becomes unreadable, and why. Everything before that point is intact.
 #[derive(Debug, thiserror::Error)]
-#[error("{}: {cause}", self.place())]
+#[error("{}: {cause}", self.location())]
 pub struct Damage {
     /// The time of the last record before the damage, if there is one.
     pub after: Option<Time>,
@@ -131,12 +131,12 @@ pub struct Damage {
 }
 
 impl Damage {
-    fn place(&self) -> String {
+    fn location(&self) -> String {
         match self.after {
             Some(time) => {
                 format!("the journal can't be read after {:.3} s", time.as_ns() as f64 / 1e9)
             }
-            None => "nothing of the journal can be read".to_owned(),
+            None => "the journal is unreadable".to_owned(),
         }
     }
 }
@@ -203,7 +203,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_comes_before_the_damage_is_read_and_the_damage_is_told() {
+    fn a_damaged_journal_is_read_up_to_the_reported_damage() {
         let directory = directory_with_reads(&[7, 8, 9]);
         cut_short(&directory);
         let (values, damage) = values(&directory);
@@ -214,19 +214,16 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn of_a_journal_that_is_none_nothing_is_read() {
+    fn a_file_that_is_not_a_journal_yields_no_records() {
         let directory = directory_with_reads(&[]);
         fs::write(path(&directory), "something else").expect("writable");
         let (values, damage) = values(&directory);
-        let damage = damage.expect("it is no journal");
-        assert!(
-            values.is_empty() && damage.starts_with("nothing of the journal can be read: "),
-            "{damage}"
-        );
+        let damage = damage.expect("it is not a journal");
+        assert!(values.is_empty() && damage.starts_with("the journal is unreadable: "), "{damage}");
     }
 
     #[test]
-    fn a_second_pass_does_not_hide_the_damage_that_the_first_met() {
+    fn a_second_pass_does_not_hide_damage_found_by_the_first() {
         let directory = directory_with_reads(&[7, 8]);
         cut_short(&directory);
         let journal = Journal::open(directory.path()).expect("it is there");
@@ -236,11 +233,11 @@ pub(crate) mod tests {
         assert!(damage.is_some());
         let (count, damage) = journal.read(|passes| passes.records().take(1).count());
         assert_eq!(count, 1);
-        assert!(damage.is_none(), "the reading did not come so far");
+        assert!(damage.is_none(), "the damage was not reached");
     }
 
     #[test]
-    fn an_entry_that_is_no_operation_is_damage_for_who_reads_operations() {
+    fn an_undecodable_operation_counts_as_damage() {
         let directory = tempfile::tempdir().expect("a scratch directory");
         let journal = glomers_world::Journal::to_file(&path(&directory)).expect("writable");
         let mut world = World::new(WorldOptions::new(ClockKind::Virtual, 1), journal);

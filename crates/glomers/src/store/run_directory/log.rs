@@ -110,7 +110,7 @@ impl Followed {
             self.offset = length - FLOOD_END_BYTES;
             self.rest.clear();
             show(&format!(
-                "{}: … {skipped} bytes skipped; all of it is in {}",
+                "{}: … {skipped} bytes skipped; the full log is in {}",
                 self.name,
                 self.path.display()
             ));
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_file_is_not_followed() {
+    fn only_regular_files_are_followed() {
         let scratch = tempfile::tempdir().expect("a scratch directory");
         let path = scratch.path().join("n3.log");
         nix::unistd::mkfifo(&path, nix::sys::stat::Mode::S_IRWXU).expect("a pipe can be made");

@@ -35,12 +35,12 @@ pub struct RunFile {
     pub status: RunStatus,
     /// The plan.
     pub plan: Plan,
-    /// Which clock the run had.
+    /// Whether the run used real or virtual time.
     #[serde(default)]
     pub clock: RunClock,
     /// What every node ran.
     pub program: NodeProgram,
-    /// The command line that repeats the run, word by word.
+    /// The arguments of the command that reruns the test.
     pub argv: Vec<String>,
     /// The verdict in one sentence, once there is one.
     pub sentence: Option<String>,
@@ -95,7 +95,7 @@ pub enum RunStatus {
     Interrupted,
     /// A node failed before the first operation.
     Failed,
-    /// The workbench itself failed.
+    /// Glomers itself failed.
     Error,
 }
 
@@ -199,7 +199,7 @@ impl RunFile {
         }
         let mode = if mode == Mode::Compat { "compat" } else { "strict" };
         let text = serde_json::to_string_pretty(&WithMode { run: self, mode })
-            .expect("a plan has no part that JSON can't write");
+            .expect("a plan serializes to JSON");
         directory.write(files::RUN, text + "\n")
     }
 }

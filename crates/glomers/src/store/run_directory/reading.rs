@@ -1,5 +1,5 @@
 //! Reads the files of a run. Nodes can write into its directory, so the files are not trusted: a
-//! link may point anywhere, a pipe in place of a log would block its reader for ever, and a file
+//! link may point anywhere, a pipe in place of a log would block its reader forever, and a file
 //! may be larger than memory.
 
 use std::fs::File;
@@ -32,7 +32,7 @@ pub fn read_text(path: &Path, limit_bytes: u64) -> io::Result<String> {
     let file = open_regular(path)?;
     let length = file.metadata()?.len();
     if length > limit_bytes {
-        let reason = format!("it has {length} bytes, and at most {limit_bytes} are read");
+        let reason = format!("it has {length} bytes, more than the limit of {limit_bytes}");
         return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
     }
     let mut bytes = Vec::new();
@@ -79,6 +79,6 @@ mod tests {
         let path = scratch.path().join("sparse");
         File::create(&path).and_then(|file| file.set_len(1 << 40)).expect("writable");
         let error = read_text(&path, 100).expect_err("it is too large");
-        assert!(error.to_string().contains("at most 100"), "{error}");
+        assert!(error.to_string().contains("limit of 100"), "{error}");
     }
 }

@@ -38,7 +38,7 @@ impl File {
     pub(super) fn read(path: &Path, shown: &Path, root: &Command) -> Result<Self, FileError> {
         let text = fs::read_to_string(path).map_err(|error| FileError {
             path: shown.to_owned(),
-            mistake: Mistake::new("", 0..0, format!("the file can't be read: {error}")),
+            mistake: Mistake::new("", 0..0, format!("can't read the file: {error}")),
         })?;
         let directory = shown.parent().unwrap_or(Path::new(""));
         Reader { text: &text, shown, directory, root }.file()
@@ -57,10 +57,10 @@ impl File {
         let known: Vec<&str> = self.profiles.keys().map(String::as_str).collect();
         let advice = match most_alike(profile, known.iter().copied()) {
             Some(meant) => format!("Did you mean {meant}?"),
-            None => format!("It has {}.", known.join(", ")),
+            None => format!("Available profiles: {}.", known.join(", ")),
         };
         Err(ConfigError::Profile(format!(
-            "{} has no profile {profile:?}. {advice} An option of the node's program belongs after \
+            "{} has no profile {profile:?}. {advice} To pass --profile to the nodes, put it after \
              `--`.",
             shown.display()
         )))
@@ -100,10 +100,10 @@ impl Reader<'_> {
         let mut sections = Profile::new();
         for (key, options) in entries(self.table(name, profile)?) {
             let Some(command) = COMMANDS.into_iter().find(|known| known == key.get_ref()) else {
-                let mut error = self.unknown(key, "a command with options", COMMANDS);
+                let mut error = self.unknown(key, "a configurable command", COMMANDS);
                 if !options.get_ref().is_table() {
                     error.mistake.problem = format!(
-                        "an option belongs to a command: write it below [profile.{}.test]",
+                        "options belong to a command: move this one under [profile.{}.test]",
                         name.get_ref()
                     );
                 }
@@ -129,7 +129,7 @@ impl Reader<'_> {
                     let matches = self.parse(PRUNE, &self.option(PRUNE, key, value)?, value)?;
                     file.limits.update_from_arg_matches(&matches).expect("limits are optional");
                 }
-                _ => return Err(self.unknown(key, "a setting of the store", STORE_KEYS)),
+                _ => return Err(self.unknown(key, "a store setting", STORE_KEYS)),
             }
         }
         Ok(())
@@ -185,7 +185,7 @@ impl Reader<'_> {
                 .map(|number| number.to_string())
                 .map_err(|_| self.expected(value, "a smaller number")),
             DeValue::Float(number) => Ok(number.as_str().to_owned()),
-            _ => Err(self.expected(value, "a text or a number")),
+            _ => Err(self.expected(value, "a string or a number")),
         };
         match value.get_ref() {
             DeValue::Array(values) => values.iter().map(text).collect(),
@@ -209,8 +209,8 @@ impl Reader<'_> {
         let known: Vec<&str> = known.into_iter().collect();
         let advice = match most_alike(key.get_ref(), known.iter().copied()) {
             Some(meant) => format!("Did you mean `{meant}`?"),
-            None if known.len() <= 5 => format!("There are {}.", known.join(", ")),
-            None => "`--help` lists them.".to_owned(),
+            None if known.len() <= 5 => format!("Expected one of: {}.", known.join(", ")),
+            None => "`--help` lists the options.".to_owned(),
         };
         self.error(key.span(), format!("`{}` is not {kind}. {advice}", key.get_ref()))
     }
@@ -227,7 +227,7 @@ impl Reader<'_> {
     }
 }
 
-/// What a parser of values expected, from its error.
+/// Extracts what a value parser expected from its error.
 fn expectation(error: &clap::Error) -> String {
     if let Some(ContextValue::Strings(values)) = error.get(ContextKind::ValidValue)
         && !values.is_empty()

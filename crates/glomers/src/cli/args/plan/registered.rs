@@ -17,8 +17,8 @@ pub(super) struct RegisteredArguments {
     sends_txn: bool,
 }
 
-/// Maelstrom takes these with every workload.
-const TAKEN_BY_ALL: [&str; 5] =
+/// Maelstrom accepts these with every workload.
+const ACCEPTED_BY_ALL: [&str; 5] =
     ["topology", "consistency-models", "key-count", MAX_TXN_LENGTH, "max-writes-per-key"];
 const MAX_TXN_LENGTH: &str = "max-txn-length";
 /// Kafka nodes support transactions, but Maelstrom never sends them any.
@@ -51,7 +51,7 @@ impl RegisteredArguments {
             let is_used = registry::find_setting(name, plan).is_ok() && !lacks_txn;
             let is_typed = sources.is_typed(name);
             // `apply` refuses the other typed options, and names their workloads.
-            if is_used || is_typed && !TAKEN_BY_ALL.contains(&name) {
+            if is_used || is_typed && !ACCEPTED_BY_ALL.contains(&name) {
                 used.typed.insert(name, value.clone());
                 continue;
             }
@@ -106,7 +106,7 @@ impl Args for RegisteredArguments {
                     .long(setting.name)
                     .value_name(setting.value_name())
                     .help(help)
-                    .help_heading("Options of one workload or fault")
+                    .help_heading("Workload and fault options")
                     .value_parser(|value: &str| Ok::<_, String>(value.to_owned())),
             );
         }
@@ -114,8 +114,8 @@ impl Args for RegisteredArguments {
             Arg::new(TXN)
                 .long(TXN)
                 .action(ArgAction::SetTrue)
-                .help("Also send transactions, of up to --max-txn-length operations [kafka]")
-                .help_heading("Options of one workload or fault"),
+                .help("Also send transactions of up to --max-txn-length operations [kafka]")
+                .help_heading("Workload and fault options"),
         )
     }
 

@@ -72,13 +72,13 @@ fn the_defaults_are_maelstroms() {
 }
 
 #[test]
-fn what_a_kill_leaves_of_files_is_refused_where_it_means_nothing() {
+fn kill_storage_is_refused_without_kills() {
     let kill = "test -w echo --bin x --nemesis kill --nemesis-kill-storage";
     assert_eq!(plan(&format!("{kill} lost")).nemesis_kill_storage, KillStorage::Lost);
     let error = resolve(&format!("{kill} half")).expect_err("refused");
     assert!(error.contains("expected kept, unsynced-lost, torn or lost"), "{error}");
     let error = resolve("test -w echo --bin x --nemesis-kill-storage lost");
-    assert!(error.expect_err("refused").contains("would do nothing"));
+    assert!(error.expect_err("refused").contains("Add --nemesis kill"));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn ssh_options_are_accepted_and_do_nothing() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused() {
+fn invalid_values_are_refused() {
     for wrong in [
         "--rate -1",
         "--rate fast",
@@ -146,23 +146,23 @@ fn without_a_workload_it_is_lin_kv() {
 fn options_of_a_workload_reach_it_and_are_refused_by_others() {
     let line = "test -w txn-list-append --bin x --key-count 3 --consistency-models \
         read-committed,serializable";
-    let plan = resolve(line).expect("makes sense");
+    let plan = resolve(line).expect("it is valid");
     assert_eq!(plan.settings.models(definition_of(&plan).settings[0]).len(), 2);
     let refused = resolve("test -w echo --bin x --sub-via assign").expect_err("means nothing");
     assert!(refused.contains("--sub-via") && refused.contains("kafka"), "{refused}");
     let wrong = resolve("test -w txn-list-append --bin x --key-count none");
-    assert!(wrong.expect_err("no number").contains("a whole number above 0"));
+    assert!(wrong.expect_err("no number").contains("--key-count"));
 }
 
 #[test]
-fn maelstroms_options_are_taken_with_every_workload_and_change_only_their_own() {
+fn maelstroms_options_are_accepted_with_every_workload_and_affect_only_their_own() {
     let options = "--topology line --consistency-models serializable --key-count 3 \
         --max-txn-length 4 --max-writes-per-key 9";
     assert_eq!(plan(&format!("test -w echo --bin x {options}")), Plan::new("echo", 7));
     assert!(resolve("test -w echo --bin x --topology ring").is_err());
     // Maelstrom's kafka has no transactions, whatever their length.
     let length = |options: &str| {
-        let plan = resolve(&format!("test -w kafka --bin x {options}")).expect("makes sense");
+        let plan = resolve(&format!("test -w kafka --bin x {options}")).expect("it is valid");
         let setting =
             definition_of(&plan).settings.iter().find(|setting| setting.name == "max-txn-length");
         plan.settings.count(setting.expect("it is there"))
@@ -203,7 +203,7 @@ fn a_script_of_faults_is_checked_before_the_run() {
     let file = directory.path().join("faults.txt");
     let line = format!("test -w echo --bin x --node-count 2 --nemesis-script {}", file.display());
     let planned = || resolve(&line);
-    assert!(planned().expect_err("no file").contains("faults.txt can't be read"));
+    assert!(planned().expect_err("no file").contains("can't read --nemesis-script"));
     fs::write(&file, "at 1s kill n1\nat 2s kill n2\n").expect("writable");
     let refused = planned().expect_err("no such node");
     assert!(
@@ -212,7 +212,7 @@ fn a_script_of_faults_is_checked_before_the_run() {
     );
     fs::write(&file, "at 1s kill n1\n").expect("writable");
     assert_eq!(
-        planned().expect("makes sense").nemesis_script.as_ref().expect("is there").text(),
+        planned().expect("it is valid").nemesis_script.as_ref().expect("is there").text(),
         "at 1s kill n1\n"
     );
 }

@@ -107,7 +107,7 @@ pub(super) fn advice(path: &Path) -> Option<String> {
         Compiler(compiler) => {
             let program = shell::path(&file.with_extension(""));
             format!(
-                "Build it first:\n  {compiler} -o {program} {}\nThen name {program} instead.",
+                "Build it first:\n  {compiler} -o {program} {}\nThen pass {program} instead.",
                 shell::path(&file)
             )
         }
@@ -139,7 +139,7 @@ pub(crate) fn missing_advice(path: &str, arguments: &[String]) -> String {
             .map(|directory| directory.join(name))
             .find(|file| file.is_file())
     };
-    // A web page has no PATH to look at.
+    // A web page has no PATH.
     if HAS_PROCESSES
         && let (Some(interpreter), Some(file)) = (words.next(), words.next())
         && let Ok(file) = std::path::absolute(file)
@@ -153,7 +153,7 @@ pub(crate) fn missing_advice(path: &str, arguments: &[String]) -> String {
         && let Some(file) = on_path(path)
     {
         let file = shell::quoted(&file.display().to_string());
-        return format!("PATH is not searched, so write the whole path:\n  --bin {file}");
+        return format!("PATH is not searched, so pass the full path:\n  --bin {file}");
     }
     "The path is relative to the current directory; PATH is not searched. Has the node been built?"
         .to_owned()
@@ -163,8 +163,8 @@ pub(crate) fn missing_advice(path: &str, arguments: &[String]) -> String {
 /// The file's path must be absolute, because nodes run in their own directories.
 fn run_by(program: &str, options: &str, file: &Path) -> String {
     format!(
-        "Name what runs it, and the file as its argument:\n  --bin \"$(command -v {program})\" -- \
-         {options}{}",
+        "Pass the interpreter as the program, and the file as its argument:\n  \
+         --bin \"$(command -v {program})\" -- {options}{}",
         shell::quoted(&file.display().to_string())
     )
 }

@@ -50,11 +50,11 @@ pub(crate) fn challenge(text: &str) -> Result<&'static Challenge, CliError> {
     };
     Err(CliError::Arguments(if meant.is_empty() {
         format!(
-            "there is no challenge {text:?}. There are {}.",
+            "unknown challenge {text:?}. The challenges are {}.",
             list(&challenges::ALL.iter().collect::<Vec<_>>())
         )
     } else {
-        format!("{text} has several challenges: {}. Choose one of them.", list(&meant))
+        format!("{text} matches several challenges. Choose one of {}.", list(&meant))
     }))
 }
 
@@ -131,8 +131,8 @@ mod tests {
         for (text, expected) in [
             ("3", "3a, 3b, 3c, 3d, 3e"),
             ("kafka", "5a, 5b, 5c"),
-            ("9", "There are 1, 2"),
-            ("", "There are 1, 2"),
+            ("9", "are 1, 2"),
+            ("", "are 1, 2"),
         ] {
             let error = challenge(text).expect_err(text).to_string();
             assert!(error.contains(expected), "{error}");

@@ -90,7 +90,7 @@ pub(crate) fn require_subject(sources: &Sources) -> Result<(), CliError> {
     match sources.get("bin") {
         _ if !matches!(command, "test" | "sweep") => Ok(()),
         None => Err(CliError::Arguments(format!(
-            "which program do the nodes run? Name it with --bin, such as:\n  {} {} --bin ./my-node",
+            "no program to test. Pass one with --bin, for example:\n  {} {} --bin ./my-node",
             shell::own_name(),
             shell::command_line(sources.to_argv()[1..].iter().take_while(|word| *word != "--"))
         ))),
@@ -100,7 +100,7 @@ pub(crate) fn require_subject(sources: &Sources) -> Result<(), CliError> {
             let name = Path::new(program).file_stem().unwrap_or_default().to_string_lossy();
             let workload = names::workload(&name).unwrap_or("echo");
             Err(CliError::Arguments(format!(
-                "what should {program} be tested with? Name a workload or a challenge, such as:\n  \
+                "no workload or challenge to test {program} with. For example:\n  \
                  {}",
                 shell::own(&format!("{command} {workload} {}", shell::quoted(program)))
             )))
@@ -111,7 +111,7 @@ pub(crate) fn require_subject(sources: &Sources) -> Result<(), CliError> {
 
 fn no_program(text: &str, following: &[String]) -> CliError {
     CliError::Arguments(format!(
-        "there is no file {text:?}, so it can't be the program of the nodes. {}",
+        "can't run {text}: the file does not exist. {}",
         missing_advice(text, following)
     ))
 }
@@ -124,12 +124,12 @@ fn not_a_subject(text: &str) -> CliError {
     let example = |workload| shell::own(&format!("test {workload} ./my-node"));
     CliError::Arguments(match names::alike(text) {
         Some(meant) => format!(
-            "there is no workload or challenge {text:?}. Did you mean {meant}?\n  {}",
+            "unknown workload or challenge {text:?}. Did you mean {meant}?\n  {}",
             example(meant)
         ),
         None => format!(
-            "{text:?} is not a workload, a challenge or a file. Name what to test and the program \
-             of the nodes, such as:\n  {}\nArguments for the nodes follow after `--`.",
+            "{text:?} is not a workload, a challenge or a file. Pass a workload or a challenge, \
+             and your program, for example:\n  {}\nArguments for the nodes follow after `--`.",
             example("echo")
         ),
     })
@@ -152,13 +152,13 @@ pub(super) fn challenge_and_program(
             return Err(no_program(text, &words[index + 1..]));
         } else {
             return Err(CliError::Arguments(format!(
-                "unexpected argument {text:?}. Arguments for the nodes follow after `--`."
+                "unexpected argument {text:?}. Arguments for the nodes go after `--`."
             )));
         }
     }
     match sources.value("bin") {
         Some(program) if !sources.has("number") => Err(CliError::Arguments(format!(
-            "which challenge should {program} solve? Name it, such as:\n  {}",
+            "no challenge to test {program} with. For example:\n  {}",
             shell::own(&format!("challenge 1 {}", shell::quoted(program)))
         ))),
         _ => Ok(()),
