@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { Browser } from "../crates/glomers/tests/browser/chromium.mjs";
 
 // A picture shows the page from the top of one heading to the top of another.
-const PICTURES = { "what-happened": ["", "Also found"], "the-whole-run": ["The whole run", "The life of each element"] };
+const PICTURES = { "what-happened": ["", "What to do next"], "the-whole-run": ["The whole run", "The history of each value"] };
 
 const browser = await Browser.start();
 try {

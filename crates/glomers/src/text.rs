@@ -1,4 +1,4 @@
-//! Text for people: lines that fit a terminal, and commands that can be pasted into a shell.
+//! Human-readable text: lines that fit a terminal, and commands that can be pasted into a shell.
 
 pub(crate) mod shell;
 pub(crate) mod wrap;

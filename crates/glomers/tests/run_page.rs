@@ -43,10 +43,10 @@ fn the_data_has_every_message_and_operation() {
     let head_bytes = u64::from(u32::from_le_bytes(data[4..8].try_into().expect("four bytes")));
     assert_eq!(data.len() as u64, 8 + head_bytes + 39 * messages + 31 * operations);
 
-    // Messages have the time of the operations: the first four start the nodes, the fifth asks for
-    // what the first operation wants.
-    let number = |place: u64| {
-        let at = (8 + head_bytes + 8 * place) as usize;
+    // Messages and operations share a clock. The first four messages initialize the nodes, and the
+    // fifth is the request of the first operation.
+    let number = |index: u64| {
+        let at = (8 + head_bytes + 8 * index) as usize;
         f64::from_le_bytes(data[at..at + 8].try_into().expect("eight bytes"))
     };
     let [sent, begun, ended] = [number(4), number(3 * messages), number(3 * messages + operations)];
@@ -129,16 +129,16 @@ fn scripts_run_only_on_the_page_of_a_run_with_a_journal_and_only_ours() {
 }
 
 #[test]
-fn the_parts_that_draw_nothing_do_as_they_say() {
+fn the_unit_tests_of_the_scripts_pass() {
     if !is_installed("node", "--version") {
         return;
     }
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/page/tests");
     let output =
         Command::new("node").arg("--test").current_dir(tests).output().expect("node starts");
-    let said = String::from_utf8_lossy(&output.stdout);
+    let report = String::from_utf8_lossy(&output.stdout);
     assert!(
-        output.status.success() && said.contains("# fail 0") && !said.contains("# pass 0"),
-        "{said}"
+        output.status.success() && report.contains("# fail 0") && !report.contains("# pass 0"),
+        "{report}"
     );
 }

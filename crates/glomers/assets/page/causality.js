@@ -1,13 +1,14 @@
-// Happens-before, as Lamport has it: what a host does comes after all that it has done and received; a receipt comes after its sending.
+// Lamport's happens-before relation: the events of a host are ordered, and a delivery comes after its send.
 
 import { DELIVERED } from "./data.js";
 
-/// A row has less than this: two million are sent at most. With an order of 32 bits it makes a number that is exact.
+/// An upper bound for row numbers. Combined with a 32-bit order, a row still fits exactly in a double.
 const ROWS = 2 ** 21;
 
-/// The sendings and receipts of all messages in the run's order. A value is twice the row, plus one for a receipt.
+/// The sends and deliveries of all messages, in the run's order. Each is encoded as twice its row, plus one for a
+/// delivery.
 export function eventsOf(messages) {
-  // The sendings are sorted already, so only the receipts need to be. As numbers they are sorted without a function.
+  // The sends are already sorted. Deliveries are packed into numbers, which sort without a comparator.
   const receipts = new Float64Array(messages.count);
   let count = 0;
   for (let row = 0; row < messages.count; row++) if (messages.fate[row] === DELIVERED) receipts[count++] = messages.endOrder[row] * ROWS + row;
@@ -21,14 +22,14 @@ export function eventsOf(messages) {
   return events;
 }
 
-/// Marks the causes of a message (1), its consequences (2), and itself (3). It takes a pass over the events each way.
+/// Marks the causes of a message (1), its effects (2), and the message itself (3), in one pass in each direction.
 export function relatives(messages, events, row) {
   const { src, dest, fate } = messages;
   const marks = new Uint8Array(messages.count);
-  const place = lastIndex(events, (event) => order(messages, event) <= messages.sentOrder[row]);
+  const position = lastIndex(events, (event) => order(messages, event) <= messages.sentOrder[row]);
   if (fate[row] === DELIVERED) {
     const affected = new Uint8Array(2 ** 16);
-    for (let at = place + 1; at < events.length; at++) {
+    for (let at = position + 1; at < events.length; at++) {
       const other = events[at] >>> 1;
       if (events[at] & 1) {
         if (other === row || marks[other] === 2) affected[dest[other]] = 1;
@@ -39,7 +40,7 @@ export function relatives(messages, events, row) {
   }
   const sources = new Uint8Array(2 ** 16);
   sources[src[row]] = 1;
-  for (let at = place - 1; at >= 0; at--) {
+  for (let at = position - 1; at >= 0; at--) {
     const other = events[at] >>> 1;
     if (events[at] & 1) {
       if (sources[dest[other]]) marks[other] = 1;
@@ -56,13 +57,13 @@ function order(messages, event) {
   return event & 1 ? messages.endOrder[row] : messages.sentOrder[row];
 }
 
-/// The last place whose element passes, where those that pass come first; -1 if none does.
+/// The index of the last element that passes, or -1. All passing elements must come first.
 export function lastIndex(array, passes) {
-  return lastPlace(array.length, (place) => passes(array[place]));
+  return lastPassing(array.length, (index) => passes(array[index]));
 }
 
-/// The last of `count` places that passes, where those that pass come first; -1 if none does.
-export function lastPlace(count, passes) {
+/// The last index below `count` that passes, or -1. All passing indices must come first.
+export function lastPassing(count, passes) {
   let [low, high] = [0, count];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -72,7 +73,7 @@ export function lastPlace(count, passes) {
   return low - 1;
 }
 
-/// The world at a moment: the rows in flight, and the faults that hold.
+/// The messages in flight and the active faults at a time.
 export function stateAt(run, eachBetween, time) {
   const { messages, bands } = run;
   const inFlight = [];

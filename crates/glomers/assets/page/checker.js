@@ -1,4 +1,4 @@
-// What the checker of the workload saw: an order of the operations, the log of a key, the life of an element.
+// The checker's view of a run: a linearizable prefix, the log of a key, or the history of each value.
 
 import { elementsOf, firstOrder, logsOf } from "./verdicts.js";
 import { plain } from "./data.js";
@@ -6,7 +6,7 @@ import { ask } from "./source.js";
 import { timeText } from "./view.js";
 
 const MAX_ROWS = 500;
-/// Of a longer run the history is read only if a person asks for it.
+/// With more operations than this, the history is loaded only on request.
 const MANY = 20_000;
 const make = (tag, properties = {}, ...children) => {
   const element = Object.assign(document.createElement(tag), properties);
@@ -15,14 +15,15 @@ const make = (tag, properties = {}, ...children) => {
 };
 const linked = (index) => make("a", { href: `#op${index}`, textContent: `operation ${index}` });
 
-/// `count` is how many operations there are. `highlight(index)` marks one in the panes while the pointer or the focus is on its row.
+/// `count` is the number of operations. `highlight(index)` marks one in the panes while its row has the pointer or the
+/// focus.
 export async function showChecker(element, { run, workload, state }, count, highlight) {
   const entries = async () => {
     const answer = await ask(`/history/${run}?values=json`);
-    if (!answer.ok) throw new Error(`the server answered ${answer.status}`);
+    if (!answer.ok) throw new Error(`the server returned status ${answer.status}`);
     return (await answer.text()).split("\n").filter((line) => line !== "").map((line) => JSON.parse(line));
   };
-  // A run without a verdict accuses no node, whatever its results say.
+  // A run without a verdict blames no node, whatever its results say.
   const lost = async () => (state === "invalid" ? lostElements(run) : []);
   const views = {
     "lin-kv": () => showOrder(element, run, highlight),
@@ -35,12 +36,12 @@ export async function showChecker(element, { run, workload, state }, count, high
     try {
       await views[workload]();
     } catch (error) {
-      element.replaceChildren(make("p", { textContent: `What the checker saw can't be shown: ${error.message}.` }));
+      element.replaceChildren(make("p", { textContent: `The checker's view can't be shown: ${error.message}.` }));
       element.hidden = false;
     }
   };
   if (count <= MANY || workload === "lin-kv") return read();
-  const button = make("button", { type: "button", textContent: "Show what the checker saw" });
+  const button = make("button", { type: "button", textContent: "Show the checker's view" });
   button.addEventListener("click", read);
   element.replaceChildren(button);
   element.hidden = false;
@@ -61,7 +62,7 @@ function table(names, rows) {
 
 const cells = (...contents) => make("tr", {}, ...contents.map((content) => make("td", {}, ...[content].flat())));
 
-/// The order that fits the longest linearizable prefix, the state after each operation, and the operation that fits nowhere.
+/// The longest linearizable prefix, the state after each operation, and the first operation that can't be linearized.
 async function showOrder(element, run, highlight) {
   const answer = await ask(`/files/${run}/results.json`);
   if (!answer.ok) return;
@@ -80,18 +81,18 @@ async function showOrder(element, run, highlight) {
     });
     return row;
   };
-  const described = ({ index, process, action }) => [linked(index), `process ${process}`, plain(String(action))];
+  const described = ({ index, process, action }) => [linked(index), `client ${process}`, plain(String(action))];
   const order = (verdict["final-paths"]?.[0] ?? []).slice(-MAX_ROWS);
   const rows = order.map(({ op, model }) => marked(cells(...described(op), plain(String(model))), op.index));
   const states = verdict.configs.map(({ model }) => plain(String(model))).join(" or ");
   rows.push(marked(cells(...described(verdict.op), `✕ not possible after ${states || "any order"}`), verdict.op.index));
   const missing = verdict["final-paths-left-out"];
-  const leftOut = missing ? ` The table leaves out the first ${missing === 1 ? "operation" : `${missing} operations`}.` : "";
-  const sentence = `${verdict["prefix-count"]} operation${verdict["prefix-count"] === 1 ? "" : "s"} had ended before the one that fits in no order. ${order.length ? `They fit in this order.${leftOut}` : "The states that were possible then are below."} Point at a row to see the operation above; click to keep it marked.`;
-  show(element, `The longest linearizable prefix${key === null ? "" : ` of key ${plain(key)}`}`, make("p", { textContent: sentence }), table(["Operation", "Process", "Action", "State after it"], rows));
+  const leftOut = missing ? ` It omits the first ${missing === 1 ? "operation" : `${missing} operations`}.` : "";
+  const sentence = `${verdict["prefix-count"]} operation${verdict["prefix-count"] === 1 ? "" : "s"} completed before the first one that can't be linearized. ${order.length ? `The table shows a valid order for them.${leftOut}` : "The table shows the possible states at that point."} Hover over a row to highlight its operation above; click to keep it highlighted.`;
+  show(element, `The longest linearizable prefix${key === null ? "" : ` of key ${plain(key)}`}`, make("p", { textContent: sentence }), table(["Operation", "Client", "Action", "Resulting state"], rows));
 }
 
-/// The log of a key: what each offset holds, as senders and polls have it.
+/// The log of a key: the value at each offset, according to sends and polls.
 function showLogsOfKeys(element, { keys, unread }) {
   const select = make("select", {}, ...[...keys.keys()].map((key) => make("option", { value: key, textContent: plain(key) })));
   const body = make("div");
@@ -108,8 +109,8 @@ function showLogsOfKeys(element, { keys, unread }) {
     body.replaceChildren(table(["Offset", "Value", "Sent", "Polled"], rows), ...more);
   };
   select.addEventListener("change", draw);
-  const note = unread ? [make("p", { textContent: `${unread} entries are too long to be shown here, and are left out.` })] : [];
-  // The key with the most contradictions first: it is what a person looks for.
+  const note = unread ? [make("p", { textContent: `${unread} entries are too long to show, and are omitted.` })] : [];
+  // Start with the key that has the most conflicts.
   const worst = [...keys].map(([key, offsets]) => [key, [...offsets.values()].filter((values) => values.size > 1).length]).sort((left, right) => right[1] - left[1])[0];
   if (!worst) return;
   select.value = worst[0];
@@ -117,14 +118,15 @@ function showLogsOfKeys(element, { keys, unread }) {
   show(element, "The log of a key", make("p", {}, make("label", {}, "Key ", select)), ...note, body);
 }
 
-/// The elements that the results call lost.
+/// The values that the checker reported as lost.
 async function lostElements(run) {
   const answer = await ask(`/files/${run}/results.json`);
   const lost = answer.ok ? (await answer.json()).workload?.lost : [];
   return Array.isArray(lost) ? lost : [];
 }
 
-/// The life of each element: given, acknowledged, first and last seen, and how many later reads missed it. Lost ones first.
+/// When each value was added, acknowledged, first read and last read, and how many later reads omitted it. Lost values
+/// come first.
 function showElements(element, { elements, unread }) {
   if (elements.length === 0) return;
   const body = make("div");
@@ -133,7 +135,8 @@ function showElements(element, { elements, unread }) {
     const wanted = elements.filter(({ value }) => value.includes(input.value));
     const rows = wanted.slice(0, MAX_ROWS).map(({ value, added, acknowledged, first, last, reads, missing, isLost }) =>
       cells(
-        `${plain(value)}${isLost ? " ✕ lost" : ""}`,
+        plain(value),
+        isLost ? "lost" : "",
         added ? [linked(added.index), ` ${timeText(added.time, 3)}`] : "never",
         acknowledged ? timeText(acknowledged.time, 3) : "never",
         first ? [linked(first.index), ` ${timeText(first.time, 3)}`] : "never",
@@ -141,11 +144,11 @@ function showElements(element, { elements, unread }) {
         `${reads}`,
         `${missing}`,
       ));
-    const more = wanted.length > MAX_ROWS ? [make("p", { textContent: `${wanted.length - MAX_ROWS} more are not shown: search for one.` })] : [];
-    body.replaceChildren(table(["Element", "Given", "Acknowledged", "First seen", "Last seen", "Reads with it", "Later reads without it"], rows), ...more);
+    const more = wanted.length > MAX_ROWS ? [make("p", { textContent: `${wanted.length - MAX_ROWS} more values are not shown. Search to find one.` })] : [];
+    body.replaceChildren(table(["Value", "Status", "Added", "Acknowledged", "First read", "Last read", "Reads with it", "Later reads without it"], rows), ...more);
   };
   input.addEventListener("input", draw);
   draw();
-  const note = unread ? [make("p", { textContent: `${unread} entries are too long to be shown here, and are left out.` })] : [];
-  show(element, "The life of each element", make("p", {}, make("label", {}, "Element ", input)), ...note, body);
+  const note = unread ? [make("p", { textContent: `${unread} entries are too long to show, and are omitted.` })] : [];
+  show(element, "The history of each value", make("p", {}, make("label", {}, "Value ", input)), ...note, body);
 }

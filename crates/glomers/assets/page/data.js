@@ -1,18 +1,19 @@
-// Reads what /data/ sends: a head as JSON, then columns, wide ones first, so that each is a typed array over the answer without a copy.
+// Decodes the response of /data/: a JSON header, then columns. Wide columns come first, so that each is an aligned
+// typed array over the response, without a copy.
 
 export const IN_FLIGHT = 0;
 export const DELIVERED = 1;
 export const FIRST_REASON = 2;
 export const NEVER = 0xffffffff;
-export const OUTCOMES = ["open", "ok", "fail", "info"];
+export const OUTCOMES = ["open", "ok", "failed", "unknown"];
 
-// Rows whose ends are summarised together, so that messages from before a moment that are still in flight are found quickly.
+// The latest end time is stored per block of this many rows, to find older messages that are still in flight quickly.
 const BLOCK = 1024;
 
-/// The run in a buffer. Throws where the bytes are of another format.
+/// Decodes a run. Throws if the buffer has another format.
 export function decode(buffer) {
   const bytes = new DataView(buffer);
-  if (bytes.byteLength < 8 || bytes.getUint32(0, false) !== 0x474c4d50) throw new Error("the answer is not a run's data");
+  if (bytes.byteLength < 8 || bytes.getUint32(0, false) !== 0x474c4d50) throw new Error("the response is not a run's data");
   const length = bytes.getUint32(4, true);
   const head = JSON.parse(new TextDecoder().decode(new Uint8Array(buffer, 8, length)));
   if (head.version !== 1) throw new Error(`the data has format ${head.version}; reload the page`);
@@ -45,7 +46,7 @@ export function decode(buffer) {
   return { head, messages, operations, bands, periods: periodsOf(bands, head.hosts), gaps: gapsOf(head) };
 }
 
-/// The latest end in each block of rows; infinity where one has not ended.
+/// The latest end time in each block of rows; infinity if a row has not ended.
 export function latestEnds(end) {
   const blocks = new Float64Array(Math.ceil(end.length / BLOCK));
   for (let row = 0; row < end.length; row++) {
@@ -56,12 +57,17 @@ export function latestEnds(end) {
   return blocks;
 }
 
-/// What a node sent, without characters that reverse the direction of writing or control anything.
+/// Replaces control characters and bidirectional overrides in text from a node.
 export function plain(text) {
   return text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
 }
 
-/// The first place in a sorted array whose value is at least `value`.
+/// A host's name in a sentence. Reports number clients as the history does, so their network addresses are not shown.
+export function labelOf({ name, role }) {
+  return role === "client" ? "client" : name;
+}
+
+/// The first index in a sorted array whose value is at least `value`.
 export function lowerBound(sorted, value) {
   let [low, high] = [0, sorted.length];
   while (low < high) {
@@ -72,8 +78,8 @@ export function lowerBound(sorted, value) {
   return low;
 }
 
-/// The rows that are under way at some time in `from`…`to`: those that began before, and the range of those that begin within. For a loop over
-/// hundreds of thousands, which should call no function for each.
+/// The rows that overlap `from`…`to`: a list of those that began earlier, and the range of those that begin inside.
+/// This lets hot loops avoid a callback per row.
 export function rowsBetween(start, end, blocks, from, to) {
   const last = lowerBound(start, to);
   const first = lowerBound(start, from);
@@ -86,14 +92,14 @@ export function rowsBetween(start, end, blocks, from, to) {
   return { early, first, last };
 }
 
-/// Calls `visit` with each of them, in order.
+/// Calls `visit` with each row that overlaps `from`…`to`, in order.
 export function eachBetween(start, end, blocks, from, to, visit) {
   const { early, first, last } = rowsBetween(start, end, blocks, from, to);
   for (const row of early) visit(row);
   for (let row = first; row < last; row++) visit(row);
 }
 
-/// The times whose messages are left out of the data, as `[from, to]`.
+/// The time ranges whose messages are omitted from the data, as `[from, to]`.
 export function gapsOf({ kept = [], start_ns, end_ns }) {
   if (kept.length === 0) return [];
   const borders = [start_ns, ...kept.flat(), end_ns];
@@ -128,7 +134,7 @@ export function bandsOf(head) {
   return bands;
 }
 
-/// The times in which any fault holds, without overlaps, each with its faults by name: `n0, n4 dead; partition`.
+/// The disjoint periods in which any fault is active, each with a label such as `n0, n4 dead; partition`.
 export function periodsOf(bands, hosts) {
   const periods = [];
   for (const band of [...bands].sort((left, right) => left.from - right.from)) {

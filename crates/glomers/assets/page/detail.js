@@ -1,21 +1,21 @@
-// Level of detail: what of the messages in view is drawn, so that the time of a frame does not grow with their number.
+// Level of detail: selects what to draw, so that the time per frame does not grow with the number of messages.
 
 import { DELIVERED, IN_FLIGHT, eachBetween, latestEnds, lowerBound } from "./data.js";
 
-/// From so many messages in view on, they are counted ahead rather than for each frame.
+/// With at least this many messages in view, precomputed totals replace counting in every frame.
 const MANY = 20_000;
-/// How many counts are kept ahead: over all lanes, and for one of them.
+/// The maximum number of precomputed totals, for all lanes and per lane.
 const MAX_TOTALS = 2 ** 21;
 const MAX_BINS = 2 ** 16;
 
-/// The messages that pass a filter, in the order in which they were sent. It is made once for a filter, not for each frame.
+/// The messages that pass a filter, in the order of sending. It is built once per filter, not per frame.
 export class Selection {
   constructor(messages, passes) {
     const rows = new Uint32Array(messages.count);
     let count = 0;
     for (let row = 0; row < messages.count; row++) if (passes(row)) rows[count++] = row;
     this.messages = messages;
-    // Where all pass, the columns themselves can be searched.
+    // If all messages pass, the columns can be searched directly.
     this.rows = count === messages.count ? null : rows.slice(0, count);
     this.count = count;
     this.sent = this.rows ? chosen(messages.sent, this.rows) : messages.sent;
@@ -28,12 +28,12 @@ export class Selection {
     return lowerBound(this.sent, to) - lowerBound(this.sent, from);
   }
 
-  /// Calls `visit` with each row that is under way at some time in `from`…`to`, in order.
+  /// Calls `visit` with each selected row that overlaps `from`…`to`, in order.
   each(from, to, visit) {
     eachBetween(this.sent, this.end, this.blocks, from, to, this.rows ? (at) => visit(this.rows[at]) : visit);
   }
 
-  /// The rows in view, for an arrow each, or null where there are more than `limit`: then there is a density for each pixel column of a lane.
+  /// The rows in view, to be drawn as arrows. Returns null if there are more than `limit`; densities are drawn instead.
   rowsInView(from, to, limit) {
     if (this.sentBetween(from, to) > limit) return null;
     const rows = [];
@@ -93,14 +93,14 @@ class Totals {
     this.from = sent[0];
     let last = sent[count - 1];
     for (let row = 0; row < count; row++) if (end[row] > last) last = end[row];
-    /// How much time a bin has.
+    /// The duration of a bin.
     this.span = (last - this.from + 1) / this.bins;
     const counts = countEnds(selection, this.from, last + 1, lanes, laneCount, this.bins);
     this.all = this.sumsOf(counts.all);
     this.dropped = this.sumsOf(counts.dropped);
   }
 
-  /// For each lane, how many there are before each bin, and in all.
+  /// The prefix sums of each lane.
   sumsOf(counts) {
     const sums = new Uint32Array(this.laneCount * (this.bins + 1));
     for (let lane = 0; lane < this.laneCount; lane++) {
@@ -138,7 +138,7 @@ export function largest(array) {
   return most;
 }
 
-/// How strong a density is painted, from 0 to 1. The logarithm keeps single messages visible beside a burst.
+/// The opacity of a density, from 0 to 1. The logarithm keeps single messages visible beside a burst.
 export function strength(count, most) {
   return count === 0 ? 0 : 0.2 + (0.8 * Math.log1p(count)) / Math.log1p(most);
 }

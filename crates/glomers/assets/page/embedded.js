@@ -1,11 +1,11 @@
-// Where a page that is one file reads its run from: the sections of the file, which are deflated and in base64. `answerOf` says to an
-// address what the server would.
+// The data source of a single-file page: its sections, which are deflated and in base64. `answerOf` emulates the
+// server.
 
 import { unpack } from "./packed.js";
 
 const opened = new Map();
 
-/// A section's bytes, or null where the file has none of that name.
+/// A section's bytes, or null if there is no such section.
 function bytesOf(name) {
   if (!opened.has(name)) opened.set(name, inflate(name));
   return opened.get(name);
@@ -17,7 +17,7 @@ async function inflate(name) {
   const letters = atob(element.textContent);
   const bytes = new Uint8Array(letters.length);
   for (let at = 0; at < letters.length; at++) bytes[at] = letters.charCodeAt(at);
-  // The text is needed no more, and may be as large as all the rest.
+  // Free the encoded text, which can be large.
   element.remove();
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   return new Response(stream).arrayBuffer();
@@ -29,7 +29,7 @@ async function textOf(name) {
 }
 
 const read = new Map();
-/// A section that is JSON.
+/// Parses a JSON section.
 function jsonOf(name) {
   if (!read.has(name)) read.set(name, textOf(name).then((text) => (text === null ? null : JSON.parse(text))));
   return read.get(name);
@@ -37,15 +37,15 @@ function jsonOf(name) {
 
 export const ask = (path) => answerOf(path, { bytesOf, textOf, jsonOf });
 
-/// Says to the page around this one, if it is shown in a frame, which moment and which message are chosen.
-export function tell(chosen) {
+/// Sends the selected time and message to the embedding page, if there is one.
+export function publish(chosen) {
   if (parent !== window) parent.postMessage(chosen, "*");
 }
 
 const missing = () => new Response("", { status: 404 });
 const json = (value) => new Response(JSON.stringify(value));
 
-/// The answer to an address, from the sections of the file.
+/// The server's response to a path, built from the sections of the file.
 export async function answerOf(path, { bytesOf, textOf, jsonOf }) {
   const { pathname, searchParams: wanted } = new URL(path, "http://report.invalid");
   const kind = pathname.split("/")[1];
@@ -55,7 +55,7 @@ export async function answerOf(path, { bytesOf, textOf, jsonOf }) {
   }
   if (kind === "history") {
     const text = await textOf(wanted.get("values") === "json" ? "values" : "history");
-    if (text === null) throw new Error("this file would be too large with it");
+    if (text === null) throw new Error("it was omitted to keep this file small");
     return new Response(text);
   }
   if (kind === "detail") return detail(wanted, { textOf, jsonOf });
@@ -81,7 +81,7 @@ async function detail(wanted, { textOf, jsonOf }) {
   return json({ messages: bodies.filter(([, body]) => passes(body)).map(([number]) => number), has_more: false, among: bodies.length });
 }
 
-/// What an operation was asked and answered, from the lines of the history.
+/// The request and the result of an operation, from the lines of the history.
 function operation(index, history) {
   const entries = history.split("\n").filter((line) => line !== "").map((line) => JSON.parse(line));
   const begun = entries.findIndex(([of]) => of === index);
@@ -92,7 +92,7 @@ function operation(index, history) {
 
 const OWN_KEYS = new Set(["type", "msg_id", "in_reply_to"]);
 
-/// Whether a body carries a value, written as JSON or as plain text, in the sense of trails: anywhere outside the protocol's own keys, as a whole.
+/// A predicate for bodies that contain a value, given as JSON or plain text, outside the protocol's own keys.
 export function carrier(text) {
   let value = text;
   try {

@@ -5,28 +5,28 @@ import { ask } from "./source.js";
 
 const MAX_LANES = 200;
 
-/// One lane for each node and service that took part, and below them one for all clients, or one each if they are to be apart.
-export function lanesOf({ head, messages }, areApart, hidden) {
+/// One lane per node and active service. Below them, all clients share one lane unless `splitsClients`.
+export function lanesOf({ head, messages }, splitsClients, hidden) {
   const { hosts } = head;
   const active = new Uint8Array(hosts.length);
   for (let row = 0; row < messages.src.length; row++) active[messages.src[row]] = active[messages.dest[row]] = 1;
   const rank = { node: 0, service: 1, client: 2, unknown: 3 };
   const isShown = (host) =>
-    !hidden.has(host) && (areApart || hosts[host].role !== "client") && !(hosts[host].role === "client" && hidden.has("clients")) &&
+    !hidden.has(host) && (splitsClients || hosts[host].role !== "client") && !(hosts[host].role === "client" && hidden.has("clients")) &&
     (hosts[host].role === "node" || active[host] === 1);
   const number = (host) => Number(hosts[host].name.match(/\d+$/)?.[0] ?? 0);
   const shown = hosts.map((_, host) => host).filter(isShown);
   shown.sort((left, right) => rank[hosts[left].role] - rank[hosts[right].role] || number(left) - number(right));
-  // A picture of hundreds of lanes says nothing, and would be larger than a canvas may be.
+  // Hundreds of lanes are unreadable, and would exceed the maximum size of a canvas.
   const few = shown.slice(0, MAX_LANES);
-  const hasClients = !areApart && !hidden.has("clients");
+  const hasClients = !splitsClients && !hidden.has("clients");
   const lanes = Int32Array.from(hosts, ({ role }) => (role === "client" && hasClients ? few.length : -1));
   few.forEach((host, lane) => (lanes[host] = lane));
   const names = few.map((host) => hosts[host].name);
   return { lanes, laneNames: hasClients ? [...names, "clients"] : names };
 }
 
-/// Whether a message passes: its type, sender, receiver, fate, and its number if a search in bodies chose some. -1 lets all pass.
+/// A predicate on type, sender, recipient, fate and search results. A criterion of -1 matches everything.
 export function passing(messages, { kind, from, to, host, onlyDropped, numbers }) {
   return (row) =>
     (kind < 0 || messages.kind[row] === kind) &&
@@ -37,7 +37,7 @@ export function passing(messages, { kind, from, to, host, onlyDropped, numbers }
     (!numbers || numbers.has(messages.number[row]));
 }
 
-/// Fills the form with the run's names. Names that are there already stay, with what was chosen.
+/// Adds the run's message types and hosts to the form. Existing entries keep their selection.
 export function fill(part, head) {
   const option = (text, value) => Object.assign(document.createElement("option"), { textContent: text, value });
   const add = (select, names) => {
@@ -58,19 +58,19 @@ export function fill(part, head) {
   }
 }
 
-/// The hosts whose boxes are not ticked: their numbers, and `clients`.
+/// The unchecked hosts: their numbers, and `clients`.
 export function hiddenHosts(part) {
   const off = [...part("hosts").querySelectorAll("input:not(:checked)")];
   return new Set(off.map(({ value }) => (value === "clients" ? value : Number(value))));
 }
 
-/// The numbers of the messages that contain a text or carry a value, or null if none is asked for; and a sentence about them.
+/// Searches bodies for a text or a value. Returns the matching message numbers (null without a search) and a summary.
 export async function searchBodies(address, text, value) {
   const asked = [["text", text, "contain the text"], ["carried", value, "carry the value"]].filter(([, wanted]) => wanted !== "");
   let [numbers, sentence] = [null, ""];
   for (const [name, wanted, verb] of asked) {
     const answer = await ask(`/detail/${address}?${name}=${encodeURIComponent(wanted)}`);
-    if (!answer.ok) throw new Error(`the server answered ${answer.status}`);
+    if (!answer.ok) throw new Error(`the server returned status ${answer.status}`);
     const found = await answer.json();
     const those = new Set(found.messages);
     numbers = numbers ? new Set([...numbers].filter((number) => those.has(number))) : those;

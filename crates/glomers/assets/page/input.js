@@ -2,8 +2,9 @@
 
 import { LEFT } from "./lanes.js";
 
-/// `viewOf()` is the time axis, `actions` what each key does. `click(name, x, y)` is called for a click on a pane, `hover(name, x, y)` where the
-/// pointer is on one, with null where it leaves, and `choose(range)` while a person chooses a range of time, with null at the end.
+/// `viewOf()` returns the time axis, and `actions` maps keys to functions. `click(name, x, y)` reports a click on a
+/// pane. `hover(name, x, y)` reports the pointer, or null when it leaves. `choose(range)` reports a time range while it
+/// is being selected, and null at the end.
 export function listen(root, canvases, { viewOf, actions, click, hover, choose }) {
   const panes = root.querySelector("[data-part=panes]");
   const pointers = new Map();
@@ -14,7 +15,7 @@ export function listen(root, canvases, { viewOf, actions, click, hover, choose }
     const range = (event) => [brush, share(event)].sort((left, right) => left - right).map((share) => viewOf().time(share, 1));
     canvas.addEventListener("wheel", (event) => {
       const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY);
-      // The wheel goes on to scroll the page until a person has turned to the panes.
+      // The wheel scrolls the page unless the panes have the focus.
       if (!isSideways && !event.ctrlKey && !panes.contains(document.activeElement)) return;
       event.preventDefault();
       if (isSideways) viewOf().pan(event.deltaX / canvas.clientWidth);

@@ -1,4 +1,4 @@
-// The space-time diagram: one lane a host, an arrow for each message from its sending to its receipt, or a density where there are too many.
+// The space-time diagram: one lane per host and one arrow per message, or densities if there are too many messages.
 
 import { DELIVERED, FIRST_REASON, IN_FLIGHT } from "./data.js";
 import { largest, strength } from "./detail.js";
@@ -6,7 +6,7 @@ import { largest, strength } from "./detail.js";
 export const LEFT = 92;
 const LANE = 34;
 const TOP = 8;
-/// With no more arrows than this, there is room for the type of each message.
+/// Arrows are labeled with their message type if there are at most this many.
 const MAX_LABELS = 60;
 
 export function heightOf(laneCount) {
@@ -19,7 +19,7 @@ export function laneY(lane) {
 
 /// Draws the diagram, and returns the rows that have an arrow, or null.
 export function drawLanes(canvas, pane) {
-  const { context, width, height, colours } = canvas;
+  const { context, width, height, colors } = canvas;
   const { run, view, lanes, laneNames, selection, marks } = pane;
   const plot = width - LEFT;
   const x = (time) => LEFT + view.x(time, plot);
@@ -29,36 +29,36 @@ export function drawLanes(canvas, pane) {
   context.rect(LEFT, 0, plot, height);
   context.clip();
   drawHostFaults(canvas, run, lanes, x);
-  // With more than an arrow for each pixel nobody tells them apart.
+  // More than one arrow per pixel would be indistinguishable.
   const rows = selection.rowsInView(view.from, view.to, Math.max(400, plot));
   if (rows) drawArrows(canvas, pane, rows, x);
   else drawDensities(canvas, pane, plot);
   drawGaps(canvas, run, x);
   context.restore();
   if (rows && rows.length === 0) {
-    context.fillStyle = colours.muted;
+    context.fillStyle = colors.muted;
     context.textAlign = "center";
-    context.fillText("No message passes the filter in this range", LEFT + plot / 2, height - 5);
+    context.fillText("No message matches the filter in this range", LEFT + plot / 2, height - 5);
   }
   return marks && !rows ? null : rows;
 }
 
-function drawNames({ context, width, colours }, names) {
+function drawNames({ context, width, colors }, names) {
   context.font = "12px system-ui, sans-serif";
   context.textAlign = "right";
   context.textBaseline = "middle";
   names.forEach((name, lane) => {
-    context.fillStyle = colours.text;
+    context.fillStyle = colors.text;
     context.fillText(name.length > 12 ? `${name.slice(0, 11)}…` : name, LEFT - 10, laneY(lane));
-    context.fillStyle = colours.grid;
+    context.fillStyle = colors.grid;
     context.fillRect(LEFT, Math.round(laneY(lane)), width - LEFT, 1);
   });
 }
 
-function drawHostFaults({ context, colours }, run, lanes, x) {
+function drawHostFaults({ context, colors }, run, lanes, x) {
   for (const band of run.bands) {
     if (band.host === undefined || lanes[band.host] < 0) continue;
-    context.fillStyle = band.name === "dead" ? colours.fail : colours.info;
+    context.fillStyle = band.name === "dead" ? colors.fail : colors.info;
     context.globalAlpha = 0.25;
     const left = x(band.from);
     context.fillRect(left, laneY(lanes[band.host]) - 6, Math.max(2, x(band.to) - left), 12);
@@ -66,33 +66,33 @@ function drawHostFaults({ context, colours }, run, lanes, x) {
   context.globalAlpha = 1;
 }
 
-/// Covers the times whose messages are not there, so that nobody takes them for silence.
-export function drawGaps({ context, height, colours }, run, x) {
+/// Shades the periods whose messages are omitted, so that they are not mistaken for silence.
+export function drawGaps({ context, height, colors }, run, x) {
   context.font = "12px system-ui, sans-serif";
   context.textAlign = "left";
   context.textBaseline = "middle";
   for (const [from, to] of run.gaps) {
     const [left, right] = [x(from), x(to)];
-    context.fillStyle = colours.muted;
+    context.fillStyle = colors.muted;
     context.globalAlpha = 0.16;
     context.fillRect(left, 0, right - left, height);
     context.globalAlpha = 1;
-    const text = "left out of this file";
+    const text = "omitted from this file";
     const start = Math.max(left, LEFT) + 6;
     if (Math.min(right, context.canvas.clientWidth) - start > context.measureText(text).width) context.fillText(text, start, height / 2);
   }
 }
 
-/// The colour of an arrow: what its fate is, and where it stands to the message that is selected.
-function colourOf(colours, messages, row, mark) {
-  if (mark === 3) return colours.text;
-  if (mark === 1) return colours.cause;
-  if (mark === 2) return colours.consequence;
+/// The color of an arrow, by its relation to the selected message or else by its fate.
+function colorOf(colors, messages, row, mark) {
+  if (mark === 3) return colors.text;
+  if (mark === 1) return colors.cause;
+  if (mark === 2) return colors.consequence;
   const fate = messages.fate[row];
-  return fate === DELIVERED ? colours.ok : fate === IN_FLIGHT ? colours.info : colours.fail;
+  return fate === DELIVERED ? colors.ok : fate === IN_FLIGHT ? colors.info : colors.fail;
 }
 
-function drawArrows({ context, width, colours }, { run, view, lanes, marks }, rows, x) {
+function drawArrows({ context, width, colors }, { run, view, lanes, marks }, rows, x) {
   const { messages, head } = run;
   context.font = "11px system-ui, sans-serif";
   context.textBaseline = "bottom";
@@ -106,7 +106,7 @@ function drawArrows({ context, width, colours }, { run, view, lanes, marks }, ro
     let [toX, toY] = [x(endTime), laneY(lanes[messages.dest[row]])];
     // A message that never arrived stops short of its receiver's lane.
     if (fate >= FIRST_REASON) [toX, toY] = [fromX + 0.7 * (toX - fromX), fromY + 0.7 * (toY - fromY)];
-    context.strokeStyle = context.fillStyle = colourOf(colours, messages, row, mark);
+    context.strokeStyle = context.fillStyle = colorOf(colors, messages, row, mark);
     context.globalAlpha = marks && !mark ? 0.12 : rows.length > 600 ? 0.45 : 0.85;
     context.lineWidth = mark === 3 ? 2.5 : mark ? 1.6 : 1;
     context.setLineDash(fate === DELIVERED ? [] : [4, 3]);
@@ -125,10 +125,10 @@ function drawArrows({ context, width, colours }, { run, view, lanes, marks }, ro
   context.setLineDash([]);
 }
 
-/// Writes a label unless it would lie over another.
+/// Draws a label unless it would overlap another.
 function drawLabel(context, edge, taken, text, x, y) {
   const wide = context.measureText(text).width;
-  // At the right edge it stands to the left of its arrow, so that it is not cut off.
+  // At the right edge, put the label to the left of its arrow, so that it is not cut off.
   const left = x + 3 + wide > edge ? x - 3 - wide : x + 3;
   const box = { left, right: left + wide, top: y - 13, bottom: y };
   if (taken.some((other) => box.left < other.right && other.left < box.right && box.top < other.bottom && other.top < box.bottom)) return;
@@ -155,27 +155,27 @@ function drawCross(context, x, y) {
   context.stroke();
 }
 
-/// Where a message is selected, only what belongs to it is counted.
-function drawDensities({ context, colours, rgb }, { view, lanes, laneNames, selection, related }, plot) {
+/// If a message is selected, only its causes and effects are counted.
+function drawDensities({ context, colors, rgb }, { view, lanes, laneNames, selection, related }, plot) {
   const width = Math.max(1, Math.floor(plot));
   const { all, dropped } = (related ?? selection).densities(view.from, view.to, lanes, laneNames.length, width);
   const most = Math.max(largest(all), 1);
   const image = new ImageData(width, laneNames.length);
-  const [ok, fail] = [rgb(colours.ok), rgb(colours.fail)];
+  const [ok, fail] = [rgb(colors.ok), rgb(colors.fail)];
   for (let at = 0; at < all.length; at++) {
     if (all[at] === 0 && dropped[at] === 0) continue;
-    const colour = dropped[at] > 0 ? fail : ok;
-    for (let part = 0; part < 3; part++) image.data[4 * at + part] = colour[part];
+    const color = dropped[at] > 0 ? fail : ok;
+    for (let part = 0; part < 3; part++) image.data[4 * at + part] = color[part];
     image.data[4 * at + 3] = 255 * strength(Math.max(all[at], dropped[at]), most);
   }
-  // One row of pixels a lane, stretched: painting each cell as a rectangle would take longer than counting.
+  // Stretch one row of pixels per lane: a rectangle per cell would be slower than the counting.
   const small = new OffscreenCanvas(width, laneNames.length);
   small.getContext("2d").putImageData(image, 0, 0);
   context.imageSmoothingEnabled = false;
   laneNames.forEach((_, lane) => context.drawImage(small, 0, lane, width, 1, LEFT, laneY(lane) - 11, plot, 22));
 }
 
-/// The arrow nearest to a point, if one is within some pixels.
+/// The arrow nearest to a point, if one is within a few pixels.
 export function rowAt(pane, rows, width, pointX, pointY) {
   const { run, view, lanes } = pane;
   const { messages } = run;

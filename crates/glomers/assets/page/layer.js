@@ -1,12 +1,12 @@
-// Pixels that are set one by one: for hundreds of thousands of marks a call of the canvas for each would take longer than all the rest.
+// A pixel buffer for hundreds of thousands of marks, where one canvas call per mark would be too slow.
 
 import { LEFT } from "./lanes.js";
 
-/// What each pane's layer is painted on: making it anew for each frame would take longer than painting.
+/// Each pane's buffer is reused, since allocating one per frame would be slower than painting it.
 const canvases = new WeakMap();
 
 export class Layer {
-  /// Of the size of a pane beside its names, at the screen's resolution, and empty.
+  /// An empty layer that covers a pane's plot area, at the screen's resolution.
   constructor({ context, width, height, rgb }) {
     this.scale = context.canvas.width / width;
     this.size = [width - LEFT, height];
@@ -24,13 +24,13 @@ export class Layer {
     this.pixels.fill(0);
   }
 
-  /// A colour as the pixels have it, with an opacity from 0 to 1.
-  ink(colour, opacity = 1) {
-    const [red, green, blue] = this.rgb(colour);
+  /// A color in the buffer's format, with an opacity from 0 to 1.
+  ink(color, opacity = 1) {
+    const [red, green, blue] = this.rgb(color);
     return ((Math.round(255 * opacity) << 24) | (blue << 16) | (green << 8) | red) >>> 0;
   }
 
-  /// Fills a rectangle, in pixels of the screen, as far as it lies within.
+  /// Fills a rectangle in device pixels, clipped to the layer.
   fill(left, top, right, bottom, ink) {
     const [from, to, last] = [Math.max(left, 0), Math.min(right, this.width), Math.min(bottom, this.height)];
     if (from >= to) return;
@@ -39,7 +39,7 @@ export class Layer {
     }
   }
 
-  /// Puts it on the pane.
+  /// Copies the layer to the pane.
   draw() {
     this.canvas.getContext("2d").putImageData(this.image, 0, 0);
     this.context.drawImage(this.canvas, LEFT, 0, ...this.size);

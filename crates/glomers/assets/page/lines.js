@@ -1,8 +1,8 @@
-// Lines of text that stay bytes until one is looked at: a million of them as strings would take several times the memory.
+// Lines of text that are decoded on demand: a million strings would take several times the memory.
 
 const NEWLINE = 10;
-/// So many lines are searched before the page may do something else.
-const STRETCH = 20_000;
+/// A search yields to the browser after this many lines.
+const BATCH = 20_000;
 
 const decoder = new TextDecoder();
 
@@ -10,7 +10,7 @@ export class Lines {
   constructor(bytes) {
     let count = bytes.length > 0 && bytes.at(-1) !== NEWLINE ? 1 : 0;
     for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) count++;
-    /// Where each line begins. One after the last would begin behind its newline.
+    /// The offset of each line, plus a sentinel after the last newline.
     this.starts = new Uint32Array(count + 1).fill(bytes.length + 1, 1);
     this.bytes = bytes;
     this.length = count;
@@ -21,11 +21,11 @@ export class Lines {
     return decoder.decode(this.bytes.subarray(this.starts[line], this.starts[line + 1] - 1));
   }
 
-  /// The numbers of the lines that pass. It stops where `isStale` says that nobody waits any more.
+  /// The numbers of the matching lines, or null if `isStale` cancels the search.
   async search(passes, isStale = () => false) {
     const found = [];
     for (let line = 0; line < this.length; line++) {
-      if (line % STRETCH === STRETCH - 1) {
+      if (line % BATCH === BATCH - 1) {
         await new Promise((resolve) => setTimeout(resolve));
         if (isStale()) return null;
       }
@@ -35,7 +35,7 @@ export class Lines {
   }
 }
 
-/// The bytes of an answer, of a long one the last `limit`, from the beginning of a line; and whether that is not all.
+/// About the last `limit` bytes of a response, from the start of a line, and whether earlier bytes were dropped.
 export async function endOf(answer, limit) {
   const reader = answer.body.getReader();
   let [chunks, length, isCut] = [[], 0, false];

@@ -3,10 +3,11 @@
 import { plain } from "./data.js";
 
 const LINE = 20;
-/// Elements can't be higher than some 30 million pixels. Beyond this a search finds the rest.
+/// Browsers limit elements to about 30 million pixels. Later lines can only be found by searching.
 export const MAX_LINES = 1_500_000;
 
-/// Lines of a list. `items` has a `length`, and `get(place)` gives what `text` makes a line of. `choose(item)` is called when one is chosen.
+/// A virtual list. `items` has `length` and `get(index)`, and `text(item)` formats a line. `choose(item)` is called
+/// when the user selects one.
 export class List {
   constructor(element, text, choose) {
     Object.assign(this, { element, text, choose, items: { length: 0 }, length: 0, selected: -1 });
@@ -39,7 +40,7 @@ export class List {
     this.select(Math.min(Math.max(this.selected + steps[event.key], 0), this.length - 1), true);
   }
 
-  /// Marks a line and brings it into view. `isChosen` tells whether a person did it.
+  /// Selects a line and scrolls it into view. `isChosen` is true if the user selected it.
   select(at, isChosen = false) {
     this.selected = at;
     const { scrollTop, clientHeight } = this.element;

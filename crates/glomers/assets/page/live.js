@@ -1,7 +1,7 @@
-// A run that is going on: reads it again when it has grown, and loads the page with the verdict when it has ended.
+// Follows a live run: reloads its data when the journal grows, and the whole page when the run ends.
 
-/// Between two readings, in milliseconds: the journal is read from its start each time.
-const REST = 2000;
+/// The pause between reloads, in milliseconds. Each one reads the whole journal.
+const PAUSE_MS = 2000;
 
 export function follow(address, grown) {
   const source = new EventSource(`/live/${address}`);
@@ -13,7 +13,7 @@ export function follow(address, grown) {
     while (isStale) {
       isStale = false;
       await grown();
-      await new Promise((resolve) => setTimeout(resolve, REST));
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
     isReading = false;
   });

@@ -1,8 +1,9 @@
-// The columns of a run as a page that is one file holds them: differences, each in as few bytes as it needs. `unpack` gives what /data/ sends.
+// Decodes the columns of a single-file page, which are varint-encoded differences. `unpack` returns the format of
+// /data/.
 
 import { NEVER } from "./data.js";
 
-/// Reads numbers of seven bits a byte, the lowest first, as far as the top bit is set.
+/// Reads LEB128 varints.
 class Reader {
   constructor(bytes, at) {
     Object.assign(this, { bytes, at });
@@ -18,7 +19,7 @@ class Reader {
     }
   }
 
-  /// A number that may be negative: its sign is the lowest bit.
+  /// A zigzag-encoded number: its sign is the lowest bit.
   signed() {
     const value = this.next();
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
@@ -34,7 +35,8 @@ export function unpack(packed) {
   new Uint8Array(buffer).set(bytes.subarray(0, 8 + length));
   const reader = new Reader(bytes, 8 + length);
   let at = 8 + length;
-  /// The next column. `before(row, last)` is what a number is the difference to; with `canLack`, 0 stands for one that is not there.
+  /// Reads the next column. Each number is relative to `before(row, last)`. If `lacking` is given, it replaces an
+  /// encoded 0.
   const column = (type, rows, before, lacking) => {
     const array = new type(buffer, at, rows);
     at += array.byteLength;

@@ -1,8 +1,8 @@
-// The run page: reads the run's data, draws its panes on one time axis, and answers the pointer, the keys and the filter.
+// The run page: loads the run's data, draws its panes on one time axis, and handles pointer, keyboard and filter.
 
 import { eventsOf, lastIndex, relatives, stateAt } from "./causality.js";
 import { showChecker } from "./checker.js";
-import { FIRST_REASON, DELIVERED, OUTCOMES, decode, eachBetween, lowerBound, plain } from "./data.js";
+import { FIRST_REASON, DELIVERED, OUTCOMES, decode, eachBetween, labelOf, lowerBound, plain } from "./data.js";
 import { Selection } from "./detail.js";
 import { fill, hiddenHosts, lanesOf, passing, searchBodies } from "./filter.js";
 import { listen } from "./input.js";
@@ -10,14 +10,14 @@ import { LEFT, drawLanes, heightOf, rowAt } from "./lanes.js";
 import { follow } from "./live.js";
 import { drawMoment, showHistory, showLogs } from "./records.js";
 import { drawAxis, drawLatency, drawOperations, drawRate, rowHeight } from "./series.js";
-import { ask, tell } from "./source.js";
+import { ask, publish } from "./source.js";
 import { View, timeText } from "./view.js";
 
 const root = document.getElementById("explorer");
 const part = (name) => root.querySelector(`[data-part="${name}"]`);
 const address = root.dataset.run;
-/// The numbers of the messages that the trail above tells of.
-const told = new Set(root.dataset.trail.split(" ").filter((number) => number !== "").map(Number));
+/// The numbers of the trail's messages.
+const trailMessages = new Set(root.dataset.trail.split(" ").filter((number) => number !== "").map(Number));
 const pane = { marks: null, related: null, selected: null, operation: null, cursor: 0, rows: null, range: null, isTrail: false };
 const canvases = {};
 let events = null;
@@ -26,22 +26,22 @@ let isDrawing = false;
 
 async function read() {
   const answer = await ask(`/data/${address}`);
-  if (!answer.ok) throw new Error(`the server answered ${answer.status}`);
+  if (!answer.ok) throw new Error(`the server returned status ${answer.status}`);
   const run = decode(await answer.arrayBuffer());
   const before = pane.view;
   Object.assign(pane, { run, view: new View(run.head.end_ns, draw, run.head.start_ns), shade, marks: null, related: null, selected: null, operation: null });
-  pane.trail = told.size ? rowsOf(told) : [];
-  // While a run goes on, who looks at all of it goes on to do so, and who looks at a part stays there.
+  pane.trail = trailMessages.size ? rowsOf(trailMessages) : [];
+  // A full view follows a live run; a zoomed view stays put.
   if (before && before.to - before.from < before.length) pane.view.show(before.from, before.to);
-  Object.assign(pane, rowsOfProcesses(run.operations));
+  Object.assign(pane, rowsOfClients(run.operations));
   events = null;
   fill(part, run.head);
   applyFilter();
   const { messages, operations, events: others } = run.head.omitted;
   const omitted = messages + operations + others;
-  const note = omitted ? `Not shown, because there are too many: ${messages} messages, ${operations} operations, ${others} events. ` : "";
-  const isUnderWay = root.dataset.state === "running";
-  say(`${note}${run.head.trouble && !isUnderWay ? `Shown up to where ${plain(run.head.trouble)}` : ""}`);
+  const note = omitted ? `This run is too large to draw in full. Omitted: ${messages} messages, ${operations} operations, ${others} events. ` : "";
+  const isRunning = root.dataset.state === "running";
+  setStatus(`${note}${run.head.trouble && !isRunning ? `The drawing is incomplete: ${plain(run.head.trouble)}` : ""}`);
 }
 
 /// The rows of messages, by their numbers.
@@ -53,7 +53,7 @@ function rowsOf(numbers) {
   return rows;
 }
 
-function say(sentence) {
+function setStatus(sentence) {
   part("status").textContent = sentence;
 }
 
@@ -70,10 +70,10 @@ async function start() {
     draw();
   };
   listen(root, canvases, { viewOf: () => pane.view, actions, click, hover, choose });
-  part("filter").addEventListener("change", () => filter().catch((error) => say(`The search failed: ${error.message}.`)));
+  part("filter").addEventListener("change", () => filter().catch((error) => setStatus(`The search failed: ${error.message}.`)));
   part("filter").addEventListener("submit", (event) => event.preventDefault());
   addEventListener("hashchange", followHash);
-  // A second click on a link does not change the address, and is to lead there all the same.
+  // A second click on a link does not change the URL, but must still jump to its target.
   addEventListener("click", ({ target }) => {
     if (target.closest("a[href^='#']")?.getAttribute("href") === location.hash) followHash();
   });
@@ -90,7 +90,7 @@ async function start() {
   records?.reveal?.(pane.cursor);
   if (root.dataset.state !== "running") return showChecker(part("checker"), root.dataset, pane.run.operations.count, highlight);
   follow(address, async () => {
-    await Promise.all([read(), records?.read?.(), logs.read()]).catch((error) => say(`The run can't be read: ${error.message}.`));
+    await Promise.all([read(), records?.read?.(), logs.read()]).catch((error) => setStatus(`The run can't be read: ${error.message}.`));
     draw();
     showState();
   });
@@ -103,7 +103,7 @@ function chooseEntry({ index, time }) {
   else setCursor(time);
 }
 
-/// Marks the operation with an index of the history, without moving anything.
+/// Highlights the operation with a history index, without moving the view.
 function highlight(index) {
   const bar = index === null ? null : barOf(index);
   Object.assign(pane, { operation: bar, selected: null, marks: null, related: null });
@@ -113,19 +113,19 @@ function highlight(index) {
 function showAll() {
   pane.isTrail = false;
   applyFilter();
-  say("");
+  setStatus("");
   pane.view.show(pane.view.start, pane.view.end);
 }
 
 /// Shows the messages of the trail, and nothing else.
 function showTrail() {
-  if (pane.trail.length === 0) return say("The messages of what happened are not among those that are shown.");
+  if (pane.trail.length === 0) return setStatus("The messages of “What happened” are omitted from this drawing.");
   pane.isTrail = true;
   applyFilter();
   const { sent, end } = pane.run.messages;
   const [from, to] = [sent[pane.trail[0]], Math.max(...pane.trail.map((row) => end[row] || sent[row]))];
   const margin = Math.max(0.06 * (to - from), 1e6);
-  say(`Only the ${pane.trail.length} messages of what happened are shown. “Whole run” shows all again.`);
+  setStatus(`Showing the messages of “What happened”. Press “Whole run” to show all messages.`);
   pane.view.show(from - margin, to + margin);
 }
 
@@ -135,8 +135,8 @@ function barOf(index) {
   return begun >= 0 ? begun : operations.endIndex.indexOf(index);
 }
 
-/// A row of the operations' pane for each process. After an unknown outcome a new process takes over the row.
-export function rowsOfProcesses(operations) {
+/// Assigns each client a row of the operations pane. After an unknown outcome, a new client takes over the row.
+export function rowsOfClients(operations) {
   const rowsOf = new Int32Array(operations.count).fill(-1);
   const rowOf = new Map();
   let [free, rowCount] = [[], 0];
@@ -156,7 +156,7 @@ export function rowsOfProcesses(operations) {
 function applyFilter() {
   const chosen = (name) => (part(name).value === "" ? -1 : Number(part(name).value));
   const [kind, from, to, host] = ["kind", "from", "to", "host"].map(chosen);
-  const numbers = pane.isTrail ? told : bodies.numbers;
+  const numbers = pane.isTrail ? trailMessages : bodies.numbers;
   const passes = passing(pane.run.messages, { kind, from, to, host, onlyDropped: part("dropped").checked, numbers });
   Object.assign(pane, lanesOf(pane.run, part("clients").checked, hiddenHosts(part)));
   const { lanes, run: { messages } } = pane;
@@ -165,7 +165,7 @@ function applyFilter() {
   relate();
 }
 
-/// The messages that belong to the one that is selected.
+/// Collects the causes and effects of the selected message.
 function relate() {
   const { marks, isVisible, run } = pane;
   pane.related = marks && new Selection(run.messages, (row) => marks[row] > 0 && isVisible(row));
@@ -173,7 +173,7 @@ function relate() {
 
 async function filter() {
   bodies = await searchBodies(address, part("text").value, part("value").value);
-  say(bodies.sentence);
+  setStatus(bodies.sentence);
   applyFilter();
   draw();
 }
@@ -186,25 +186,25 @@ function draw() {
     isDrawing = false;
     const begun = performance.now();
     const styles = getComputedStyle(root);
-    const colours = {};
+    const colors = {};
     for (const name of ["text", "muted", "grid", "paper", "ok", "info", "fail", "fault", "cause", "consequence"]) {
-      colours[name] = styles.getPropertyValue(`--${name}`).trim();
+      colors[name] = styles.getPropertyValue(`--${name}`).trim();
     }
-    colours.open = colours.info;
-    pane.colours = colours;
+    colors.open = colors.info;
+    pane.colors = colors;
     const paint = (name, height, drawPane) => {
-      const canvas = prepare(canvases[name], height, colours);
+      const canvas = prepare(canvases[name], height, colors);
       const result = drawPane(canvas, { ...pane, selected: pane.operation });
       const x = LEFT + pane.view.x(pane.cursor, canvas.width - LEFT);
       if (x >= LEFT) {
-        canvas.context.fillStyle = colours.text;
-        // Not through the label of a time.
+        canvas.context.fillStyle = colors.text;
+        // The cursor must not cross the time labels.
         const top = name === "axis" ? 16 : 0;
         canvas.context.fillRect(Math.round(x), top, 1, height - top);
       }
       if (pane.range) {
         const [from, to] = pane.range.map((time) => LEFT + pane.view.x(time, canvas.width - LEFT));
-        canvas.context.fillStyle = colours.ok;
+        canvas.context.fillStyle = colors.ok;
         canvas.context.globalAlpha = 0.18;
         canvas.context.fillRect(from, 0, to - from, height);
         canvas.context.globalAlpha = 1;
@@ -220,8 +220,8 @@ function draw() {
   });
 }
 
-/// The canvas at the screen's resolution, empty.
-function prepare(element, height, colours) {
+/// Clears a canvas, and sizes it for the screen's resolution.
+function prepare(element, height, colors) {
   const width = element.parentElement.clientWidth;
   const scale = window.devicePixelRatio || 1;
   const [wide, tall] = [Math.round(width * scale), Math.round(height * scale)];
@@ -232,14 +232,14 @@ function prepare(element, height, colours) {
   const context = element.getContext("2d");
   context.setTransform(scale, 0, 0, scale, 0, 0);
   context.clearRect(0, 0, width, height);
-  const rgb = (colour) => [1, 3, 5].map((at) => parseInt(colour.slice(at, at + 2), 16));
-  return { context, width, height, colours, rgb };
+  const rgb = (color) => [1, 3, 5].map((at) => parseInt(color.slice(at, at + 2), 16));
+  return { context, width, height, colors, rgb };
 }
 
 /// Faults as bands behind a pane.
 function shade(context, height) {
   const width = context.canvas.parentElement.clientWidth;
-  context.fillStyle = pane.colours.fault;
+  context.fillStyle = pane.colors.fault;
   context.globalAlpha = 0.14;
   for (const { from, to } of pane.run.periods) {
     const left = Math.max(LEFT, LEFT + pane.view.x(from, width - LEFT));
@@ -256,13 +256,13 @@ function setCursor(time) {
   showState();
 }
 
-/// Moves the cursor to the next or the previous sending or receipt.
-function step(forwards) {
+/// Moves the cursor to the next or previous send or delivery.
+function step(forward) {
   events ??= eventsOf(pane.run.messages);
   const { messages } = pane.run;
   const time = (event) => (event % 2 === 1 ? messages.end : messages.sent)[Math.floor(event / 2)];
-  const at = lastIndex(events, (event) => (forwards ? time(event) <= pane.cursor : time(event) < pane.cursor));
-  const event = events[forwards ? at + 1 : at];
+  const at = lastIndex(events, (event) => (forward ? time(event) <= pane.cursor : time(event) < pane.cursor));
+  const event = events[forward ? at + 1 : at];
   if (event !== undefined) setCursor(time(event));
 }
 
@@ -271,17 +271,17 @@ function showState() {
   drawMoment(part("state"), pane.run, pane.cursor, inFlight, faults);
   records?.reveal?.(pane.cursor);
   logs?.reveal(pane.cursor);
-  tell({ time: pane.cursor, message: pane.selected === null ? null : linkOf(pane.selected) });
+  publish({ time: pane.cursor, message: pane.selected === null ? null : linkOf(pane.selected) });
 }
 
-/// A message as others can name it.
+/// Identifies a message for the embedding page.
 function linkOf(row) {
   const { messages, head } = pane.run;
   const name = (host) => head.hosts[host].name;
   return { type: head.kinds[messages.kind[row]], from: name(messages.src[row]), to: name(messages.dest[row]), sent: messages.sent[row] };
 }
 
-/// Shows pairs of a name and a text, and never markup.
+/// Shows name-value pairs in the inspector, as text and never as markup.
 function inspect(title, pairs) {
   const heading = Object.assign(document.createElement("h3"), { textContent: title });
   const list = document.createElement("dl");
@@ -302,13 +302,13 @@ async function selectMessage(row) {
   const ended = fate === DELIVERED ? "delivered" : fate >= FIRST_REASON ? `dropped: ${head.reasons[fate - FIRST_REASON]}` : "in flight at the end";
   const counts = [0, 0, 0, 0];
   for (const mark of pane.marks) counts[mark]++;
-  const pairs = [["fate", ended], ["sent", timeText(messages.sent[row], 6)], ["ended", fate ? timeText(messages.end[row], 6) : null], ["took", fate ? timeText(messages.end[row] - messages.sent[row]) : null], ["causes", counts[1]], ["consequences", counts[2]]];
-  const title = `${head.kinds[messages.kind[row]]} from ${head.hosts[messages.src[row]].name} to ${head.hosts[messages.dest[row]].name}`;
+  const pairs = [["fate", ended], ["sent", timeText(messages.sent[row], 6)], ["ended", fate ? timeText(messages.end[row], 6) : null], ["took", fate ? timeText(messages.end[row] - messages.sent[row]) : null], ["causes", counts[1]], ["effects", counts[2]]];
+  const title = `${head.kinds[messages.kind[row]]} from ${labelOf(head.hosts[messages.src[row]])} to ${labelOf(head.hosts[messages.dest[row]])}`;
   inspect(title, pairs);
   const answer = await ask(`/detail/${address}?message=${messages.number[row]}`);
   if (!answer.ok || pane.selected !== row) return;
   const { body, claimed_src: claimed } = await answer.json();
-  inspect(title, [...pairs, ["sent in the name of", claimed], ["body", body]]);
+  inspect(title, [...pairs, ["claimed sender", claimed], ["body", body]]);
 }
 
 async function selectOperation(bar, time = pane.run.operations.start[bar]) {
@@ -317,10 +317,10 @@ async function selectOperation(bar, time = pane.run.operations.start[bar]) {
   history.replaceState(null, "", `#op${operations.index[bar]}`);
   const isOpen = Number.isNaN(operations.end[bar]);
   setCursor(time);
-  const pairs = [["outcome", OUTCOMES[operations.outcome[bar]]], ["began", timeText(operations.start[bar], 6)], ["took", isOpen ? null : timeText(operations.end[bar] - operations.start[bar])]];
-  const process = operations.process[bar] < 0 ? "the nemesis" : `process ${operations.process[bar]}`;
-  // Sentences name an operation by its beginning or by its end.
-  const entries = isOpen ? `operation ${operations.index[bar]}` : `operations ${operations.index[bar]} to ${operations.endIndex[bar]}`;
+  const pairs = [["outcome", OUTCOMES[operations.outcome[bar]]], ["invoked", timeText(operations.start[bar], 6)], ["took", isOpen ? null : timeText(operations.end[bar] - operations.start[bar])]];
+  const process = operations.process[bar] < 0 ? "the nemesis" : `client ${operations.process[bar]}`;
+  // Findings refer to an operation by the index of its invocation or of its completion.
+  const entries = isOpen ? `operation ${operations.index[bar]}` : `history entries ${operations.index[bar]} and ${operations.endIndex[bar]}`;
   const title = `${head.functions[operations.f[bar]]} by ${process} (${entries})`;
   inspect(title, pairs);
   const answer = await ask(`/detail/${address}?operation=${operations.index[bar]}`);
@@ -335,8 +335,8 @@ function clearSelection() {
   draw();
 }
 
-/// Opens what the address names: `#op12` an operation by an index of the history, `#m7` a message, `#t900` a time in nanoseconds, `#host-n1`
-/// a node with its messages and its log.
+/// Opens the target of the URL fragment: `#op12` is an operation by its history index, `#m7` a message, `#t900` a time
+/// in nanoseconds, and `#host-n1` a node with its messages and its log.
 function followHash() {
   const host = location.hash.match(/^#host-(.+)$/)?.[1];
   if (host !== undefined) return openHost(host);
@@ -366,29 +366,29 @@ function followHash() {
 
 function missing(sentence) {
   const isCut = pane.run.head.trouble || Object.values(pane.run.head.omitted).some((count) => count > 0);
-  say(`${sentence}${isCut ? ", as far as it is shown" : ""}.`);
+  setStatus(`${sentence}${isCut ? ", or it was omitted from the drawing" : ""}.`);
   root.scrollIntoView();
 }
 
-/// Shows the messages of a node only, and its log.
+/// Shows only the messages of one node, and its log.
 function openHost(encoded) {
   let name = encoded;
   try {
     name = decodeURIComponent(encoded);
   } catch {
-    // The name is taken as it stands.
+    // Use the name without decoding it.
   }
   const host = pane.run.head.hosts.findIndex((host) => host.name === name);
   if (host < 0) return missing(`There is no node ${plain(name)} in this run`);
   part("host").value = String(host);
   applyFilter();
   logs.open(name);
-  say(`Only messages from and to ${name} are shown.`);
+  setStatus(`Only messages from and to ${name} are shown.`);
   draw();
   root.scrollIntoView();
 }
 
-/// What is at a point of a pane: the row of a message, the bar of an operation, or neither.
+/// Hit-tests a point of a pane. Returns its time, and the message row or operation bar there, if any.
 function under(name, x, y) {
   const { view, run: { operations } } = pane;
   const width = canvases[name].parentElement.clientWidth;
@@ -417,7 +417,7 @@ function click(name, x, y) {
   else setCursor(time);
 }
 
-/// Says beside the pointer what is under it.
+/// Shows a tooltip for the item under the pointer.
 function hover(name, x, y) {
   const hint = part("hint");
   const text = name ? hintOf(name, x, y) : "";
@@ -437,16 +437,16 @@ function hintOf(name, x, y) {
     const fate = messages.fate[row];
     const took = timeText(messages.end[row] - messages.sent[row]);
     const ended = fate === DELIVERED ? `arrived after ${took}` : fate >= FIRST_REASON ? `dropped: ${head.reasons[fate - FIRST_REASON]}` : "in flight at the end";
-    return `${head.kinds[messages.kind[row]]}\n${head.hosts[messages.src[row]].name} → ${head.hosts[messages.dest[row]].name}, ${ended}`;
+    return `${head.kinds[messages.kind[row]]}\n${labelOf(head.hosts[messages.src[row]])} → ${labelOf(head.hosts[messages.dest[row]])}, ${ended}`;
   }
   if (bar !== null) {
     const took = Number.isNaN(operations.end[bar]) ? "" : ` after ${timeText(operations.end[bar] - operations.start[bar])}`;
-    return `${head.functions[operations.f[bar]]} by ${operations.process[bar] < 0 ? "the nemesis" : `process ${operations.process[bar]}`}\n${OUTCOMES[operations.outcome[bar]]}${took}`;
+    return `${head.functions[operations.f[bar]]} by ${operations.process[bar] < 0 ? "the nemesis" : `client ${operations.process[bar]}`}\n${OUTCOMES[operations.outcome[bar]]}${took}`;
   }
   const period = name === "axis" ? periods.find(({ from, to }) => from <= time && time <= to) : null;
   return period ? `${period.text}\n${timeText(period.from)} to ${timeText(period.to)}` : "";
 }
 
 start().catch((error) => {
-  part("status").textContent = `The run can't be drawn: ${error.message}. The files below hold what it recorded.`;
+  part("status").textContent = `The run can't be drawn: ${error.message}. Its files are listed below.`;
 });

@@ -1,6 +1,7 @@
 // The history and the logs of the nodes, as lists that can be searched.
 
-import { lastPlace } from "./causality.js";
+import { lastPassing } from "./causality.js";
+import { labelOf } from "./data.js";
 import { Lines, endOf } from "./lines.js";
 import { List } from "./list.js";
 import { ask } from "./source.js";
@@ -13,7 +14,7 @@ export function entryOf(line) {
 }
 
 export function entryText({ index, time, process, type, f, value, error }) {
-  return `${String(index).padStart(6)}  ${(time / 1e9).toFixed(6)} s  ${process ?? "nemesis"}  ${type}  ${f}  ${value}${error === null ? "" : `  ${error}`}`;
+  return `${String(index).padStart(6)}  ${(time / 1e9).toFixed(6)} s  ${process === null ? "nemesis" : `client ${process}`}  ${type}  ${f}  ${value}${error === null ? "" : `  ${error}`}`;
 }
 
 /// Whether an entry, as it is shown, contains a text in lower case.
@@ -21,16 +22,16 @@ export function hasText(line, wanted) {
   return entryText(entryOf(line)).toLowerCase().includes(wanted);
 }
 
-/// Items of which only some are shown, by their numbers.
-const some = (items, numbers) => ({ length: numbers.length, get: (place) => items.get(numbers[place]) });
+/// A view of the items with the given indices.
+const some = (items, numbers) => ({ length: numbers.length, get: (index) => items.get(numbers[index]) });
 
 async function answerTo(address) {
   const answer = await ask(address);
-  if (!answer.ok) throw new Error(`the server answered ${answer.status}`);
+  if (!answer.ok) throw new Error(`the server returned status ${answer.status}`);
   return answer;
 }
 
-/// Searches when the text changes; only the latest search counts. `show(items)` gets what was found.
+/// Searches whenever the input changes, and cancels earlier searches. `show(items)` receives the matches.
 class Search {
   constructor(input, passes, show) {
     Object.assign(this, { input, passes, show, number: 0, lines: null });
@@ -48,7 +49,7 @@ class Search {
   }
 }
 
-/// The history. `choose(entry)` is called when a person chooses one.
+/// The history. `choose(entry)` is called when the user selects an entry.
 export async function showHistory(part, run, choose) {
   const list = new List(part("history"), (line) => entryText(entryOf(line)), (line) => choose(entryOf(line)));
   let lines = new Lines(new Uint8Array());
@@ -58,26 +59,27 @@ export async function showHistory(part, run, choose) {
   });
   const read = async () => {
     lines = new Lines(new Uint8Array(await (await answerTo(`/history/${run}`)).arrayBuffer()));
-    await search.run({ lines, length: lines.length, get: (place) => lines.get(place) });
+    await search.run({ lines, length: lines.length, get: (index) => lines.get(index) });
   };
   await read();
   return {
     read,
     /// Shows the last entry up to a time.
-    reveal: (time) => list.select(lastPlace(list.length, (place) => entryOf(list.items.get(place)).time <= time)),
+    reveal: (time) => list.select(lastPassing(list.length, (index) => entryOf(list.items.get(index)).time <= time)),
   };
 }
 
-/// The end of a node's log is read: all of it may be large.
+/// Only this many bytes from the end of a log are kept.
 const MAX_LOG = 8 << 20;
 
-/// When a line of a log was written, in nanoseconds from the start of the nodes; NaN where it does not say. Under virtual time all do.
+/// The timestamp of a log line, in nanoseconds since the nodes started, or NaN. Under virtual time every line has one.
 export function timeOfLine(line) {
   const seconds = line.match(/^\[(\d+\.\d{6})\] /)?.[1];
   return seconds === undefined ? NaN : Number(seconds) * 1e9;
 }
 
-/// The logs. `startOf()` is when the nodes started, in the time of the page, and `choose(time)` is called when a person chooses a line with a time.
+/// The logs. `startOf()` returns when the nodes started, on the page's clock. `choose(time)` is called when the user
+/// selects a line with a timestamp.
 export function showLogs(part, startOf, choose) {
   const list = new List(part("log-lines"), ({ number, line }) => `${String(number).padStart(6)}  ${line}`, ({ line }) => {
     const time = startOf() + timeOfLine(line);
@@ -89,11 +91,11 @@ export function showLogs(part, startOf, choose) {
     // Lines without a time, such as those of a stack trace, belong to the one before.
     const since = time - startOf();
     const isTimed = list.length > 0 && !Number.isNaN(timeOfLine(list.items.get(0).line));
-    if (isTimed) list.select(lastPlace(list.length, (place) => !(timeOfLine(list.items.get(place).line) > since)));
+    if (isTimed) list.select(lastPassing(list.length, (index) => !(timeOfLine(list.items.get(index).line) > since)));
   };
   const search = new Search(part("log-text"), (line, wanted) => line.toLowerCase().includes(wanted), (items) => {
     list.show(items);
-    const count = `${items.length.toLocaleString("en")} of ${length.toLocaleString("en")} lines${isCut ? ", the end of the log" : ""}`;
+    const count = `${items.length.toLocaleString("en")} of ${length.toLocaleString("en")} lines${isCut ? " at the end of the log" : ""}`;
     part("log-count").textContent = length === 0 ? "The node wrote nothing to stderr." : count;
     if (moment !== null) reveal(moment);
   });
@@ -105,7 +107,7 @@ export function showLogs(part, startOf, choose) {
     if (name !== address) return;
     const lines = new Lines(end.bytes);
     [length, isCut] = [lines.length, end.isCut];
-    await search.run({ lines, length, get: (place) => ({ number: place + 1, line: lines.get(place) }) });
+    await search.run({ lines, length, get: (index) => ({ number: index + 1, line: lines.get(index) }) });
   };
   const failed = (error) => (part("log-count").textContent = `The log can't be read: ${error.message}.`);
   part("log").addEventListener("change", () => read().catch(failed));
@@ -123,11 +125,11 @@ export function showLogs(part, startOf, choose) {
   };
 }
 
-/// What holds at a moment, as pairs of a name and texts: messages in flight, what is cut off, who is paused or dead.
+/// The state at a moment, as name-value pairs: dead and paused nodes, network faults, and messages in flight.
 export function momentOf(run, inFlight, faults) {
   const { hosts, kinds } = run.head;
   const { messages } = run;
-  const list = inFlight.slice(0, 12).map((row) => `${kinds[messages.kind[row]]} ${hosts[messages.src[row]].name}→${hosts[messages.dest[row]].name}`);
+  const list = inFlight.slice(0, 12).map((row) => `${kinds[messages.kind[row]]} ${labelOf(hosts[messages.src[row]])}→${labelOf(hosts[messages.dest[row]])}`);
   if (inFlight.length > list.length) list.push(`${inFlight.length - list.length} more`);
   const of = (name) => faults.filter((fault) => fault.host !== undefined && fault.name === name).map(({ host }) => hosts[host].name);
   const rules = faults.filter(({ host }) => host === undefined).map(({ name }) => name);
@@ -141,5 +143,5 @@ export function drawMoment(element, run, time, inFlight, faults) {
   for (const [name, text] of momentOf(run, inFlight, faults)) {
     pairs.append(Object.assign(document.createElement("dt"), { textContent: name }), Object.assign(document.createElement("dd"), { textContent: text }));
   }
-  element.replaceChildren(heading, pairs.childElementCount ? pairs : Object.assign(document.createElement("p"), { textContent: "No message is in flight, and no fault holds." }));
+  element.replaceChildren(heading, pairs.childElementCount ? pairs : Object.assign(document.createElement("p"), { textContent: "No message is in flight, and no fault is active." }));
 }

@@ -1,4 +1,4 @@
-// The page that is one file: the run page, and its pictures.
+// The entry point of the single-file page.
 
 import { showPictures } from "./embedded.js";
 import "./page.js";

@@ -1,4 +1,4 @@
-// The panes above the diagram: the time axis with faults, latency, rates, and the operations of each process.
+// The panes above the diagram: the time axis with faults, latency, rates, and the operations of each client.
 
 import { lowerBound, rowsBetween } from "./data.js";
 import { largest } from "./detail.js";
@@ -8,7 +8,7 @@ import { ticks, timeText } from "./view.js";
 
 const NAMES = ["open", "ok", "fail", "info"];
 
-export function drawAxis({ context, width, height, colours }, { run, view, trail }) {
+export function drawAxis({ context, width, height, colors }, { run, view, trail }) {
   const plot = width - LEFT;
   context.font = "12px system-ui, sans-serif";
   context.textBaseline = "top";
@@ -18,29 +18,29 @@ export function drawAxis({ context, width, height, colours }, { run, view, trail
     const right = LEFT + view.x(band.to, plot);
     if (right < LEFT || left > width) continue;
     const start = Math.max(left, LEFT);
-    context.fillStyle = colours.fault;
+    context.fillStyle = colors.fault;
     context.globalAlpha = 0.35;
     context.fillRect(start, 22, Math.max(2, Math.min(right, width) - start), height - 22);
     context.globalAlpha = 1;
     const { text } = band;
     const room = Math.min(right, width) - start - 8;
     if (start > last && room > 40) {
-      context.fillStyle = colours.text;
+      context.fillStyle = colors.text;
       context.textAlign = "left";
       const letters = Math.floor(room / 7);
       context.fillText(text.length > letters ? `${text.slice(0, letters - 1)}…` : text, start + 4, 26);
       last = start + Math.min(room, text.length * 7);
     }
   }
-  context.fillStyle = colours.muted;
+  context.fillStyle = colors.muted;
   for (const { time, label } of ticks(view.from, view.to, Math.max(2, Math.floor(plot / 110)))) {
     const x = LEFT + view.x(time, plot);
     context.fillRect(Math.round(x), 16, 1, 6);
     context.textAlign = x > width - 30 ? "right" : "center";
     context.fillText(label, x, 1);
   }
-  // Where the messages are that the trail tells of.
-  context.fillStyle = colours.fail;
+  // Mark the trail's messages.
+  context.fillStyle = colors.fail;
   for (const row of trail) {
     const x = Math.round(LEFT + view.x(run.messages.sent[row], plot));
     if (x < LEFT || x > width) continue;
@@ -50,28 +50,28 @@ export function drawAxis({ context, width, height, colours }, { run, view, trail
     context.lineTo(x, 22);
     context.fill();
   }
-  heading(context, colours, "Faults", 26);
+  heading(context, colors, "Faults", 26);
 }
 
 export function drawLatency(canvas, { run, view, shade }) {
-  const { context, width, height, colours } = canvas;
+  const { context, width, height, colors } = canvas;
   const { operations } = run;
   const plot = width - LEFT;
   shade(context, height);
-  heading(context, colours, "Latency", 4);
+  heading(context, colors, "Latency", 4);
   const { levels, low, high } = levelsOf(operations);
   const y = (level) => height - 6 - ((level - low) / (high - low)) * (height - 16);
   context.textAlign = "right";
   context.textBaseline = "middle";
   for (let power = low; power <= high; power++) {
-    context.fillStyle = colours.grid;
+    context.fillStyle = colors.grid;
     context.fillRect(LEFT, Math.round(y(power)), plot, 1);
-    context.fillStyle = colours.muted;
+    context.fillStyle = colors.muted;
     if (power > low && power < high) context.fillText(timeText(10 ** power), LEFT - 8, y(power));
   }
   const layer = new Layer(canvas);
   const dot = Math.round(3 * layer.scale);
-  const inks = NAMES.map((name) => layer.ink(colours[name]));
+  const inks = NAMES.map((name) => layer.ink(colors[name]));
   const { start, outcome } = operations;
   const [from, perNs, perLevel] = [view.from, layer.width / (view.to - view.from), (layer.scale * (height - 16)) / (high - low)];
   const bottom = layer.scale * (height - 6);
@@ -79,12 +79,12 @@ export function drawLatency(canvas, { run, view, shade }) {
     const left = Math.round((start[bar] - from) * perNs) - (dot >> 1);
     const top = Math.round(bottom - (levels[bar] - low) * perLevel) - (dot >> 1);
     const ink = inks[outcome[bar]];
-    // Most dots of a long run fall on one that is there.
+    // In a long run, most dots land on an existing one.
     if (left >= 0 && top >= 0 && layer.pixels[top * layer.width + left] === ink && layer.pixels[(top + dot - 1) * layer.width + left + dot - 1] === ink) return;
     layer.fill(left, top, left + dot, top + dot, ink);
   };
   const { early, first, last } = rowsBetween(start, operations.end, operations.blocks, view.from, view.to);
-  // An operation that has not ended has no latency, and so no number here. What did not succeed lies on top.
+  // An open operation has no latency. Unsuccessful operations are drawn on top.
   const others = early.filter((bar) => !Number.isNaN(levels[bar]));
   let count = others.length;
   for (let bar = first; bar < last; bar++) {
@@ -93,7 +93,7 @@ export function drawLatency(canvas, { run, view, shade }) {
     if (outcome[bar] === 1) paint(bar);
     else others.push(bar);
   }
-  if (count === 0) return empty(context, colours, width, height, "No operation completed in this range");
+  if (count === 0) return empty(context, colors, width, height, "No operation completed in this range");
   others.forEach(paint);
   layer.draw();
 }
@@ -116,46 +116,46 @@ function levelsOf(operations) {
 }
 
 export function drawRate(canvas, { run, view, shade, selection }) {
-  const { context, width, height, colours } = canvas;
+  const { context, width, height, colors } = canvas;
   const plot = width - LEFT;
   const bins = Math.max(20, Math.floor(plot / 4));
   shade(context, height);
   const perNs = bins / (view.to - view.from);
   const borders = Array.from({ length: bins + 1 }, (_, bin) => lowerBound(selection.sent, view.from + bin / perNs));
   const counts = borders.slice(1).map((border, bin) => border - borders[bin]);
-  heading(context, colours, "Messages", 4);
+  heading(context, colors, "Messages", 4);
   drawGaps(canvas, run, (time) => Math.max(LEFT, LEFT + view.x(time, plot)));
   const most = largest(counts);
-  if (most === 0) return empty(context, colours, width, height, "No message passes the filter in this range");
-  context.fillStyle = colours.ok;
+  if (most === 0) return empty(context, colors, width, height, "No message matches the filter in this range");
+  context.fillStyle = colors.ok;
   counts.forEach((count, bin) => {
     const tall = (count / most) * (height - 14);
     context.fillRect(LEFT + (bin / bins) * plot, height - tall, Math.max(1, plot / bins - 0.5), tall);
   });
-  context.fillStyle = colours.muted;
+  context.fillStyle = colors.muted;
   context.textAlign = "right";
   context.textBaseline = "middle";
   context.fillText(`${Math.round(most * perNs * 1e9).toLocaleString("en")}/s`, LEFT - 8, 30);
 }
 
-/// How high the row of a process is in the pane of operations.
+/// The height of a client's row in the operations pane.
 export function rowHeight(height, rowCount) {
   return Math.min(18, (height - 4) / Math.max(rowCount, 1));
 }
 
-/// The operations of each process as bars. Processes that take over from others share their rows: there are as many as work at a time.
+/// The operations of each client as bars. A client that replaces another reuses its row.
 export function drawOperations(canvas, { run, view, shade, rowsOf, rowCount, selected }) {
-  const { context, width, height, colours } = canvas;
+  const { context, width, height, colors } = canvas;
   const { operations, head } = run;
   const plot = width - LEFT;
   shade(context, height);
-  heading(context, colours, "Operations", 4);
+  heading(context, colors, "Operations", 4);
   const tall = rowHeight(height, rowCount);
   const layer = new Layer(canvas);
-  const inks = NAMES.map((name) => layer.ink(colours[name], 0.7));
+  const inks = NAMES.map((name) => layer.ink(colors[name], 0.7));
   const { start, end, outcome } = operations;
   const [from, perNs] = [view.from, layer.width / (view.to - view.from)];
-  // With more processes than lines of pixels, several share one.
+  // If there are more clients than pixel rows, several share one.
   const lastX = new Int32Array(height).fill(-1);
   const labels = [];
   const draw = (bar) => {
@@ -164,7 +164,7 @@ export function drawOperations(canvas, { run, view, shade, rowsOf, rowCount, sel
     const left = Math.max(0, Math.round((start[bar] - from) * perNs));
     const until = end[bar] === end[bar] ? end[bar] : view.end;
     const right = Math.min(layer.width, Math.max(left + 1, Math.round((until - from) * perNs)));
-    // What ends within the pixel of the bar before adds nothing to the picture.
+    // Skip a bar that ends in the same pixel as the previous one.
     const line = Math.floor(row * tall);
     if (right <= lastX[line]) return;
     lastX[line] = right;
@@ -178,28 +178,28 @@ export function drawOperations(canvas, { run, view, shade, rowsOf, rowCount, sel
   layer.draw();
   context.textAlign = "left";
   context.textBaseline = "middle";
-  context.fillStyle = colours.paper;
+  context.fillStyle = colors.paper;
   for (const [bar, left, right] of labels) {
     const text = head.functions[operations.f[bar]];
     if (right - left > 8 * text.length + 6) context.fillText(text, LEFT + left + 3, 2 + (rowsOf[bar] + 0.5) * tall);
   }
   if (selected === null || rowsOf[selected] < 0) return;
   const x = (time) => LEFT + Math.max(0, view.x(Number.isNaN(time) ? view.end : time, plot));
-  context.strokeStyle = colours.text;
+  context.strokeStyle = colors.text;
   context.lineWidth = 2;
   context.strokeRect(x(start[selected]) - 1, 1 + rowsOf[selected] * tall, Math.max(3, x(end[selected]) - x(start[selected]) + 2), tall + 1);
 }
 
-function heading(context, colours, text, y) {
+function heading(context, colors, text, y) {
   context.font = "12px system-ui, sans-serif";
-  context.fillStyle = colours.text;
+  context.fillStyle = colors.text;
   context.textAlign = "left";
   context.textBaseline = "top";
   context.fillText(text, 0, y);
 }
 
-function empty(context, colours, width, height, text) {
-  context.fillStyle = colours.muted;
+function empty(context, colors, width, height, text) {
+  context.fillStyle = colors.muted;
   context.textAlign = "center";
   context.textBaseline = "middle";
   context.fillText(text, LEFT + (width - LEFT) / 2, height / 2);

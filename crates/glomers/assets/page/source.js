@@ -1,7 +1,7 @@
-// Where the page reads a run from: the server that made it. A page that is one file has `embedded.js` in its place.
+// The data source of a served page. A single-file page uses `embedded.js` instead.
 
-/// The answer to an address below the server's root, as `fetch` has it.
+/// Fetches a path from the server.
 export const ask = (path) => fetch(path);
 
-/// Only a page that is one file says what is chosen: whoever frames a page of the server learns nothing.
-export function tell() {}
+/// Only a single-file page publishes its selection, so that a site that embeds a served page learns nothing.
+export function publish() {}

@@ -1,13 +1,13 @@
-// What the views by checker show, from the history and the results. Entries are `[index, time, process, type, function, value, error]`, with
-// the value as JSON, which is missing where it is too long.
+// Computes the checker's views from the history and the results. Entries are `[index, time, process, type, function,
+// value, error]`. The value is JSON, and is missing if it is too long.
 
-/// The verdict of linearizability, with its key, whose operation came first: the headline is about that one too.
+/// The earliest linearizability failure and its key. The headline is about the same failure.
 export function firstOrder(results) {
   const all = [...orders(results, null)];
   return all.sort((left, right) => left.verdict.op.index - right.verdict.op.index)[0] ?? null;
 }
 
-/// All verdicts with an order, wherever in the results they stand.
+/// All linearizability failures, at any depth of the results.
 function* orders(results, key) {
   if (results === null || typeof results !== "object" || Array.isArray(results)) return;
   if (Array.isArray(results.configs) && results.op && "prefix-count" in results) {
@@ -19,7 +19,7 @@ function* orders(results, key) {
   }
 }
 
-/// For each key and offset: the values that it is said to hold, with the operations that sent and polled them.
+/// The values reported for each key and offset, with the operations that sent and polled them.
 export function logsOf(entries) {
   const keys = new Map();
   let unread = 0;
@@ -47,8 +47,8 @@ export function logsOf(entries) {
   return { keys, unread };
 }
 
-/// The life of each element of a set. A read lacks an element if it began after the element was acknowledged or seen. `lost` are the elements
-/// that the checker found to be lost: which reads are the final ones is for the checker to say.
+/// The history of each value of a set. A read misses a value if it omits the value and began after the value was
+/// acknowledged or read. `lost` comes from the checker, which knows which reads are final.
 export function elementsOf(entries, lost = []) {
   const lostTexts = new Set(lost.map((value) => JSON.stringify(value)));
   const lives = new Map();
@@ -71,11 +71,11 @@ export function elementsOf(entries, lost = []) {
       unread++;
       continue;
     }
-    const lifes = value.map(life);
-    // A bit for each element: sets of a growing list would take hundreds of megabytes.
+    const found = value.map(life);
+    // One bit per value: a Set per read would take hundreds of megabytes.
     const seen = new Uint32Array((lives.size >> 5) + 1);
     reads.push({ begin: begun.get(process) ?? { index, time }, seen });
-    for (const of of lifes) {
+    for (const of of found) {
       seen[of.number >> 5] |= 1 << (of.number & 31);
       of.first ??= { index, time };
       of.last = { index, time };
@@ -88,5 +88,5 @@ export function elementsOf(entries, lost = []) {
     of.missing = reads.reduce((count, { begin, seen }) => count + (begin.index > known && !(seen[word] & bit) ? 1 : 0), 0);
   }
   const elements = [...lives.values()].map(({ number: _, ...of }) => of);
-  return { elements: elements.sort((left, right) => right.isLost - left.isLost || right.missing - left.missing), unread };
+  return { elements: elements.sort((left, right) => right.isLost - left.isLost || (left.isLost ? 0 : right.missing - left.missing)), unread };
 }

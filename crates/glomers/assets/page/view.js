@@ -1,8 +1,9 @@
-// The one time axis of all panes: which part of the run is shown, and how times are written.
+// The time axis that all panes share: the visible range, and the format of times.
 
 const SHORTEST_NS = 1000;
 
-/// A range of time within the run, in nanoseconds from when the first operation could start; the nodes have started before. `changed` is called after each change.
+/// A time range within the run, in nanoseconds since the first operation could start; the nodes start earlier.
+/// `changed` is called after each change.
 export class View {
   constructor(end, changed, start = 0) {
     this.start = start;
@@ -12,12 +13,12 @@ export class View {
     this.to = this.end;
   }
 
-  /// How long the run is.
+  /// The duration of the run.
   get length() {
     return this.end - this.start;
   }
 
-  /// Shows a range, moved and cut so that it lies within the run.
+  /// Shows a range, clamped to the run.
   show(from, to) {
     const span = Math.min(Math.max(to - from, SHORTEST_NS), this.length);
     const start = Math.min(Math.max(from, this.start), this.end - span);
@@ -25,14 +26,14 @@ export class View {
     this.changed();
   }
 
-  /// Makes the range `factor` times as long; the time at `share` of its width stays where it is.
+  /// Scales the range by `factor`, around the point at fraction `share` of its width.
   zoom(factor, share = 0.5) {
     const span = Math.min(Math.max((this.to - this.from) * factor, SHORTEST_NS), this.length);
     const fixed = this.from + share * (this.to - this.from);
     this.show(fixed - share * span, fixed + (1 - share) * span);
   }
 
-  /// Moves by a share of its own length.
+  /// Pans by a fraction of the range.
   pan(share) {
     const delta = share * (this.to - this.from);
     this.show(this.from + delta, this.to + delta);
@@ -55,13 +56,13 @@ export class View {
 
 const UNITS = [[1e9, "s"], [1e6, "ms"], [1e3, "µs"], [1, "ns"]];
 
-/// A time in the unit that suits it, to about `digits` decimals.
+/// Formats a time in a suitable unit, with at most `digits` decimals.
 export function timeText(ns, digits = 3) {
   const [unit, name] = ns === 0 ? UNITS[0] : (UNITS.find(([unit]) => Math.abs(ns) >= unit) ?? UNITS.at(-1));
   return `${Number((ns / unit).toFixed(digits))} ${name}`;
 }
 
-/// Round times in a range, at most `count` of them, and the label of each: in seconds, with as many decimals as tell them apart.
+/// At most `count` round times in a range, each labeled in seconds with enough decimals to distinguish them.
 export function ticks(from, to, count) {
   const ideal = (to - from) / Math.max(count, 1);
   const decade = 10 ** Math.floor(Math.log10(Math.max(ideal, 1)));

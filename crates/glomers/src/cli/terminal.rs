@@ -1,7 +1,7 @@
 //! Everything that the program prints.
 //!
 //! - [`output`] is the only writer of stdout and stderr; [`workflow`] guards it on GitHub;
-//! - [`bar`], [`progress`] and [`search`] show that work is going on;
+//! - [`bar`], [`progress`] and [`search`] show progress;
 //! - [`verdict`] prints the result of one run, and [`results`] those of several.
 
 #[cfg_attr(not(unix), path = "terminal/no_bar.rs")]

@@ -7,14 +7,14 @@ use std::path::Path;
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
     /// This platform has no network.
-    #[error("there are no servers here. `report.html` in the directory of a run is its page.")]
+    #[error("this platform can't run a web server. Open `report.html` in the run's directory instead.")]
     NoNetwork,
 }
 
 /// Serves nothing.
 ///
 /// # Errors
-/// Always.
+/// Always fails.
 pub fn serve(
     _store: &Path,
     _address: SocketAddr,
@@ -27,7 +27,7 @@ pub fn serve(
 /// Serves nothing.
 ///
 /// # Errors
-/// Always.
+/// Always fails.
 pub fn playground(
     _address: SocketAddr,
     _allowed_hosts: Vec<String>,

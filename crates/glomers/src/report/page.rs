@@ -19,53 +19,55 @@ mod trail;
 use std::path::Path;
 
 use askama::Template;
-use glomers_check::{Finding, RemarkKind, Text, text};
+use glomers_check::{Finding, RemarkKind, Text, Validity};
 use jiff::Timestamp;
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
 
 use self::address::{encoded, join};
 use self::cycle::Cycle;
-use self::inevitable::InevitabilityShown;
-use self::links::{Shown, linked};
-use self::trail::TrailShown;
+use self::inevitable::InevitabilityView;
+use self::links::{Span, linked};
+use self::trail::TrailView;
 use super::pictures::axis::grouped;
 use super::pictures::cycles;
 use super::pictures::ink::Ink;
 use super::pictures::plots::PLOTS;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::{RunSummary, State};
-use crate::text::size;
+use crate::text::{shell, size};
 
 #[derive(Template)]
 #[template(path = "run.html")]
 pub(crate) struct RunPage {
     address: String,
+    /// The path of the run in its store, quoted for a shell.
+    path: String,
     time: String,
     workload: String,
     state: &'static str,
     /// Key facts about the run, in a few words each.
     facts: Vec<String>,
-    sentence: Vec<Shown>,
+    sentence: Vec<Span>,
     /// The operations that the sentence is about and does not name.
     operations: Vec<u64>,
     /// The part of the finding that the sentence omits, such as the last lines that a node wrote.
-    details: Option<Vec<Shown>>,
+    details: Option<Vec<Span>>,
     trouble: Option<String>,
     command: Option<String>,
-    /// Whether the command gives the same run again.
-    is_repeatable: bool,
-    figures: Vec<(&'static str, String)>,
+    /// Whether the command reproduces the run exactly.
+    is_deterministic: bool,
+    metrics: Vec<(&'static str, String)>,
     functions: Vec<(String, [String; 4])>,
     /// The transactions that the sentence is about.
     cycle: Option<Cycle>,
-    findings: Vec<FindingShown>,
-    trail: Option<TrailShown>,
+    findings: Vec<FindingView>,
+    trail: Option<TrailView>,
     /// When the failure of a shrunk run became inevitable.
-    inevitability: Option<InevitabilityShown>,
+    inevitability: Option<InevitabilityView>,
     /// The numbers of the trail's messages, for the script.
     trail_messages: String,
-    warnings: Vec<Vec<Shown>>,
+    warnings: Vec<Vec<Span>>,
     plots: Vec<&'static str>,
     documents: Vec<(&'static str, &'static str, String)>,
     cycles: Vec<(String, String)>,
@@ -74,7 +76,7 @@ pub(crate) struct RunPage {
     /// The name of the log that is shown first.
     first_log: String,
     has_timeline: bool,
-    /// Whether there is something for the scripts to show.
+    /// Whether the run has a journal, which the scripts draw.
     pub(crate) has_journal: bool,
     refresh: bool,
     /// The previous run of the same workload, for a comparison.
@@ -84,8 +86,8 @@ pub(crate) struct RunPage {
 }
 
 /// A finding that is not the headline.
-struct FindingShown {
-    sentence: Vec<Shown>,
+struct FindingView {
+    sentence: Vec<Span>,
     /// The operations that the sentence does not name.
     operations: Vec<u64>,
     cycle: Option<Cycle>,
@@ -100,7 +102,7 @@ struct Inlined {
     script: String,
     /// The data for the script: the name of each part, and its bytes in base64.
     sections: Vec<(&'static str, String)>,
-    /// The names of the pictures among them.
+    /// The names of the pictures in `sections`.
     pictures: Vec<String>,
     /// Descriptions of the parts that did not fit.
     left_out: Vec<String>,
@@ -109,13 +111,13 @@ struct Inlined {
 /// What a run's page links to: file, name, and the kind of page that shows it.
 const DOCUMENTS: [(&str, &str, &str); 9] = [
     ("timeline.html", "Timeline of operations", "files"),
-    ("messages.svg", "Diagram of messages", "files"),
-    ("history.txt", "History, a line for each entry", "text"),
+    ("messages.svg", "Message diagram", "files"),
+    ("history.txt", "History, one entry per line", "text"),
     ("history.edn", "History, as EDN", "text"),
     ("results.edn", "Results", "text"),
-    ("jepsen.log", "Log of the workbench", "text"),
-    ("run.journal", "Journal of the network", "files"),
-    ("faults.txt", "Faults, as a script that repeats them", "text"),
+    ("jepsen.log", "Log of Glomers", "text"),
+    ("run.journal", "Journal of all events", "files"),
+    ("faults.txt", "Faults, as a script", "text"),
     ("workload.toml", "Workload", "text"),
 ];
 
@@ -126,30 +128,31 @@ impl RunPage {
         // sentences.
         let is_details = |finding: &Finding| finding.remark == Some(RemarkKind::Details);
         let details = summary.findings.iter().position(is_details);
-        let details = details.map(|place| summary.findings.remove(place));
+        let details = details.map(|index| summary.findings.remove(index));
         let cycle = |finding: &Finding| Cycle::of(finding, results.as_ref()?);
         let exists = |name: &str| reading::open_regular(&directory.join(name)).is_ok();
         let documents = DOCUMENTS.into_iter().filter(|(file, _, _)| exists(file));
-        let mut figures: Vec<(&'static str, String)> = Vec::new();
-        figures.extend(summary.started.clone().map(|started| ("began", started)));
-        figures.extend(summary.seed.clone().map(|seed| ("seed", seed)));
-        figures.extend(summary.clock.clone().map(|clock| ("clock", clock)));
+        let mut metrics: Vec<(&'static str, String)> = Vec::new();
+        metrics.extend(summary.started.clone().map(|started| ("started", started)));
+        metrics.extend(summary.seed.clone().map(|seed| ("seed", seed)));
+        metrics.extend(summary.clock.clone().map(|clock| ("clock", clock)));
         let node_count = summary.nodes.len();
-        figures.extend((node_count > 0).then(|| ("nodes", node_count.to_string())));
-        figures.extend(summary.version.clone().map(|version| ("version", version)));
-        figures.extend(summary.operations.map(|count| ("operations", grouped(count as f64))));
+        metrics.extend((node_count > 0).then(|| ("nodes", node_count.to_string())));
+        metrics.extend(summary.version.clone().map(|version| ("version", version)));
+        metrics.extend(summary.operations.map(|count| ("operations", grouped(count as f64))));
         let outcomes = summary.outcomes.map(|outcomes| outcomes.map(|count| grouped(count as f64)));
-        figures
+        metrics
             .extend(outcomes.map(|[ok, info, fail]| {
-                ("of these", format!("{ok} ok, {info} info, {fail} fail"))
+                ("outcomes", format!("{ok} ok, {fail} failed, {info} unknown"))
             }));
-        figures.extend(summary.figures.iter().map(|(name, figure)| (*name, grouped(*figure))));
+        metrics.extend(summary.figures.iter().map(|(name, value)| (*name, grouped(*value))));
         let logs = files_in(files::NODE_LOGS, relative, directory);
         let first_log = first_log(summary.headline.as_ref(), &logs);
         let state = summary.state.name();
         let nodes = exists(files::JOURNAL).then_some(summary.nodes.as_slice());
         RunPage {
             address: encoded(relative),
+            path: shell::quoted(relative),
             time: relative.split_once('/').map_or(relative, |(_, time)| time).to_owned(),
             facts: facts(&summary),
             sentence: linked(&verdict(&summary), nodes),
@@ -157,11 +160,11 @@ impl RunPage {
             operations: summary.headline.as_ref().map(unnamed).unwrap_or_default(),
             details: details.map(|finding| linked(&finding.text(), nodes)),
             command: summary.command(),
-            is_repeatable: summary.clock.as_deref() == Some("virtual"),
+            is_deterministic: summary.clock.as_deref() == Some("virtual"),
             state,
             workload: summary.workload.unwrap_or_default(),
             trouble: summary.trouble,
-            figures,
+            metrics,
             functions: summary
                 .functions
                 .into_iter()
@@ -170,14 +173,14 @@ impl RunPage {
             findings: summary
                 .findings
                 .iter()
-                .map(|finding| FindingShown {
+                .map(|finding| FindingView {
                     sentence: linked(&finding.text(), nodes),
                     operations: unnamed(finding),
                     cycle: cycle(finding),
                 })
                 .collect(),
-            trail: summary.trail.as_ref().map(|trail| TrailShown::new(trail, nodes)),
-            inevitability: InevitabilityShown::read(directory, nodes),
+            trail: summary.trail.as_ref().map(|trail| TrailView::new(trail, nodes)),
+            inevitability: InevitabilityView::read(directory, nodes),
             trail_messages: summary
                 .trail
                 .iter()
@@ -261,14 +264,16 @@ fn facts(summary: &RunSummary) -> Vec<String> {
     let node_count = summary.nodes.len();
     facts
         .extend((node_count > 0).then(|| glomers_protocol::text::count(node_count as u64, "node")));
-    if let (Some(count), Some([ok, ..])) = (summary.operations, summary.outcomes) {
-        let share = (100 * ok).checked_div(count);
-        let share = share.map_or_else(String::new, |share| format!(", {share} % ok"));
-        facts.push(format!("{} operations{share}", grouped(count as f64)));
+    // Beside a failure, metrics would look like its reason.
+    if summary.state == State::Finished(Validity::Valid) {
+        if let (Some(count), Some([ok, ..])) = (summary.operations, summary.outcomes) {
+            let share = (100 * ok).checked_div(count).map(|share| format!(", {share}% ok"));
+            let operations = glomers_protocol::text::count(count, "operation");
+            facts.push(operations + &share.unwrap_or_default());
+        }
+        let traffic = summary.messages_per_operation;
+        facts.extend(traffic.map(|mean| format!("{mean:.2} messages between nodes per operation")));
     }
-    let figure = summary.messages_per_operation;
-    facts
-        .extend(figure.map(|figure| format!("{figure:.2} messages between servers per operation")));
     facts.extend((summary.clock.as_deref() == Some("virtual")).then(|| "virtual time".to_owned()));
     facts.extend(summary.seed.as_ref().map(|seed| format!("seed {seed}")));
     facts
@@ -280,15 +285,14 @@ fn date(started: &str) -> Option<String> {
     strtime::format("%-d %b %Y, %H:%M:%S UTC", &moment).ok()
 }
 
-/// The verdict's sentence. It ends with the first line of the headline, whose pieces are known.
+/// The verdict's sentence. For a finished run, this is the first line of the headline, whose
+/// references become links.
 fn verdict(summary: &RunSummary) -> Text {
-    let sentence = summary.sentence();
-    let quoted = summary.headline.as_ref().map(|headline| headline.text().split_line().0);
-    let before = quoted.as_ref().and_then(|quoted| sentence.strip_suffix(&quoted.to_string()));
-    match (before, quoted) {
-        (Some(before), Some(quoted)) => text!("{before}{}", quoted),
-        _ => sentence.into(),
-    }
+    /// The stored sentence shortens a longer line, and the details have all of it.
+    const MAX_BYTES: usize = 1200;
+    let headline = summary.headline.as_ref().filter(|_| matches!(summary.state, State::Finished(_)));
+    let line = headline.map(|headline| headline.text().split_line().0);
+    line.filter(|line| line.to_string().len() <= MAX_BYTES).unwrap_or_else(|| summary.sentence().into())
 }
 
 /// The operations of a finding that its sentence does not name.

@@ -37,11 +37,11 @@ pub enum ReportError {
         source: std::io::Error,
     },
     /// The drawing could not be turned into pixels.
-    #[error("the plot {path} could not be rasterised: {source}")]
+    #[error("the plot {path} could not be rasterized: {source}")]
     Raster {
         /// The PNG that was being drawn.
         path: PathBuf,
-        /// The rasteriser's error.
+        /// The rasterizer's error.
         source: raster::RasterError,
     },
 }

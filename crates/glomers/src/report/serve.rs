@@ -49,7 +49,7 @@ use crate::store::{Refusal, RunPath, Store};
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
     /// There is no such store.
-    #[error("can't open the store {path}: {source}. Name the directory of the runs with --store.")]
+    #[error("can't open the store {path}: {source}. Use --store to specify the directory of runs.")]
     Store {
         /// The directory.
         path: std::path::PathBuf,
@@ -69,8 +69,7 @@ pub enum ServeError {
     },
     /// The program was built without the playground.
     #[error(
-        "this program has no playground in it. `make playground` in a clone of Glomers builds it, \
-         and released programs have it."
+        "this build of Glomers does not include the playground. To build it, run `make playground` in a clone of the repository."
     )]
     NoPlayground,
     /// The server could not start or continue.
@@ -233,20 +232,20 @@ enum Failure {
     #[error("This path is outside the store, so it is not shown.")]
     Outside,
     #[error(
-        "This server does not answer to the host name {0:?}. Start it with --allow-host NAME to \
+        "This server does not accept the host name {0:?}. Start it with --allow-host NAME to \
          allow a name."
     )]
     Host(String),
     #[error("Other archives are being packed. Try again in a moment.")]
     Busy,
-    #[error("Only the page of this server that asks for confirmation can delete a run.")]
+    #[error("A run can only be deleted from this server's confirmation page.")]
     Foreign,
-    #[error("The run is going on. Stop it before you delete it.")]
+    #[error("The run is in progress. Stop it before you delete it.")]
     UnderWay,
     #[error("The file {what}: {0}.",
         what = if is_refused(.0) { "is not shown" } else { "could not be read" })]
     Io(#[from] std::io::Error),
-    #[error("The page could not be made: {0}.")]
+    #[error("The page could not be generated: {0}.")]
     Page(#[from] askama::Error),
 }
 

@@ -1,4 +1,4 @@
-//! Summarises a run from its directory, even if files are missing or incomplete.
+//! Summarizes a run from its directory, even if files are missing or incomplete.
 
 mod outline;
 
@@ -28,7 +28,7 @@ pub struct RunSummary {
     pub state: State,
     /// The workload's name.
     pub workload: Option<String>,
-    /// When it began, as `run.json` has it.
+    /// The start time, as stored in `run.json`.
     pub started: Option<String>,
     /// The random seed.
     pub seed: Option<String>,
@@ -47,11 +47,11 @@ pub struct RunSummary {
     /// How many of them succeeded, how many have an unknown outcome, and how many failed: ok, info,
     /// fail.
     pub outcomes: Option<[u64; 3]>,
-    /// The same figures for each function: its name, then count, ok, info, fail.
+    /// The counts per function: its name, then total, ok, info and fail.
     pub functions: Vec<(String, [u64; 4])>,
-    /// Messages between servers for each operation.
+    /// Messages between nodes per operation.
     pub messages_per_operation: Option<f64>,
-    /// Further figures, each with its name.
+    /// Other metrics, each with its name.
     pub figures: Vec<(&'static str, f64)>,
     /// Which parts of the results are not valid, such as `workload`.
     pub blamed: Vec<String>,
@@ -63,7 +63,7 @@ pub struct RunSummary {
     pub trail: Option<Trail>,
     /// Warnings, which do not affect the verdict.
     pub warnings: Vec<String>,
-    /// The verdict in one sentence, as `run.json` has it.
+    /// The verdict's sentence, as stored in `run.json`.
     pub told: Option<String>,
     /// Which part of the directory could not be read, in a sentence.
     pub trouble: Option<String>,
@@ -131,7 +131,7 @@ impl TryFrom<String> for State {
 
     fn try_from(name: String) -> Result<Self, String> {
         let state = STATES.into_iter().find(|state| state.name() == name);
-        state.ok_or_else(|| format!("{name:?} is no state of a run"))
+        state.ok_or_else(|| format!("{name:?} is not a state of a run"))
     }
 }
 
@@ -157,7 +157,7 @@ impl RunSummary {
                 Ok(results) => {
                     summary.read_results(&results);
                     if status == Some(RunStatus::Interrupted) {
-                        summary.take_verdict_back();
+                        summary.discard_verdict();
                     }
                     read = Some(results);
                 }
@@ -181,23 +181,21 @@ impl RunSummary {
     /// The verdict in one sentence.
     pub fn sentence(&self) -> String {
         match self.state {
-            State::Running => "The run is still going on; this page shows its record so \
-                far."
+            State::Running => "The run is in progress. This page shows what has been recorded so far."
                 .to_owned(),
             State::Killed => {
-                "The workbench was killed before the run ended. The files below hold what it \
-                 recorded until then, and `glomers check` on this directory checks it."
+                "Glomers was killed before the run ended. Run `glomers check` on this directory to check the partial history."
                     .to_owned()
             }
             State::Error => match &self.told {
-                Some(error) => format!("The workbench could not go on: {error}"),
-                None => "The workbench could not go on.".to_owned(),
+                Some(error) => format!("Glomers stopped with an error: {error}"),
+                None => "Glomers stopped with an error.".to_owned(),
             },
             State::Interrupted => self.told.clone().unwrap_or_else(|| {
-                "The run ended without results. The files below hold what it recorded.".to_owned()
+                "The run ended without results. Its partial records are in its directory.".to_owned()
             }),
             State::Finished(validity) => match (&self.told, self.blamed.is_empty()) {
-                (Some(told), _) => told.clone(),
+                (Some(stored), _) => stored.clone(),
                 (None, false) => {
                     format!("The run is {validity}: see {} in the results.", self.blamed.join(", "))
                 }
@@ -206,9 +204,9 @@ impl RunSummary {
         }
     }
 
-    /// Removes the verdict of an interrupted run. Earlier versions judged such a run as if it were
-    /// complete, and blamed nodes for work that they had had no time to do.
-    fn take_verdict_back(&mut self) {
+    /// Removes the verdict of an interrupted run. Earlier versions checked such a run as if it were
+    /// complete, and blamed nodes for work that they had no time to do.
+    fn discard_verdict(&mut self) {
         if self.state == State::Finished(Validity::Invalid) {
             self.told = Some("The run was interrupted, so it has no verdict.".to_owned());
             (self.headline, self.trail) = (None, None);
@@ -218,7 +216,7 @@ impl RunSummary {
         self.state = State::Interrupted;
     }
 
-    /// The command that repeats the run, quoted for a shell.
+    /// The command that reproduces the run, quoted for a shell.
     pub fn command(&self) -> Option<String> {
         (!self.arguments.is_empty()).then(|| shell::command_line(&self.arguments))
     }
@@ -269,8 +267,8 @@ impl RunSummary {
         }
         let at = |path: &[&str]| path.iter().try_fold(results, |value, key| value.get(key));
         self.messages_per_operation = at(&["net", "servers", "msgs-per-op"]).and_then(number);
-        for (name, path) in FIGURES {
-            self.figures.extend(at(path).and_then(number).map(|figure| (*name, figure)));
+        for (name, path) in METRICS {
+            self.figures.extend(at(path).and_then(number).map(|value| (*name, value)));
         }
         let parts = results.as_map().unwrap_or_default();
         let invalid = parts.iter().filter(|(_, part)| {
@@ -282,14 +280,14 @@ impl RunSummary {
     }
 }
 
-/// The figures that a page tabulates, and their paths in the results.
-const FIGURES: &[(&str, &[&str])] = &[
+/// The metrics in a page's table, and their paths in the results.
+const METRICS: &[(&str, &[&str])] = &[
     ("share of operations that succeeded", &["availability", "ok-fraction"]),
     ("messages", &["net", "all", "msg-count"]),
-    ("messages between servers", &["net", "servers", "msg-count"]),
+    ("messages between nodes", &["net", "servers", "msg-count"]),
     ("messages with clients", &["net", "clients", "msg-count"]),
     ("messages per operation", &["net", "all", "msgs-per-op"]),
-    ("messages between servers per operation", &["net", "servers", "msgs-per-op"]),
+    ("messages between nodes per operation", &["net", "servers", "msgs-per-op"]),
 ];
 
 /// Count, ok, info and fail of one map of statistics.
@@ -311,7 +309,7 @@ fn number(value: &Value) -> Option<f64> {
     }
 }
 
-/// A key for display: a keyword without its colon, a text without its quotes.
+/// A key for display: a keyword without its colon, a string without its quotes.
 fn word(key: &Value) -> String {
     key.as_keyword().or_else(|| key.as_str()).map_or_else(|| key.to_string(), str::to_owned)
 }
@@ -413,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn half_written_and_hostile_files_are_survived() {
+    fn incomplete_and_hostile_files_are_never_valid() {
         let summary =
             read(&[("run.json", "{\"workload\":\"ec"), ("results.edn", "{:valid? true, :stats {")]);
         assert_eq!(summary.state, State::Interrupted);

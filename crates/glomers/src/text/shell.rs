@@ -51,8 +51,8 @@ pub(crate) fn with_own_name(text: &str) -> Cow<'_, str> {
     }
     let mut named = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(place) = rest.find(NAME) {
-        let (before, found) = rest.split_at(place);
+    while let Some(index) = rest.find(NAME) {
+        let (before, found) = rest.split_at(index);
         named.push_str(before);
         // A command is in backticks or has a line to itself.
         let is_command = before.ends_with('`')
@@ -64,8 +64,8 @@ pub(crate) fn with_own_name(text: &str) -> Cow<'_, str> {
     Cow::Owned(named)
 }
 
-/// Whether the user's shell may be in another directory than this process, as with
-/// `make -C gossip test`.
+/// Whether the user's shell may be in a different directory from this process, as with `make -C
+/// gossip test`.
 fn is_elsewhere() -> bool {
     env::var("MAKELEVEL").is_ok_and(|level| level != "0")
 }
@@ -81,7 +81,7 @@ pub(crate) fn command_line<'a>(words: impl IntoIterator<Item = &'a String>) -> S
     words.into_iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
 }
 
-/// The command that repeats a run, from its original arguments. Their paths are relative to the
+/// The command that reproduces a run, from its original arguments. Their paths are relative to the
 /// directory that the run was started in, so the command changes to it if the shell is elsewhere.
 pub(crate) fn again(words: &[String], run: &Path) -> String {
     let line = match words.split_first() {
@@ -104,9 +104,9 @@ pub(crate) fn again(words: &[String], run: &Path) -> String {
 /// relative.
 fn directory_of(words: &[String], run: &Path) -> Option<PathBuf> {
     let options = words.split(|word| word == "--").next()?;
-    let store = options.iter().enumerate().rev().find_map(|(place, word)| {
+    let store = options.iter().enumerate().rev().find_map(|(index, word)| {
         match word.strip_prefix("--store") {
-            Some("") => options.get(place + 1).map(String::as_str),
+            Some("") => options.get(index + 1).map(String::as_str),
             Some(value) => value.strip_prefix('='),
             None => None,
         }
@@ -149,7 +149,7 @@ pub(crate) fn quoted(word: &str) -> String {
     }
 }
 
-/// The command line that repeats a test: the words as typed, with the seed.
+/// The command line that reproduces a test: the original arguments, with the seed.
 pub(crate) fn with_seed(command_line: &[String], seed: u64) -> Vec<String> {
     with_options(command_line, &["--seed", "--test-count"], ["--seed".to_owned(), seed.to_string()])
 }
@@ -160,7 +160,7 @@ pub(crate) fn with_seeds(command_line: &[String], seed: u64) -> Vec<String> {
     with_options(command_line, &left_out, ["--seeds".to_owned(), format!("{seed}..{}", seed + 1)])
 }
 
-/// The words as typed, without some options and with another.
+/// A command line with the options in `left_out` removed and `added` appended.
 pub(crate) fn with_options<const N: usize>(
     command_line: &[String],
     left_out: &[&str],

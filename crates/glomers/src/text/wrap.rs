@@ -127,8 +127,8 @@ pub(crate) fn markdown(text: &str) -> String {
         None => lines(text, "", ""),
     };
     let mut parts: Vec<String> = Vec::new();
-    for (place, part) in text.split("```").enumerate() {
-        if place % 2 == 0 {
+    for (index, part) in text.split("```").enumerate() {
+        if index % 2 == 0 {
             let paragraphs = part.split("\n\n").map(str::trim).filter(|text| !text.is_empty());
             parts.extend(paragraphs.map(paragraph));
         } else {

@@ -1,13 +1,13 @@
-// Chromium without a window, through its DevTools protocol: for the tests, and for the measurements in bench/pages.
+// Headless Chromium, driven through the DevTools protocol: for the tests, and for the measurements in bench/pages.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/// A browser that has started. Its pages are tabs, each with cookies, storage and settings of its own.
+/// A running browser. Each of its pages has its own cookies, storage and settings.
 export class Browser {
-  /// Starts it with a profile that is thrown away at the end.
+  /// Starts the browser with a temporary profile.
   static async start(extraFlags = []) {
     const browser = new Browser();
     browser.profile = mkdtempSync(join(tmpdir(), "chromium-"));
@@ -50,7 +50,7 @@ export class Browser {
     });
   }
 
-  /// Opens an empty page of some size, in light or dark colours.
+  /// Opens an empty page of some size, in light or dark colors.
   async open({ width = 1280, height = 900, dark = false } = {}) {
     const { browserContextId } = await this.call("Target.createBrowserContext");
     const { targetId } = await this.call("Target.createTarget", { url: "about:blank", browserContextId });
@@ -63,12 +63,12 @@ export class Browser {
     return page;
   }
 
-  /// Ends it, and waits until it is gone.
+  /// Closes the browser, and waits until it has exited.
   async stop() {
     this.process.removeAllListeners("exit");
     const ended = new Promise((resolve) => this.process.on("exit", resolve));
     const deadline = setTimeout(() => this.process.kill("SIGKILL"), 3000);
-    // It ends its other processes too, which write to the profile. The answer may be cut off.
+    // This also stops its helper processes, which write to the profile. The reply may be cut off.
     this.socket.send(JSON.stringify({ id: ++this.number, method: "Browser.close" }));
     await ended;
     clearTimeout(deadline);
@@ -79,7 +79,7 @@ export class Browser {
 /// A page of the browser.
 class Page {
   constructor(browser, session, context) {
-    /// What the console said of errors, and the exceptions that nobody caught.
+    /// Console errors and uncaught exceptions.
     Object.assign(this, { browser, session, context, complaints: [] });
   }
 
@@ -96,7 +96,7 @@ class Page {
     return this.call("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: width < 600 });
   }
 
-  /// Goes to an address, and waits until it is loaded and an expression holds.
+  /// Navigates to a URL, and waits until the page has loaded and an expression is true.
   async go(url, until = "true") {
     await this.call("Page.navigate", { url: "about:blank" });
     await this.call("Page.navigate", { url });
@@ -110,14 +110,14 @@ class Page {
     }
   }
 
-  /// What an expression gives, or the promise that it gives.
+  /// Evaluates an expression, and awaits its result.
   async evaluate(expression) {
     const { result, exceptionDetails } = await this.call("Runtime.evaluate", { expression, awaitPromise: true, returnByValue: true });
     if (exceptionDetails) throw new Error(exceptionDetails.exception?.description ?? exceptionDetails.text);
     return result.value;
   }
 
-  /// A picture of what is in view, or of the whole page, as PNG.
+  /// A PNG screenshot of the viewport or of the whole page.
   async picture(isWhole = false) {
     const { cssContentSize } = await this.call("Page.getLayoutMetrics");
     const clip = isWhole ? { x: 0, y: 0, width: cssContentSize.width, height: cssContentSize.height, scale: 1 } : undefined;

@@ -41,7 +41,7 @@ impl Browser {
         Self { child, visits, answers }
     }
 
-    /// What an expression gives on a page. Nothing on the page may have failed.
+    /// Evaluates an expression on a page. Panics if the page logged an error.
     pub(crate) fn visit(&mut self, address: &str, visit: Visit<'_>) -> Value {
         self.ask(address, visit, false)
     }

@@ -1,6 +1,7 @@
-// A browser for the tests. Each line of stdin is a visit, as JSON: '{"url", "until", "then", "width", "dark", "script", "stay"}'. It opens the page, waits
-// until `until` holds, and answers with a line: what `then` gives, and what the console said of errors. With `stay` the page remains open, and a visit
-// without `url` continues on it. It ends with stdin.
+// A browser for the tests. Each line of stdin is a visit, as JSON with the keys url, until, then, width, dark, script
+// and stay. The script opens the page, waits until `until` is true, and prints one line with the value of `then` and
+// any console errors. With `stay` the page remains open, and a visit without `url` continues on it. The script exits at
+// the end of stdin.
 
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";

@@ -1,10 +1,10 @@
-//! Hostile text from a node, in every place where a node can put text: none of it becomes markup, a
-//! script, or text that reads backwards.
+//! Hostile text in every field that a node controls: none of it becomes markup, a script, or
+//! reversed text.
 
 use super::*;
 
-/// A node that answers wrongly, and everywhere prints text that would end a script, a string or an
-/// attribute, or change what a person reads.
+/// A node that replies incorrectly, with text that would end a script, a string or an attribute, or
+/// mislead the reader.
 const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 evil = "</script><script>document.title='owned'</script><img src=x onerror=\"document.title='owned'\"><!--\u2028\u2029'`${document.title='owned'}\\ \u202eback \x1b[2J\x07"
@@ -30,7 +30,7 @@ fn nothing_of_a_node_becomes_markup_and_the_file_holds_what_the_server_sends() {
     let run = &page["/runs/".len()..];
     let report = sandbox.run_directory().join("report.html");
     let text = fs::read_to_string(&report).expect("the run has one");
-    // Each begins an element of the page's own: the data, and one script.
+    // The page's own elements: one per data section, and the script.
     assert_eq!(text.matches("</script").count(), text.matches("<script").count(), "{text}");
     assert_eq!(text.matches("<script type=\"module\"").count(), 1);
 
@@ -52,8 +52,7 @@ fn nothing_of_a_node_becomes_markup_and_the_file_holds_what_the_server_sends() {
     let message = format!("#m{}", found["messages"][0]);
     let mut browser = Browser::start();
     let served = format!("http://{}", server.address);
-    // Characters that control a terminal or turn the direction of writing would be there as
-    // themselves.
+    // Look for unescaped characters that control a terminal or reverse the text direction.
     let then = "(async () => {
         await new Promise((resolve) => setTimeout(resolve, 200));
         const text = document.documentElement.textContent;
@@ -73,6 +72,6 @@ fn nothing_of_a_node_becomes_markup_and_the_file_holds_what_the_server_sends() {
             Some(&[json!(false), json!(0), json!(false)][..]),
             "{address}"
         );
-        assert!(!is_quoted || shown[3] == true, "{address} does not show what the node said");
+        assert!(!is_quoted || shown[3] == true, "{address} does not show the node's text");
     }
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A node of every workload that keeps what it is told to itself, so that no run of several is valid."""
+"""A node for every workload that never replicates, so that no run with several nodes is valid."""
 import json
 import sys
 

@@ -46,7 +46,7 @@ fn axe() -> Option<PathBuf> {
         .map(|root| root.join("axe-core/axe.min.js"));
     let axe = found.into_iter().find(|path| path.is_file());
     if axe.is_none() {
-        skip("npm has not installed axe-core, so nobody looked for obstacles");
+        skip("npm has not installed axe-core, so accessibility was not checked");
     }
     axe
 }
@@ -55,10 +55,10 @@ fn axe() -> Option<PathBuf> {
 const SCREENS: [(u32, bool); 2] = [(1280, false), (400, true)];
 
 /// Fails if axe finds an accessibility problem on a page, or if the page is wider than the screen.
-fn assert_no_obstacles(browser: &mut Browser, address: &str, until: &str, screens: &[(u32, bool)]) {
+fn assert_accessible(browser: &mut Browser, address: &str, until: &str, screens: &[(u32, bool)]) {
     let Some(axe) = axe() else { return };
     let then = "axe.run().then(({ violations }) => ({
-        obstacles: violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)]),
+        problems: violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)]),
         beyond: Math.max(0, document.documentElement.scrollWidth - innerWidth),
     }))";
     for &(width, is_dark) in screens {
@@ -66,7 +66,7 @@ fn assert_no_obstacles(browser: &mut Browser, address: &str, until: &str, screen
             browser.visit(address, Visit { until, then, width, is_dark, script: axe.to_str() });
         assert_eq!(
             shown,
-            json!({ "obstacles": [], "beyond": 0 }),
+            json!({ "problems": [], "beyond": 0 }),
             "{address}, {width} pixels wide"
         );
     }
@@ -101,8 +101,8 @@ fn the_page_of_an_invalid_run_of_each_workload_says_why() {
     let workloads = [
         ("echo", "", false),
         ("unique-ids", "", false),
-        ("broadcast", "The life of each element", false),
-        ("g-set", "The life of each element", false),
+        ("broadcast", "The history of each value", false),
+        ("g-set", "The history of each value", false),
         ("g-counter", "", false),
         ("pn-counter", "", false),
         ("kafka", "The log of a key", false),
@@ -110,7 +110,7 @@ fn the_page_of_an_invalid_run_of_each_workload_says_why() {
         ("txn-list-append", "", true),
         ("txn-rw-register", "", true),
     ];
-    // It takes some transactions until two of them contradict each other.
+    // Several transactions are needed before two of them conflict.
     let pages = workloads.map(|(workload, _, has_picture)| {
         run_of(&sandbox, LOCAL, workload, if has_picture { "--rate 150" } else { "" })
     });
@@ -118,7 +118,7 @@ fn the_page_of_an_invalid_run_of_each_workload_says_why() {
     let mut browser = Browser::start();
     let then = "({
         verdict: document.querySelector('h1 .badge').textContent,
-        links: document.querySelectorAll('.headline a').length > 0,
+        links: document.querySelectorAll('.verdict a').length > 0,
         steps: document.querySelectorAll('.trail tbody tr').length > 0,
         picture: document.querySelectorAll('svg.cycle a').length > 1,
         heading: document.querySelector('[data-part=checker] h2')?.textContent ?? '',
@@ -141,9 +141,9 @@ fn the_page_of_an_invalid_run_of_each_workload_says_why() {
             "heading": null,
         });
         assert_eq!(shown, expected, "{workload}");
-        // The others are made of the same parts.
+        // The other pages have no further kinds of elements.
         if ["g-set", "lin-kv", "txn-list-append"].contains(&workload) {
-            assert_no_obstacles(&mut browser, &address, until, &SCREENS);
+            assert_accessible(&mut browser, &address, until, &SCREENS);
         }
     }
     let [first, second] = [&pages[2][6..], &pages[3][6..]];
@@ -153,7 +153,7 @@ fn the_page_of_an_invalid_run_of_each_workload_says_why() {
         format!("/delete/{first}"),
         "/files/".to_owned(),
     ] {
-        assert_no_obstacles(
+        assert_accessible(
             &mut browser,
             &format!("http://{}{path}", server.address),
             "true",
@@ -173,7 +173,7 @@ fn the_page_answers_its_address_the_pointer_and_the_keys() {
     let mut browser = Browser::start();
     let address = format!("http://{}{run}", server.address);
     let status = "document.querySelector('[data-part=status]').textContent";
-    for (place, sentence) in [
+    for (fragment, sentence) in [
         ("#m99999", "There is no message 99999 in this run."),
         ("#op99999", "There is no operation 99999 in this run."),
         ("#host-n9", "There is no node n9 in this run."),
@@ -181,8 +181,8 @@ fn the_page_answers_its_address_the_pointer_and_the_keys() {
         ("#host-n1", "Only messages from and to n1 are shown."),
     ] {
         let shown = browser
-            .visit(&format!("{address}{place}"), Visit { until: DRAWN, then: status, ..VISIT });
-        assert_eq!(shown, sentence, "{place}");
+            .visit(&format!("{address}{fragment}"), Visit { until: DRAWN, then: status, ..VISIT });
+        assert_eq!(shown, sentence, "{fragment}");
     }
     let then = "(async () => {
         const part = (name) => document.querySelector(`[data-part=${name}]`);
@@ -198,29 +198,29 @@ fn the_page_answers_its_address_the_pointer_and_the_keys() {
             return lines.length > 0 && lines.every((line) => line.includes('invoke  read'));
         });
         part('history').dispatchEvent(new KeyboardEvent('keydown', { key: 'End' }));
-        found.chosen = await until(() => part('inspector').querySelector('h3')?.textContent.startsWith('read by process') && location.hash.startsWith('#op'));
+        found.chosen = await until(() => part('inspector').querySelector('h3')?.textContent.startsWith('read by client') && location.hash.startsWith('#op'));
         part('panes').dispatchEvent(new KeyboardEvent('keydown', { key: 't' }));
-        found.told = await until(() => part('status').textContent.startsWith('Only the '));
+        found.trail = await until(() => part('status').textContent.startsWith('Showing the '));
         await new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)));
         const lanes = part('lanes');
         const { width, height, left, top } = lanes.getBoundingClientRect();
         const pointer = (type, x, y) => lanes.dispatchEvent(new PointerEvent(type, { clientX: left + x, clientY: top + y, pointerId: 1, bubbles: true }));
         lanes.setPointerCapture = () => {};
-        // Somewhere there is an arrow.
+        // Scan the pane until the pointer hits an arrow.
         for (let x = 92; x < width && part('hint').hidden; x += 4) for (let y = 20; y < height && part('hint').hidden; y += 8) {
             pointer('pointermove', x, y);
             if (part('hint').hidden) continue;
             pointer('pointerdown', x, y);
             pointer('pointerup', x, y);
         }
-        found.hint = /→ n\\d|→ c\\d/.test(part('hint').textContent);
+        found.hint = /→ (n\\d|client)/.test(part('hint').textContent);
         found.body = await until(() => part('inspector').textContent.includes('\"type\"'));
         return found;
     })()";
     let shown =
         browser.visit(&format!("{address}#t500000000"), Visit { until: DRAWN, then, ..VISIT });
     let expected = json!({
-        "moment": "At 500 ms", "log": true, "searched": true, "chosen": true, "told": true,
+        "moment": "At 500 ms", "log": true, "searched": true, "chosen": true, "trail": true,
         "hint": true, "body": true,
     });
     assert_eq!(shown, expected);

@@ -11,7 +11,7 @@ fn a_run_that_is_not_valid_has_its_page_as_one_file() {
     }
     let sandbox = Sandbox::new();
     run_of(&sandbox, LOCAL, "g-set", "");
-    // Alone, as a CI keeps it.
+    // Copy the file alone, as a CI server would.
     let report = sandbox.path().join("report.html");
     fs::copy(sandbox.run_directory().join("report.html"), &report).expect("the run has one");
     let address = format!("file://{}", report.display());
@@ -49,7 +49,7 @@ fn a_run_that_is_not_valid_has_its_page_as_one_file() {
         "elements": true, "pictures": true, "loaded": 0,
     });
     assert_eq!(shown, expected);
-    assert_no_obstacles(&mut browser, &address, &until, &SCREENS);
+    assert_accessible(&mut browser, &address, &until, &SCREENS);
 }
 
 /// The columns that a report holds, as the page's own script unpacks them.

@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use super::*;
 use crate::support::program;
 
-/// A node that ends at its tenth request.
+/// A node that exits at its tenth request.
 const CRASHING: &str = r#"#!/usr/bin/env python3
 import json, sys
 for number, line in enumerate(sys.stdin):
@@ -89,7 +89,7 @@ fn a_run_has_a_page_however_it_ended() {
         (running, DRAWN, "", true, "echo"),
         (crashed, DRAWN, "invalid", true, "no room left"),
         (page("20200101T000000.000Z"), DRAWN, "interrupted", true, "is not complete"),
-        (page("20200102T000000.000Z"), DRAWN, "killed", true, "The workbench was killed"),
+        (page("20200102T000000.000Z"), DRAWN, "killed", true, "Glomers was killed"),
         (page("20200103T000000.000Z"), "true", "interrupted", false, "ended without results"),
     ] {
         let shown = browser.visit(&at(&page), Visit { until, then: SHOWN, ..VISIT });

@@ -1,4 +1,4 @@
-// The parts that draw nothing: the format, the time axis, level of detail, and happens-before.
+// Unit tests of the data format, the time axis, level of detail, and happens-before.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -80,7 +80,7 @@ test("relatives agree with the definition on random runs", () => {
   }
 });
 
-test("rows under way are found however long ago they began", () => {
+test("overlapping rows are found however long ago they began", () => {
   const rows = Array.from({ length: 5000 }, (_, at) => [0, 1, at, at + 1, DELIVERED]);
   rows[3] = [0, 1, 3, 4900, DELIVERED];
   rows[4] = [0, 1, 4, 0, IN_FLIGHT];
@@ -100,7 +100,7 @@ test("too many arrows become densities, in which every message counts", () => {
   assert.deepEqual([sum(all), sum(dropped)], [3000 + 2700, 300]);
 });
 
-test("what is counted ahead is what is counted for each frame", () => {
+test("precomputed totals equal the counts per frame", () => {
   // 60,000 messages: more than are counted for each frame.
   const messages = messagesOf(Array.from({ length: 60_000 }, (_, at) => [at % 3, (at + 1) % 3, at, at + 5, at % 7 === 0 ? FIRST_REASON : DELIVERED]));
   for (const passes of [() => true, (row) => row % 4 !== 0]) {
@@ -136,7 +136,7 @@ test("a filtered selection finds its rows, also those that began long ago", () =
   assert.deepEqual(selection.rowsInView(4800, 4804, 100), [4, 4800, 4802]);
 });
 
-test("the world at a moment", () => {
+test("the state at a moment", () => {
   const messages = messagesOf([[0, 1, 0, 5, DELIVERED], [1, 0, 2, 3, DELIVERED], [1, 0, 4, 0, IN_FLIGHT]]);
   const bands = bandsOf({ end_ns: 10, events: [
     { time_ns: 1, order: 1, what: "rule", rule: 1, text: "partition" }, { time_ns: 6, order: 6, what: "rule-removed", rule: 1 },
@@ -181,7 +181,7 @@ test("searches in sorted arrays", () => {
   assert.equal(lastIndex([], () => true), -1);
 });
 
-test("other bytes than a run's are refused", () => {
+test("bytes of another format are refused", () => {
   assert.throws(() => decode(new ArrayBuffer(4)), /not a run's data/);
   assert.throws(() => decode(new ArrayBuffer(64)), /not a run's data/);
 });
@@ -225,7 +225,7 @@ test("lines are found in bytes, with and without a last newline", async () => {
   assert.equal(await lines.search(() => true, () => true), null);
 });
 
-test("of a long answer the end is kept, from the beginning of a line", async () => {
+test("the end of a long response is kept, from the beginning of a line", async () => {
   const text = Array.from({ length: 100_000 }, (_, at) => `line ${at}\n`).join("");
   const chunks = () => new Response(new ReadableStream({
     start(controller) {
@@ -252,7 +252,7 @@ test("a moment names what is in flight, cut off, paused and dead", () => {
   assert.deepEqual(momentOf(run, [], []), []);
 });
 
-test("the order of a linearizable prefix is found with its key, wherever it stands", () => {
+test("the order of a linearizable prefix is found with its key at any depth", () => {
   const verdict = { op: { index: 4 }, "prefix-count": 2, configs: [] };
   assert.deepEqual(firstOrder({ stats: { a: [1] }, workload: { results: { 7: { linearizable: verdict } } } }), { key: "7", verdict });
   assert.equal(firstOrder({ workload: { "valid?": true } }), null);
@@ -260,7 +260,7 @@ test("the order of a linearizable prefix is found with its key, wherever it stan
   assert.equal(firstOrder({ workload: { results: { 0: at(971), 1: at(428) } } }).key, "1", "the earliest, as in the headline");
 });
 
-test("the log of a key has what was sent and polled at each offset, and what contradicts", () => {
+test("the log of a key has what was sent and polled at each offset, and the conflicts", () => {
   const { keys, unread } = logsOf([
     [1, 0, 0, "ok", "send", [["send", "k", [0, 5]]], null],
     [2, 0, 1, "ok", "send", [["send", "k", [0, 6]]], null],
@@ -273,7 +273,7 @@ test("the log of a key has what was sent and polled at each offset, and what con
   assert.equal(unread, 1);
 });
 
-test("the life of an element: a read that began after it was known misses it", () => {
+test("a read misses a value only if it began after the value was known", () => {
   const { elements } = elementsOf([
     [0, 10, 0, "invoke", "add", 7, null],
     [1, 11, 1, "invoke", "read", null, null], // began before the element was acknowledged

@@ -18,13 +18,13 @@ use crate::store::run_directory::archive;
 /// The options of `glomers serve`.
 #[derive(Debug, Args)]
 pub(crate) struct ServeArguments {
-    /// A zip file with runs, as the pages offer it for download, instead of the store. Also a port,
-    /// a store or a run, instead of --port and --store.
+    /// A zip file of runs to show instead of the store. A port, a store or a run is also accepted,
+    /// in place of --port and --store.
     #[arg(value_name = "RUN.zip")]
     shown: Vec<String>,
 
     #[command(flatten)]
-    place: PlaceArguments,
+    listen: ListenArguments,
 
     #[command(flatten)]
     store: StoreArgument,
@@ -43,11 +43,11 @@ impl ServeArguments {
         let shown = archive.as_deref().unwrap_or(&self.store.path).display();
         crate::report::serve::serve(
             store,
-            self.place.address(),
-            self.place.allow_host,
+            self.listen.address(),
+            self.listen.allow_host,
             |address| {
                 drop(sign_of_life);
-                output::note(&format!("Showing {shown} at http://{address}/ (Ctrl-C ends it)"));
+                output::note(&format!("Serving {shown} at http://{address}/ (Ctrl-C to stop)"));
             },
         )?;
         Ok(ExitStatus::Valid)
@@ -59,7 +59,7 @@ impl ServeArguments {
         for text in &self.shown {
             let refused = |expected| CliError::Arguments(format!("{text:?} is not {expected}."));
             match Word::of(text) {
-                Word::Number => self.place.port = text.parse().map_err(|_| refused("a port"))?,
+                Word::Number => self.listen.port = text.parse().map_err(|_| refused("a port"))?,
                 Word::Path(Place::Store | Place::Directory) => self.store.path = text.into(),
                 // A run is two levels below its store.
                 Word::Path(Place::Run) => {
@@ -75,24 +75,23 @@ impl ServeArguments {
     }
 }
 
-/// Where browsers find a server.
+/// The address and the host names of a server.
 #[derive(Debug, Args)]
-struct PlaceArguments {
+struct ListenArguments {
     /// The port to listen on.
     #[arg(short, long, value_name = "NUMBER", default_value_t = 8080)]
     port: u16,
 
-    /// The address to listen on. 0.0.0.0 shows it to the whole network.
+    /// The address to listen on. 0.0.0.0 exposes the server to the whole network.
     #[arg(short = 'b', long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     host: std::net::IpAddr,
 
-    /// Another host name under which browsers may reach this server, besides localhost; may be
-    /// repeated.
+    /// A host name to accept besides localhost. May be repeated.
     #[arg(long, value_name = "NAME")]
     allow_host: Vec<String>,
 }
 
-impl PlaceArguments {
+impl ListenArguments {
     fn address(&self) -> SocketAddr {
         SocketAddr::new(self.host, self.port)
     }
@@ -102,13 +101,13 @@ impl PlaceArguments {
 #[derive(Debug, Args)]
 pub(crate) struct PlaygroundArguments {
     #[command(flatten)]
-    place: PlaceArguments,
+    listen: ListenArguments,
 }
 
 impl PlaygroundArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        crate::report::serve::playground(self.place.address(), self.place.allow_host, |address| {
-            output::note(&format!("The playground is at http://{address}/ (Ctrl-C ends it)"));
+        crate::report::serve::playground(self.listen.address(), self.listen.allow_host, |address| {
+            output::note(&format!("The playground is at http://{address}/ (Ctrl-C to stop)"));
         })?;
         Ok(ExitStatus::Valid)
     }
@@ -132,7 +131,7 @@ mod tests {
             let matches = command.get_matches_from([Path::new("serve"), word]);
             let mut serve = ServeArguments::from_arg_matches(&matches).expect("it has parsed");
             let archive = serve.read_words().ok()?;
-            Some((serve.place.port, serve.store.path, archive))
+            Some((serve.listen.port, serve.store.path, archive))
         };
         assert_eq!(read(Path::new("9000")), Some((9000, "store".into(), None)));
         assert_eq!(read(&store), Some((8080, store.clone(), None)));

@@ -1,4 +1,4 @@
-//! `glomers test`: one stored run for each seed.
+//! `glomers test`: one stored run per seed.
 
 use clap::Args;
 use glomers_workbench::plan::{KillStorage, Plan, Schedule};
@@ -24,7 +24,7 @@ pub(crate) struct TestArguments {
     #[command(flatten)]
     test: TestDescription,
 
-    /// Write report.html, the page of the run as one file, for valid runs too.
+    /// Write report.html for valid runs too.
     #[arg(long)]
     report: bool,
 
@@ -33,12 +33,11 @@ pub(crate) struct TestArguments {
     #[arg(long, value_name = "NUMBER", default_value_t = history::DEFAULT_LIMIT)]
     history_limit: u64,
 
-    /// Run the nodes under virtual time, without waiting: the same seed gives the same run. Needs
-    /// x86-64 Linux.
+    /// Run under virtual time: fast and deterministic. Requires x86-64 Linux.
     #[arg(long = "virtual")]
     is_virtual: bool,
 
-    /// With --virtual: run each test twice, and show the first difference, if there is one.
+    /// Run each test twice and show the first difference. Requires --virtual.
     #[arg(long)]
     check_determinism: bool,
 
@@ -57,7 +56,7 @@ pub(crate) struct TestArguments {
     #[arg(long)]
     log_net_recv: bool,
 
-    /// How many times to run the test; each run takes the next seed.
+    /// The number of runs, with consecutive seeds.
     #[arg(
         long,
         value_name = "NUMBER",
@@ -66,11 +65,11 @@ pub(crate) struct TestArguments {
     )]
     test_count: u32,
 
-    /// The random seed. Without this option a new one is drawn and printed.
+    /// The random seed. By default, a new one is generated and printed.
     #[arg(long, value_name = "NUMBER")]
     seed: Option<u64>,
 
-    /// What to print on stdout at the end.
+    /// The format of the results on stdout.
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     format: Format,
 }
@@ -122,7 +121,7 @@ impl TestArguments {
             verdict::print_one_of(&report, self.format, detail, is_last)?;
             status = status.worst(verdict::exit_status(&report));
             if self.check_determinism && !matches!(status, ExitStatus::Interrupted { .. }) {
-                status = status.worst(repeat_and_compare(&request, &report, self.format)?);
+                status = status.worst(rerun_and_compare(&request, &report, self.format)?);
             }
             if matches!(status, ExitStatus::Interrupted { .. }) {
                 break;
@@ -134,14 +133,12 @@ impl TestArguments {
     /// Refuses the options that need virtual time.
     fn require_no_virtual_time(&self, plan: &Plan) -> Result<(), CliError> {
         let text = if self.check_determinism {
-            "--check-determinism needs --virtual: runs in real time always differ."
+            "--check-determinism requires --virtual, because real-time runs are not deterministic."
         } else if plan.schedule != Schedule::Random {
-            "--schedule would do nothing in real time, where the network has delays of its own. \
-             Add --virtual."
+            "--schedule requires --virtual: in real time, the operating system decides the order of messages."
         } else if matches!(plan.nemesis_kill_storage, KillStorage::UnsyncedLost | KillStorage::Torn)
         {
-            "In real time it is not known what a node has synced, so a kill can leave all of its \
-             files (kept) or none (lost). For the other two add --virtual."
+            "this --nemesis-kill-storage mode requires --virtual: in real time, Glomers can't see what a node has synced. Add --virtual, or use `kept` or `lost`."
         } else {
             return Ok(());
         };
@@ -166,8 +163,8 @@ pub(super) fn run_on_terminal(request: &Request<'_>, is_quiet: bool) -> Result<R
     Ok(report)
 }
 
-/// Runs a test again, and reports whether the second run equals the first.
-fn repeat_and_compare(
+/// Runs a test again, and reports whether the two runs are identical.
+fn rerun_and_compare(
     request: &Request<'_>,
     first: &Report,
     format: Format,

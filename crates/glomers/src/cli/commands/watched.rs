@@ -1,4 +1,4 @@
-//! A check with a progress bar on a terminal; Ctrl-C ends it.
+//! A check with a progress bar on a terminal; Ctrl-C to stop.
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -19,8 +19,8 @@ use crate::platform::signals;
 /// How often the bar is drawn and signals are checked.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long an interrupted check may take to give its verdict.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long an interrupted check may take to return its verdict.
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// The stack size of the checking thread in bytes, the same as a main thread's.
 const STACK: usize = 8 << 20;
@@ -63,7 +63,7 @@ pub(crate) fn check(
     };
     // Created only if the check takes long enough for the bar to be seen.
     let mut bar: Option<Bar> = None;
-    let (mut elapsed, mut asked) = (Duration::ZERO, None);
+    let (mut elapsed, mut interrupted_at) = (Duration::ZERO, None);
     loop {
         let left =
             time_limit.map(|limit| limit.saturating_sub(elapsed)).filter(|left| !left.is_zero());
@@ -86,7 +86,7 @@ pub(crate) fn check(
             watch.interrupt().raise();
             // The worker may be in code that does not poll the interrupt. It is abandoned, and ends
             // with the program.
-            if elapsed >= *asked.get_or_insert(elapsed) + PATIENCE {
+            if elapsed >= *interrupted_at.get_or_insert(elapsed) + GRACE_PERIOD {
                 let reason = format!(
                     "The check was interrupted after {} entries were read.",
                     watch.operations()
@@ -104,8 +104,8 @@ fn short_name(path: &Path) -> String {
 
 fn message(share: f64, entries: u64) -> String {
     let entries = text::count(entries, "entry");
-    let deciding = if share >= 1.0 { ", deciding" } else { "" };
-    format!("{entries} read{deciding} (Ctrl-C ends it)")
+    let checking = if share >= 1.0 { ", checking" } else { "" };
+    format!("{entries} read{checking} (Ctrl-C to stop)")
 }
 
 #[cfg(test)]
@@ -113,9 +113,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bar_says_whether_it_reads_or_decides() {
-        assert_eq!(message(0.1, 1), "1 entry read (Ctrl-C ends it)");
-        assert_eq!(message(0.4, 12), "12 entries read (Ctrl-C ends it)");
-        assert_eq!(message(1.0, 30), "30 entries read, deciding (Ctrl-C ends it)");
+    fn the_bar_shows_whether_the_check_is_still_reading() {
+        assert_eq!(message(0.1, 1), "1 entry read (Ctrl-C to stop)");
+        assert_eq!(message(0.4, 12), "12 entries read (Ctrl-C to stop)");
+        assert_eq!(message(1.0, 30), "30 entries read, checking (Ctrl-C to stop)");
     }
 }

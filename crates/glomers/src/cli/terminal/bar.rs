@@ -1,5 +1,5 @@
 //! The status line at the bottom of a terminal. Every command has one: a bar if the total is known,
-//! text if it is not, and the command's name once it has been silent for [`PATIENCE`]. Without a
+//! text if it is not, and the command's name once it has been silent for [`SILENCE`]. Without a
 //! terminal there is no status line.
 
 use std::fmt;
@@ -16,7 +16,7 @@ use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, P
 use crate::platform::clock::Stopwatch;
 
 /// How long a command may work without showing a status line.
-const PATIENCE: Duration = Duration::from_secs(1);
+const SILENCE: Duration = Duration::from_secs(1);
 
 /// How often the line is animated while nothing is reported.
 const TICK: Duration = Duration::from_millis(250);
@@ -35,9 +35,9 @@ pub(crate) fn above<R>(print: impl FnOnce() -> R) -> R {
 }
 
 /// A line that is not on the screen yet.
-fn line(name: String, length: Option<u64>, figures: &str) -> ProgressBar {
+fn line(name: String, length: Option<u64>, counts: &str) -> ProgressBar {
     let drawn = if length.is_some() { "{bar:12}" } else { "{elapsed}" };
-    let template = format!("{{spinner}} {{prefix}} {drawn} {figures}{{wide_msg}}");
+    let template = format!("{{spinner}} {{prefix}} {drawn} {counts}{{wide_msg}}");
     let style = ProgressStyle::with_template(&template).expect("the templates are fixed");
     let bar = ProgressBar::with_draw_target(length, ProgressDrawTarget::stderr());
     bar.with_style(style.progress_chars("━╸─").with_key("pace", pace)).with_prefix(name)
@@ -62,13 +62,13 @@ fn replace_shown(bar: Option<ProgressBar>) {
 pub(crate) struct Bar(Option<ProgressBar>);
 
 impl Bar {
-    /// A bar of this length, or the elapsed time if `length` is `None`. `figures` is shown before
+    /// A bar of this length, or the elapsed time if `length` is `None`. `counts` is shown before
     /// the message. It is an indicatif template, with the extra key `{pace}`.
-    pub(crate) fn new(name: impl Into<String>, length: Option<u64>, figures: &str) -> Self {
+    pub(crate) fn new(name: impl Into<String>, length: Option<u64>, counts: &str) -> Self {
         if !io::stderr().is_terminal() {
             return Self::hidden();
         }
-        let bar = line(name.into(), length, figures);
+        let bar = line(name.into(), length, counts);
         replace_shown(Some(bar.clone()));
         bar.enable_steady_tick(TICK);
         Self(Some(bar))
@@ -111,7 +111,7 @@ impl Drop for Bar {
 }
 
 /// Shows a command's name and elapsed time whenever the command has shown nothing else for
-/// [`PATIENCE`]. Stops when it is dropped.
+/// [`SILENCE`]. Stops when it is dropped.
 pub(crate) struct SignOfLife {
     /// Dropped to end the thread.
     stop: Option<Sender<()>>,
@@ -126,11 +126,11 @@ impl SignOfLife {
             return Self { stop: None, thread: None };
         }
         let (stop, is_over) = mpsc::channel();
-        let (name, stopwatch) = (format!("{command}: at work for"), Stopwatch::start());
+        let (name, stopwatch) = (format!("{command}: running for"), Stopwatch::start());
         // If the thread can't be started, only the sign of life is lost.
         let thread = thread::Builder::new().name("sign of life".to_owned()).spawn(move || {
             let mut own: Option<Bar> = None;
-            while is_over.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
+            while is_over.recv_timeout(SILENCE) == Err(RecvTimeoutError::Timeout) {
                 own = own.filter(|bar| !bar.is_replaced());
                 let mut shown = SHOWN.lock().unwrap_or_else(PoisonError::into_inner);
                 if shown.is_none() {

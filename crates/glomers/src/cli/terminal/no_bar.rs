@@ -7,7 +7,7 @@ pub(crate) fn above<R>(print: impl FnOnce() -> R) -> R {
 pub(crate) struct Bar;
 
 impl Bar {
-    pub(crate) fn new(_name: impl Into<String>, _length: Option<u64>, _figures: &str) -> Self {
+    pub(crate) fn new(_name: impl Into<String>, _length: Option<u64>, _counts: &str) -> Self {
         Self
     }
 

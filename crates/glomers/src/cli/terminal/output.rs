@@ -1,4 +1,4 @@
-//! The one place that writes to stdout and stderr.
+//! All writes to stdout and stderr.
 //!
 //! Results go to stdout, and the command fails if they can't be written. Everything else goes to
 //! stderr, where a full disk or a closed terminal must not end a run. `clippy.toml` forbids the
@@ -14,13 +14,13 @@ use crate::cli::error::OutputError;
 pub(crate) use crate::platform::tty::columns;
 use crate::text::{shell, wrap};
 
-/// Prints results on stdout, in colour on a terminal. A closed pipe, as in `glomers doc | head`, is
+/// Prints results on stdout, in color on a terminal. A closed pipe, as in `glomers doc | head`, is
 /// not an error.
 ///
 /// # Errors
 /// When stdout can't be written, such as on a full disk.
 pub(crate) fn print(text: &str) -> Result<(), OutputError> {
-    write_out(&for_people(text, columns(&io::stdout())))
+    write_out(&for_display(text, columns(&io::stdout())))
 }
 
 /// Prints a page of the book, without rewriting its commands.
@@ -32,7 +32,7 @@ pub(crate) fn print_page(text: &str) -> Result<(), OutputError> {
 }
 
 /// Text whose lines fit the terminal and whose commands can be pasted.
-fn for_people(text: &str, columns: Option<usize>) -> String {
+fn for_display(text: &str, columns: Option<usize>) -> String {
     harmless(&wrap::fit(&shell::with_own_name(text), columns)).into_owned()
 }
 
@@ -77,7 +77,7 @@ pub(crate) fn print_xml(text: &str) -> Result<(), OutputError> {
 
 /// Prints a line on stderr, if it can be written.
 pub(crate) fn note(line: &str) {
-    command(&for_people(line, columns(&io::stderr())));
+    command(&for_display(line, columns(&io::stderr())));
 }
 
 /// Prints a command for the CI server on stderr.

@@ -38,7 +38,7 @@ pub(crate) struct Terminal {
     is_quiet: bool,
     /// Whether events are printed. The run's log has them in any case.
     prints_events: bool,
-    /// The latest event. After the time limit, it tells the user what the run is waiting for.
+    /// The latest event. After the time limit, it shows what the run is waiting for.
     last_event: String,
 }
 
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn progress_names_only_what_happened() {
+    fn progress_omits_counts_that_are_zero() {
         let mut progress = Progress {
             elapsed: Time::ZERO + Duration::from_secs(2),
             messages: 21,

@@ -35,9 +35,9 @@ pub(crate) struct RunResult {
     pub(crate) findings: Vec<Finding>,
     pub(crate) operations: u64,
     pub(crate) real_time: Duration,
-    /// The verdict with its full explanation, as on a terminal without colours.
+    /// The verdict with its full explanation, as on a terminal without colors.
     pub(crate) explanation: String,
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     pub(crate) again: String,
 }
 

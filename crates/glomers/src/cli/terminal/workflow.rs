@@ -44,7 +44,7 @@ mod tests {
             command("error", "a: b, c", "100 %\r\n::x::"),
             "::error title=a%3A b%2C c::100 %25%0D%0A::x::"
         );
-        let said = "n1: fine\n  ::stop-commands::x\n a ##[error]b";
-        assert_eq!(defuse(said), "n1: fine\n  \\::stop-commands::x\n a ##\\[error]b");
+        let output = "n1: fine\n  ::stop-commands::x\n a ##[error]b";
+        assert_eq!(defuse(output), "n1: fine\n  \\::stop-commands::x\n a ##\\[error]b");
     }
 }

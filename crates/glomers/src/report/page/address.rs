@@ -8,7 +8,7 @@ pub(crate) fn join(path: &str, name: &str) -> String {
     }
 }
 
-/// A path in a URL, percent-encoded except for letters, digits and a few signs.
+/// A path in a URL, percent-encoded except for unreserved characters and slashes.
 pub(crate) fn encoded(path: &str) -> String {
     let mut address = String::with_capacity(path.len());
     for byte in path.bytes() {

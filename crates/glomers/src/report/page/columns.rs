@@ -15,13 +15,13 @@ use serde::Serialize;
 use crate::report::escape::shortened;
 use crate::store::run_directory::journal::Journal;
 
-/// The most messages in a page. The rest are counted.
+/// The maximum number of messages in a page. The rest are counted.
 pub(crate) const MAX_MESSAGES: usize = 2_000_000;
-/// The most operations in a page. The rest are counted.
+/// The maximum number of operations in a page. The rest are counted.
 const MAX_OPERATIONS: usize = 500_000;
-/// The most other events in a page. The rest are counted.
+/// The maximum number of other events in a page. The rest are counted.
 const MAX_EVENTS: usize = 20_000;
-/// The most distinct names of one kind, since nodes choose the types and receivers of their
+/// The maximum number of distinct names of one kind, since nodes choose the types and receivers of their
 /// messages. Any further names share the last entry.
 const MAX_NAMES: usize = 4096;
 /// How many characters of a name or a sentence are sent.
@@ -108,7 +108,7 @@ struct Omitted {
     events: u64,
 }
 
-/// Names, each with a number.
+/// Interned names.
 #[derive(Debug, Default)]
 struct Names {
     names: Vec<String>,

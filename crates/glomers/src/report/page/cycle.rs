@@ -11,9 +11,9 @@ use glomers_check::{Finding, Value};
 
 use crate::report::escape::shortened;
 
-/// The most transactions in a picture. A longer cycle is only described in text.
+/// The maximum number of transactions in a picture. A longer cycle is only described in text.
 const MAX_TRANSACTIONS: usize = 8;
-/// The most steps shown of a transaction. Steps that are part of the cycle are always shown.
+/// The maximum number of steps shown of a transaction. Steps that are part of the cycle are always shown.
 const MAX_STEPS: usize = 8;
 /// The maximum length of a line, in characters.
 const LINE_CHARS: usize = 44;
@@ -55,7 +55,7 @@ struct Row {
     y: u32,
     /// Which step of the transaction it is; `None` for `…`.
     step: Option<usize>,
-    is_meant: bool,
+    is_involved: bool,
 }
 
 /// A dependency between two transactions.
@@ -64,11 +64,11 @@ struct Arrow {
     /// `ww`, `wr`, `rw`, or `rt` for real-time order.
     kind: &'static str,
     path: String,
-    /// Its tip.
+    /// The path of the arrowhead.
     head: String,
     label: String,
     label_y: u32,
-    /// Whether it leads back to the first, on the right.
+    /// Whether it leads back to the first transaction, on the right side.
     is_last: bool,
 }
 
@@ -81,7 +81,7 @@ impl Cycle {
         anomalies.iter().find_map(|(name, cases)| {
             let name = name.as_keyword()?;
             // One set of transactions can be an example of several anomalies. Runs of earlier
-            // versions don't say which is meant.
+            // versions don't say which one is meant.
             if finding.kind.as_deref().is_some_and(|kind| kind != name) {
                 return None;
             }
@@ -96,10 +96,9 @@ impl Cycle {
     /// What the picture shows, in words.
     pub(super) fn caption(&self) -> &'static str {
         match self.arrows.is_empty() {
-            true => "None of them saw what the others wrote, so only the last write counts.",
+            true => "No transaction saw the others' writes, so all but the last write are lost.",
             false => {
-                "Each arrow says why one transaction came before the next. They go in a circle, so \
-                 no order fits."
+                "Each arrow shows why one transaction must precede the next. The arrows form a cycle, so no order satisfies them all."
             }
         }
     }
@@ -116,23 +115,23 @@ impl Cycle {
         {
             return None;
         }
-        let mut meant: Vec<BTreeSet<usize>> = vec![BTreeSet::new(); operations.len()];
-        for (place, step) in steps.iter().enumerate() {
-            meant[place].extend(step_index(step, "a-mop-index"));
-            meant[(place + 1) % operations.len()].extend(step_index(step, "b-mop-index"));
+        let mut involved: Vec<BTreeSet<usize>> = vec![BTreeSet::new(); operations.len()];
+        for (position, step) in steps.iter().enumerate() {
+            involved[position].extend(step_index(step, "a-mop-index"));
+            involved[(position + 1) % operations.len()].extend(step_index(step, "b-mop-index"));
         }
         let key = case.get("key").filter(|_| steps.is_empty());
         let mut top = 2;
         let mut transactions: Vec<Transaction> = Vec::new();
-        for (place, operation) in operations.iter().enumerate() {
-            let transaction = Transaction::new(place, operation, &meant[place], key, top);
+        for (position, operation) in operations.iter().enumerate() {
+            let transaction = Transaction::new(position, operation, &involved[position], key, top);
             top += transaction.height + GAP;
             transactions.push(transaction);
         }
         let arrows = steps
             .iter()
             .enumerate()
-            .map(|(place, step)| Arrow::new(place, step, &transactions))
+            .map(|(position, step)| Arrow::new(position, step, &transactions))
             .collect();
         let notes = key.map(|key| {
             let read = case.get("value").map(short).unwrap_or_default();
@@ -151,39 +150,39 @@ impl Cycle {
 
 impl Transaction {
     fn new(
-        place: usize,
+        position: usize,
         operation: &Value,
-        meant: &BTreeSet<usize>,
+        involved: &BTreeSet<usize>,
         key: Option<&Value>,
         top: u32,
     ) -> Self {
         let process = operation
             .get("process")
-            .map(|process| format!(", process {process}"))
+            .map(|process| format!(", client {process}"))
             .unwrap_or_default();
         let index = index(operation);
         let title = match index {
-            Some(index) => format!("T{}: operation {index}{process}", place + 1),
-            None => format!("T{}{process}", place + 1),
+            Some(index) => format!("T{}: transaction {index}{process}", position + 1),
+            None => format!("T{}{process}", position + 1),
         };
         let steps = operation.get("value").and_then(Value::as_sequence).unwrap_or_default();
-        let is_meant = |at: usize, step: &Value| {
-            meant.contains(&at)
+        let is_involved = |at: usize, step: &Value| {
+            involved.contains(&at)
                 || key
                     .is_some_and(|key| step.as_sequence().and_then(|step| step.get(1)) == Some(key))
         };
         let mut rows: Vec<Row> = Vec::new();
         let mut room = MAX_STEPS.saturating_sub(
-            steps.iter().enumerate().filter(|(at, step)| is_meant(*at, step)).count(),
+            steps.iter().enumerate().filter(|(at, step)| is_involved(*at, step)).count(),
         );
         for (at, step) in steps.iter().enumerate() {
-            let is_meant = is_meant(at, step);
+            let is_involved = is_involved(at, step);
             let y = top + HEADER + ROW * rows.len() as u32 + ROW / 2;
-            if is_meant || room > 0 {
-                room -= usize::from(!is_meant);
-                rows.push(Row { text: step_text(step), y, step: Some(at), is_meant });
+            if is_involved || room > 0 {
+                room -= usize::from(!is_involved);
+                rows.push(Row { text: step_text(step), y, step: Some(at), is_involved });
             } else if rows.last().is_none_or(|row| row.step.is_some()) {
-                rows.push(Row { text: "…".to_owned(), y, step: None, is_meant });
+                rows.push(Row { text: "…".to_owned(), y, step: None, is_involved });
             }
         }
         let height = HEADER + ROW * rows.len() as u32 + 8;
@@ -203,13 +202,13 @@ impl Transaction {
 }
 
 impl Arrow {
-    fn new(place: usize, step: &Value, transactions: &[Transaction]) -> Self {
-        let next = (place + 1) % transactions.len();
-        let from = transactions[place].height_of(step_index(step, "a-mop-index"));
+    fn new(position: usize, step: &Value, transactions: &[Transaction]) -> Self {
+        let next = (position + 1) % transactions.len();
+        let from = transactions[position].height_of(step_index(step, "a-mop-index"));
         let to = transactions[next].height_of(step_index(step, "b-mop-index"));
         let is_last = next == 0;
-        let above = if is_last { &transactions[place - 1] } else { &transactions[place] };
-        let (kind, label) = reason(step, place + 1, next + 1);
+        let above = if is_last { &transactions[position - 1] } else { &transactions[position] };
+        let (kind, label) = reason(step, position + 1, next + 1);
         // The arrow back to the top uses all the room beside the boxes.
         let (edge, bow) =
             if is_last { (LEFT + WIDTH, LEFT + WIDTH + 30) } else { (LEFT, LEFT - 30) };
@@ -234,7 +233,7 @@ fn reason(step: &Value, one: usize, next: usize) -> (&'static str, String) {
         Some("wr") => ("wr", format!("wr key {key}: T{next} read T{one}'s {value}")),
         Some("rw") => ("rw", format!("rw key {key}: T{one} did not see T{next}'s {later}")),
         Some("realtime") => ("rt", format!("rt T{one} had ended when T{next} began")),
-        Some("process") => ("rt", format!("T{one} and T{next} are of one process, in this order")),
+        Some("process") => ("rt", format!("the same client ran T{one}, then T{next}")),
         other => ("rt", shortened(other.unwrap_or("before"), LINE_CHARS)),
     }
 }
@@ -254,11 +253,11 @@ fn step_index(step: &Value, name: &str) -> Option<usize> {
 }
 
 fn short(value: &Value) -> String {
-    shortened(&value.to_string(), VALUE_CHARS)
+    shortened(&value.to_json(), VALUE_CHARS)
 }
 
-/// `append 16 to key 7`, `read key 15: [5 6 7]`. A long list is cut to its end, which has the
-/// newest elements.
+/// `append 16 to key 7`, `read key 15: [5,6,7]`. A long list is cut to its end, which has the
+/// newest values.
 fn step_text(step: &Value) -> String {
     let text = match step.as_sequence() {
         Some([kind, key, value]) => match kind.as_keyword().or_else(|| kind.as_str()) {
@@ -266,7 +265,7 @@ fn step_text(step: &Value) -> String {
             Some("w") => format!("write {} to key {}", short(value), short(key)),
             Some("r") => {
                 let before = format!("read key {}: ", short(key));
-                let value = value.to_string();
+                let value = value.to_json();
                 let room = LINE_CHARS.saturating_sub(before.chars().count());
                 let excess = value.chars().count().saturating_sub(room);
                 match value.starts_with('[') && excess > 0 {
@@ -276,9 +275,9 @@ fn step_text(step: &Value) -> String {
                     false => format!("{before}{value}"),
                 }
             }
-            _ => step.to_string(),
+            _ => step.to_json(),
         },
-        _ => step.to_string(),
+        _ => step.to_json(),
     };
     shortened(&text, LINE_CHARS)
 }
@@ -304,15 +303,15 @@ mod tests {
                  {:type :ww, :key 15, :value 15, :value' 3, :a-mop-index 1, :b-mop-index 2})}]}";
 
     #[test]
-    fn arrows_join_the_steps_that_they_are_about() {
+    fn arrows_connect_the_conflicting_steps() {
         let cycle = picture("G0", &[3, 5], CYCLE).expect("it is a cycle");
         let [first, second] = &cycle.transactions[..] else { panic!("{cycle:?}") };
-        assert_eq!(first.title, "T1: operation 3, process 4");
-        let meant = |of: &Transaction| -> Vec<String> {
-            of.rows.iter().filter(|row| row.is_meant).map(|row| row.text.clone()).collect()
+        assert_eq!(first.title, "T1: transaction 3, client 4");
+        let involved = |of: &Transaction| -> Vec<String> {
+            of.rows.iter().filter(|row| row.is_involved).map(|row| row.text.clone()).collect()
         };
-        assert_eq!(meant(first), ["append 14 to key 7", "append 3 to key 15"]);
-        assert_eq!(meant(second), ["append 16 to key 7", "append 15 to key 15"]);
+        assert_eq!(involved(first), ["append 14 to key 7", "append 3 to key 15"]);
+        assert_eq!(involved(second), ["append 16 to key 7", "append 15 to key 15"]);
         let labels: Vec<&str> = cycle.arrows.iter().map(|arrow| arrow.label.as_str()).collect();
         assert_eq!(labels, ["ww key 7: 14, later 16", "ww key 15: 15, later 3"]);
         let ends = format!("M{LEFT} {}C", first.rows[1].y);
@@ -337,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_wrote_stays_text_and_has_an_end() {
+    fn values_from_nodes_are_escaped_and_truncated() {
         let long = "x".repeat(5000);
         let hostile = format!(
             "{{:lost-update [{{:key \"</svg><script>\", :value nil, :txns [

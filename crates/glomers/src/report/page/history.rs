@@ -15,7 +15,7 @@ const MAX_JSON: usize = 200_000;
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Values {
-    /// As human-readable text, shortened.
+    /// As a string of JSON, shortened.
     #[default]
     Text,
     /// As JSON.
@@ -28,7 +28,7 @@ pub(crate) fn history_line(operation: &Operation, values: Values) -> String {
         Process::Client(number) => Some(number),
         Process::Nemesis => None,
     };
-    let shown = |value: &Value| shortened(&value.to_string(), MAX_VALUE);
+    let shown = |value: &Value| shortened(&value.to_json(), MAX_VALUE);
     let error = operation.error.as_ref().map(shown);
     let function = json!(shortened(&operation.f, MAX_VALUE));
     let [process, error] = [json!(process), json!(error)];

@@ -12,25 +12,25 @@ const MAX_BYTES: u64 = 1 << 20;
 const MAX_LINES: usize = 200;
 
 /// The share of runs that fail after each moment, and the faults between the moments.
-pub(super) struct InevitabilityShown {
+pub(super) struct InevitabilityView {
     pub(super) sentence: String,
-    /// The number of runs for each moment.
+    /// The number of runs per moment.
     pub(super) tries: u64,
-    pub(super) moments: Vec<MomentShown>,
+    pub(super) moments: Vec<Moment>,
 }
 
 /// A moment that was tried, or a fault.
-pub(super) struct MomentShown {
+pub(super) struct Moment {
     pub(super) time: String,
     /// Where the moment is in the drawing.
-    pub(super) place: Option<String>,
+    pub(super) link: Option<String>,
     /// How many runs failed; `None` for a fault.
     pub(super) failed: Option<u64>,
     pub(super) event: String,
     pub(super) is_turning: bool,
 }
 
-impl InevitabilityShown {
+impl InevitabilityView {
     /// Reads the result of `glomers shrink` from a run directory. `nodes` are the run's nodes, or
     /// `None` if there is no journal and so no drawing to link to.
     pub(super) fn read(directory: &Path, nodes: Option<&[String]>) -> Option<Self> {
@@ -38,14 +38,14 @@ impl InevitabilityShown {
         let found: Inevitability = serde_json::from_str(&text).ok()?;
         let tries = found.tries().max(1);
         let turning_point = found.turning_point().map(|(_, after)| after);
-        let moment = |time_ns: u64, failed: Option<u64>, event: &str| MomentShown {
+        let moment = |time_ns: u64, failed: Option<u64>, event: &str| Moment {
             time: format!("{:.6} s", time_ns as f64 / 1e9),
-            place: nodes.map(|_| format!("#t{time_ns}")),
+            link: nodes.map(|_| format!("#t{time_ns}")),
             failed: failed.map(|failed| failed.min(tries)),
             event: event.to_owned(),
             is_turning: false,
         };
-        let tried = |point: &Point| MomentShown {
+        let tried = |point: &Point| Moment {
             is_turning: turning_point == Some(point),
             ..moment(point.time_ns, Some(point.failed), point.event())
         };
@@ -55,7 +55,7 @@ impl InevitabilityShown {
             .map(|fault| (fault.time_ns, moment(fault.time_ns, None, &fault.statement)));
         let mut points = found.points().iter().map(|point| (point.time_ns, tried(point)));
         // The beginning comes first, and a fault comes before a moment with the same time.
-        let mut moments: Vec<(u64, MomentShown)> =
+        let mut moments: Vec<(u64, Moment)> =
             points.next().into_iter().chain(faults).chain(points).collect();
         moments.sort_by_key(|(time_ns, _)| *time_ns);
         Some(Self {

@@ -1,4 +1,4 @@
-//! Sentences whose operations, times and nodes are links to their places in the drawing.
+//! Sentences whose operations, times and nodes link into the drawing of the run.
 
 use glomers_check::{Piece, Text};
 
@@ -6,18 +6,18 @@ use super::address::encoded;
 
 /// A piece of a sentence as the page shows it.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Shown {
+pub(super) struct Span {
     pub(super) text: String,
-    /// The URL fragment of the place that it names: `#op9`.
-    pub(super) place: Option<String>,
+    /// The URL fragment of what it refers to: `#op9`.
+    pub(super) link: Option<String>,
     /// Whether it is a value, a message, or was between backticks.
     pub(super) is_code: bool,
 }
 
 /// Splits a sentence into pieces with links. `nodes` are the run's nodes, or `None` if there is no
 /// journal and so no drawing to link to.
-pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Shown> {
-    let place = |piece: &Piece| match piece {
+pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Span> {
+    let link = |piece: &Piece| match piece {
         Piece::Operation { operation, .. } => Some(format!("#op{operation}")),
         Piece::At { time_ns, .. } => Some(format!("#t{time_ns}")),
         Piece::Node { node, .. } if nodes?.contains(node) => {
@@ -25,26 +25,26 @@ pub(super) fn linked(text: &Text, nodes: Option<&[String]>) -> Vec<Shown> {
         }
         _ => None,
     };
-    let mut shown = Vec::new();
+    let mut spans = Vec::new();
     for piece in text.pieces() {
         match piece {
             // Multi-line text quotes a program's output, whose backticks are not markup.
-            Piece::Text(words) if !words.contains('\n') => add_words(words, &mut shown),
-            _ => shown.push(Shown {
+            Piece::Text(words) if !words.contains('\n') => add_words(words, &mut spans),
+            _ => spans.push(Span {
                 text: piece.as_str().to_owned(),
-                place: nodes.and_then(|_| place(piece)),
+                link: nodes.and_then(|_| link(piece)),
                 is_code: matches!(piece, Piece::Value { .. }),
             }),
         }
     }
-    shown
+    spans
 }
 
 /// Adds plain words. Text between two backticks is code.
-fn add_words(mut words: &str, shown: &mut Vec<Shown>) {
+fn add_words(mut words: &str, spans: &mut Vec<Span>) {
     let mut add = |text: &str, is_code| {
         if !text.is_empty() {
-            shown.push(Shown { text: text.to_owned(), place: None, is_code });
+            spans.push(Span { text: text.to_owned(), link: None, is_code });
         }
     };
     while let Some((before, (code, after))) =
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_sentence_names_is_a_link_and_no_other_word_is() {
+    fn only_references_become_links() {
         let time = Piece::At { time_ns: 322_000_000, text: "0.322 s".to_owned() };
         let text = text!(
             "In {} a fault cut {} off from {} at {}.",
@@ -77,20 +77,20 @@ mod tests {
             node("c7"),
             time
         );
-        let places = |nodes: Option<&[String]>| -> Vec<(String, String)> {
+        let links = |nodes: Option<&[String]>| -> Vec<(String, String)> {
             let pieces = linked(&text, nodes).into_iter();
-            pieces.filter_map(|piece| Some((piece.text, piece.place?))).collect()
+            pieces.filter_map(|piece| Some((piece.text, piece.link?))).collect()
         };
         let expected = [("operation 9", "#op9"), ("a", "#host-a"), ("0.322 s", "#t322000000")];
         assert_eq!(
-            places(Some(&["a".to_owned()])),
-            expected.map(|(text, place)| (text.into(), place.into()))
+            links(Some(&["a".to_owned()])),
+            expected.map(|(text, link)| (text.into(), link.into()))
         );
-        assert_eq!(places(None), []);
+        assert_eq!(links(None), []);
     }
 
     #[test]
-    fn what_stands_between_backticks_is_code_unless_a_program_wrote_it() {
+    fn text_between_backticks_is_code_unless_a_program_wrote_it() {
         let pieces = |sentence: &str| -> Vec<(String, bool)> {
             linked(&Text::from(sentence), None)
                 .into_iter()

@@ -29,14 +29,14 @@ const MIN_ROOM: usize = 256 << 10;
 /// about omissions.
 const SPARE: usize = 16 << 10;
 
-/// Why the page can't be made.
+/// Why the page can't be generated.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReportError {
     /// The run can't be read.
-    #[error("the run can't be read for it: {0}")]
+    #[error("the run can't be read: {0}")]
     Read(#[from] std::io::Error),
-    /// The page can't be made.
-    #[error("the page can't be made: {0}")]
+    /// The template failed.
+    #[error("the page can't be generated: {0}")]
     Page(#[from] askama::Error),
 }
 

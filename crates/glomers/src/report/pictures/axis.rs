@@ -28,7 +28,7 @@ impl Scale {
     }
 }
 
-/// A labelled place on a scale.
+/// A labeled position on a scale.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tick {
     /// Its value, in the unit of the scale.
@@ -51,7 +51,7 @@ pub fn round_up(value: f64) -> f64 {
     steps.into_iter().find(|step| *step >= value * (1.0 - 1e-9)).unwrap_or(10.0 * decade)
 }
 
-/// About `count` round times from 0 to `end_s`, in seconds, labelled in the unit that suits the
+/// About `count` round times from 0 to `end_s`, in seconds, labeled in the unit that suits the
 /// range.
 pub fn time_ticks(end_s: f64, count: usize) -> Vec<Tick> {
     let (unit_s, unit, steps): (f64, &str, &[f64]) = match end_s {
@@ -95,15 +95,15 @@ pub fn latency_ticks(from_ms: f64, to_ms: f64, fine: bool) -> Vec<Tick> {
             if value < from_ms * (1.0 - 1e-9) || value > to_ms * (1.0 + 1e-9) {
                 continue;
             }
-            let labelled = match multiple {
+            let labeled = match multiple {
                 1 => decades < 5.5 || power % 2 == 0,
                 2 | 5 => decades < 2.2,
                 _ => false,
             };
-            if !labelled && !fine && multiple != 1 {
+            if !labeled && !fine && multiple != 1 {
                 continue;
             }
-            ticks.push(Tick { value, label: labelled.then(|| duration_label(value)) });
+            ticks.push(Tick { value, label: labeled.then(|| duration_label(value)) });
         }
     }
     ticks
@@ -124,7 +124,7 @@ pub fn duration_label(duration_ms: f64) -> String {
         _ if duration_ms < 600_000.0 => (duration_ms / 1e3, "s"),
         _ => (duration_ms / 60e3, "min"),
     };
-    format!("{} {unit}", grouped(three_figures(value)))
+    format!("{} {unit}", grouped(three_digits(value)))
 }
 
 /// A number with groups of three digits, and at most three decimals.
@@ -144,8 +144,8 @@ pub fn grouped(value: f64) -> String {
     format!("{sign}{whole}{rest}")
 }
 
-/// A positive value rounded to three significant figures.
-fn three_figures(value: f64) -> f64 {
+/// A positive value rounded to three significant digits.
+fn three_digits(value: f64) -> f64 {
     if value <= 0.0 {
         return 0.0;
     }
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_labelled_in_the_unit_of_their_range() {
+    fn times_are_labeled_in_the_unit_of_their_range() {
         assert_eq!(
             labels(&time_ticks(60.0, 7)),
             ["0 s", "10 s", "20 s", "30 s", "40 s", "50 s", "60 s"]
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn latencies_are_labelled_by_powers_of_ten_and_finer_where_few() {
+    fn latencies_are_labeled_by_powers_of_ten_and_finer_where_few() {
         assert_eq!(
             labels(&latency_ticks(0.1, 1000.0, true)),
             ["100 µs", "1 ms", "10 ms", "100 ms", "1 s"]

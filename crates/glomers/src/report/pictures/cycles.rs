@@ -11,7 +11,7 @@ use crate::report::pictures::{ReportError, write_file};
 /// The directory of these files, inside that of the run.
 pub const DIRECTORY: &str = "elle";
 
-/// The most cycles of one anomaly that are drawn. The results list them all.
+/// The maximum number of cycles of one anomaly that are drawn. The results list them all.
 const MAX_CYCLES: usize = 16;
 
 /// Writes the cycles in these results into files named by anomaly. All go into one text file,
@@ -35,8 +35,8 @@ pub fn write_cycles(results: &Value, run_directory: &Path) -> Result<usize, Repo
         std::fs::create_dir_all(&directory)
             .map_err(|source| ReportError::Write { path: directory.clone(), source })?;
         write_file(&directory.join(format!("{name}.txt")), texts.join("\n").as_bytes())?;
-        for (place, drawing) in cases.iter().filter_map(draw_cycle).take(MAX_CYCLES).enumerate() {
-            write_file(&directory.join(format!("{name}-{}.svg", place + 1)), drawing.as_bytes())?;
+        for (index, drawing) in cases.iter().filter_map(draw_cycle).take(MAX_CYCLES).enumerate() {
+            write_file(&directory.join(format!("{name}-{}.svg", index + 1)), drawing.as_bytes())?;
             count += 1;
         }
     }

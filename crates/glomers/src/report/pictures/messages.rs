@@ -1,9 +1,8 @@
 //! `messages.svg`: the run's first messages as a Lamport diagram.
 //!
-//! A column for each host, time flows down, an arrow for each message from where it was sent to
-//! where it arrived. The rows are events in the journal's order, so that every arrow slopes
-//! downwards; a long pause makes a row taller, by the logarithm of its length, and the times are at
-//! the left edge.
+//! Each host has a column, time flows down, and each message is an arrow from its sender to its
+//! recipient. The rows are events in the journal's order, so that every arrow slopes downward. A
+//! long pause makes a row taller, by the logarithm of its length. Times are at the left edge.
 
 mod drawing;
 mod journal;
@@ -27,7 +26,7 @@ pub const MAX_MESSAGES: usize = 1500;
 /// How many characters of a body the tooltip of its arrow shows.
 const MAX_BODY: usize = 2000;
 
-/// The most events that are kept, in case a few messages are delivered over and over.
+/// The maximum number of events, in case a few messages are delivered many times.
 const MAX_EVENTS: usize = 4 * MAX_MESSAGES;
 
 /// A network event for the diagram. Events come in the journal's order.
@@ -97,8 +96,8 @@ pub enum Event<'a> {
 pub struct Messages {
     reader: Reader,
     messages: Vec<Message>,
-    /// The place of each message that is drawn.
-    places: FxHashMap<u64, usize>,
+    /// The index of each drawn message in `messages`.
+    indices: FxHashMap<u64, usize>,
     marks: Vec<Mark>,
     faults: Faults,
     /// The names of the network's active rules.
@@ -138,8 +137,7 @@ impl Messages {
         Messages::default()
     }
 
-    /// Sets how many messages there were in all, if [`observe`](Self::observe) did not see every
-    /// one.
+    /// Sets the total number of messages, if [`observe`](Self::observe) did not see every one.
     pub fn set_total(&mut self, messages: u64) {
         self.omitted = messages.saturating_sub(self.messages.len() as u64);
     }
@@ -152,7 +150,7 @@ impl Messages {
                     self.omitted += 1;
                     return;
                 }
-                self.places.insert(message, self.messages.len());
+                self.indices.insert(message, self.messages.len());
                 self.mark(message, time_ns, What::Sent);
                 self.messages.push(Message {
                     src: shortened(src, 40),
@@ -185,7 +183,7 @@ impl Messages {
     }
 
     fn mark(&mut self, message: u64, time_ns: u64, what: What) {
-        if let Some(&message) = self.places.get(&message)
+        if let Some(&message) = self.indices.get(&message)
             && self.marks.len() < MAX_EVENTS
         {
             self.marks.push(Mark { time_ns, message, what });

@@ -32,10 +32,10 @@ pub const PLOTS: [&str; 3] = ["latency-raw", "latency-quantiles", "rate"];
 ///
 /// When a file cannot be written.
 pub fn write_plots(perf: &Perf, title: &str, directory: &Path) -> Result<(), ReportError> {
-    let write = |place: usize, draw: fn(&Perf, &str) -> Svg| {
-        write_plot(&draw(perf, title), &directory.join(PLOTS[place]))
+    let write = |index: usize, draw: fn(&Perf, &str) -> Svg| {
+        write_plot(&draw(perf, title), &directory.join(PLOTS[index]))
     };
-    // A run waits for this, and rasterising takes most of the time, so each plot has its own
+    // A run waits for this, and rasterizing takes most of the time, so each plot has its own
     // thread.
     let (raw, (quantiles, rate)) =
         both(|| write(0, latency_raw), || both(|| write(1, latency_quantiles), || write(2, rate)));

@@ -1,4 +1,4 @@
-//! `timeline.html`: the operations on a linear time axis, with a column for each process.
+//! `timeline.html`: the operations on a linear time axis, with one column per client.
 //!
 //! The page needs no other file and no script. Each bar has the indices of its two entries in the
 //! history as anchors, `#i12`, by which findings point at operations.
@@ -18,7 +18,7 @@ use super::ink::Ink;
 use crate::report::escape::shortened;
 use crate::report::pictures::{ReportError, write_file};
 
-/// The most operations that are drawn. The rest are counted.
+/// The maximum number of operations that are drawn. The rest are counted.
 pub const MAX_OPERATIONS: usize = 10_000;
 
 /// How many characters of a value or an error are shown.
@@ -73,8 +73,7 @@ impl Timeline {
         Timeline::default()
     }
 
-    /// Sets how many operations there were in all, if [`observe`](Self::observe) did not see every
-    /// one.
+    /// Sets the total number of operations, if [`observe`](Self::observe) did not see every one.
     pub fn set_total(&mut self, operations: u64) {
         self.omitted = operations.saturating_sub(self.bars.len() as u64);
     }
@@ -166,7 +165,7 @@ impl Bar {
         shortened(&format!("{}{value}", self.f), 60)
     }
 
-    /// The class that colours the bar.
+    /// The class that colors the bar.
     fn class(&self) -> &'static str {
         match &self.end {
             _ if self.process == Process::Nemesis => "fault",
@@ -182,9 +181,9 @@ impl Bar {
     }
 }
 
-/// A value as EDN, shortened.
+/// A value as JSON, shortened.
 fn shown(value: &Value) -> String {
-    let text = value.to_string();
+    let text = value.to_json();
     let length = text.chars().count();
     if length <= MAX_VALUE {
         return text;
@@ -234,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_history_is_said() {
+    fn an_empty_history_has_a_message() {
         assert!(page_of(&[]).contains("No operation began"));
     }
 
@@ -269,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn what_exceeds_the_limit_is_counted() {
+    fn items_beyond_the_limit_are_counted() {
         let mut timeline = Timeline::new();
         for index in 0..25_000 {
             let echo = Operation::invoke(index % 5, "echo", ()).at(2 * index, index);

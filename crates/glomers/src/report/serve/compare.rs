@@ -1,4 +1,4 @@
-//! Two runs side by side: their figures, and the first entry of the history in which they differ.
+//! Two runs side by side: their metrics, and the first history entry in which they differ.
 
 use std::path::Path as FilePath;
 
@@ -15,7 +15,7 @@ use crate::store::run_directory::journal::{self, Journal};
 use crate::store::summary::RunSummary;
 use crate::store::{RunPath, Store};
 
-/// The most history entries that are compared.
+/// The maximum number of history entries that are compared.
 const MAX_COMPARED: usize = 1_000_000;
 /// How many characters of a value are shown.
 const MAX_VALUE: usize = 300;
@@ -37,8 +37,8 @@ pub(super) async fn page(State(store): StoreState, Query(pair): Query<Pair>) -> 
 #[template(path = "compare.html")]
 struct Comparison {
     runs: [Run; 2],
-    /// Each figure's name, its value in both runs, and the difference.
-    figures: Vec<(String, [String; 2], String)>,
+    /// Each metric's name, its value in both runs, and the difference.
+    metrics: Vec<(String, [String; 2], String)>,
     difference: Difference,
 }
 
@@ -74,14 +74,14 @@ impl Comparison {
         };
         Ok(Self {
             runs: [shown(&runs[0], &left), shown(&runs[1], &right)],
-            figures: figures(&left, &right),
+            metrics: metrics(&left, &right),
             difference: first_difference(&runs[0].directory, &runs[1].directory),
         })
     }
 }
 
-/// The figures that either run has, and how the second differs from the first.
-fn figures(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], String)> {
+/// The metrics that either run has, and how the second run differs from the first.
+fn metrics(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], String)> {
     let mut rows = Vec::new();
     let mut words = |name: &str, left: Option<String>, right: Option<String>| {
         if left.is_some() || right.is_some() {
@@ -101,7 +101,7 @@ fn figures(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], S
         let mut numbers = Vec::new();
         numbers.extend(summary.operations.map(|count| ("operations".to_owned(), count as f64)));
         for (name, [count, ok, info, fail]) in &summary.functions {
-            for (outcome, count) in [("", count), (" ok", ok), (" info", info), (" fail", fail)] {
+            for (outcome, count) in [("", count), (" ok", ok), (" unknown", info), (" failed", fail)] {
                 numbers.push((format!("{name}{outcome}"), *count as f64));
             }
         }
@@ -123,7 +123,7 @@ fn figures(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], S
                 let share = if left == 0.0 {
                     String::new()
                 } else {
-                    format!(" ({sign}{:.0} %)", 100.0 * ((right - left) / left).abs())
+                    format!(" ({sign}{:.0}%)", 100.0 * ((right - left) / left).abs())
                 };
                 format!("{sign}{}{share}", grouped((right - left).abs()))
             }
@@ -160,7 +160,7 @@ fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
     let common_entries = in_common(common);
     match (damage, pair) {
         (Some(damage), _) => Difference::Unknown(format!("{damage} {common_entries}")),
-        (None, None) => Difference::Unknown(format!("{common_entries} No more are compared.")),
+        (None, None) => Difference::Unknown(format!("{common_entries} Later entries were not compared.")),
         (None, Some([None, None])) => Difference::None(match common {
             0 => "None: neither history has an entry.".to_owned(),
             1 => "None: the histories have the same entry, apart from its time.".to_owned(),
@@ -172,7 +172,7 @@ fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
         (None, Some(pair)) => {
             let shown = |entry: &Operation| (entry.index, described(entry));
             let sentence = match common {
-                0 => "The histories differ from the first entry on:".to_owned(),
+                0 => "The histories differ in their first entry:".to_owned(),
                 _ => format!("{common_entries} Then they differ:"),
             };
             Difference::At(sentence, pair.map(|entry| entry.as_ref().map(shown)))
@@ -182,14 +182,14 @@ fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
 
 fn unopened(which: &str, error: &std::io::Error) -> String {
     format!(
-        "The histories are not compared: the journal of the {which} run can't be opened: {error}."
+        "The histories can't be compared, because the journal of the {which} run can't be opened: {error}."
     )
 }
 
 /// A sentence about the common prefix of two histories.
 fn in_common(entries: usize) -> String {
     match entries {
-        0 => "The histories have no entry in common at their beginning.".to_owned(),
+        0 => "The histories have no common prefix.".to_owned(),
         1 => "The histories begin with the same entry, apart from its time.".to_owned(),
         _ => format!(
             "The histories begin with the same {} entries, apart from their times.",
@@ -205,16 +205,16 @@ fn is_same(left: &Operation, right: &Operation) -> bool {
 
 fn described(entry: &Operation) -> String {
     let process = match entry.process {
-        glomers_check::Process::Client(number) => format!("process {number}"),
+        glomers_check::Process::Client(number) => format!("client {number}"),
         glomers_check::Process::Nemesis => "the nemesis".to_owned(),
     };
-    let error = entry.error.as_ref().map(|error| format!(", error {error}")).unwrap_or_default();
+    let error = entry.error.as_ref().map(|error| format!(", error {}", error.to_json())).unwrap_or_default();
     let text = format!(
         "{:.6} s, {process}: {} {} {}{error}",
         entry.time_ns as f64 / 1e9,
         entry.kind.name(),
         entry.f,
-        entry.value
+        entry.value.to_json()
     );
     shortened(&text, MAX_VALUE)
 }
@@ -249,7 +249,7 @@ mod tests {
             sentence,
             "The histories begin with the same entry, apart from its time. Then they differ:"
         );
-        let (left, right) = (left.expect("it goes on"), right.expect("it goes on"));
+        let (left, right) = (left.expect("it has an entry"), right.expect("it has an entry"));
         assert!(
             left.0 == 1 && left.1.ends_with("read 8") && right.1.ends_with("read 9"),
             "{left:?} {right:?}"
@@ -257,30 +257,30 @@ mod tests {
         let Difference::At(sentence, [Some(_), None]) = difference(&[7], &[]) else {
             panic!("one ends")
         };
-        assert_eq!(sentence, "The histories differ from the first entry on:");
+        assert_eq!(sentence, "The histories differ in their first entry:");
     }
 
     #[test]
     fn a_damaged_journal_is_not_a_history_that_ends() {
         let (whole, damaged) = (directory_with_reads(&[7, 8]), directory_with_reads(&[7, 8]));
         cut_short(&damaged);
-        let said = |left: &tempfile::TempDir, right: &tempfile::TempDir| match first_difference(
+        let reason = |left: &tempfile::TempDir, right: &tempfile::TempDir| match first_difference(
             left.path(),
             right.path(),
         ) {
             Difference::Unknown(sentence) => sentence,
             other => panic!("{other:?}"),
         };
-        let second = said(&whole, &damaged);
+        let second = reason(&whole, &damaged);
         assert!(second.starts_with("The journal of the second run is damaged: "), "{second}");
         assert!(second.ends_with("begin with the same entry, apart from its time."), "{second}");
-        assert!(said(&damaged, &whole).contains("the first run is damaged"));
+        assert!(reason(&damaged, &whole).contains("the first run is damaged"));
         // Both end at the same entry, which does not make them equal.
-        assert!(said(&damaged, &damaged).contains("damaged"));
+        assert!(reason(&damaged, &damaged).contains("damaged"));
     }
 
     #[test]
-    fn a_difference_before_the_damage_is_one() {
+    fn a_difference_before_the_damage_is_reported() {
         let (other, damaged) = (directory_with_reads(&[9, 8]), directory_with_reads(&[7, 8]));
         cut_short(&damaged);
         let difference = first_difference(other.path(), damaged.path());

@@ -28,15 +28,15 @@ use crate::report::why;
 use crate::store::run_directory::journal::{Damage, Journal, Passes};
 use crate::store::run_directory::manifest::RunFile;
 
-/// Limits how many journals are read at a time. Each keeps a core busy, and may take a few hundred
-/// megabytes.
+/// Limits how many journals are read concurrently. Each keeps a core busy, and may take a few
+/// hundred megabytes.
 pub(super) static READING: Semaphore = Semaphore::const_new(2);
-/// The most characters sent of a body or a value. The journal has the full text.
+/// The maximum number of characters sent of a body or a value. The journal has the full text.
 const MAX_BODY: usize = 20_000;
-/// The most history entries that are sent, and the approximate limit in bytes.
+/// The maximum number of history entries that are sent, and the approximate limit in bytes.
 const MAX_ENTRIES: usize = 1_000_000;
 const MAX_HISTORY: usize = 128 << 20;
-/// The most messages that a search returns.
+/// The maximum number of messages that a search returns.
 const MAX_FOUND: usize = 200_000;
 
 /// The header that says where a journal is damaged.
@@ -44,7 +44,7 @@ const DAMAGE_HEADER: HeaderName = HeaderName::from_static("x-journal-damage");
 
 /// The run's messages, operations and events; `page::columns::layout` has the format.
 pub(super) async fn columns(State(store): StoreState, Path(path): Path<String>) -> Reply {
-    let _place = READING.acquire().await.expect("the semaphore is never closed");
+    let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
         let bytes = Columns::read(&Journal::open(&store.resolve(&path)?)?).encode();
         Ok(([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response())
@@ -67,7 +67,7 @@ pub(super) async fn history(
     Path(path): Path<String>,
     Query(format): Query<HistoryFormat>,
 ) -> Reply {
-    let _place = READING.acquire().await.expect("the semaphore is never closed");
+    let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
         let journal = Journal::open(&store.resolve(&path)?)?;
         let (lines, damage) = journal.read(|journal| history_lines(journal, format.values));
@@ -114,7 +114,7 @@ pub(super) async fn detail(
     Path(path): Path<String>,
     Query(wanted): Query<Wanted>,
 ) -> Reply {
-    let _place = READING.acquire().await.expect("the semaphore is never closed");
+    let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
         let directory = store.resolve(&path)?;
         let journal = Journal::open(&directory)?;
@@ -165,7 +165,7 @@ fn operation(journal: &Passes<'_>, index: u64) -> Option<serde_json::Value> {
     let mut operations = journal.operations();
     let invoked = operations.find(|operation| operation.index == index)?;
     let completed = operations.find(|operation| operation.process == invoked.process);
-    let shown = |value: &glomers_check::Value| shortened(&value.to_string(), MAX_BODY);
+    let shown = |value: &glomers_check::Value| shortened(&value.to_json(), MAX_BODY);
     Some(json!({
         "value": shown(&invoked.value),
         "result": completed.as_ref().map(|operation| shown(&operation.value)),

@@ -21,7 +21,7 @@ fn find(store: &Store, path: &str) -> Result<RunPath, Failure> {
     store.runs().into_iter().find(|run| run.relative == path).ok_or(Failure::Missing)
 }
 
-/// Asks whether a run is to be deleted.
+/// Asks for confirmation.
 pub(super) async fn ask(State(store): StoreState, Path(path): Path<String>) -> Reply {
     blocking(move || {
         let run = find(&store, &path)?;

@@ -22,7 +22,7 @@ const CHUNK: usize = 64 << 10;
 /// How many chunks of an archive may wait for a slow reader.
 const CHUNKS_AHEAD: usize = 16;
 
-/// How many archives are packed at a time: each keeps a core busy.
+/// Limits how many archives are packed concurrently, since each keeps a core busy.
 static PACKING: Semaphore = Semaphore::const_new(2);
 
 /// The policy for drawings and timelines in a browser: a sandbox in which only their own style
@@ -62,7 +62,7 @@ pub(super) async fn archive(State(store): StoreState, Path(path): Path<String>) 
     if !directory.is_dir() {
         return Err(Failure::Missing);
     }
-    let Ok(place) = PACKING.try_acquire() else { return Err(Failure::Busy) };
+    let Ok(permit) = PACKING.try_acquire() else { return Err(Failure::Busy) };
     let (sender, mut receiver) = mpsc::channel(CHUNKS_AHEAD);
     let top = path.replace('/', "-");
     let is_safe = |next: char| next.is_ascii_alphanumeric() || "-_.".contains(next);
@@ -74,7 +74,7 @@ pub(super) async fn archive(State(store): StoreState, Path(path): Path<String>) 
             // fails, which does not matter.
             let _ = sender.blocking_send(Err(error));
         }
-        drop(place);
+        drop(permit);
     });
     let chunks = stream::poll_fn(move |context| receiver.poll_recv(context));
     let headers = [

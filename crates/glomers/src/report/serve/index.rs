@@ -1,5 +1,5 @@
 //! The index of runs: a table that can be filtered and sorted, and trends of each program's
-//! figures.
+//! metrics.
 
 use std::cmp::Ordering;
 
@@ -31,7 +31,7 @@ pub(super) struct Filter {
     text: String,
     /// One of [`SORTS`]; anything else is the newest first.
     sort: String,
-    /// From 0.
+    /// The page number, from 0.
     page: usize,
 }
 
@@ -41,9 +41,9 @@ const VERDICTS: [&str; 7] =
 
 /// What the table can be sorted by: the word in the address, the heading, and what it means.
 const SORTS: [(&str, &str, &str); 3] = [
-    ("", "Run", "the newest first"),
-    ("operations", "Operations", "the most operations first"),
-    ("messages", "msgs/op", "the most messages between servers for each operation first"),
+    ("", "Run", "newest first"),
+    ("operations", "Operations", "most operations first"),
+    ("messages", "msgs/op", "most messages between nodes per operation first"),
 ];
 
 /// The page.
@@ -107,13 +107,13 @@ impl Index {
         store.keep_overviews();
         let newest = found.iter().take(RUNS_OF_TRENDS);
         let trends = trends(newest.map(|(run, overview)| (run.relative.as_str(), overview)));
-        let figure = |overview: &Overview| match filter.sort.as_str() {
+        let metric = |overview: &Overview| match filter.sort.as_str() {
             "operations" => overview.operations.map(|count| count as f64),
             _ => overview.messages_per_operation,
         };
         if !is_by_time {
             found.sort_by(|(_, left), (_, right)| {
-                figure(right).partial_cmp(&figure(left)).unwrap_or(Ordering::Equal)
+                metric(right).partial_cmp(&metric(left)).unwrap_or(Ordering::Equal)
             });
         }
         let next = (found.len() > first.saturating_add(RUNS_PER_PAGE)).then_some(filter.page + 1);
@@ -159,15 +159,15 @@ impl Row {
             .started()
             .and_then(|started| jiff::fmt::strtime::format("%-d %b %Y, %H:%M:%S", started).ok());
         let (_, name) = run.relative.split_once('/').unwrap_or(("", &run.relative));
-        let figure =
-            |figure: Option<f64>| figure.map(|figure| format!("{figure:.2}")).unwrap_or_default();
+        let metric =
+            |metric: Option<f64>| metric.map(|metric| format!("{metric:.2}")).unwrap_or_default();
         Self {
             address: encoded(&run.relative),
             time: started.unwrap_or_else(|| name.to_owned()),
             state: overview.state.name(),
             sentence: crate::report::escape::shortened(&overview.sentence, SENTENCE_CHARS),
             operations: overview.operations.map(|count| grouped(count as f64)).unwrap_or_default(),
-            messages_per_operation: figure(overview.messages_per_operation),
+            messages_per_operation: metric(overview.messages_per_operation),
             workload: overview.workload,
             seed: overview.seed.unwrap_or_default(),
         }

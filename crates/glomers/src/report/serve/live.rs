@@ -27,7 +27,7 @@ pub(super) async fn events(
     Ok(Sse::new(stream::unfold(Some((directory, 0)), next)))
 }
 
-/// The next event, and what is needed for the one after it.
+/// The next event, and the state for the one after it.
 async fn next(
     state: Option<(PathBuf, u64)>,
 ) -> Option<(Result<Event, Infallible>, Option<(PathBuf, u64)>)> {

@@ -19,7 +19,7 @@ use crate::text::size;
 /// A page shows at most this many bytes from the end of a text file.
 const MAX_TEXT: u64 = 256 << 10;
 
-/// The most bytes that are read to count the lines before the part that is shown.
+/// The maximum number of bytes that are read to count the lines before the part that is shown.
 const MAX_COUNTED: u64 = 256 << 20;
 
 /// The store itself as a directory.

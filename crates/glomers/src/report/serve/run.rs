@@ -37,7 +37,7 @@ fn earlier(store: &Store, relative: &str) -> Option<String> {
 
 /// The single-file page of a run, as a download.
 pub(super) async fn download(State(store): StoreState, Path(path): Path<String>) -> Reply {
-    let _place = super::data::READING.acquire().await.expect("the semaphore is never closed");
+    let _permit = super::data::READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
         let directory = find_run(&store, &path)?.directory;
         let page = one_file::page(&directory).map_err(|error| match error {

@@ -12,7 +12,7 @@ use tower::ServiceExt;
 
 use super::*;
 
-/// What a node may print, or put into names and values, to attack the reader of a page.
+/// Text that a node might use to attack the reader of a page.
 const HOSTILE: &str = "<script>alert(1)</script>\u{1b}[2J\u{202e}\"'&";
 
 struct Answer {
@@ -31,8 +31,8 @@ impl Answer {
     }
 }
 
-/// A store with a valid, an invalid, a running and a killed run, all of them hostile where a node
-/// could be.
+/// A store with a valid, an invalid, a running and a killed run, with hostile text wherever a node
+/// can put text.
 struct TestStore {
     root: tempfile::TempDir,
     /// The lock that the workbench of the running run holds.
@@ -68,7 +68,7 @@ fn store() -> TestStore {
         "subject": format!("7 {HOSTILE}"),
         "left-out": 5,
         "steps": [{
-            "time-ns": 1_500_000, "sequence": 9, "hosts": ["n0"], "messages": [12],
+            "time-ns": 15_000_000, "sequence": 9, "hosts": ["n0"], "messages": [12],
             "text": format!("n0 sends it {HOSTILE}"),
         }],
         "conclusions": [format!("n0 answered operation 3 without it {HOSTILE}.")],
@@ -176,16 +176,16 @@ async fn a_run_shows_what_its_directory_has() {
         get(root.path(), "/runs/lin-kv/20261103T000000")
             .await
             .text()
-            .contains("The workbench was killed")
+            .contains("Glomers was killed")
     );
 }
 
 #[tokio::test]
-async fn the_trail_stands_below_the_findings_and_links_to_its_places() {
+async fn the_trail_follows_the_verdict_and_links_into_the_drawing() {
     let root = store();
     let page = get(root.path(), "/runs/lin-kv/20261102T000000").await.text();
-    let trail = &page[page.find("<p class=\"subject\">to 7 &").expect("the run has a trail")..];
-    assert!(trail.contains("0.001500 s") && trail.contains("5 more left out."), "{trail}");
+    let trail = &page[page.find(">What happened to 7 &").expect("the run has a trail")..];
+    assert!(trail.contains("0.015 s") && trail.contains("Steps not shown: 5."), "{trail}");
     assert!(
         !page.contains("<script>alert") && !trail.contains("#m12"),
         "without a journal nothing is drawn"
@@ -193,7 +193,7 @@ async fn the_trail_stands_below_the_findings_and_links_to_its_places() {
     std::fs::write(root.path().join("lin-kv/20261102T000000/run.journal"), "").unwrap();
     let page = get(root.path(), "/runs/lin-kv/20261102T000000").await.text();
     for link in [
-        r##"<a href="#m12">0.001500 s</a>"##,
+        r##"<a href="#m12">0.015 s</a>"##,
         r##"n0 answered <a href="#op3">operation 3</a> without it"##,
     ] {
         assert!(page.contains(link), "{page}");
@@ -218,18 +218,18 @@ async fn a_shrunk_run_shows_when_its_failure_became_inevitable() {
     std::fs::write(directory.join("run.journal"), "").unwrap();
     let page = get(root.path(), run).await.text();
     assert!(page.contains("It became inevitable at 500ms: n1 is killed &lt;script&gt;"), "{page}");
-    let places =
+    let offsets =
         ["before the first message", "at 500ms kill n1", "<tr class=\"turning\">", "9 of 10"];
-    let places =
-        places.map(|part| page.find(part).unwrap_or_else(|| panic!("the page lacks {part}")));
+    let offsets =
+        offsets.map(|part| page.find(part).unwrap_or_else(|| panic!("the page lacks {part}")));
     assert!(
-        places.is_sorted() && page.contains("<a href=\"#t500000000\">0.500000 s</a>"),
+        offsets.is_sorted() && page.contains("<a href=\"#t500000000\">0.500000 s</a>"),
         "{page}"
     );
 }
 
 #[tokio::test]
-async fn what_the_verdict_leaves_out_of_its_finding_stands_below_it_once() {
+async fn the_details_of_the_headline_appear_once_below_the_verdict() {
     let root = store();
     let directory = root.path().join("echo/20261105T000000");
     std::fs::create_dir(&directory).unwrap();
@@ -246,13 +246,13 @@ async fn what_the_verdict_leaves_out_of_its_finding_stands_below_it_once() {
     std::fs::write(directory.join("results.edn"), "{:valid? false}").unwrap();
     let page = get(root.path(), "/runs/echo/20261105T000000").await.text();
     let parts = ["Node n0 exited.", "no room left", ">Also found</h2>", "Node n1 exited."];
-    let places =
+    let offsets =
         parts.map(|part| page.find(part).unwrap_or_else(|| panic!("the page lacks {part}")));
-    assert!(places.is_sorted() && page.matches("no room left").count() == 1, "{page}");
+    assert!(offsets.is_sorted() && page.matches("no room left").count() == 1, "{page}");
 }
 
 #[tokio::test]
-async fn warnings_stand_below_the_findings() {
+async fn warnings_follow_the_findings() {
     let root = store();
     let page = get(root.path(), "/runs/lin-kv/20261102T000000").await.text();
     let findings = page.find(">Also found</h2>").expect("the run has a finding");
@@ -324,7 +324,7 @@ async fn a_run_is_packed_whole_and_without_links() {
 }
 
 #[tokio::test]
-async fn two_runs_have_their_figures_side_by_side() {
+async fn two_runs_have_their_metrics_side_by_side() {
     let root = store();
     let page =
         get(root.path(), "/compare?a=echo/20261101T000000&b=lin-kv/20261102T000000").await.text();
@@ -335,7 +335,7 @@ async fn two_runs_have_their_figures_side_by_side() {
         "{page}"
     );
     assert!(
-        page.contains("The histories are not compared") && !page.contains("<script>alert"),
+        page.contains("The histories can&#39;t be compared") && !page.contains("<script>alert"),
         "{page}"
     );
     let missing = get(root.path(), "/compare?a=echo/20261101T000000&b=../x").await;

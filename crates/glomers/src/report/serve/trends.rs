@@ -1,4 +1,4 @@
-//! Trends over the runs of one program on one workload: their verdicts, and a line for each figure.
+//! Trends over the runs of one program on one workload: their verdicts, and a line for each metric.
 
 use crate::report::page::address::encoded;
 use crate::report::pictures::axis::grouped;
@@ -6,7 +6,7 @@ use crate::store::overview::Overview;
 
 /// A trend shows at most this many of the newest runs.
 const MAX_RUNS: usize = 40;
-/// The most trends on a page. Those with the newest runs are shown.
+/// The maximum number of trends on a page. Those with the newest runs are shown.
 const MAX_TRENDS: usize = 12;
 /// The size of a line, in pixels.
 const WIDTH: f64 = 240.0;
@@ -27,10 +27,10 @@ pub(super) struct Mark {
     pub(super) title: String,
 }
 
-/// The trend of one figure.
+/// The trend of one metric.
 pub(super) struct Line {
     pub(super) name: &'static str,
-    /// The newest figure, and the least and the greatest.
+    /// The newest metric, and the range of all values.
     pub(super) last: String,
     pub(super) range: String,
     /// The points of a line in SVG.
@@ -39,13 +39,13 @@ pub(super) struct Line {
     pub(super) end: [String; 2],
 }
 
-/// A figure of a run.
-type Figure = (&'static str, fn(&Overview) -> Option<f64>);
+/// A metric of a run.
+type Metric = (&'static str, fn(&Overview) -> Option<f64>);
 
-const FIGURES: [Figure; 3] = [
+const METRICS: [Metric; 3] = [
     ("messages per operation", |run| run.messages_per_operation),
     ("operations", |run| run.operations.map(|count| count as f64)),
-    ("share that is ok", |run| run.ok_share),
+    ("percent of operations ok", |run| run.ok_share.map(|share| share * 100.0)),
 ];
 
 /// The runs of one program on one workload, the newest first, each with its path.
@@ -79,53 +79,53 @@ impl Trend {
             state: run.state.name(),
             title: format!("{}: {}", path.rsplit('/').next().unwrap_or(path), run.state.name()),
         });
-        let line = |(name, figure): Figure| {
-            Line::new(name, &runs.iter().map(|(_, run)| figure(run)).collect::<Vec<_>>())
+        let line = |(name, metric): Metric| {
+            Line::new(name, &runs.iter().map(|(_, run)| metric(run)).collect::<Vec<_>>())
         };
         Self {
             workload: workload.to_owned(),
             program: program.to_owned(),
             runs: marks.collect(),
-            lines: FIGURES.into_iter().filter_map(line).collect(),
+            lines: METRICS.into_iter().filter_map(line).collect(),
         }
     }
 }
 
 impl Line {
-    /// A line through the runs that have the figure. `None` if fewer than two have it, or if it is
+    /// A line through the runs that have the metric. `None` if fewer than two have it, or if it is
     /// always 0.
-    fn new(name: &'static str, figures: &[Option<f64>]) -> Option<Self> {
-        let known: Vec<(usize, f64)> = figures
+    fn new(name: &'static str, metrics: &[Option<f64>]) -> Option<Self> {
+        let known: Vec<(usize, f64)> = metrics
             .iter()
             .enumerate()
-            .filter_map(|(place, figure)| Some((place, (*figure)?)))
+            .filter_map(|(index, metric)| Some((index, (*metric)?)))
             .collect();
-        let (least, most) =
-            known.iter().fold((f64::INFINITY, f64::NEG_INFINITY), |(least, most), (_, figure)| {
-                (least.min(*figure), most.max(*figure))
+        let (min, max) =
+            known.iter().fold((f64::INFINITY, f64::NEG_INFINITY), |(min, max), (_, metric)| {
+                (min.min(*metric), max.max(*metric))
             });
-        if known.len() < 2 || most == 0.0 {
+        if known.len() < 2 || max == 0.0 {
             return None;
         }
-        let step = WIDTH / (figures.len() - 1) as f64;
-        // A figure that does not change is a line in the middle.
+        let step = WIDTH / (metrics.len() - 1) as f64;
+        // A metric that does not change is a line in the middle.
         let share =
-            |figure: f64| if most > least { (figure - least) / (most - least) } else { 0.5 };
-        let point = |(place, figure): &(usize, f64)| {
+            |metric: f64| if max > min { (metric - min) / (max - min) } else { 0.5 };
+        let point = |(index, metric): &(usize, f64)| {
             [
-                format!("{:.1}", *place as f64 * step),
-                format!("{:.1}", HEIGHT - 3.0 - share(*figure) * (HEIGHT - 6.0)),
+                format!("{:.1}", *index as f64 * step),
+                format!("{:.1}", HEIGHT - 3.0 - share(*metric) * (HEIGHT - 6.0)),
             ]
         };
         let points: Vec<[String; 2]> = known.iter().map(point).collect();
-        let text = |figure: f64| grouped((figure * 100.0).round() / 100.0);
+        let text = |metric: f64| grouped((metric * 100.0).round() / 100.0);
         Some(Self {
             name,
             last: text(known[known.len() - 1].1),
-            range: if most > least {
-                format!("{} to {}", text(least), text(most))
+            range: if max > min {
+                format!("(range {} to {})", text(min), text(max))
             } else {
-                "always".to_owned()
+                "(unchanged)".to_owned()
             },
             points: points.iter().map(|point| point.join(",")).collect::<Vec<_>>().join(" "),
             end: points[points.len() - 1].clone(),
@@ -163,8 +163,8 @@ mod tests {
         let addresses: Vec<&str> = trend.runs.iter().map(|run| run.address.as_str()).collect();
         assert_eq!(addresses, ["broadcast/1", "broadcast/2", "broadcast/4"]);
         let line = &trend.lines[0];
-        assert_eq!((line.last.as_str(), line.range.as_str()), ("9", "3 to 9"));
+        assert_eq!((line.last.as_str(), line.range.as_str()), ("9", "(range 3 to 9)"));
         assert_eq!(line.points, "0.0,23.0 240.0,3.0");
-        assert_eq!(trend.lines[1].range, "always");
+        assert_eq!(trend.lines[1].range, "(unchanged)");
     }
 }

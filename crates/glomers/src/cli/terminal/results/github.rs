@@ -19,7 +19,7 @@ use crate::store::summary::State;
 /// How much of an explanation the summary quotes, in characters. GitHub refuses summaries above a
 /// megabyte.
 const EXPLANATION_CHARS: usize = 20_000;
-/// The most runs that the summary explains.
+/// The maximum number of runs that the summary explains.
 const MAX_EXPLAINED: usize = 10;
 /// GitHub shows ten annotations of a step.
 const MAX_ANNOTATIONS: usize = 10;
@@ -36,7 +36,7 @@ pub(super) fn publish(suite: &str, runs: &[RunResult]) {
     if let Some(path) = env::var_os("GITHUB_STEP_SUMMARY")
         && let Err(error) = append(Path::new(&path), &summary(suite, runs))
     {
-        output::note(&format!("warning: the summary for GitHub can't be written: {error}."));
+        output::note(&format!("warning: can't write the GitHub job summary: {error}."));
     }
 }
 
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_quotes_what_nodes_say_as_text() {
+    fn a_summary_escapes_the_output_of_nodes() {
         let summary = summary("glomers test", &[run("```\n</details> ![x](http://y) ````")]);
         assert!(
             summary.contains(r"| echo\, seed 7 \| &lt;b\> | ❌ **invalid** | 1,234 | 7 |"),

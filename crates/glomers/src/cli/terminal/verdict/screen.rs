@@ -14,7 +14,7 @@ use crate::text::wrap::{self, PAGE_COLUMNS};
 /// A terminal has 24 rows. The command line and the next prompt take two of them.
 const ROWS: usize = 22;
 
-/// The most rows that each part may take.
+/// The maximum number of rows that each part may take.
 const HEADLINE_ROWS: usize = 6;
 const CAUSE_ROWS: usize = 5;
 const HINT_ROWS: usize = 3;
@@ -46,7 +46,7 @@ pub(super) fn explanation(
         Some(hint) => screen.clipped(&hint.to_string(), "hint: ", "  ", HINT_ROWS),
         None => String::new(),
     });
-    // Without a known cause, a node's last output says more than the steps do.
+    // Without a known cause, a node's last output is more useful than the steps.
     let is_explained = trail.is_some_and(|trail| trail.cause().is_some());
     let mut excerpt = screen.excerpt(details.filter(|_| !is_explained));
     let steps = screen.section(|screen| screen.steps(report));

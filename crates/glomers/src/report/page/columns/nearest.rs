@@ -5,7 +5,7 @@ use rustc_hash::FxHashSet;
 
 use super::Columns;
 
-/// Moments of a run that matter most, in nanoseconds, sorted.
+/// The times of the events that the verdict refers to, in nanoseconds, sorted.
 #[derive(Debug, Default)]
 pub(crate) struct Moments(Vec<u64>);
 
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_nearest_to_the_moments_stays_and_the_page_knows_from_when_to_when() {
+    fn the_nearest_events_are_kept_and_their_ranges_recorded() {
         let mut columns = columns(&[100, 200, 300, 400, 500, 600, 700, 800, 900]);
         // Message 2, and the operation that ends with entry 15.
         let moments = columns.moments(&[2], &[15]);
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn without_anything_named_it_is_the_end_that_stays() {
+    fn without_references_the_end_of_the_run_is_kept() {
         let mut columns = columns(&[100, 200, 300, 400]);
         let moments = columns.moments(&[], &[77]);
         columns.keep_nearest(0.5, &moments);

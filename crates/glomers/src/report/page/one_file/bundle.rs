@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_module_keeps_to_the_forms_that_are_understood() {
+    fn every_module_uses_only_the_supported_syntax() {
         for (name, text) in MODULES {
             for line in text.lines() {
                 if line.starts_with("import ") {
@@ -107,14 +107,14 @@ mod tests {
     }
 
     #[test]
-    fn a_module_stands_after_those_that_it_imports() {
+    fn a_module_comes_after_its_imports() {
         let script = script();
         for (name, text) in MODULES.iter().filter(|(name, _)| *name != REPLACED.0) {
-            let place = |name: &str| script.find(&format!("const {} = (", function(name)));
+            let index = |name: &str| script.find(&format!("const {} = (", function(name)));
             for (_, imported) in text.lines().filter_map(import) {
                 assert!(
-                    place(imported) < place(name),
-                    "{name} imports {imported}, and stands before it"
+                    index(imported) < index(name),
+                    "{name} imports {imported}, but precedes it"
                 );
             }
             assert_eq!(

@@ -23,7 +23,7 @@ use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::RunSummary;
 
-/// The most bodies, and the most history entries, that are considered, and the approximate limit in
+/// The maximum number of bodies, and the most history entries, that are considered, and the approximate limit in
 /// bytes for each.
 const MAX_LINES: usize = 60_000;
 const MAX_BYTES: usize = 48 << 20;
@@ -81,10 +81,10 @@ impl Sections {
         let ([history, values, bodies], _) =
             journal.read(|journal| lines(journal.records(), &columns, &moments));
         sections.add_columns(&mut columns, &moments);
-        sections.add_lines("history", 0.3, &history, ["", "", ""], "entries of the history");
+        sections.add_lines("history", 0.3, &history, ["", "", ""], "history entries");
         sections.add_values(&values);
         sections.add_results(directory);
-        sections.add_lines("bodies", 0.7, &bodies, ["[", ",", "]"], "bodies of messages");
+        sections.add_lines("bodies", 0.7, &bodies, ["[", ",", "]"], "message bodies");
         sections.add_logs(directory, page);
         sections.add_pictures(directory, page);
         Ok(sections)
@@ -114,7 +114,7 @@ impl Sections {
         }
         // Only a run with thousands of hosts or of events gets here.
         if deflated.len() > self.share(0.9) {
-            self.left_out.push("everything that would be drawn".to_owned());
+            self.left_out.push("the drawing".to_owned());
             return;
         }
         let [shown_messages, shown_operations] = columns.counts();
@@ -180,7 +180,7 @@ impl Sections {
         if values.lines.len() == values.total && deflated.len() <= self.share(0.4) {
             self.add("values", &deflated);
         } else {
-            self.left_out.push("whole values of the history, and what is shown of them".to_owned());
+            self.left_out.push("the history's full values and the checker's view".to_owned());
         }
     }
 
@@ -213,7 +213,7 @@ impl Sections {
                 length /= 2;
                 continue;
             } else {
-                self.left_out.push("the logs of the nodes".to_owned());
+                self.left_out.push("the node logs".to_owned());
                 return;
             }
             if missing > 0 {
@@ -307,12 +307,12 @@ mod tests {
 
     fn sections(room: usize, lines: &Lines) -> Sections {
         let mut sections = Sections { room, ..Sections::default() };
-        sections.add_lines("history", 1.0, lines, ["", "", ""], "entries of the history");
+        sections.add_lines("history", 1.0, lines, ["", "", ""], "history entries");
         sections
     }
 
     #[test]
-    fn what_has_no_room_is_left_out_and_counted_and_the_nearest_stays() {
+    fn the_nearest_lines_are_kept_and_the_rest_are_counted() {
         let mut lines = Lines::default();
         for number in 0_u64..5000 {
             // These lines hardly compress.
@@ -326,7 +326,7 @@ mod tests {
         assert!((10_000..=20_000).contains(&size), "{size}");
         assert_eq!(some.room, 20_000 - size);
         assert!(
-            some.left_out[0].ends_with(" of 5,000 entries of the history"),
+            some.left_out[0].ends_with(" of 5,000 history entries"),
             "{:?}",
             some.left_out
         );
@@ -335,7 +335,7 @@ mod tests {
         let none = sections(0, &lines);
         assert_eq!(
             (none.parts.len(), &none.left_out[0][..]),
-            (0, "5,000 of 5,000 entries of the history")
+            (0, "5,000 of 5,000 history entries")
         );
     }
 }

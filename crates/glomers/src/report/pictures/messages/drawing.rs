@@ -45,11 +45,11 @@ impl Sheet<'_> {
         let sentence = match (shown, self.messages.omitted) {
             (0, _) => "No message was sent, so there is nothing to draw.".to_owned(),
             (_, 0) => format!(
-                "All {} messages. Point at an arrow to read its body.",
+                "All {} messages. Hover over an arrow to read its body.",
                 grouped(shown as f64)
             ),
             (_, omitted) => format!(
-                "The first {} of {} messages; the journal of the run has them all. Point at an \
+                "The first {} of {} messages; the run's journal has them all. Point at an \
                  arrow to read its body.",
                 grouped(shown as f64),
                 grouped((shown + omitted) as f64)
@@ -62,8 +62,8 @@ impl Sheet<'_> {
         self.svg.text([14.0, 42.0], &sentence, muted);
     }
 
-    /// A band across the paper for each fault, from the first event after it began to the first
-    /// after it ended.
+    /// A band across the diagram for each fault, from the first event after its start to the first
+    /// after its end.
     fn draw_faults(&mut self) {
         let Some(last_ns) = self.messages.marks.last().map(|mark| mark.time_ns) else { return };
         for span in self.messages.faults.spans().iter().filter(|span| span.start_ns <= last_ns) {
@@ -157,7 +157,7 @@ impl Sheet<'_> {
         let ink = ink(message);
         self.svg.with_tip(&tip, |svg| match &mark.what {
             What::Dropped { reason } => {
-                // It was lost, so its arrow ends before the receiver.
+                // The arrow of a dropped message ends before the recipient.
                 let to = [from[0] + (to[0] - from[0]) * 0.78, from[1] + (to[1] - from[1]) * 0.78];
                 svg.line(from, to, Style::stroke(Ink::Lost, 1.2).dashed(4.0, 3.0));
                 draw_cross(svg, to);
@@ -177,7 +177,7 @@ impl Sheet<'_> {
         let [from, to] = self.ends(message, start, start);
         let to = [from[0] + (to[0] - from[0]).clamp(-30.0, 30.0), from[1] + 6.0];
         let Message { src, dest, body, .. } = message;
-        let tip = format!("{src} → {dest}, sent at {}, on its way\n{body}", self.time_of(start));
+        let tip = format!("{src} → {dest}, sent at {}, in flight\n{body}", self.time_of(start));
         let style = Style::stroke(ink(message), 1.2).dashed(2.0, 3.0);
         self.svg.with_tip(&tip, |svg| svg.line(from, to, style));
     }
@@ -189,10 +189,10 @@ impl Sheet<'_> {
 
     /// The points where a message starts and ends.
     fn ends(&self, message: &Message, start: usize, end: usize) -> [Point; 2] {
-        let place = |name, index: usize| {
+        let point = |name, index: usize| {
             [self.x(self.layout.column(name)), TOP + self.layout.heights[index]]
         };
-        [place(message.src.as_str(), start), place(message.dest.as_str(), end)]
+        [point(message.src.as_str(), start), point(message.dest.as_str(), end)]
     }
 
     fn x(&self, column: usize) -> f64 {
@@ -209,7 +209,7 @@ impl Sheet<'_> {
     }
 }
 
-/// The colour of a message: those between servers are more prominent than those with a client.
+/// The color of a message. Messages between nodes are more prominent than those of clients.
 fn ink(message: &Message) -> Ink {
     let client = role(&message.src) == Role::Client || role(&message.dest) == Role::Client;
     if client { Ink::Client } else { Ink::Server }

@@ -43,7 +43,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_body_is_shown_as_it_came() {
+    fn a_malformed_body_is_shown_verbatim() {
         assert_eq!(label(r#"{"in_reply_to":4}"#), "(no type)");
         assert_eq!(label("nonsense"), "nonsense");
         assert_eq!(label(&"[".repeat(100_000)).chars().count(), 36);

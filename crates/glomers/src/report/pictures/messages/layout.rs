@@ -26,7 +26,7 @@ pub(super) struct Layout<'a> {
 pub(super) struct Host {
     pub(super) column: usize,
     pub(super) role: Role,
-    /// The first and the last mark that concerns it.
+    /// The first and the last mark that involve this host.
     pub(super) first: usize,
     pub(super) last: usize,
 }
@@ -49,7 +49,7 @@ impl<'a> Layout<'a> {
                 hosts.entry(name).or_insert(unplaced).last = index;
             }
         }
-        let columns = place(&mut hosts);
+        let columns = assign_columns(&mut hosts);
         Layout { hosts, columns, heights: heights(marks) }
     }
 
@@ -66,14 +66,14 @@ impl<'a> Layout<'a> {
 
 /// Gives each host a column and returns their number. Clients come and go, so a new one reuses the
 /// column of one that has ended; nodes and services keep theirs.
-fn place(hosts: &mut BTreeMap<&str, Host>) -> usize {
+fn assign_columns(hosts: &mut BTreeMap<&str, Host>) -> usize {
     let mut order: Vec<(&str, Host)> = hosts.iter().map(|(name, host)| (*name, *host)).collect();
     order.sort_by(|(left_name, left), (right_name, right)| {
         let by_time =
             if left.role == Role::Client { left.first.cmp(&right.first) } else { Ordering::Equal };
         left.role.cmp(&right.role).then(by_time).then_with(|| natural(left_name, right_name))
     });
-    // For each column the last mark that concerns its latest host.
+    // For each column, the last mark that involves its latest host.
     let mut columns: Vec<usize> = Vec::new();
     for (name, host) in order {
         let free = columns.iter().position(|last| host.role == Role::Client && *last < host.first);
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_in_names_are_numbers() {
+    fn names_are_sorted_numerically() {
         let mut names = ["n10", "n2", "lin-kv", "n1"];
         names.sort_by(|left, right| natural(left, right));
         assert_eq!(names, ["lin-kv", "n1", "n2", "n10"]);
@@ -144,7 +144,7 @@ mod tests {
             ("c3", host(Role::Client, 4, 5)),
             ("n1", host(Role::Node, 0, 9)),
         ]);
-        assert_eq!(place(&mut hosts), 3);
+        assert_eq!(assign_columns(&mut hosts), 3);
         assert_eq!(
             [hosts["c1"].column, hosts["c2"].column, hosts["c3"].column, hosts["n1"].column],
             [0, 1, 0, 2]

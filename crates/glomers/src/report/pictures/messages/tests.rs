@@ -41,7 +41,7 @@ fn every_fate_has_its_look() {
 }
 
 #[test]
-fn what_exceeds_the_limit_is_counted() {
+fn items_beyond_the_limit_are_counted() {
     let mut messages = Messages::new();
     for message in 0..20_000 {
         messages.observe(&Event::Sent {
@@ -121,7 +121,7 @@ fn times_are_those_of_the_history() {
 }
 
 #[test]
-fn the_journal_tells_messages_and_faults() {
+fn messages_and_faults_are_read_from_the_journal() {
     let node = |name: &str| NodeId::from(name);
     let entries = [
         Entry::RuleInstalled { rule: 7, description: "n0 is cut off".to_owned() },

@@ -1,4 +1,4 @@
-//! What the three plots share: paper, title, faults, panels, axes.
+//! What the three plots share: background, title, faults, panels and axes.
 
 use glomers_workbench::verdict::perf::{Function, Perf};
 
@@ -116,7 +116,7 @@ impl<'a> Frame<'a> {
         self.svg.text_runs([LEFT, top - 7.0], &runs);
     }
 
-    /// The number of operations of the panel's function by outcome, each in the colour of its data.
+    /// The number of operations of the panel's function by outcome, each in the color of its data.
     pub(super) fn outcome_notes(&self, panel: usize) -> Vec<(String, Ink)> {
         let outcomes = self.panels[panel].function.outcomes.iter();
         outcomes
@@ -172,8 +172,8 @@ impl<'a> Frame<'a> {
 }
 
 /// The nearest coordinate at which a one-pixel line is sharp.
-fn between_pixels(place: f64) -> f64 {
-    place.floor() + 0.5
+fn between_pixels(position: f64) -> f64 {
+    position.floor() + 0.5
 }
 
 /// How many operations of a function completed.

@@ -1,4 +1,4 @@
-//! `latency-quantiles`: how the latencies of each window of time are distributed.
+//! `latency-quantiles`: the distribution of latencies per time window.
 
 use glomers_workbench::verdict::perf::{Cell, Function, Perf, quantiles_ms};
 
@@ -45,7 +45,7 @@ pub fn latency_quantiles(perf: &Perf, title: &str) -> Svg {
     frame.svg
 }
 
-/// For each quantile its points in the order of time, `None` where a window has no operation.
+/// The points of each quantile in time order, `None` where a window has no operation.
 fn lines(
     perf: &Perf,
     function: &Function,

@@ -77,7 +77,7 @@ impl Windows {
     }
 }
 
-/// The outcomes that a function had.
+/// The outcomes that occur for a function.
 fn present(function: &Function) -> impl Iterator<Item = (glomers_check::OperationKind, &Outcome)> {
     function.outcomes.iter().filter(|(_, outcome)| outcome.total.count() > 0)
 }
@@ -87,7 +87,7 @@ fn highest_rate(perf: &Perf, windows: &Windows) -> f64 {
     outcomes.flat_map(|(_, outcome)| windows.rates(outcome)).fold(0.0, f64::max)
 }
 
-/// A line of steps, as wide as the windows, over a tint of its colour.
+/// A step line, with one step per window, over a tint of its color.
 fn draw_steps(
     svg: &mut Svg,
     windows: &Windows,

@@ -8,7 +8,7 @@ use crate::report::pictures::axis::{Scale, latency_ticks, round_down, round_up};
 use crate::report::pictures::ink::Ink;
 use crate::report::pictures::svg::{Path, Point, Style, Svg};
 
-/// Up to this many dots of one colour are drawn separately; more are thinned to a grid.
+/// Up to this many dots of one color are drawn separately; more are thinned to a grid.
 const FEW_DOTS: usize = 1500;
 
 /// If a decade is taller than this many pixels, there is room for minor grid lines.
@@ -20,7 +20,7 @@ const PITCH: f64 = 1.5;
 /// The shades of the thinned grid: the most operations that a dot represents, and its opacity.
 const SHADES: [(u64, f64); 4] = [(1, 0.38), (3, 0.6), (9, 0.8), (u64::MAX, 1.0)];
 
-/// Draws the latency of every operation, coloured by outcome. Where dots would cover each other,
+/// Draws the latency of every operation, colored by outcome. Where dots would cover each other,
 /// their shade shows their number, so no operation is left out.
 pub fn latency_raw(perf: &Perf, title: &str) -> Svg {
     let mut frame = Frame::new(perf, "Latency of every operation", title, 18.0);
@@ -97,12 +97,12 @@ fn draw_dots(svg: &mut Svg, dots: Vec<(Point, u64)>, ink: Ink) {
 
 /// One dot in the middle of each occupied grid square, in the order of first appearance.
 fn thinned(dots: Vec<(Point, u64)>) -> Vec<(Point, u64)> {
-    let mut places: FxHashMap<[i32; 2], usize> = FxHashMap::default();
+    let mut indices: FxHashMap<[i32; 2], usize> = FxHashMap::default();
     let mut thinned: Vec<(Point, u64)> = Vec::new();
     for (point, count) in dots {
         let square = point.map(|value| (value / PITCH).floor() as i32);
-        let place = *places.entry(square).or_insert(thinned.len());
-        match thinned.get_mut(place) {
+        let index = *indices.entry(square).or_insert(thinned.len());
+        match thinned.get_mut(index) {
             Some((_, sum)) => *sum += count,
             None => thinned.push((square.map(|value| (f64::from(value) + 0.5) * PITCH), count)),
         }
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn thinning_loses_places_but_no_operation() {
+    fn thinning_merges_dots_but_counts_every_operation() {
         let dots: Vec<(Point, u64)> =
             (0..10_000).map(|index| ([f64::from(index % 300), f64::from(index % 7)], 1)).collect();
         let thin = thinned(dots);

@@ -1,4 +1,4 @@
-//! The positions of processes and times on the page.
+//! The positions of clients and times on the page.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ pub(super) struct Layout<'a> {
     pub(super) times: Vec<(String, String)>,
 }
 
-/// The processes that share a column, one after the other.
+/// The clients that share a column, one after the other.
 pub(super) struct Column {
     pub(super) left: usize,
     pub(super) heading: String,
@@ -53,7 +53,7 @@ pub(super) struct Placed<'a> {
 /// The time span of a fault.
 pub(super) struct Band {
     pub(super) name: String,
-    /// How far its name is from the edge. Each fault has its own place, because several may be
+    /// The distance of its name from the edge. It differs between faults, because several may be
     /// active at once.
     pub(super) inset: usize,
     pub(super) top: String,
@@ -107,7 +107,7 @@ impl<'a> Layout<'a> {
 /// The details of an operation: names and values.
 fn details(bar: &Bar) -> Vec<(&'static str, String)> {
     let kind = bar.end.as_ref().map_or("never completed".to_owned(), |end| end.kind.to_string());
-    let mut details = vec![("process", bar.process.to_string()), ("type", kind)];
+    let mut details = vec![("client", bar.process.to_string()), ("type", kind)];
     details.push(("invoked", format!("{} (index {})", seconds(bar.start_ns), bar.index)));
     details.push(("with", bar.value.clone()));
     if let Some(end) = &bar.end {
@@ -119,12 +119,11 @@ fn details(bar: &Bar) -> Vec<(&'static str, String)> {
     details
 }
 
-/// The column of each bar. A process whose operation ended in `info` never comes back, so the next
-/// new process takes its column; it is usually the same client under a new number. The nemesis has
-/// the first column.
+/// The column of each bar. A client whose operation ended in `info` never comes back, so the next
+/// new client takes its column. The nemesis has the first column.
 fn assign(bars: &[Bar]) -> Vec<usize> {
     let mut column_of: BTreeMap<Process, usize> = BTreeMap::new();
-    // For each column when it becomes free; `None` while its process may come back.
+    // When each column becomes free; `None` while its client may come back.
     let mut free_ns: Vec<Option<u64>> = Vec::new();
     if bars.iter().any(|bar| bar.process == Process::Nemesis) {
         column_of.insert(Process::Nemesis, 0);
@@ -165,8 +164,8 @@ fn headings(bars: &[Bar], columns: &[usize]) -> Vec<Column> {
         .map(|(column, processes)| {
             let heading = match processes.as_slice() {
                 [Process::Nemesis] => "nemesis".to_owned(),
-                [process] => format!("process {process}"),
-                [first, .., last] => format!("processes {first} … {last}"),
+                [process] => format!("client {process}"),
+                [first, .., last] => format!("clients {first} … {last}"),
                 [] => String::new(),
             };
             Column { left: GUTTER + column * COLUMN, heading }
@@ -174,7 +173,7 @@ fn headings(bars: &[Bar], columns: &[usize]) -> Vec<Column> {
         .collect()
 }
 
-/// For each bar the one that follows it in its column.
+/// The successor of each bar in its column.
 fn next_in_column(bars: &[Bar], columns: &[usize]) -> Vec<Option<usize>> {
     let mut latest: BTreeMap<usize, usize> = BTreeMap::new();
     let mut next = vec![None; bars.len()];
@@ -235,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn the_successor_of_a_crashed_process_takes_its_column() {
+    fn the_successor_of_a_crashed_client_takes_its_column() {
         let bars = [
             bar(0, 0, 5, OperationKind::Info),
             bar(1, 0, 9, OperationKind::Ok),

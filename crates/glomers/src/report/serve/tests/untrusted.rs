@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test]
-async fn what_nodes_printed_is_escaped_on_every_page() {
+async fn node_output_is_escaped_on_every_page() {
     let root = store();
     for path in [
         "/runs/lin-kv/20261102T000000",
@@ -42,7 +42,7 @@ async fn no_answer_lets_a_script_run() {
 }
 
 #[tokio::test]
-async fn files_are_sent_as_what_they_are_safe_as() {
+async fn files_are_sent_with_safe_content_types() {
     let root = store();
     for (path, expected) in [
         ("lin-kv/20261102T000000/evil.html", "text/plain; charset=utf-8"),
@@ -80,7 +80,7 @@ async fn no_path_leads_out_of_the_store() {
 }
 
 #[tokio::test]
-async fn a_request_must_name_the_server_by_a_name_of_its_own() {
+async fn a_foreign_host_name_is_refused() {
     let root = store();
     let status = async |host: Option<&str>| {
         let mut request = Request::get("/");
@@ -115,7 +115,7 @@ async fn a_request_must_name_the_server_by_a_name_of_its_own() {
 }
 
 #[tokio::test]
-async fn pipes_and_links_in_the_place_of_files_neither_hang_nor_lead_anywhere() {
+async fn pipes_and_symbolic_links_are_refused() {
     let root = store();
     let run = root.path().join("echo/20261105T000000");
     std::fs::create_dir_all(&run).unwrap();
