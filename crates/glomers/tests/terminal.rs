@@ -59,7 +59,8 @@ for line in sys.stdin:
 /// The text that a command leaves on a terminal, without colors.
 fn screen(sandbox: &Sandbox, line: &str) -> Vec<String> {
     let written = on_terminal(sandbox, line);
-    let lines = lines_that_stay(&written).map(|line| anstream::adapter::strip_str(line).to_string());
+    let lines =
+        lines_that_stay(&written).map(|line| anstream::adapter::strip_str(line).to_string());
     let lines = lines.map(|line| line.trim_matches('\r').to_owned());
     let mut lines: Vec<String> = lines.collect();
     // The terminal's state is restored after the last line.
@@ -98,15 +99,19 @@ fn a_failed_run_fits_on_one_screen_and_ends_with_its_verdict() {
     sandbox.write_program("noisy.py", NOISY);
     sandbox.write_program("local.py", include_str!("browser/local.py"));
     let short = "--virtual --seed 5 --time-limit 1";
-    let noisy = ["exits", "echoes", "refuses", "hangs"]
-        .map(|how| format!("test -w echo --node-count 1 --rate 20 {short} --bin ./noisy.py -- {how}"));
+    let noisy = ["exits", "echoes", "refuses", "hangs"].map(|how| {
+        format!("test -w echo --node-count 1 --rate 20 {short} --bin ./noisy.py -- {how}")
+    });
     let local = ["unique-ids", "g-counter", "kafka", "lin-kv", "txn-list-append"].map(|workload| {
         let options = "--node-count 2 --rate 150 --recovery-time 0 --bin ./local.py";
         format!("test -w {workload} {short} {options} -- {workload}")
     });
     let others = [
         format!("challenge 3c {short} --bin ./local.py -- broadcast"),
-        format!("test -w echo --node-count 1 {short} --bin {} --expect latency.max<0", program("echo")),
+        format!(
+            "test -w echo --node-count 1 {short} --bin {} --expect latency.max<0",
+            program("echo")
+        ),
     ];
     for command in noisy.iter().chain(&local).chain(&others) {
         let lines = screen(&sandbox, command);
@@ -115,10 +120,16 @@ fn a_failed_run_fits_on_one_screen_and_ends_with_its_verdict() {
         assert!(lines.len() <= 22, "{} rows: {shown}", lines.len());
         let width = |line: &String| line.chars().count() + line.matches(['日', '本']).count();
         assert!(lines.iter().all(|line| width(line) <= 80), "{shown}");
-        assert!(["Analysis invalid!", "No verdict."].iter().any(|head| lines[0].starts_with(head)), "{shown}");
+        assert!(
+            ["Analysis invalid!", "No verdict."].iter().any(|head| lines[0].starts_with(head)),
+            "{shown}"
+        );
         assert!(lines[lines.len() - 1].contains(" with seed 5"), "{shown}");
         assert!(shown.contains(" store/latest/report.html"), "{shown}");
-        assert!(![":valid?", " nil", "{:", "process "].iter().any(|edn| shown.contains(edn)), "{shown}");
+        assert!(
+            ![":valid?", " nil", "{:", "process "].iter().any(|edn| shown.contains(edn)),
+            "{shown}"
+        );
     }
 }
 

@@ -7,7 +7,9 @@ use std::path::Path;
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
     /// This platform has no network.
-    #[error("this platform can't run a web server. Open `report.html` in the run's directory instead.")]
+    #[error(
+        "this platform can't run a web server. Open `report.html` in the run's directory instead."
+    )]
     NoNetwork,
 }
 

@@ -141,10 +141,9 @@ impl RunPage {
         metrics.extend(summary.version.clone().map(|version| ("version", version)));
         metrics.extend(summary.operations.map(|count| ("operations", grouped(count as f64))));
         let outcomes = summary.outcomes.map(|outcomes| outcomes.map(|count| grouped(count as f64)));
-        metrics
-            .extend(outcomes.map(|[ok, info, fail]| {
-                ("outcomes", format!("{ok} ok, {fail} failed, {info} unknown"))
-            }));
+        metrics.extend(outcomes.map(|[ok, info, fail]| {
+            ("outcomes", format!("{ok} ok, {fail} failed, {info} unknown"))
+        }));
         metrics.extend(summary.figures.iter().map(|(name, value)| (*name, grouped(*value))));
         let logs = files_in(files::NODE_LOGS, relative, directory);
         let first_log = first_log(summary.headline.as_ref(), &logs);
@@ -290,9 +289,11 @@ fn date(started: &str) -> Option<String> {
 fn verdict(summary: &RunSummary) -> Text {
     /// The stored sentence shortens a longer line, and the details have all of it.
     const MAX_BYTES: usize = 1200;
-    let headline = summary.headline.as_ref().filter(|_| matches!(summary.state, State::Finished(_)));
+    let headline =
+        summary.headline.as_ref().filter(|_| matches!(summary.state, State::Finished(_)));
     let line = headline.map(|headline| headline.text().split_line().0);
-    line.filter(|line| line.to_string().len() <= MAX_BYTES).unwrap_or_else(|| summary.sentence().into())
+    line.filter(|line| line.to_string().len() <= MAX_BYTES)
+        .unwrap_or_else(|| summary.sentence().into())
 }
 
 /// The operations of a finding that its sentence does not name.

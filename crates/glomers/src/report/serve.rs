@@ -69,7 +69,8 @@ pub enum ServeError {
     },
     /// The program was built without the playground.
     #[error(
-        "this build of Glomers does not include the playground. To build it, run `make playground` in a clone of the repository."
+        "this build of Glomers does not include the playground. To build it, run `make playground` \
+         in a clone of the repository."
     )]
     NoPlayground,
     /// The server could not start or continue.

@@ -181,10 +181,12 @@ impl RunSummary {
     /// The verdict in one sentence.
     pub fn sentence(&self) -> String {
         match self.state {
-            State::Running => "The run is in progress. This page shows what has been recorded so far."
+            State::Running => "The run is in progress. This page shows what has been recorded so \
+                far."
                 .to_owned(),
             State::Killed => {
-                "Glomers was killed before the run ended. Run `glomers check` on this directory to check the partial history."
+                "Glomers was killed before the run ended. Run `glomers check` on this directory to \
+                 check the partial history."
                     .to_owned()
             }
             State::Error => match &self.told {
@@ -192,7 +194,9 @@ impl RunSummary {
                 None => "Glomers stopped with an error.".to_owned(),
             },
             State::Interrupted => self.told.clone().unwrap_or_else(|| {
-                "The run ended without results. Its partial records are in its directory.".to_owned()
+                "The run ended without results. Its partial records are in its \
+                 directory."
+                    .to_owned()
             }),
             State::Finished(validity) => match (&self.told, self.blamed.is_empty()) {
                 (Some(stored), _) => stored.clone(),

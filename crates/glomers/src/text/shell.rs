@@ -67,7 +67,13 @@ pub(crate) fn with_own_name(text: &str) -> Cow<'_, str> {
 /// Whether the user's shell may be in a different directory from this process, as with `make -C
 /// gossip test`.
 fn is_elsewhere() -> bool {
-    env::var("MAKELEVEL").is_ok_and(|level| level != "0")
+    match env::var("MAKELEVEL").as_deref() {
+        Err(_) | Ok("0") => false,
+        // The Makefile of a starter project passes on the directory that make was started from.
+        Ok("1") => env::var_os("GLOMERS_SHELL_DIR")
+            .is_none_or(|shell| absolute(Path::new(&shell)) != absolute(Path::new("."))),
+        Ok(_) => true,
+    }
 }
 
 fn absolute(path: &Path) -> PathBuf {

@@ -64,11 +64,7 @@ fn assert_accessible(browser: &mut Browser, address: &str, until: &str, screens:
     for &(width, is_dark) in screens {
         let shown =
             browser.visit(address, Visit { until, then, width, is_dark, script: axe.to_str() });
-        assert_eq!(
-            shown,
-            json!({ "problems": [], "beyond": 0 }),
-            "{address}, {width} pixels wide"
-        );
+        assert_eq!(shown, json!({ "problems": [], "beyond": 0 }), "{address}, {width} pixels wide");
     }
 }
 

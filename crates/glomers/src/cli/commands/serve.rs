@@ -106,9 +106,13 @@ pub(crate) struct PlaygroundArguments {
 
 impl PlaygroundArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        crate::report::serve::playground(self.listen.address(), self.listen.allow_host, |address| {
-            output::note(&format!("The playground is at http://{address}/ (Ctrl-C to stop)"));
-        })?;
+        crate::report::serve::playground(
+            self.listen.address(),
+            self.listen.allow_host,
+            |address| {
+                output::note(&format!("The playground is at http://{address}/ (Ctrl-C to stop)"));
+            },
+        )?;
         Ok(ExitStatus::Valid)
     }
 }

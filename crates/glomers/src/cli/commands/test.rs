@@ -135,10 +135,12 @@ impl TestArguments {
         let text = if self.check_determinism {
             "--check-determinism requires --virtual, because real-time runs are not deterministic."
         } else if plan.schedule != Schedule::Random {
-            "--schedule requires --virtual: in real time, the operating system decides the order of messages."
+            "--schedule requires --virtual: in real time, the operating system decides the order \
+             of messages."
         } else if matches!(plan.nemesis_kill_storage, KillStorage::UnsyncedLost | KillStorage::Torn)
         {
-            "this --nemesis-kill-storage mode requires --virtual: in real time, Glomers can't see what a node has synced. Add --virtual, or use `kept` or `lost`."
+            "this --nemesis-kill-storage mode requires --virtual: in real time, Glomers can't see \
+             what a node has synced. Add --virtual, or use `kept` or `lost`."
         } else {
             return Ok(());
         };

@@ -21,8 +21,8 @@ pub(crate) const MAX_MESSAGES: usize = 2_000_000;
 const MAX_OPERATIONS: usize = 500_000;
 /// The maximum number of other events in a page. The rest are counted.
 const MAX_EVENTS: usize = 20_000;
-/// The maximum number of distinct names of one kind, since nodes choose the types and receivers of their
-/// messages. Any further names share the last entry.
+/// The maximum number of distinct names of one kind, since nodes choose the types and receivers of
+/// their messages. Any further names share the last entry.
 const MAX_NAMES: usize = 4096;
 /// How many characters of a name or a sentence are sent.
 const MAX_NAME: usize = 80;

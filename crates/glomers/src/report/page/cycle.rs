@@ -13,7 +13,8 @@ use crate::report::escape::shortened;
 
 /// The maximum number of transactions in a picture. A longer cycle is only described in text.
 const MAX_TRANSACTIONS: usize = 8;
-/// The maximum number of steps shown of a transaction. Steps that are part of the cycle are always shown.
+/// The maximum number of steps shown of a transaction. Steps that are part of the cycle are always
+/// shown.
 const MAX_STEPS: usize = 8;
 /// The maximum length of a line, in characters.
 const LINE_CHARS: usize = 44;
@@ -98,7 +99,8 @@ impl Cycle {
         match self.arrows.is_empty() {
             true => "No transaction saw the others' writes, so all but the last write are lost.",
             false => {
-                "Each arrow shows why one transaction must precede the next. The arrows form a cycle, so no order satisfies them all."
+                "Each arrow shows why one transaction must precede the next. The arrows form a \
+                 cycle, so no order satisfies them all."
             }
         }
     }

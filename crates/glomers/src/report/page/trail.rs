@@ -67,7 +67,13 @@ impl TrailView {
         Self {
             subject: trail.subject.clone(),
             cause: trail.cause().map(spans),
-            evidence: trail.experiment().cloned().into_iter().chain(others).map(|text| spans(&text)).collect(),
+            evidence: trail
+                .experiment()
+                .cloned()
+                .into_iter()
+                .chain(others)
+                .map(|text| spans(&text))
+                .collect(),
             hint: trail.hint().map(spans),
             width: LANE * names.len(),
             lanes: names.into_iter().zip((LANE / 2..).step_by(LANE)).collect(),
@@ -98,14 +104,20 @@ impl<'a> Lanes<'a> {
         }
         // Shorter names first, so that n2 comes before n10.
         let is_service = |name: &str| !nodes.iter().any(|node| node == name);
-        lanes.hosts.sort_by_key(|host| (is_service(host.as_str()), host.as_str().len(), host.as_str()));
+        lanes
+            .hosts
+            .sort_by_key(|host| (is_service(host.as_str()), host.as_str().len(), host.as_str()));
         lanes
     }
 
     fn names(&self) -> Vec<String> {
         let hosts = self.hosts.iter().map(|host| shortened(host.as_str(), NAME_CHARS));
         let clients = self.has_clients.then(|| "clients".to_owned());
-        clients.into_iter().chain(hosts).chain(self.has_others.then(|| "others".to_owned())).collect()
+        clients
+            .into_iter()
+            .chain(hosts)
+            .chain(self.has_others.then(|| "others".to_owned()))
+            .collect()
     }
 
     /// The x coordinate of a host's lane.
@@ -121,7 +133,8 @@ impl<'a> Lanes<'a> {
 fn rows(step: &Step, is_key: bool, lanes: &Lanes<'_>, nodes: Option<&[String]>) -> Vec<Row> {
     let from = step.hosts.first().map(|host| lanes.x(host));
     let arrows = |is_dropped: bool| -> Vec<Arrow> {
-        let recipients = step.hosts.iter().skip(1).filter(|to| step.lost.contains(to) == is_dropped);
+        let recipients =
+            step.hosts.iter().skip(1).filter(|to| step.lost.contains(to) == is_dropped);
         recipients.filter_map(|to| Arrow::new(from?, lanes.x(to), is_dropped)).collect()
     };
     let row = |text: &Text, arrows: Vec<Arrow>, is_dropped: bool| Row {

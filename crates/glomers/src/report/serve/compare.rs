@@ -101,7 +101,9 @@ fn metrics(left: &RunSummary, right: &RunSummary) -> Vec<(String, [String; 2], S
         let mut numbers = Vec::new();
         numbers.extend(summary.operations.map(|count| ("operations".to_owned(), count as f64)));
         for (name, [count, ok, info, fail]) in &summary.functions {
-            for (outcome, count) in [("", count), (" ok", ok), (" unknown", info), (" failed", fail)] {
+            for (outcome, count) in
+                [("", count), (" ok", ok), (" unknown", info), (" failed", fail)]
+            {
                 numbers.push((format!("{name}{outcome}"), *count as f64));
             }
         }
@@ -160,7 +162,9 @@ fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
     let common_entries = in_common(common);
     match (damage, pair) {
         (Some(damage), _) => Difference::Unknown(format!("{damage} {common_entries}")),
-        (None, None) => Difference::Unknown(format!("{common_entries} Later entries were not compared.")),
+        (None, None) => {
+            Difference::Unknown(format!("{common_entries} Later entries were not compared."))
+        }
         (None, Some([None, None])) => Difference::None(match common {
             0 => "None: neither history has an entry.".to_owned(),
             1 => "None: the histories have the same entry, apart from its time.".to_owned(),
@@ -182,7 +186,8 @@ fn first_difference(left: &FilePath, right: &FilePath) -> Difference {
 
 fn unopened(which: &str, error: &std::io::Error) -> String {
     format!(
-        "The histories can't be compared, because the journal of the {which} run can't be opened: {error}."
+        "The histories can't be compared, because the journal of the {which} run can't be opened: \
+         {error}."
     )
 }
 
@@ -208,7 +213,11 @@ fn described(entry: &Operation) -> String {
         glomers_check::Process::Client(number) => format!("client {number}"),
         glomers_check::Process::Nemesis => "the nemesis".to_owned(),
     };
-    let error = entry.error.as_ref().map(|error| format!(", error {}", error.to_json())).unwrap_or_default();
+    let error = entry
+        .error
+        .as_ref()
+        .map(|error| format!(", error {}", error.to_json()))
+        .unwrap_or_default();
     let text = format!(
         "{:.6} s, {process}: {} {} {}{error}",
         entry.time_ns as f64 / 1e9,

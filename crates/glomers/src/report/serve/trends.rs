@@ -109,8 +109,7 @@ impl Line {
         }
         let step = WIDTH / (metrics.len() - 1) as f64;
         // A metric that does not change is a line in the middle.
-        let share =
-            |metric: f64| if max > min { (metric - min) / (max - min) } else { 0.5 };
+        let share = |metric: f64| if max > min { (metric - min) / (max - min) } else { 0.5 };
         let point = |(index, metric): &(usize, f64)| {
             [
                 format!("{:.1}", *index as f64 * step),

@@ -7,7 +7,7 @@ use glomers_check::Finding;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 
-use crate::store::run_directory::manifest::RunStatus;
+use crate::store::run_directory::manifest::{RunStatus, deserialize_path};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -35,6 +35,7 @@ pub(super) struct Plan {
 
 #[derive(Default, Deserialize)]
 pub(super) struct Program {
+    #[serde(deserialize_with = "deserialize_path")]
     pub(super) program: PathBuf,
 }
 

@@ -1,13 +1,15 @@
 //! The report after the runs of a challenge, and the table after several challenges.
 
 use glomers_check::Validity;
+use glomers_protocol::text;
+use glomers_workbench::plan::expectation::Expectation;
 
-use super::Task;
-use crate::cli::terminal::verdict::{self, Detail, full, metrics, next};
+use super::{Task, next};
+use crate::cli::terminal::verdict::{self, Detail, full, metrics};
 use crate::course::challenges::Challenge;
 use crate::execution::Report;
 use crate::store::summary::State;
-use crate::text::shell;
+use crate::text::{shell, wrap};
 
 /// The finished runs of one challenge or demonstration.
 pub(super) struct Outcome<'a> {
@@ -44,7 +46,7 @@ impl Outcome<'_> {
     }
 
     fn footer(&self, report: &Report) -> String {
-        let mut rows = next::commands(report, self.is_single);
+        let mut rows = verdict::next::commands(report, self.is_single);
         if let Some(Challenge { number, .. }) = self.task().challenge
             && report.conclusion.validity == Validity::Invalid
         {
@@ -57,16 +59,26 @@ impl Outcome<'_> {
         format!("{}\n{}\n", verdict::rows(&rows), verdict::last_line(&self.subject(), report))
     }
 
+    /// The challenge's unofficial goal for a metric, and whether the run reaches it.
+    fn goal(&self, path: &str, report: &Report) -> Option<String> {
+        let goals = self.task().challenge?.goals();
+        let (goal, limit) = goals.iter().find_map(|goal| Some((goal, goal.strip_prefix(path)?)))?;
+        let is_met = goal.parse::<Expectation>().ok()?.is_met_by(report.figure(path)?);
+        Some(format!("{} the optional goal {limit}", if is_met { "meets" } else { "misses" }))
+    }
+
     fn success(&self, columns: Option<usize>) -> String {
         let mut parts = Vec::new();
         for (task, report) in self.runs {
             parts.push(full::explanation(report, &verdict::head(report), columns));
-            let others =
-                task.figures.iter().map(|path| metrics::in_words(path, report.figure(path)));
+            let others = task.figures.iter().map(|path| {
+                let goal = self.goal(path, report).map(|goal| format!(" ({goal})"));
+                metrics::in_words(path, report.figure(path)) + &goal.unwrap_or_default()
+            });
             let lines = metrics::targets(report).into_iter().chain(others);
             parts.push(lines.map(|line| full::paragraph(&line, "  ", "    ", columns)).collect());
         }
-        let Task { challenge, time_limit, .. } = self.task();
+        let Task { challenge, time_limit, program, .. } = self.task();
         if let (Some(challenge), Some(limit)) = (challenge, time_limit)
             && !challenge.has_time_limit(*limit)
         {
@@ -74,7 +86,15 @@ impl Outcome<'_> {
             parts.push(full::paragraph(note, "note: ", "  ", columns));
         }
         let passed = verdict::colored(&format!("{} passed.", self.subject()), Validity::Valid);
-        parts.push(passed + "\n");
+        let next = challenge.and_then(Challenge::next).filter(|_| self.is_single);
+        parts.push(match next {
+            Some(next) => {
+                let command = text::escape(&next::command(next, program)).into_owned();
+                let title = format!("{passed} Next is {}, {}:", next.number, next.title);
+                format!("{}\n  {command}\n", wrap::hang(&title, "", "", columns))
+            }
+            None => passed + "\n",
+        });
         parts.retain(|part| !part.is_empty());
         parts.join("\n")
     }

@@ -59,7 +59,9 @@ pub(super) fn trace_hash(report: &Report) -> Option<Row> {
 
 /// Each metric that has a target, in words.
 pub(crate) fn targets(report: &Report) -> Vec<String> {
+    // A target on warnings is a requirement, not a metric. Its finding explains a miss.
     let judgements = report.conclusion.expectations.iter();
+    let judgements = judgements.filter(|judgement| !judgement.expectation.starts_with("warnings."));
     let target = judgements.map(|judgement| {
         let expectation = judgement.expectation.as_str();
         let (path, limit) = expectation.split_at(expectation.find(['<', '>', '=']).unwrap_or(0));

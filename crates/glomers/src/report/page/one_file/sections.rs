@@ -23,8 +23,8 @@ use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::RunSummary;
 
-/// The maximum number of bodies, and the most history entries, that are considered, and the approximate limit in
-/// bytes for each.
+/// The maximum number of bodies, and the most history entries, that are considered, and the
+/// approximate limit in bytes for each.
 const MAX_LINES: usize = 60_000;
 const MAX_BYTES: usize = 48 << 20;
 /// The maximum length of a body, in characters.
@@ -325,11 +325,7 @@ mod tests {
         let size = some.parts[0].1.len();
         assert!((10_000..=20_000).contains(&size), "{size}");
         assert_eq!(some.room, 20_000 - size);
-        assert!(
-            some.left_out[0].ends_with(" of 5,000 history entries"),
-            "{:?}",
-            some.left_out
-        );
+        assert!(some.left_out[0].ends_with(" of 5,000 history entries"), "{:?}", some.left_out);
         let without_any = sections(1 << 20, &Lines::default());
         assert_eq!((without_any.parts.len(), without_any.left_out.len()), (1, 0));
         let none = sections(0, &lines);
