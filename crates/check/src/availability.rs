@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::stats::Counts;
+use crate::wording::counted;
 use crate::{Checker, Finding, Operation, Requirement, Validity, Value, Verdict};
 
 /// The share of operations that must succeed.
@@ -37,7 +38,7 @@ pub enum AvailabilityGoal {
 /// assert_eq!(verdict.validity, Validity::Invalid);
 /// assert_eq!(
 ///     verdict.findings[0].sentence,
-///     "0 of 1 operations succeeded (0.00 %), and at least 50.00 % were asked for."
+///     "0 of 1 operation succeeded (0.00%), but at least 50.00% must succeed."
 /// );
 /// ```
 #[derive(Clone, Debug)]
@@ -82,15 +83,12 @@ impl Checker for Availability {
         };
         let mut verdict = Verdict::new(Validity::from(reached), [("ok-fraction", fraction)]);
         if !reached {
-            let why = first_reason
-                .as_ref()
-                .map(|reason| format!("; the first {reason}"))
-                .unwrap_or_default();
+            let why = first_reason.as_ref().map(|reason| format!(". {reason}")).unwrap_or_default();
             verdict.findings.push(Finding::of(
                 "availability",
                 format!(
-                    "{ok} of {ended} operations succeeded ({:.2} %), and at least {:.2} % were \
-                     asked for{why}.",
+                    "{ok} of {} succeeded ({:.2}%), but at least {:.2}% must succeed{why}.",
+                    counted(ended, "operation"),
                     single * 100.0,
                     goal * 100.0
                 ),

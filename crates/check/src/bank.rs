@@ -1,7 +1,8 @@
 //! Checks that transfers between accounts preserve the total.
 
 use crate::checker::jepsen_finding;
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
+use crate::wording::report_first;
 use crate::{Checker, Finding, Mode, Operation, Requirement, Text, Validity, Value, Verdict, text};
 
 /// Checks that every `read` (a map from accounts to balances) shows the same total and no negative
@@ -137,28 +138,29 @@ impl Bank {
         let list = |values: &[Value]| Text::join(values.iter().map(Text::from), ", ");
         let (text, witness) = match (fault, self.total) {
             (Fault::UnexpectedKey(keys), _) => {
-                (text!("shows accounts that do not exist: {}", list(keys)), None)
+                (text!("returned accounts that do not exist: {}", list(keys)), None)
             }
             (Fault::NilBalance(accounts), _) => {
-                (text!("shows no balance of {}", list(accounts)), None)
+                (text!("returned no balance for these accounts: {}", list(accounts)), None)
             }
             (Fault::Negative(balances), _) => {
-                (text!("shows balances below zero: {}", list(balances)), None)
+                (text!("returned negative balances: {}", list(balances)), None)
             }
-            (Fault::NoBalances, _) => {
-                (text!("is {}, and no map from accounts to integers", &operation.value), None)
-            }
+            (Fault::NoBalances, _) => (
+                text!("returned {}, which does not map accounts to integers", &operation.value),
+                None,
+            ),
             (Fault::WrongTotal(sum), Some((total, Some(first)))) => (
-                text!("shows a total of {sum}; it has to be {total}, as {} shows", first),
+                text!("has a total of {sum}, but {} has a total of {total}", first.dated("read")),
                 Some(first.index),
             ),
             (Fault::WrongTotal(sum), total) => {
                 let total = total.map_or(0, |(total, _)| total);
-                (text!("shows a total of {sum}; it has to be {total}"), None)
+                (text!("has a total of {sum}, but the total must be {total}"), None)
             }
         };
         let operations: Vec<u64> = witness.into_iter().chain([at.index]).collect();
-        Finding::of(fault.name(), text!("The read of {} {}.", *at, text), operations)
+        Finding::of(fault.name(), text!("{} {}.", at.dated("read"), text).capitalized(), operations)
     }
 }
 
@@ -227,17 +229,16 @@ impl Checker for Bank {
         let jepsen =
             if crashes { Validity::Unknown } else { Validity::from(self.errors.is_empty()) };
         let mut findings = Vec::new();
-        tell(&mut findings, &self.errors, "reads are wrong", |wrong| self.finding(wrong));
+        report_first(&mut findings, &self.errors, ["read is wrong", "reads are wrong"], |wrong| {
+            self.finding(wrong)
+        });
         let mut validity = Validity::from(self.errors.is_empty());
         match self.mode {
             Mode::Compat => validity = jepsen,
             Mode::Strict => {
                 if self.read_count == 0 {
                     validity = Validity::Unknown;
-                    findings.push(Finding::new(
-                        "No read succeeded, so there was nothing to judge.",
-                        [],
-                    ));
+                    findings.push(Finding::new("No read succeeded, so nothing was checked.", []));
                 }
                 findings.extend(jepsen_finding(validity, jepsen));
             }

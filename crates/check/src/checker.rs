@@ -235,7 +235,7 @@ impl Checker for Guarded {
                 if verdict.validity == Validity::Invalid =>
             {
                 verdict.with_finding(Finding::new(
-                    format!("{reason} The operations before that were judged."),
+                    format!("{reason} Only the earlier operations were checked."),
                     [],
                 ))
             }
@@ -247,9 +247,7 @@ impl Checker for Guarded {
         };
         let Some(stage) = well_formedness else { return verdict };
         if verdict.validity == Validity::Valid && !stage.has_outcome() {
-            return Verdict::unknown(
-                "The outcome of no operation is known, so that there was nothing to judge.",
-            );
+            return Verdict::unknown("No operation has a known outcome, so nothing was checked.");
         }
         verdict.findings.extend(stage.into_remark());
         verdict
@@ -261,7 +259,7 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
         .downcast_ref::<&str>()
         .copied()
         .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("it gave no reason")
+        .unwrap_or("no message")
 }
 
 /// Runs a strict checker alongside one that mimics upstream. The verdict is the strict one; a
@@ -332,12 +330,13 @@ impl Checker for Compared {
 
 /// A remark with upstream's verdict, if it differs from the strict one.
 pub(crate) fn upstream_finding(strict: Validity, upstream: Validity) -> Option<Finding> {
-    (strict != upstream).then(|| Finding::new(upstream_sentence(upstream), []))
+    (strict != upstream).then(|| Finding::upstream(upstream_sentence(upstream), upstream))
 }
 
 /// Like `upstream_finding`, but for the checker of one of Jepsen's own tests.
 pub(crate) fn jepsen_finding(strict: Validity, jepsen: Validity) -> Option<Finding> {
-    (strict != jepsen).then(|| Finding::new(format!("Jepsen would call this {jepsen}."), []))
+    (strict != jepsen)
+        .then(|| Finding::upstream(format!("Jepsen would call this {jepsen}."), jepsen))
 }
 
 /// The sentence that reports upstream's differing verdict.

@@ -6,7 +6,8 @@ use rustc_hash::FxHashMap;
 use crate::checker::jepsen_finding;
 use crate::linear::Linearizability;
 use crate::linear::models::Set;
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
+use crate::wording::report_first;
 use crate::{Checker, Finding, Mode, Name, Operation, Validity, Value, Verdict, text};
 
 /// Checks that inserts (`write`) and reads of all inserted values (`read`) are strictly
@@ -85,11 +86,12 @@ impl Lacking<'_> {
     fn finding(&self) -> Finding {
         let Self { read, missing: Insert { value, index, .. }, shown } = self;
         let text = text!(
-            "The read of {} does not show {}, although the insert of {value} was acknowledged \
-             before the insert of {} began, which it shows.",
-            *read,
+            "Value {} is missing from {}, which contains value {}, although that insert began \
+             after value {} was acknowledged.",
             value,
-            &shown.value
+            read.dated("read"),
+            &shown.value,
+            value
         );
         Finding::of("missing-insert", text, [*index, shown.index, read.index]).about(value)
     }
@@ -139,7 +141,7 @@ impl Checker for Comments {
         let mut set =
             Box::new(std::mem::replace(&mut self.set, Linearizability::new(Set))).finish();
         if self.reads.is_empty() {
-            set = Verdict::unknown("No read succeeded, so there was nothing to judge.");
+            set = Verdict::unknown("No read succeeded, so nothing was checked.");
         }
         let lacking = self.lacking();
         let jepsen = if self.has_unreadable {
@@ -148,7 +150,8 @@ impl Checker for Comments {
             Validity::from(lacking.is_empty())
         };
         let mut findings = Vec::new();
-        tell(&mut findings, &lacking, "reads lack an earlier insert", Lacking::finding);
+        let more = ["read lacks an earlier insert", "reads lack an earlier insert"];
+        report_first(&mut findings, &lacking, more, Lacking::finding);
         if findings.is_empty() && self.mode == Mode::Strict {
             findings = set.findings;
         }

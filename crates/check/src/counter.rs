@@ -2,8 +2,9 @@
 
 use crate::checker::jepsen_finding;
 use crate::linear::{Call, Effect, Linearizability, Model, Unsuitable};
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
 use crate::sums::Sums;
+use crate::wording::{Json, report_first};
 use crate::{
     Checker, Finding, Interrupt, Mode, Operation, OperationKind, Pairing, Validity, Value, Verdict,
     text,
@@ -171,15 +172,15 @@ impl Counter {
                     None => format!("{} to {}", bounds.lower, bounds.upper),
                 };
                 let text = text!(
-                    "The read of {} is {}; additions can have made {possible} by then.",
-                    read.at,
+                    "{} returned {}, but the adds until then can only sum to {possible}.",
+                    read.at.dated("read"),
                     &read.value
                 );
-                wrong.push(Finding::of("wrong-read", text, [read.at.index]));
+                wrong.push(Finding::of("wrong-read", text.capitalized(), [read.at.index]));
             }
         }
         let mut findings = Vec::new();
-        tell(&mut findings, &wrong, "reads are wrong", Finding::clone);
+        report_first(&mut findings, &wrong, ["read is wrong", "reads are wrong"], Finding::clone);
         findings
     }
 }
@@ -276,7 +277,9 @@ impl Checker for Counter {
     fn finish(self: Box<Self>) -> Verdict {
         if let Some((at, amount)) = &self.unsuitable {
             return Verdict::unknown(format!(
-                "{at} adds {amount}, which is no integer of 64 bits, so that no sum is known."
+                "Cannot compute the sum: operation {} adds {}, which is not a 64-bit integer.",
+                at.index,
+                Json(amount)
             ));
         }
         let bounds = self.bounds();
@@ -297,15 +300,14 @@ impl Checker for Counter {
                 if jepsen == Validity::Valid {
                     findings.clear();
                 } else if has_crashed {
-                    let sentence = "An amount below zero, or a read that is no integer, is more \
-                        than Jepsen's checker can judge.";
+                    let sentence =
+                        "Jepsen's checker cannot handle negative amounts or non-integer reads.";
                     findings.insert(0, Finding::new(sentence, []));
                 }
                 jepsen
             }
             Mode::Strict if self.reads.is_empty() => {
-                findings
-                    .push(Finding::new("No read succeeded, so there was nothing to judge.", []));
+                findings.push(Finding::new("No read succeeded, so nothing was checked.", []));
                 Validity::Unknown
             }
             Mode::Strict if !findings.is_empty() => Validity::Invalid,
@@ -376,6 +378,13 @@ impl Model for Sum {
             SumAction::Add(amount) => format!("add {amount}"),
             SumAction::Read(seen) => format!("read {seen}"),
         }
+    }
+
+    fn narrate(&self, action: &SumAction) -> Option<String> {
+        Some(match action {
+            SumAction::Add(amount) => format!("added {amount}"),
+            SumAction::Read(seen) => format!("read {seen}"),
+        })
     }
 
     fn effect(&self, action: &SumAction) -> Effect {

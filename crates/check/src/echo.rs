@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::moment::tell;
+use crate::wording::{node_of, report_first};
 use crate::{
     Checker, Finding, Mode, Operation, OperationKind, Pairing, Piece, Process, Requirement,
     Validity, Value, Verdict, text,
@@ -32,7 +32,6 @@ pub struct Echo {
     /// The latest requests: invocation index and payload.
     recent: VecDeque<(u64, Value)>,
     ok_count: u64,
-    fail_count: u64,
     errors: Vec<Wrong>,
 }
 
@@ -52,7 +51,7 @@ impl Echo {
     /// A checker in this mode.
     pub fn new(mode: Mode) -> Self {
         let (open, recent) = (Pairing::new(), VecDeque::new());
-        Self { mode, open, recent, ok_count: 0, fail_count: 0, errors: Vec::new() }
+        Self { mode, open, recent, ok_count: 0, errors: Vec::new() }
     }
 
     fn remember(&mut self, request: (u64, Value)) {
@@ -84,10 +83,7 @@ impl Checker for Echo {
                 self.ok_count += 1;
                 true
             }
-            OperationKind::Fail => {
-                self.fail_count += 1;
-                self.mode == Mode::Compat
-            }
+            OperationKind::Fail => self.mode == Mode::Compat,
             OperationKind::Invoke | OperationKind::Info => false,
         };
         let echo = operation.value.get("echo");
@@ -134,13 +130,14 @@ impl Checker for Echo {
             () => Validity::Valid,
         };
         let mut findings = Vec::new();
-        tell(&mut findings, &self.errors, "replies were wrong", Wrong::finding);
+        report_first(
+            &mut findings,
+            &self.errors,
+            ["reply was wrong", "replies were wrong"],
+            Wrong::finding,
+        );
         if nothing_succeeded {
-            let sentence = format!(
-                "No echo succeeded ({} failed), so there was nothing to judge.",
-                self.fail_count
-            );
-            findings.push(Finding::new(sentence, []));
+            findings.push(Finding::new("No echo succeeded, so nothing was checked.", []));
         }
         let errors = Value::List(self.errors.into_iter().map(Wrong::into_value).collect());
         Verdict { findings, ..Verdict::new(validity, [("errors", errors)]) }
@@ -150,14 +147,17 @@ impl Checker for Echo {
 impl Wrong {
     fn finding(&self) -> Finding {
         let Self { process, operations, sent, received, owner } = self;
-        let text = text!("Process {process} asked to echo {} and received {}.", sent, received);
+        let echoed = received.get("echo").unwrap_or(received);
+        let mut text =
+            text!("{} was asked to echo {}, but returned {}", node_of(*process), sent, echoed);
         let mut operations = operations.clone();
-        operations.extend(owner);
-        let text = match owner {
-            Some(owner) => text!("{} That is the reply to {}.", text, Piece::operation(*owner)),
-            None => text,
-        };
-        Finding::of("wrong-echo", text, operations)
+        if let Some(owner) = *owner {
+            operations.push(owner);
+            text.push_str(", the payload of ");
+            text.push(Piece::Operation { operation: owner, text: "another request".to_owned() });
+        }
+        text.push_str(".");
+        Finding::of("wrong-echo", text.capitalized(), operations)
     }
 
     fn into_value(self) -> Value {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::wording::{Json, counted};
 use crate::{Checker, Finding, Operation, OperationKind, Requirement, Validity, Value, Verdict};
 
 /// Lists the unhandled exceptions by class, the most frequent first, each with its first example.
@@ -52,16 +53,13 @@ impl Checker for Exceptions {
             .iter()
             .map(|(name, class)| {
                 let Class { count, example } = class;
-                let operations = if *count == 1 { "operation" } else { "operations" };
                 let message = example.get("exception").and_then(message_of).map(str::to_owned);
-                let reason = message.or_else(|| example.error.as_ref().map(ToString::to_string));
-                let reason =
-                    reason.map_or_else(String::new, |reason| format!(" The first: {reason}"));
+                let error = || example.error.as_ref().map(|error| Json(error).to_string());
+                let reason = message.or_else(error).unwrap_or_else(|| name.to_string());
+                let (operations, first) =
+                    (counted(*count, "operation"), if *count == 1 { ":" } else { ". The first:" });
                 Finding::new(
-                    format!(
-                        "{count} {operations} ended with an exception in the client \
-                         ({name}).{reason}"
-                    ),
+                    format!("{operations} ended with an exception in the client{first} {reason}"),
                     [example.index],
                 )
             })

@@ -47,7 +47,8 @@ use crate::{Checker, Mode, Operation, OperationKind, Pairing, Requirement, Stats
 /// Strict mode finds three more things: `unsent-read`, a polled message that was never sent
 /// (upstream gives up on it); a skip or a step back across a poll that returned nothing for the
 /// key; and sends that go back across an assignment of other keys. A history with no acknowledged
-/// message or no polled message is unknown. [`Mode::Compat`] gives upstream's verdict.
+/// message or no polled message is unknown, and so is one whose messages may be unseen only because
+/// the final polls failed. [`Mode::Compat`] gives upstream's verdict.
 ///
 /// Time and memory are linear in the messages sent and polled, except for sorting them by offset;
 /// each polled message takes about 16 bytes. Source, names and result keys: `jepsen.tests.kafka`.

@@ -29,8 +29,7 @@
 //! assert_eq!(verdict.validity, Validity::Invalid);
 //! assert_eq!(
 //!     verdict.findings[0].sentence,
-//!     "Process 1 cannot `read 0` (operations 2 to 3): 1 operation had ended, and after it \
-//!      only 1 was possible."
+//!     "The history is not linearizable: client 1 read 0, but the latest value was 1."
 //! );
 //! # Ok::<(), glomers_check::HistoryError>(())
 //! ```
@@ -53,6 +52,7 @@ mod comments;
 mod counter;
 mod echo;
 mod exceptions;
+mod final_reads;
 mod history;
 mod interner;
 mod interrupt;
@@ -77,6 +77,7 @@ mod value;
 mod verdict;
 mod weak_isolation;
 mod well_formed;
+mod wording;
 
 pub use checker::{Checker, Mode, check};
 pub use formats::HistoryError;

@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::checker::jepsen_finding;
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
 use crate::txn::{Model, Options, RwRegister, VersionOrders};
+use crate::wording::{Json, counted, report_first, transaction};
 use crate::{Checker, Finding, Mode, Operation, Requirement, Validity, Value, Verdict, text};
 
 /// Checks that all reads agree on one order of the writes. The simplest violation is a long fork:
@@ -111,8 +112,9 @@ impl LongFork {
         if let Some(read) = self.reads.iter().find(|read| read.keys.len() != self.group_size) {
             let (count, size) = (read.keys.len(), self.group_size);
             return Some(format!(
-                "The read of {} is of {count} keys; Jepsen's checker was told {size}.",
-                read.at
+                "Operation {} reads {}, but Jepsen's checker expects {size}.",
+                read.at.index,
+                counted(count, "key")
             ));
         }
         let mut shown: FxHashMap<(&Value, Vec<&Value>), &Value> = FxHashMap::default();
@@ -122,7 +124,10 @@ impl LongFork {
                 let former = *shown.entry((key, group.clone())).or_insert(value);
                 if former != value {
                     return Some(format!(
-                        "Reads show {former} and {value} of the key {key}, which is written once."
+                        "Key {} was written once, but reads returned both {} and {}.",
+                        Json(key),
+                        Json(former),
+                        Json(value)
                     ));
                 }
             }
@@ -135,10 +140,11 @@ impl Fork<'_> {
     fn finding(&self) -> Finding {
         let Self { keys: (key, other), reads: (first, second) } = self;
         let text = text!(
-            "A long fork: {} sees the write of {key} and not that of {other}, {} sees the write of \
-             {other} and not that of {key}.",
-            first.at,
-            second.at
+            "Long fork: {} saw the write to key {} but not to key {}, and {} saw the opposite.",
+            transaction(first.at.index),
+            *key,
+            *other,
+            transaction(second.at.index)
         );
         let mut operations = [first.at.index, second.at.index];
         operations.sort_unstable();
@@ -177,6 +183,7 @@ impl Checker for LongFork {
     }
 
     fn finish(mut self: Box<Self>) -> Verdict {
+        const MORE: [&str; 2] = ["long fork was found", "long forks were found"];
         let registers = std::mem::replace(&mut self.registers, snapshot_isolation()).finish();
         let within_groups = self.forks(true);
         let illegal = self.illegal();
@@ -188,19 +195,21 @@ impl Checker for LongFork {
         let (validity, forks) = match (self.mode, &self.rewritten) {
             (_, Some((at, key))) => {
                 let sentence = format!(
-                    "The key {key} is written again by {at}; each key may be written once."
+                    "Operation {} writes key {} again, but each key may be written only once.",
+                    at.index,
+                    Json(key)
                 );
                 findings.push(Finding::new(sentence, [at.index]));
                 (Validity::Unknown, within_groups)
             }
             (Mode::Compat, None) => {
                 findings.extend(illegal.map(|sentence| Finding::new(sentence, [])));
-                tell(&mut findings, &within_groups, "long forks", Fork::finding);
+                report_first(&mut findings, &within_groups, MORE, Fork::finding);
                 (jepsen, within_groups)
             }
             (Mode::Strict, None) => {
                 let forks = self.forks(false);
-                tell(&mut findings, &forks, "long forks", Fork::finding);
+                report_first(&mut findings, &forks, MORE, Fork::finding);
                 if forks.is_empty() {
                     findings = registers.findings;
                 }

@@ -137,6 +137,11 @@ impl Operation {
         self.error.as_ref()?.as_sequence()?.first()?.as_keyword()
     }
 
+    /// Whether the client gave up waiting for the reply.
+    pub(crate) fn has_timed_out(&self) -> bool {
+        self.error.as_ref().and_then(Value::as_keyword) == Some("net-timeout")
+    }
+
     /// The last line of the exception's message, if the client gave up on an unusable reply.
     #[doc(hidden)]
     pub fn exception(&self) -> Option<&str> {

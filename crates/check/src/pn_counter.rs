@@ -1,8 +1,10 @@
 //! Checks that a counter's final value is the sum of its additions.
 
 use crate::checker::upstream_finding;
-use crate::moment::{Moment, tell};
-use crate::sums::{Sums, Untold};
+use crate::final_reads::{FailedReads, is_final};
+use crate::moment::Moment;
+use crate::sums::{SumError, Sums};
+use crate::wording::{Json, counted, report_first};
 use crate::{
     Checker, Finding, Mode, Operation, OperationKind, Pairing, Requirement, Stats, Validity, Value,
     Verdict, text,
@@ -15,10 +17,9 @@ use crate::{
 /// A final read is one with `:final?`. Earlier reads are not checked: the counter is eventually
 /// consistent.
 ///
-/// In strict mode a non-integer final read is wrong. The history is also invalid if final reads
-/// were tried and none succeeded, because faults are healed by then. If no final read has
-/// completed, the verdict is unknown. [`Mode::Compat`] accepts both histories without a successful
-/// final read, and reports a non-integer read as unknown, because upstream crashes on it.
+/// In strict mode a non-integer final read is wrong. If a final read failed, or none has
+/// completed, the verdict is at best unknown. [`Mode::Compat`] accepts
+/// such histories, and reports a non-integer read as unknown, because upstream crashes on it.
 ///
 /// The possible sums are kept as ranges, which merge when the amounts are small. Time is linear in
 /// the operations, plus the number of additions of unknown outcome times the number of ranges. If
@@ -30,14 +31,13 @@ pub struct PnCounter {
     /// Maelstrom's verdict also depends on these statistics.
     stats: Stats,
     sum: Option<i128>,
-    acknowledged_count: u64,
     /// The amounts of additions whose outcome is unknown, in the history's order.
     unknown: Vec<i128>,
     /// Open additions, by process. A non-integer amount makes the counter's sum meaningless.
     open: Pairing<Value>,
     /// The first addition of a non-integer.
     unsuitable: Option<(Moment, Value)>,
-    unsuccessful_final_reads: u64,
+    failed_reads: FailedReads,
     final_reads: Vec<Operation>,
 }
 
@@ -48,11 +48,10 @@ impl PnCounter {
             mode,
             stats: Stats::new(Mode::Compat),
             sum: Some(0),
-            acknowledged_count: 0,
             unknown: Vec::new(),
             open: Pairing::new(),
             unsuitable: None,
-            unsuccessful_final_reads: 0,
+            failed_reads: FailedReads::default(),
             final_reads: Vec::new(),
         }
     }
@@ -71,7 +70,6 @@ impl PnCounter {
             return;
         };
         if operation.is_ok() {
-            self.acknowledged_count += 1;
             self.sum = self.sum.and_then(|sum| sum.checked_add(amount));
         } else {
             self.unknown.push(amount);
@@ -85,19 +83,20 @@ impl PnCounter {
     fn sums(&self) -> Result<Sums, String> {
         if let Some((moment, amount)) = &self.unsuitable {
             return Err(format!(
-                "No sum can be told: {moment} added {amount}, which is no integer."
+                "Cannot compute the sum: operation {} added {}, which is not an integer.",
+                moment.index,
+                Json(amount)
             ));
         }
-        let sums = self.sum.ok_or(Untold::Overflow).and_then(|sum| {
+        let sums = self.sum.ok_or(SumError::Overflow).and_then(|sum| {
             self.unknown
                 .iter()
                 .try_fold(Sums::exactly(sum), |sums, &amount| sums.with_or_without(amount))
         });
         sums.map_err(|reason| match reason {
-            Untold::Overflow => "The sum of the additions does not fit into 128 bits.".to_owned(),
-            Untold::Scattered => format!(
-                "The {} additions of unknown outcome leave too many different sums possible to \
-                 follow them all.",
+            SumError::Overflow => "The sum of the adds does not fit in 128 bits.".to_owned(),
+            SumError::Scattered => format!(
+                "The {} adds of unknown outcome allow too many different sums to check.",
                 self.unknown.len()
             ),
         })
@@ -105,22 +104,18 @@ impl PnCounter {
 
     /// The finding for an impossible final read.
     fn wrong_read(&self, read: &Operation, sums: &Sums) -> Finding {
-        let moment = Moment::of(read);
-        let value = &read.value;
-        if value.as_int().is_none() {
-            let text = text!("The final read of {} is {}, which is no integer.", moment, value);
-            return Finding::of("wrong-read", text, [read.index]);
-        }
-        let known = match (self.acknowledged_count, self.sum.unwrap_or_default()) {
-            (1, sum) => format!("1 addition that was acknowledged makes {sum}"),
-            (count, sum) => format!("{count} additions that were acknowledged make {sum}"),
+        let sum = self.sum.unwrap_or_default();
+        let reason = match (read.value.as_int(), self.unknown.len()) {
+            (None, _) => "which is not an integer".to_owned(),
+            (_, 0) => format!("but the acknowledged adds sum to {sum}"),
+            (_, count) => format!(
+                "but the acknowledged adds sum to {sum} ({sums} with {} of unknown outcome)",
+                counted(count, "add")
+            ),
         };
-        let possible = match self.unknown.len() {
-            0 => String::new(),
-            count => format!(", and with the {count} of unknown outcome {} are possible", sums),
-        };
-        let text = text!("The final read of {} is {}; {known}{possible}.", moment, value);
-        Finding::of("wrong-read", text, [read.index])
+        let name = Moment::of(read).named("final read");
+        let text = text!("{} returned {}, {reason}.", name, &read.value);
+        Finding::of("wrong-read", text.capitalized(), [read.index])
     }
 }
 
@@ -136,7 +131,7 @@ impl Checker for PnCounter {
             match operation.kind {
                 OperationKind::Invoke => {}
                 OperationKind::Ok => self.final_reads.push(operation.clone()),
-                OperationKind::Fail | OperationKind::Info => self.unsuccessful_final_reads += 1,
+                OperationKind::Fail | OperationKind::Info => self.failed_reads.add(operation),
             }
         }
     }
@@ -159,41 +154,29 @@ impl Checker for PnCounter {
         if !is_strict
             && let Some(read) = self.final_reads.iter().find(|read| read.value.as_int().is_none())
         {
-            let reason = format!(
-                "The final read of {} is {}, which is no integer.",
-                Moment::of(read),
-                read.value
-            );
-            return Verdict::unknown(reason);
+            return Verdict::unknown(self.wrong_read(read, &sums).sentence);
         }
         let is_wrong =
             |read: &&Operation| read.value.as_int().is_none_or(|value| !sums.contains(value));
         let wrong: Vec<&Operation> = self.final_reads.iter().filter(is_wrong).collect();
         let mut findings = Vec::new();
-        tell(&mut findings, &wrong, "final reads are wrong", |read| self.wrong_read(read, &sums));
+        let more = ["final read is wrong", "final reads are wrong"];
+        report_first(&mut findings, &wrong, more, |read| self.wrong_read(read, &sums));
 
         let upstream = match wrong.iter().any(|read| read.value.as_int().is_none()) {
             true => Validity::Unknown,
             false => Validity::from(wrong.is_empty()),
         };
         let mut validity = if is_strict { Validity::from(wrong.is_empty()) } else { upstream };
-        if is_strict && self.final_reads.is_empty() {
-            let finding = if self.unsuccessful_final_reads > 0 {
-                validity = Validity::Invalid;
-                let count = self.unsuccessful_final_reads;
-                let sentence = format!(
-                    "None of {count} final reads succeeded, although faults are healed by then."
-                );
-                Finding::of("no-final-read", sentence, [])
-            } else {
-                validity = Validity::Unknown;
-                let sentence = "No final read has ended (one with `:final? true`), so there was \
-                    nothing to judge.";
-                Finding::new(sentence, [])
-            };
-            findings.push(finding);
-        }
         if is_strict {
+            if self.final_reads.is_empty() && self.failed_reads.is_empty() {
+                validity = Validity::Unknown;
+                let sentence = "No final read (one with `:final? true`) completed, so nothing was \
+                    checked.";
+                findings.push(Finding::new(sentence, []));
+            }
+            let consequence = "that node's sum was not checked";
+            validity = self.failed_reads.report(validity, &mut findings, "final read", consequence);
             findings.extend(upstream_finding(validity, upstream.max(self.stats.validity())));
         }
 
@@ -211,10 +194,4 @@ impl Checker for PnCounter {
         ];
         Verdict { findings, ..Verdict::new(validity, entries) }
     }
-}
-
-/// Whether an operation belongs to the end of a run, when faults are healed and nodes had time to
-/// recover.
-pub(crate) fn is_final(operation: &Operation) -> bool {
-    operation.get("final?").is_some_and(|value| !matches!(value, Value::Nil | Value::Bool(false)))
 }

@@ -215,7 +215,9 @@ pub const ALL: &[Entry] = &[
         &[Takes::TheEnd, Takes::Object(&["add", "read"])],
         "A set that may be stale but must not lose elements: what was acknowledged, or read once, \
          is still read at the end.",
-        |options| Box::new(SetFull::new(options.mode)),
+        |options| {
+            Box::new(SetFull::new(options.mode).with_unmarked_final_reads(options.is_workload))
+        },
     ),
     entry(
         "broadcast",

@@ -10,9 +10,9 @@ use std::rc::Rc;
 
 use self::outcome::{Element, Known};
 use self::recent_reads::RecentReads;
+use crate::final_reads::{FailedReads, is_final};
 use crate::interner::{Interner, KeyId};
 use crate::moment::Moment;
-use crate::pn_counter::is_final;
 use crate::{
     Checker, Mode, Name, Operation, OperationKind, Pairing, Requirement, Stats, Value, Verdict,
 };
@@ -37,7 +37,10 @@ use crate::{
 /// read, an element whose addition was never invoked or always failed, an answer that is not a
 /// list, and a final read (`:final? true`) that lacks an element known before the read began.
 /// Upstream treats the very last read as the state of every node. [`Mode::Compat`] omits these
-/// checks.
+/// checks. In both modes, a read of `null` is a read of no elements.
+///
+/// If a final read fails, the strict verdict is at best unknown. If all of them fail, no element
+/// counts as lost: the earlier reads may merely be stale.
 ///
 /// Time is linear in the total size of the reads; elements missing from a read cost nothing. Memory
 /// is linear in the number of elements. Source: `set-full` in `jepsen.checker`; the results have
@@ -63,8 +66,21 @@ pub struct SetFull {
     unexpected: BTreeMap<Value, Moment>,
     /// The invocation indices of the successful final reads.
     final_reads: Vec<u64>,
+    failed_reads: FailedReads,
+    /// Whether the history ends with final reads even if none is marked.
+    has_unmarked_final_reads: bool,
+    /// The failed reads that began long after the last successful one.
+    trailing_reads: FailedReads,
+    /// The invocation time of the latest successful read.
+    last_read_ns: u64,
+    /// The first read that returned `null`.
+    null_read: Option<Moment>,
     malformed: Vec<(Moment, Value)>,
 }
+
+/// An unmarked read counts as final if it begins this long after the last successful read. The
+/// recovery period before the final reads is longer.
+const FINAL_READ_GAP_NS: u64 = 1_000_000_000;
 
 /// How many values of reads are kept for the results, in all. Beyond them, a read is shown with one
 /// element.
@@ -99,6 +115,27 @@ impl SetFull {
             unexpected: BTreeMap::new(),
             malformed: Vec::new(),
             final_reads: Vec::new(),
+            failed_reads: FailedReads::default(),
+            has_unmarked_final_reads: false,
+            trailing_reads: FailedReads::default(),
+            last_read_ns: 0,
+            null_read: None,
+        }
+    }
+
+    /// Declares that the history ends with final reads that are not marked, as in Maelstrom's
+    /// g-set workload.
+    pub(crate) fn with_unmarked_final_reads(mut self, has_them: bool) -> Self {
+        self.has_unmarked_final_reads = has_them;
+        self
+    }
+
+    /// The final reads that failed.
+    fn failed_reads(&self) -> &FailedReads {
+        if self.has_unmarked_final_reads && self.failed_reads.is_empty() {
+            &self.trailing_reads
+        } else {
+            &self.failed_reads
         }
     }
 
@@ -148,15 +185,26 @@ impl SetFull {
             return;
         }
         let Some(beginning) = self.open_reads.end(operation.process) else { return };
+        let is_strict = self.mode == Mode::Strict;
+        let is_final = is_strict && is_final(&beginning);
         if !operation.is_ok() {
+            let gap_ns = beginning.time_ns.saturating_sub(self.last_read_ns);
+            if is_final {
+                self.failed_reads.add(operation);
+            } else if is_strict && gap_ns >= FINAL_READ_GAP_NS {
+                self.trailing_reads.add(operation);
+            }
             return;
         }
-        let is_final = self.mode == Mode::Strict && is_final(&beginning);
+        self.last_read_ns = self.last_read_ns.max(beginning.time_ns);
+        self.trailing_reads = FailedReads::default();
         if is_final {
             self.final_reads.push(beginning.index);
         }
         let values = operation.value.as_elements().unwrap_or_else(|| {
-            if self.malformed.len() < UNEXPECTED_LIMIT {
+            if operation.value.is_nil() {
+                self.null_read.get_or_insert(Moment::of(operation));
+            } else if self.malformed.len() < UNEXPECTED_LIMIT {
                 self.malformed.push((Moment::of(operation), operation.value.clone()));
             }
             &[]

@@ -62,9 +62,6 @@ pub(crate) struct Counts {
     pub(crate) first_reason: Option<String>,
 }
 
-/// The error of an operation that timed out.
-const TIMED_OUT: &str = "net-timeout";
-
 impl Counts {
     pub(crate) fn ended(&self) -> u64 {
         self.ok + self.fail + self.info
@@ -72,8 +69,7 @@ impl Counts {
 
     /// Counts the entry if it is a completion.
     pub(crate) fn count(&mut self, operation: &Operation) {
-        let error = operation.error.as_ref().and_then(Value::as_keyword);
-        let timed_out = u64::from(error == Some(TIMED_OUT));
+        let timed_out = u64::from(operation.has_timed_out());
         if !operation.is_invoke() && !operation.is_ok() {
             self.first_failure.get_or_insert(operation.index);
             if self.first_reason.is_none() {
@@ -106,7 +102,7 @@ impl Counts {
         let mut text =
             ends.map(|(count, how)| format!("{count} {how}")).collect::<Vec<_>>().join(", ");
         if let Some(reason) = &self.first_reason {
-            text.push_str(&format!("; the first {reason}"));
+            text.push_str(&format!(". {reason}"));
         }
         text
     }
@@ -121,17 +117,17 @@ impl Counts {
     }
 }
 
-/// Why an operation did not succeed, phrased to follow the words "the first".
+/// Why an operation did not succeed, as a sentence without the final period.
 fn reason(operation: &Operation) -> Option<String> {
     if let Some(exception) = operation.exception() {
-        return Some(format!("because {}", exception.trim_end_matches('.')));
+        return Some(format!("The first reply was malformed: {}", exception.trim_end_matches('.')));
     }
     match operation.error.as_ref()?.as_sequence()? {
         [Value::Keyword(name), Value::String(words)] if words.is_empty() => {
-            Some(format!("error was {name}"))
+            Some(format!("The first error was {name}"))
         }
         [Value::Keyword(name), Value::String(words)] => {
-            Some(format!("error was {name}, \"{words}\""))
+            Some(format!("The first error was {name}: \"{words}\""))
         }
         _ => None,
     }
@@ -202,7 +198,7 @@ mod tests {
     use crate::{History, check};
 
     #[test]
-    fn bad_luck_is_no_fault_but_a_function_that_never_works_is() {
+    fn a_few_refusals_are_valid_in_strict_mode_but_many_are_not() {
         let judge = |mode, refused: usize| {
             let cas = Operation::invoke(0, "cas", ());
             let error =
@@ -217,12 +213,12 @@ mod tests {
     }
 
     #[test]
-    fn time_outs_are_called_time_outs() {
+    fn timeouts_are_reported_as_timeouts() {
         let read = Operation::invoke(0, "read", ());
         let ended = |kind, error: Option<Value>| {
             [read.clone(), Operation { error, ..read.clone().completed(kind, ()) }]
         };
-        let timed_out = || Some(Value::keyword(TIMED_OUT));
+        let timed_out = || Some(Value::keyword("net-timeout"));
         let sentence = |ends: Vec<[Operation; 2]>| {
             let history = History::new(ends.into_iter().flatten().collect());
             check(&history, Stats::default()).findings.remove(0).sentence
@@ -246,7 +242,8 @@ mod tests {
         wrong[1].extra.push(("exception".into(), exception));
         assert_eq!(
             sentence(vec![wrong]),
-            "No `read` succeeded: 1 had an unknown outcome; the first because `value` is missing."
+            "No `read` succeeded: 1 had an unknown outcome. The first reply was malformed: `value` \
+             is missing."
         );
     }
 }

@@ -14,7 +14,7 @@ pub(crate) struct Sums {
 
 /// Why the possible sums are unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Untold {
+pub(crate) enum SumError {
     /// A sum exceeds 128 bits.
     Overflow,
     /// The sums are too scattered.
@@ -28,13 +28,13 @@ impl Sums {
     }
 
     /// Adds an optional term to every sum so far. Linear in the number of ranges.
-    pub(crate) fn with_or_without(&self, term: i128) -> Result<Self, Untold> {
+    pub(crate) fn with_or_without(&self, term: i128) -> Result<Self, SumError> {
         let shifted = self
             .ranges
             .iter()
             .map(|(lower, upper)| Some((lower.checked_add(term)?, upper.checked_add(term)?)))
             .collect::<Option<Vec<_>>>()
-            .ok_or(Untold::Overflow)?;
+            .ok_or(SumError::Overflow)?;
         let mut merged: Vec<(i128, i128)> = Vec::with_capacity(self.ranges.len() + shifted.len());
         let (mut left, mut right) = (self.ranges.iter().peekable(), shifted.iter().peekable());
         loop {
@@ -51,7 +51,7 @@ impl Sums {
             }
         }
         if merged.len() > RANGE_LIMIT {
-            Err(Untold::Scattered)
+            Err(SumError::Scattered)
         } else {
             Ok(Self { ranges: merged })
         }
@@ -129,7 +129,7 @@ mod tests {
         for exponent in 0..40 {
             sums = sums.and_then(|sums: Sums| sums.with_or_without(3_i128.pow(exponent)));
         }
-        assert_eq!(sums, Err(Untold::Scattered));
-        assert_eq!(Sums::exactly(i128::MAX).with_or_without(1), Err(Untold::Overflow));
+        assert_eq!(sums, Err(SumError::Scattered));
+        assert_eq!(Sums::exactly(i128::MAX).with_or_without(1), Err(SumError::Overflow));
     }
 }

@@ -2,15 +2,15 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::collections::hash_map::Entry;
 
 use rustc_hash::FxHashMap;
 
 use crate::checker::upstream_finding;
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
+use crate::wording::report_first;
 use crate::{
-    Checker, Finding, Mode, Operation, OperationKind, Piece, Requirement, Stats, Validity, Value,
-    Verdict, text,
+    Checker, Finding, Mode, Operation, OperationKind, Requirement, Stats, Validity, Value, Verdict,
+    text,
 };
 
 /// Checks that no two successful `generate` operations returned the same id.
@@ -18,8 +18,8 @@ use crate::{
 /// Ids may be anything; they are compared as [`Value`]s are. A history in which none was
 /// acknowledged is unknown; [`Mode::Compat`] calls it valid, as Maelstrom does.
 ///
-/// Takes constant time per operation and stores every id: about 30 bytes for an integer, and about
-/// 60 plus its length for a string. Source and result keys: `unique-ids` in `jepsen.checker`.
+/// Takes constant time per operation and stores every id: about 60 bytes for an integer, and about
+/// 90 plus its length for a string. Source and result keys: `unique-ids` in `jepsen.checker`.
 /// `:duplicated` shows the 48 most frequent duplicates, and `:range` the smallest and the greatest
 /// id.
 #[derive(Debug)]
@@ -41,46 +41,45 @@ const SHOWN_COUNT: usize = 48;
 #[derive(Clone, Copy, Debug)]
 struct Duplicate {
     count: u64,
-    /// The index of the first operation that received it.
-    first: u64,
+    /// The first operation that received it.
+    first: Moment,
     /// The second operation that received it.
     second: Moment,
 }
 
-/// Each id with the index of the first operation that received it. Split by type to save memory.
+/// The ids so far, each with the position of its first operation in `receivers`. Split by type to
+/// save memory.
 #[derive(Debug, Default)]
 struct Seen {
-    integers: FxHashMap<i64, u64>,
-    texts: FxHashMap<Box<str>, u64>,
-    others: FxHashMap<Value, u64>,
+    integers: FxHashMap<i64, usize>,
+    texts: FxHashMap<Box<str>, usize>,
+    others: FxHashMap<Value, usize>,
+    receivers: Vec<Moment>,
 }
 
 impl Seen {
-    /// The index of the first operation that received `id`. If the id is new, records `index` and
-    /// returns `None`.
-    fn first(&mut self, id: &Value, index: u64) -> Option<u64> {
-        if let Value::Int(number) = id
-            && let Ok(number) = i64::try_from(*number)
-        {
-            return match self.integers.entry(number) {
-                Entry::Occupied(first) => Some(*first.get()),
-                Entry::Vacant(free) => {
-                    free.insert(index);
-                    None
-                }
-            };
-        }
-        // Avoid allocating a string that is already known.
-        match id {
-            Value::String(text) => {
+    /// The first operation that received `id`. If the id is new, records `receiver` and returns
+    /// `None`.
+    fn first(&mut self, id: &Value, receiver: Moment) -> Option<Moment> {
+        let next = self.receivers.len();
+        let small = id.as_int().and_then(|number| i64::try_from(number).ok());
+        // Avoid allocating for an id that is already known.
+        let first = match (small, id) {
+            (Some(number), _) => Some(*self.integers.entry(number).or_insert(next)),
+            (None, Value::String(text)) => {
                 let first = self.texts.get(text.as_str()).copied();
-                first.or_else(|| self.texts.insert(text.as_str().into(), index))
+                first.or_else(|| self.texts.insert(text.as_str().into(), next))
             }
-            other => {
+            (None, other) => {
                 let first = self.others.get(other).copied();
-                first.or_else(|| self.others.insert(other.clone(), index))
+                first.or_else(|| self.others.insert(other.clone(), next))
             }
+        };
+        let first = first.and_then(|first| self.receivers.get(first).copied());
+        if first.is_none() {
+            self.receivers.push(receiver);
         }
+        first
     }
 }
 
@@ -121,16 +120,21 @@ impl UniqueIds {
         let mut by_time: Vec<(&Value, &Duplicate)> = self.duplicates.iter().collect();
         by_time.sort_by_key(|(_, duplicate)| duplicate.second.index);
         let mut findings = Vec::new();
-        tell(&mut findings, &by_time, "ids were given more than once", |(id, duplicate)| {
-            let Duplicate { first, second, .. } = duplicate;
-            let text = text!(
-                "The id {} was given to {}, and again to {}.",
-                *id,
-                Piece::operation(*first),
-                *second
-            );
-            Finding::of("duplicated", text, [*first, second.index]).about(id)
-        });
+        report_first(
+            &mut findings,
+            &by_time,
+            ["id is duplicated", "ids are duplicated"],
+            |(id, duplicate)| {
+                let Duplicate { first, second, .. } = duplicate;
+                let text = text!(
+                    "Id {} was returned twice: by {} and by {}.",
+                    *id,
+                    first.dated("generate"),
+                    second.dated("generate")
+                );
+                Finding::of("duplicated", text, [first.index, second.index]).about(id)
+            },
+        );
         findings
     }
 }
@@ -147,7 +151,7 @@ impl Checker for UniqueIds {
                 self.acknowledged_count += 1;
                 let id = &operation.value;
                 self.widen_range(id);
-                if let Some(first) = self.seen.first(id, operation.index) {
+                if let Some(first) = self.seen.first(id, Moment::of(operation)) {
                     let new = Duplicate { count: 1, first, second: Moment::of(operation) };
                     self.duplicates.entry(id.clone()).or_insert(new).count += 1;
                 }
@@ -171,11 +175,7 @@ impl Checker for UniqueIds {
         let validity = if nothing_to_judge { Validity::Unknown } else { upstream };
         let mut findings = self.findings();
         if nothing_to_judge {
-            let sentence = format!(
-                "Of {} ids asked for none was given, so there was nothing to judge.",
-                self.attempted_count
-            );
-            findings.push(Finding::new(sentence, []));
+            findings.push(Finding::new("No id was generated, so nothing was checked.", []));
             findings.extend(upstream_finding(validity, upstream.max(self.stats.validity())));
         }
         let shown = self.shown();

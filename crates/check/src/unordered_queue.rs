@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::checker::jepsen_finding;
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
+use crate::wording::{counted, report_first};
 use crate::{
     Checker, Finding, Mode, Operation, OperationKind, Pairing, Requirement, Validity, Value,
     Verdict, text,
@@ -200,25 +201,15 @@ struct Unmatched<'a> {
 impl Unmatched<'_> {
     fn finding(&self) -> Finding {
         let Self { value, at, begun, dequeued } = self;
-        let text = match begun {
-            0 => text!(
-                "{} dequeued {}, and no enqueue of it that did not fail had begun by then.",
-                *at,
-                *value
+        let reason = match begun {
+            0 => "it had not been enqueued".to_owned(),
+            _ => format!(
+                "it had been enqueued {} and already dequeued {}",
+                counted(*begun, "time"),
+                counted(*dequeued, "time")
             ),
-            _ => {
-                let (enqueues, was) = (
-                    if *begun == 1 { "enqueue" } else { "enqueues" },
-                    if *dequeued == 1 { "was" } else { "were" },
-                );
-                text!(
-                    "{} dequeued {}, of which {begun} {enqueues} had begun by then and {dequeued} \
-                     {was} dequeued already.",
-                    *at,
-                    *value
-                )
-            }
         };
+        let text = text!("{} returned value {}, but {reason}.", at.dated("dequeue"), *value);
         Finding::of("unexpected", text.capitalized(), [at.index]).about(value)
     }
 }
@@ -351,8 +342,7 @@ impl Checker for TotalQueue {
             }
             Mode::Compat if jepsen == Validity::Valid => (jepsen, Vec::new()),
             Mode::Compat if findings.is_empty() => {
-                let sentence =
-                    "A drain is of unknown outcome, which Jepsen's checker cannot judge.";
+                let sentence = "Jepsen's checker cannot handle a drain of unknown outcome.";
                 (jepsen, vec![Finding::new(sentence, [])])
             }
             Mode::Compat => (jepsen, findings),
@@ -365,17 +355,15 @@ impl Contents {
     /// The verdict on the dequeues, given those without a matching enqueue.
     fn dequeues_judged(&self, unmatched: &[Unmatched<'_>]) -> (Validity, Vec<Finding>) {
         let mut findings = Vec::new();
-        tell(
+        report_first(
             &mut findings,
             unmatched,
-            "elements were dequeued that were not in the queue",
+            ["dequeued value was not in the queue", "dequeued values were not in the queue"],
             Unmatched::finding,
         );
         if self.judged_count == 0 {
-            findings.push(Finding::new(
-                "No enqueue or dequeue succeeded, so there was nothing to judge.",
-                [],
-            ));
+            findings
+                .push(Finding::new("No enqueue or dequeue succeeded, so nothing was checked.", []));
             return (Validity::Unknown, findings);
         }
         (Validity::from(unmatched.is_empty()), findings)
@@ -400,18 +388,23 @@ impl Contents {
         }
         let taken = if self.crashed_drains > 0 { u64::MAX } else { self.crashed_dequeues };
         if lost.len() as u64 > taken {
-            tell(&mut findings, &lost, "elements were lost", |(value, at)| {
-                let text = text!(
-                    "The element {}, acknowledged by {}, was never dequeued, although the queue \
-                     was emptied after that.",
-                    *value,
-                    *at
-                );
-                Finding::of("lost", text, [at.index]).about(value)
-            });
+            report_first(
+                &mut findings,
+                &lost,
+                ["value was lost", "values were lost"],
+                |(value, at)| {
+                    let text = text!(
+                        "Value {} was acknowledged by {}, but was never dequeued, although the \
+                         queue was emptied later.",
+                        *value,
+                        at.node()
+                    );
+                    Finding::of("lost", text, [at.index]).about(value)
+                },
+            );
             if taken > 0 {
                 let sentence = format!(
-                    "Dequeues of unknown outcome can have taken {taken} of them, and not all."
+                    "Dequeues of unknown outcome can account for only {taken} of the lost values."
                 );
                 findings.push(Finding::new(sentence, []));
             }
@@ -419,12 +412,12 @@ impl Contents {
         }
         validity = validity.max(Validity::Unknown);
         let reason = match lost.is_empty() {
-            true => "the queue was not drained after they were enqueued",
-            false => "dequeues of unknown outcome can have taken them",
+            true => "the queue was not drained afterward",
+            false => "dequeues of unknown outcome may account for that",
         };
         let sentence = format!(
-            "Acknowledged and never dequeued: {} of the elements; but {reason}.",
-            totals.lost.len()
+            "No dequeue returned {}, but {reason}.",
+            counted(totals.lost.len(), "acknowledged value")
         );
         findings.push(Finding::new(sentence, []));
         (validity, findings)

@@ -14,7 +14,10 @@ use crate::{Name, Value};
 /// Whether a history meets the system's guarantees.
 ///
 /// The variants are ordered so that the validity of several parts is their maximum.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[serde(rename_all = "lowercase")]
 pub enum Validity {
     /// The history is correct.
     #[default]
@@ -113,6 +116,9 @@ pub struct Finding {
     /// for each type of request and error code.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<String>,
+    /// The verdict that a remark of the kind [`RemarkKind::Upstream`] reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    upstream: Option<Validity>,
 }
 
 /// What a remark contains.
@@ -124,6 +130,10 @@ pub enum RemarkKind {
     Details,
     /// An excerpt of a node's log.
     Log,
+    /// The number of further cases of the finding before it.
+    More,
+    /// The verdict of Maelstrom or Jepsen, where it differs.
+    Upstream,
 }
 
 /// A value that a finding is about, as messages carry it.
@@ -171,7 +181,21 @@ impl Finding {
             limit: None,
             remark: None,
             errors: Vec::new(),
+            upstream: None,
         }
+    }
+
+    /// A remark that Maelstrom or Jepsen would reach this other verdict.
+    pub(crate) fn upstream(sentence: String, validity: Validity) -> Self {
+        Self {
+            upstream: Some(validity),
+            ..Self::new(sentence, []).containing(RemarkKind::Upstream)
+        }
+    }
+
+    /// The verdict of Maelstrom or Jepsen, if the finding reports that it differs.
+    pub fn upstream_validity(&self) -> Option<Validity> {
+        self.upstream
     }
 
     /// Replaces the sentence.
@@ -270,6 +294,24 @@ impl Verdict {
         let reason = reason.into();
         let verdict = Self::new(Validity::Unknown, [("error", reason.as_str())]);
         verdict.with_finding(Finding::new(reason, []))
+    }
+
+    /// Makes the findings name nodes instead of their clients: "client 4's final read" becomes
+    /// "n1's final read". `node_of` returns the node that a process talked to, if it is known.
+    pub fn name_nodes(&mut self, node_of: &dyn Fn(u64) -> Option<String>) {
+        let node = |piece: &Piece| match piece {
+            Piece::Client { client, .. } => {
+                node_of(*client).map(|node| Piece::Node { text: node.clone(), node })
+            }
+            _ => None,
+        };
+        for finding in &mut self.findings {
+            finding.pieces = finding.text().replacing(&node);
+            finding.sentence = finding.pieces.to_string();
+            if finding.pieces.is_plain() {
+                finding.pieces = Text::default();
+            }
+        }
     }
 
     /// Adds a finding.

@@ -23,7 +23,7 @@ fn echo_names_the_reply_that_was_wrong() {
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.findings.len(), 1);
     assert_eq!(verdict.findings[0].operations, [0, 1]);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"Process 0 asked to echo "a" and received {:echo "b"}."#);
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"Client 0's node was asked to echo "a", but returned "b"."#);
 }
 
 #[test]

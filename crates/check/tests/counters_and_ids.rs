@@ -43,7 +43,7 @@ fn a_counter_may_count_what_is_unknown_and_nothing_else() {
         assert_eq!(counter(Mode::Compat, &lines(read)).validity, validity, "{read}");
     }
     let verdict = counter(Mode::Strict, &lines("0 ok final 8"));
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"The final read of operation 9 (process 0, 0.009 s) is 8; 1 addition that was acknowledged makes 5, and with the 2 of unknown outcome 4 to 7 are possible.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Client 0's final read returned 8, but the acknowledged adds sum to 5 (4 to 7 with the 2 adds of unknown outcome).");
     insta::assert_snapshot!(verdict.results, @"{:valid? false, :errors (#jepsen.history.Op{:index 9, :time 9000000, :type :ok, :process 0, :f :read, :value 8, :final? true}), :final-reads (8), :acceptable ([4 7])}");
 }
 
@@ -54,13 +54,13 @@ fn reads_before_the_end_are_not_judged() {
 }
 
 #[test]
-fn a_counter_that_cannot_be_read_in_the_end_is_invalid_and_one_never_asked_unknown() {
+fn a_counter_without_a_successful_final_read_is_unknown() {
     let tried = ["0 invoke add 1", "0 ok add 1", "0 invoke final nil", "0 fail final nil"];
-    assert_eq!(counter(Mode::Strict, &tried).validity, Validity::Invalid);
+    assert_eq!(counter(Mode::Strict, &tried).validity, Validity::Unknown);
     assert_eq!(counter(Mode::Compat, &tried).validity, Validity::Valid);
     let verdict = counter(Mode::Strict, &tried[..2]);
     assert_eq!(verdict.validity, Validity::Unknown);
-    assert_eq!(verdict.findings.last().unwrap().sentence, "Maelstrom would call this valid.");
+    assert_eq!(verdict.findings.last().unwrap().upstream_validity(), Some(Validity::Valid));
 }
 
 #[test]
@@ -130,10 +130,7 @@ fn the_most_frequent_duplicates_are_shown() {
     assert_eq!(shown.len(), 48);
     assert_eq!((&shown[0].0, &shown[0].1), (&Value::Int(3), &Value::Int(4)));
     assert_eq!(shown[1].0, Value::Int(13));
-    assert_eq!(
-        verdict.findings.last().unwrap().sentence,
-        "And 57 more ids were given more than once."
-    );
+    insta::assert_snapshot!(verdict.findings[1].sentence, @"59 more ids are duplicated.");
 }
 
 #[test]

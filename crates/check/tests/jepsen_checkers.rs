@@ -314,8 +314,7 @@ fn assert_verdicts<C: Checker + 'static>(
 ) {
     let (ours, theirs) = verdicts(text, new);
     assert_eq!((ours.validity, theirs.validity), (strict, compat), "{text}\n{:?}", ours.findings);
-    let differs =
-        ours.findings.iter().any(|finding| finding.sentence.starts_with("Jepsen would call this"));
+    let differs = ours.findings.iter().any(|finding| finding.upstream_validity() == Some(compat));
     assert_eq!(differs, strict != compat, "{:?}", ours.findings);
     assert!(strict == Valid || !ours.findings.is_empty());
 }

@@ -29,7 +29,7 @@ fn a_lost_write_names_who_sent_it_and_who_polled_beyond_it() {
     let verdict = judge(Mode::Strict, &lines);
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.findings[0].operations, [0, 4]);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"lost-write: in key :x, message 1 at offset 3, sent by operation 0 (process 0, 0.000 s), was never polled, although operation 4 (process 1, 0.004 s) polled beyond it, up to offset 9007199254740992.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"lost-write: value 1 was sent to key "x" through client 0's node at offset 3, but no poll returned it, although client 1's poll at 0.004 s reached offset 9007199254740992."#);
     insta::assert_snapshot!(verdict.results.get("lost-write").expect("a key"), @"{:count 1, :errs ({:key :x, :value 1, :index 0, :max-read-index 1, :writer #jepsen.history.Op{:index 0, :time 0, :type :ok, :process 0, :f :send, :value [[:send :x [3 1]]]}, :max-read #jepsen.history.Op{:index 4, :time 4000000, :type :ok, :process 1, :f :poll, :value [[:poll {:x [[9007199254740992 2]]}]]}})}");
 }
 
@@ -78,7 +78,7 @@ fn a_poll_without_messages_makes_only_upstream_forget_where_it_was() {
     assert_eq!(after_sends(Mode::Strict, &lines), "(:poll-skip)");
     assert_eq!(after_sends(Mode::Compat, &lines), "()");
     let verdict = judge(Mode::Strict, &[&SENT, &lines[..]].concat());
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"poll-skip: of key :x, operation 6 (process 1, 0.006 s) polled 3 after operation 4 of the same process had polled 1, skipping 2.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"poll-skip: client 1's poll at 0.006 s returned value 3 of key "x" after the same client got value 1 in client 1's poll at 0.004 s, skipping value 2."#);
     assert_eq!(
         verdict.findings.last().expect("a finding").sentence,
         "Maelstrom would call this valid."
@@ -147,7 +147,7 @@ fn a_message_that_nobody_sent_is_where_upstream_gives_up() {
     let lines = ["0 ok send [[:send :x [0 1]]]", "1 ok poll [[:poll {:x [[0 1] [1 9]]}]]"];
     let verdict = judge(Mode::Strict, &lines);
     assert_eq!(verdict.validity, Validity::Invalid);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"unsent-read: operation 1 (process 1, 0.001 s) polled 9 from key :x, which nobody sent there.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"unsent-read: client 1's poll at 0.001 s returned value 9, which no client sent to key "x"."#);
     assert_eq!(judge(Mode::Compat, &lines).validity, Validity::Unknown);
 }
 
@@ -170,9 +170,10 @@ fn what_is_no_step_is_named() {
         "7",
     ] {
         let verdict = judge(Mode::Strict, &[SENT[0], &format!("0 ok txn {value}")]);
-        let named = verdict.findings.iter().any(|finding| {
-            finding.sentence.contains("operation 1 (process 0, 0.001 s) cannot be judged")
-        });
+        let named = verdict
+            .findings
+            .iter()
+            .any(|finding| finding.kind.is_none() && finding.operations == [1]);
         assert!(named && verdict.validity != Validity::Valid, "{value}: {:?}", verdict.findings);
     }
     let huge = judge(Mode::Strict, &["0 ok send [[:send :x [18446744073709551616 1]]]"]);

@@ -37,7 +37,7 @@ fn a_counterexample_names_the_operation_and_what_was_possible() {
         [0, 1, 7, 8],
         "what it should have seen, and what it is"
     );
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Process 0 cannot `read nil` of key 7 (operations 7 to 8): 1 operation had ended, and after it only 1 was possible.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Key 7 is not linearizable: client 0 found no value, but the latest value was 1.");
     insta::assert_snapshot!(verdict.findings[1].sentence, @"Up to there this order of key 7 fits: `write 1` by process 0 (operations 0 to 1) leaves 1.");
     insta::assert_snapshot!(edn::pretty(&verdict.results), @r#"
     {:valid? false,
@@ -109,7 +109,7 @@ fn a_violation_comes_before_a_key_that_was_not_judged() {
         check(&history, register().by_key().with_budget(Budget::default().with_steps(500)));
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.findings.len(), 2, "{:?}", verdict.findings);
-    assert!(verdict.findings[0].sentence.contains("of key 2"), "{:?}", verdict.findings);
+    assert!(verdict.findings[0].sentence.starts_with("Key 2 "), "{:?}", verdict.findings);
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_counterexample_shows_the_end_of_an_order_that_fits() {
         entry(2, "read", seen.into(), OperationKind::Ok);
     }
     let verdict = check(&History::new(operations), register());
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Process 2 cannot `read 5` (operations 40 to 41): 19 operations had ended, and after them only 70 was possible.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"The history is not linearizable: client 2 read 5, but the latest value was 70.");
     insta::assert_snapshot!(verdict.findings[1].sentence, @"Up to there this order fits: 12 operations, then `write 9` by process 1 (operations 27 to 29) leaves 9; `write 4` by process 0 (operations 26 to 28) leaves 4; `read 4` by process 2 (operations 30 to 31) leaves 4; `write 9` by process 1 (operations 33 to 35) leaves 9; `write 5` by process 0 (operations 32 to 34) leaves 5; `read 5` by process 2 (operations 36 to 37) leaves 5; `write 70` by process 7 (operation 0, whose outcome is unknown) leaves 70; `read 70` by process 2 (operations 38 to 39) leaves 70.");
 }
 
@@ -190,7 +190,7 @@ fn what_is_no_operation_of_the_object_makes_the_verdict_unknown_and_is_named() {
     let verdict =
         verdict(register().by_key(), "{:index 4, :type :invoke, :process 0, :f :write, :value 1}");
     assert_eq!(verdict.validity, Validity::Unknown);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"operation 4 does not suit the model: its value is 1, and not a vector of a key and a value");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Operation 4 cannot be checked: its value is 1, which is not a [key, value] pair.");
 }
 
 /// Clients that all begin before any ends.
@@ -263,7 +263,7 @@ fn an_interrupted_check_says_so() {
     let history = History::new(all_at_once(20, values));
     let verdict = check(&history, register().with_interrupt(interrupt));
     assert_eq!(verdict.validity, Validity::Unknown);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"The history was not judged: it was interrupted.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"The check of the history did not finish: it was interrupted.");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod cases;
 mod checkers;
 mod counters_and_ids;
+mod findings;
 mod formats;
 mod jepsen_checkers;
 mod kafka;
@@ -18,6 +19,7 @@ mod maelstrom;
 mod mutated_files;
 mod recorders;
 mod set_full;
+mod strictness;
 mod support;
 mod transactions_conformance;
 mod transactions_lattice;

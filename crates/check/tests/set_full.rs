@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use glomers_check::{
-    History, Mode, Operation, OperationKind, SetFull, Validity, Value, Verdict, check,
+    Finding, History, Mode, Operation, OperationKind, SetFull, Validity, Value, Verdict, check,
 };
 use proptest::prelude::*;
 
@@ -35,7 +35,7 @@ fn an_acknowledged_element_that_the_last_read_misses_is_lost() {
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.findings[0].operations, [1, 4]);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Element 7 is lost: it was there at operation 1 (process 0, 0.001 s), and the read begun at operation 4 (process 1, 0.004 s) did not find it. The last read that found it began at operation 2.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 7 was acknowledged by client 0's node, but is missing from client 1's last read.");
     insta::assert_snapshot!(verdict.results, @"{:worst-stale (), :duplicated-count 0, :valid? false, :lost-count 1, :lost (7), :stable-count 0, :stale-count 0, :stale (), :never-read-count 0, :attempt-count 1, :lost-latencies {0 1, 0.5 1, 0.95 1, 0.99 1, 1 1}, :never-read (), :duplicated {}, :unexpected-count 0, :unexpected ()}");
     assert_eq!(compat(&lines).validity, Validity::Invalid);
 }
@@ -47,7 +47,7 @@ fn every_final_read_has_what_was_known_before() {
     let lines = [ADDED, BEGINS, ENDS].concat();
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Element 7 is lost: it was there at operation 1 (process 0, 0.001 s), and the read begun at operation 2 (process 1, 0.002 s) did not find it. Other final reads did.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 7 was acknowledged by client 0's node, but is missing from client 1's final read.");
     // Maelstrom looks at the read that began last.
     assert_eq!(compat(&lines).validity, Validity::Valid);
     // An element that became known only during the final reads may be missing from some of them.
@@ -106,7 +106,7 @@ fn an_element_twice_in_one_read_is_invalid_strictly() {
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.results.get("duplicated").unwrap().to_string(), "{7 3}");
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Element 7 stands 3 times in what operation 3 (process 1, 0.003 s) read; a set has every element once.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 7 appears 3 times in client 1's read at 0.003 s.");
     assert_eq!(compat(&lines).validity, Validity::Valid);
 }
 
@@ -117,7 +117,7 @@ fn an_element_that_nobody_added_is_invalid_strictly() {
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.results.get("unexpected").unwrap().to_string(), "(9)");
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Element 9 was read by operation 3 (process 1, 0.003 s), although nobody had begun to add it.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 9 appears in client 1's read at 0.003 s, but no client had added it.");
     assert_eq!(compat(&lines).validity, Validity::Valid);
 }
 
@@ -127,7 +127,7 @@ fn an_element_whose_addition_failed_is_invalid_strictly() {
         after_add(&["0 invoke add 9", "1 invoke read nil", "1 ok read [7 9]", "0 fail add 9"]);
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Element 9 was read by operation 4 (process 1, 0.004 s), although its addition failed.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 9 appears in client 1's read at 0.004 s, but its add failed.");
     assert_eq!(compat(&lines).validity, Validity::Valid);
 }
 
@@ -137,11 +137,8 @@ fn an_answer_that_is_no_list_is_invalid_strictly() {
         after_add(&["1 invoke read nil", "1 ok read [7]", "1 invoke read nil", "1 ok read 7"]);
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
-    let sentences: Vec<&str> =
-        verdict.findings.iter().map(|finding| finding.sentence.as_str()).collect();
-    assert!(sentences.contains(
-        &"A list of elements was expected, and operation 5 (process 1, 0.005 s) read 7."
-    ));
+    let is_malformed = |finding: &&Finding| finding.kind.as_deref() == Some("malformed");
+    assert_eq!(verdict.findings.iter().find(is_malformed).unwrap().operations, [5]);
 }
 
 #[test]

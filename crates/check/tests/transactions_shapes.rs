@@ -82,7 +82,7 @@ fn where_upstream_would_pass_a_history_a_finding_says_so() {
 #[test]
 fn a_mismatch_says_what_was_asked_and_what_came() {
     let verdict = lists(Mode::Strict, "[[:r :x nil] [:append :y 1]]", "[[:r :x [1]]]");
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"reply-mismatch: operation 2 asked for [[:r :x nil] [:append :y 1]] and was answered with [[:r :x [1]]]: a reply has the same micro-operations as the request, in the same order, with each read filled in.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"reply-mismatch: the reply to transaction 3 does not match its request: the request was [["r", "x", null], ["append", "y", 1]], and the reply was [["r", "x", [1]]]."#);
     assert_eq!(verdict.findings[0].operations, [2, 3]);
 }
 
@@ -122,13 +122,13 @@ fn a_value_that_nobody_wrote_passes_upstream_and_not_here() {
 #[test]
 fn a_cycle_is_told_in_words() {
     let verdict = lists(Mode::Strict, "[[:r :x nil]]", "[[:r :x []]]");
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"G-single-item-realtime: no order of these transactions explains them. T1 came before T2, because T1 had completed (index 1) 0.000 s before T2 was invoked (index 2); but T2 came before T1, because T2 did not see T1's append of 1 to key :x; a contradiction. Here T1 is operation 1 of process 0, T2 is operation 3 of process 1.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"G-single-item-realtime (stale read, in real-time order): transactions 1 and 3 form a dependency cycle: transaction 1 completed before transaction 3 began; transaction 3 missed transaction 1's append of 1 to key "x"."#);
 }
 
 #[test]
 fn what_cannot_be_judged_is_unknown_and_says_why() {
     for (asked, reason) in [
-        ("[[:append :x 1]]", "which another transaction wrote before"),
+        ("[[:append :x 1]]", "a second time"),
         ("[[:add :x 2]]", "is not a transaction"),
         ("{:x 1}", "is not a transaction"),
         ("[[:r]]", "is not a transaction"),

@@ -128,8 +128,7 @@ fn a_refutation_explains_each_order() {
     let sentence = &verdict.findings[0].sentence;
     for (x, y) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
         let order = format!(
-            "If {x} was written to key :x before {} and {y} was written to key :y before {}, no \
-             order",
+            r#"f {x} was written to key "x" before {} and {y} was written to key "y" before {}, then"#,
             3 - x,
             3 - y
         );

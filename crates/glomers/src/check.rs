@@ -249,13 +249,14 @@ fn examine(
     let mut answer = examination.finish(path, damage, refuted, told.seed);
     let indices = layout.map_or(&[][..], Layout::recorded_indices);
     if !indices.is_sorted() {
-        let place = usize::from(!answer.findings.is_empty());
-        answer.findings.insert(place, as_recorded(answer.findings.first(), indices));
+        let note = as_recorded(answer.findings.first(), indices);
+        records::annotate_first(&mut answer.findings, note);
     }
     if let Some(first) = answer.findings.first()
         && let Some(spans) = spans_of(first, &told.spans)
     {
-        answer.findings.insert(1, Finding::new(spans, first.operations.clone()));
+        let note = Finding::new(spans, first.operations.clone());
+        records::annotate_first(&mut answer.findings, note);
     }
     Ok(answer)
 }

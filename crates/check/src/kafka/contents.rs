@@ -6,9 +6,8 @@ use super::anomaly::{Anomaly, SHOWN_LIMIT};
 use super::evidence::Evidence;
 use super::ledger::{EntryId, Function, Message};
 use crate::interner::KeyId;
-use crate::moment::listed;
 use crate::txn::{Case, Cases};
-use crate::{Piece, Subject, Text, Value, text};
+use crate::{Subject, Text, Value, text};
 
 /// How many duplicates, and how many offsets with several messages, the results show.
 const SHOWN_COUNT: usize = 32;
@@ -16,6 +15,25 @@ const SHOWN_COUNT: usize = 32;
 /// How many offsets or messages the results name in one of these cases. A node that repeats itself
 /// would make them endless.
 const NAMED_LIMIT: usize = 1000;
+
+/// The operations behind two contradictory claims that a message is at an offset.
+struct Claims {
+    /// The operation that made each claim, in words.
+    sources: [Text; 2],
+    operations: Vec<u64>,
+}
+
+impl Claims {
+    fn new(evidence: &Evidence, claims: [(Message, i64); 2]) -> Self {
+        let ids = claims.map(|(message, offset)| {
+            evidence.reporter(message, offset).expect("the logs contain only reported offsets")
+        });
+        let mut operations = ids.map(|id| evidence.moment(id).index).to_vec();
+        operations.sort_unstable();
+        operations.dedup();
+        Self { sources: ids.map(|id| evidence.describe(id)), operations }
+    }
+}
 
 /// Messages that appear at several offsets.
 pub(super) fn duplicates(evidence: &Evidence) -> Option<Anomaly> {
@@ -43,18 +61,19 @@ pub(super) fn duplicates(evidence: &Evidence) -> Option<Anomaly> {
     for (message, offsets) in found {
         cases.add(|| {
             let (key, value) = evidence.ledger.named(message);
-            let sender = evidence.writer(message);
-            let sent = sender
-                .map_or_else(Text::default, |id| text!(" It was sent by {}.", evidence.moment(id)));
-            let (count, told) = (offsets.len(), listed(offsets.iter(), ", "));
+            let claims = Claims::new(evidence, [(message, offsets[0]), (message, offsets[1])]);
+            let (count, [one, other]) = (offsets.len(), &claims.sources);
             Case {
                 text: text!(
-                    "in key {}, message {} stands at the offsets {told}.{}",
-                    &key,
+                    "value {} of key {} is at offset {} in {}, but at offset {} in {}.",
                     &value,
-                    sent
+                    &key,
+                    offsets[0].to_string(),
+                    one,
+                    offsets[1].to_string(),
+                    other
                 ),
-                operations: sender.map(|id| evidence.moment(id).index).into_iter().collect(),
+                operations: claims.operations,
                 subjects: vec![Subject::entry(&key, &value)],
                 value: Value::record([
                     ("key", key),
@@ -82,18 +101,19 @@ pub(super) fn inconsistent_offsets(evidence: &Evidence) -> Option<Anomaly> {
         let mut values: Vec<Value> =
             messages.iter().map(|&message| evidence.ledger.names.element_value(message)).collect();
         values.sort();
-        let told = listed(values.iter(), " and ");
         values.truncate(NAMED_LIMIT);
-        let mut seen: Vec<EntryId> = messages
-            .iter()
-            .filter_map(|&message| evidence.writer(message).or_else(|| evidence.reader(message)))
-            .collect();
-        seen.sort_unstable();
-        seen.dedup();
-        seen.truncate(NAMED_LIMIT);
+        let claims = Claims::new(evidence, [(messages[0], offset), (messages[1], offset)]);
+        let value = |index: usize| evidence.ledger.names.element_value(messages[index]);
         Case {
-            text: text!("in key {}, offset {offset} is said to hold {told}.", &key),
-            operations: seen.into_iter().map(|id| evidence.moment(id).index).collect(),
+            text: text!(
+                "offset {offset} of key {} holds value {} in {}, but value {} in {}.",
+                &key,
+                &value(0),
+                &claims.sources[0],
+                &value(1),
+                &claims.sources[1]
+            ),
+            operations: claims.operations,
             subjects: values.iter().map(|value| Subject::entry(&key, value)).collect(),
             value: Value::record([
                 ("key", key),
@@ -115,14 +135,12 @@ pub(super) fn aborted_reads(evidence: &Evidence) -> Option<Anomaly> {
         let (key, value) = ledger.named(message);
         let writer = evidence.writer(message);
         let index = writer.map(|id| evidence.moment(id).index);
-        let by = index.map_or_else(Text::default, |index| text!(" by {}", Piece::operation(index)));
         Case {
             text: text!(
-                "{} polled {} from key {}, whose sending{} failed.",
-                evidence.moment(reader),
+                "{} returned value {} of key {}, but its send failed.",
+                evidence.describe(reader),
                 &value,
-                &key,
-                by
+                &key
             ),
             operations: index.into_iter().chain([evidence.moment(reader).index]).collect(),
             subjects: vec![Subject::entry(&key, &value)],
@@ -154,8 +172,8 @@ pub(super) fn precommitted_reads(evidence: &Evidence) -> Option<Anomaly> {
         let moment = evidence.moment(id);
         Case {
             text: text!(
-                "{} polled {} from key {}, which it sent itself and had not committed yet.",
-                moment,
+                "{} polled value {} of key {}, which it had sent but not yet committed.",
+                evidence.describe(id),
                 &value,
                 &key
             ),
@@ -193,22 +211,21 @@ pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
         let index = |slot: u32| Value::from(logs.index(key, slot));
         let offset = logs.first_seen(message).map(|slot| logs.offset(slot)).unwrap_or_default();
         let beyond = first.map_or_else(
-            || "and yet the key was polled beyond it".into(),
+            || "polls returned later offsets".into(),
             |id| {
                 let polled = ledger.polled(ledger.entry(id)).map(|polled| polled.message);
                 let of_key = polled.filter(|&polled| ledger.names.key_of(polled) == key);
                 let last =
                     of_key.filter_map(|polled| logs.last_seen(polled)).max().unwrap_or(bound);
                 let last = logs.offset(last);
-                text!("although {} polled beyond it, up to offset {last}", evidence.moment(id))
+                text!("{} reached offset {last}", evidence.describe(id))
             },
         );
         Case {
             text: text!(
-                "in key {}, message {} at offset {offset}, sent by {}, was never polled, {}.",
-                &key_value,
+                "value {} at offset {offset} of key {} was never polled, although {}.",
                 &value,
-                evidence.moment(writer),
+                &key_value,
                 beyond
             ),
             operations: [writer]
@@ -281,8 +298,8 @@ pub(super) fn unsent_reads(evidence: &Evidence) -> Option<Anomaly> {
             let moment = evidence.moment(reader);
             Case {
                 text: text!(
-                    "{} polled {} from key {}, which nobody sent there.",
-                    moment,
+                    "{} returned value {}, which no client sent to key {}.",
+                    evidence.describe(reader),
                     &value,
                     &key
                 ),

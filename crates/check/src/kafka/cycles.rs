@@ -6,7 +6,7 @@ use super::anomaly::Anomaly;
 use super::evidence::Evidence;
 use super::ledger::EntryId;
 use crate::txn::{Case, Cases, Cycle, Edge, Order, Relation, Span, dependency_cycles};
-use crate::{Mode, OperationKind, Piece, Subject, Text, Value, text};
+use crate::{Mode, OperationKind, Subject, Text, Value, text};
 
 /// How many cycles of a kind the results show.
 const SHOWN_COUNT: usize = 8;
@@ -70,7 +70,6 @@ fn span(evidence: &Evidence, id: EntryId) -> Span {
         index: entry.ended.index,
         invoked_index: entry.begun.moment.index,
         time_ns: entry.ended.time_ns,
-        invoked_time_ns: entry.begun.moment.time_ns,
         first: 0,
     }
 }
@@ -92,10 +91,7 @@ fn case(evidence: &Evidence, members: &[EntryId], name: &str, cycle: &Cycle) -> 
         ids.iter().map(|&id| evidence.ledger.operation(id).to_tagged_value()).collect();
     operations.extend(operations.first().cloned());
     Case {
-        text: text!(
-            "no order explains these operations: {}; a contradiction.",
-            Text::join(reasons, "; but ")
-        ),
+        text: text!("these operations form a dependency cycle: {}.", Text::join(reasons, "; ")),
         operations: ids.iter().map(|&id| evidence.moment(id).index).collect(),
         subjects,
         value: Value::record([
@@ -113,27 +109,27 @@ fn step(
     target: EntryId,
     relation: Relation,
 ) -> (Value, Text) {
-    let (before, after) = (evidence.moment(source), evidence.ledger.entry(target).ended);
+    let (before, after) = (evidence.describe(source), evidence.describe(target));
     let kind = ("type", Value::keyword(relation.name()));
     let of = |id| evidence.ledger.operation(id).to_tagged_value();
     match relation {
         Relation::RealTime => (
             Value::record([kind, ("a'", of(source)), ("b", of(target))]),
-            text!("{} had ended before {} began", before, Piece::operation(after.index)),
+            text!("{} completed before {} began", before, after),
         ),
         Relation::Process => (
-            Value::record([kind, ("process", before.process.to_value())]),
-            text!("{} came before {} in the same process", before, Piece::operation(after.index)),
+            Value::record([kind, ("process", evidence.moment(source).process.to_value())]),
+            text!("one client executed {} before {}", before, after),
         ),
         Relation::WriteWrite | Relation::WriteRead | Relation::ReadWrite => {
             let mut polled =
                 evidence.ledger.polled(evidence.ledger.entry(target)).map(|polled| polled.message);
             let sent = polled.find(|&message| evidence.writer(message) == Some(source));
-            let (key, value) =
-                evidence.ledger.named(sent.expect("who polled something depends on who sent it"));
-            let reader = Piece::operation(after.index);
+            let (key, value) = evidence
+                .ledger
+                .named(sent.expect("a poll depends only on the senders of its messages"));
             let reason =
-                text!("{} sent {} to key {}, which was polled by {}", before, &value, &key, reader);
+                text!("{} returned value {} of key {} from {}", after, &value, &key, before);
             (Value::record([kind, ("key", key), ("value", value)]), reason)
         }
     }

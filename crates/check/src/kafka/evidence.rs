@@ -1,10 +1,10 @@
 //! What the whole history says of each message: who sent it, who polled it, and its position in the
 //! log.
 
-use super::ledger::{EntryId, Ledger, Message};
+use super::ledger::{Entry, EntryId, Ledger, Message};
 use super::logs::{Logs, has_proof};
-use crate::OperationKind;
 use crate::moment::Moment;
+use crate::{OperationKind, Text};
 
 /// No operation.
 const NOBODY: EntryId = EntryId::MAX;
@@ -58,6 +58,23 @@ impl Evidence {
     pub(super) fn has_happened(&self, id: EntryId) -> bool {
         let entry = self.ledger.entry(id);
         entry.is_ok() || has_proof(&self.ledger, entry, &self.is_read)
+    }
+
+    /// The first operation that reported a message at an offset. Linear in the messages sent and
+    /// polled.
+    pub(super) fn reporter(&self, message: Message, offset: i64) -> Option<EntryId> {
+        let (ledger, claim) = (&self.ledger, (message, Some(offset)));
+        let reports = |(id, entry): &(EntryId, &Entry)| {
+            ledger.polled(entry).any(|polled| (polled.message, polled.offset) == claim)
+                || ledger.sends(entry).any(|sent| sent == claim) && self.has_happened(*id)
+        };
+        ledger.entries().find(reports).map(|(id, _)| id)
+    }
+
+    /// An operation as findings refer to it: `n1's poll at 1.204 s`.
+    pub(super) fn describe(&self, id: EntryId) -> Text {
+        let entry = self.ledger.entry(id);
+        entry.ended.dated(entry.function.name())
     }
 
     /// The end of an operation.

@@ -5,6 +5,7 @@
 
 use crate::interner::{ElementId, Interner, KeyId};
 use crate::moment::Moment;
+use crate::wording::Json;
 use crate::{Name, Operation, OperationKind, Process, Value};
 
 /// An interned message. The number also identifies its key.
@@ -32,7 +33,7 @@ impl Function {
         Self::ALL.into_iter().find(|function| function.name() == name)
     }
 
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Send => "send",
             Self::Poll => "poll",
@@ -108,6 +109,8 @@ pub(super) struct Ledger {
     entries: Vec<Entry>,
     parts: Vec<Part>,
     polled: Vec<Polled>,
+    /// The first operation that returned `null` for the messages of a key.
+    pub(super) first_null: Option<EntryId>,
 }
 
 impl Ledger {
@@ -127,6 +130,7 @@ impl Ledger {
         if let Err(reason) = self.push_parts(function, &operation.value) {
             self.parts.truncate(first_part);
             self.polled.truncate(first_polled);
+            self.first_null.take_if(|id| *id as usize == self.entries.len());
             return Err(reason);
         }
         let extras = self.extras(operation);
@@ -145,7 +149,7 @@ impl Ledger {
 
     fn push_parts(&mut self, function: Function, value: &Value) -> Result<(), String> {
         let Some(items) = value.as_elements() else {
-            return Err(format!("its value is {value}, where a list was expected"));
+            return Err(format!("its value is {}, which is not a list", Json(value)));
         };
         for item in items {
             if function.has_messages() {
@@ -161,8 +165,8 @@ impl Ledger {
     fn push_step(&mut self, step: &Value) -> Result<(), String> {
         let expected = || {
             format!(
-                "{step} is neither [:send key message], [:send key [offset message]], [:poll] nor \
-                 [:poll {{key [[offset message] …]}}]"
+                r#"{} is not ["send", key, value], ["send", key, [offset, value]], ["poll"] or ["poll", {{key: [[offset, value], …]}}]"#,
+                Json(step)
             )
         };
         let parts = step.as_sequence().ok_or_else(expected)?;
@@ -190,8 +194,12 @@ impl Ledger {
                     let key = self.names.key(key);
                     let first = number(self.polled.len());
                     // Libraries write null for a list that was never filled.
-                    let pairs =
-                        if pairs.is_nil() { Some(&[] as &[Value]) } else { pairs.as_sequence() };
+                    let pairs = if pairs.is_nil() {
+                        self.first_null.get_or_insert(number(self.entries.len()));
+                        Some(&[] as &[Value])
+                    } else {
+                        pairs.as_sequence()
+                    };
                     for pair in pairs.ok_or_else(expected)? {
                         let Some([offset, message]) = pair.as_sequence() else {
                             return Err(expected());
@@ -367,8 +375,8 @@ fn offset_of(value: &Value) -> Result<Option<i64>, String> {
         Value::Nil => Ok(None),
         Value::Int(offset) => i64::try_from(*offset)
             .map(Some)
-            .map_err(|_| format!("the offset {offset} does not fit into 64 bits")),
-        other => Err(format!("{other} is no offset")),
+            .map_err(|_| format!("offset {offset} does not fit in 64 bits")),
+        other => Err(format!("{} is not an offset", Json(other))),
     }
 }
 
@@ -379,6 +387,12 @@ fn number(count: usize) -> u32 {
 impl Entry {
     pub(super) fn process(&self) -> Process {
         self.ended.process
+    }
+
+    /// Whether it is one of the polls that end a run. Only these have a `:poll-ms`.
+    pub(super) fn is_final_poll(&self) -> bool {
+        let mut extra = self.extras.iter().flat_map(|extras| &extras.extra);
+        self.function == Function::Poll && extra.any(|(name, _)| name == "poll-ms")
     }
 
     pub(super) fn is_ok(&self) -> bool {

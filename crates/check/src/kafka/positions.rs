@@ -8,7 +8,7 @@ use super::evidence::Evidence;
 use super::ledger::{Entry, EntryId, Function, Message};
 use crate::interner::KeyId;
 use crate::txn::{Case, Cases};
-use crate::{Mode, OperationKind, Piece, Process, Subject, Text, Value, text};
+use crate::{Mode, OperationKind, Process, Subject, Text, Value, text};
 
 /// How many jumps the results show: the most severe ones.
 const SHOWN_COUNT: usize = 8;
@@ -95,10 +95,10 @@ pub(super) fn internal(evidence: &Evidence) -> Vec<Anomaly> {
     }
     let kind = |name, verb, leads_ahead| Kind { name, verb, is_external: false, leads_ahead };
     [
-        found(evidence, &kind("int-poll-skip", "polled", true), polls.ahead),
-        found(evidence, &kind("int-nonmonotonic-poll", "polled", false), polls.back),
-        found(evidence, &kind("int-send-skip", "sent", true), sends.ahead),
-        found(evidence, &kind("int-nonmonotonic-send", "sent", false), sends.back),
+        found(evidence, &kind("int-poll-skip", "returned", true), polls.ahead),
+        found(evidence, &kind("int-nonmonotonic-poll", "returned", false), polls.back),
+        found(evidence, &kind("int-send-skip", "appended", true), sends.ahead),
+        found(evidence, &kind("int-nonmonotonic-send", "appended", false), sends.back),
     ]
     .into_iter()
     .flatten()
@@ -131,9 +131,9 @@ pub(super) fn external(evidence: &Evidence, mode: Mode) -> Vec<Anomaly> {
     }
     let kind = |name, verb, leads_ahead| Kind { name, verb, is_external: true, leads_ahead };
     [
-        found(evidence, &kind("poll-skip", "polled", true), polls.ahead),
-        found(evidence, &kind("nonmonotonic-poll", "polled", false), polls.back),
-        found(evidence, &kind("nonmonotonic-send", "sent", false), sends.back),
+        found(evidence, &kind("poll-skip", "returned", true), polls.ahead),
+        found(evidence, &kind("nonmonotonic-poll", "returned", false), polls.back),
+        found(evidence, &kind("nonmonotonic-send", "appended", false), sends.back),
     ]
     .into_iter()
     .flatten()
@@ -269,31 +269,23 @@ fn sentence(
     (key, from, to): (&Value, &Value, &Value),
     skipped: &[Value],
 ) -> Text {
-    let (earlier, later) = jump.operations;
-    let verb = kind.verb;
-    let moment = evidence.moment(later);
-    let who = if kind.is_external {
-        let before = evidence.moment(earlier).index;
-        text!(
-            "of key {}, {} {verb} {} after {} of the same process had {verb} {}",
-            key,
-            moment,
-            to,
-            Piece::operation(before),
-            from
-        )
-    } else {
-        text!("of key {}, {} {verb} {} and then {}", key, moment, from, to)
+    let located = |value: &Value, message| match evidence.logs.place(message) {
+        Some(slot) => text!("value {} at offset {}", value, evidence.logs.offset(slot).to_string()),
+        None => text!("value {}", value),
     };
-    let what = match (jump.delta, skipped) {
-        (0, _) => "which is the same place in the log".into(),
-        (-1, _) => "which is one place back in the log".into(),
-        (..-1, _) => format!("which is {} places back in the log", -jump.delta).into(),
-        (_, [one]) => text!("skipping {}", one),
-        (_, [first, .., last]) => {
-            format!("skipping {} messages from {first} to {last}", jump.delta - 1).into()
-        }
-        (_, []) => format!("skipping {} messages", jump.delta - 1).into(),
+    let skipping = match skipped {
+        [] => Text::default(),
+        [one] => text!(", skipping value {}", one),
+        _ => format!(", skipping {} values", jump.delta - 1).into(),
     };
-    text!("{}, {}.", who, what)
+    text!(
+        "{} {} {} of key {} after {}{}{}.",
+        evidence.describe(jump.operations.1),
+        kind.verb,
+        located(to, jump.messages.1),
+        key,
+        if kind.is_external { "the same client's " } else { "" },
+        located(from, jump.messages.0),
+        skipping
+    )
 }

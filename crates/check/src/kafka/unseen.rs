@@ -2,9 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use rustc_hash::FxHashMap;
+
 use super::anomaly::Anomaly;
 use super::evidence::Evidence;
-use super::ledger::Message;
+use super::ledger::{Function, Message};
+use crate::final_reads::FailedReads;
+use crate::wording::more_remark;
 use crate::{Finding, Subject, Value, text};
 
 /// How many messages of each key the results name.
@@ -34,7 +38,9 @@ pub(super) fn unseen(evidence: &Evidence) -> Option<Anomaly> {
         let values = messages.iter().map(|(value, _)| value.clone()).collect();
         named.push((key.clone(), Value::List(values)));
     }
-    let total: i128 = counts.iter().filter_map(|(_, count)| count.as_int()).sum();
+    let total = unseen_count(evidence);
+    let polls = ledger.entries().filter(|(_, entry)| entry.is_ok() && entry.is_final_poll());
+    let last_poll = polls.last().map(|(_, entry)| entry.ended);
     let first = by_key.values().flatten().map(|(_, message)| *message).min();
     let mut findings = Vec::new();
     if let Some(message) = first
@@ -42,20 +48,18 @@ pub(super) fn unseen(evidence: &Evidence) -> Option<Anomaly> {
     {
         let (key, value) = ledger.named(message);
         let moment = evidence.moment(writer);
-        let others = match total {
-            1 => String::new(),
-            count => format!(" It is one of {count} such messages in {} keys.", counts.len()),
-        };
         let text = text!(
-            "unseen: message {}, sent to key {} and acknowledged by {}, was polled by nobody \
-             before the end.{others}",
+            "unseen: value {} of key {} was acknowledged by {}, but no poll returned it.",
             &value,
             &key,
-            moment
+            moment.node()
         );
-        findings.push(
-            Finding::of("unseen", text, [moment.index]).about_all([Subject::entry(&key, &value)]),
-        );
+        // The last poll is the evidence that the message is missing.
+        let operations = [moment].into_iter().chain(last_poll).map(|moment| moment.index);
+        let finding = Finding::of("unseen", text, operations.collect::<Vec<u64>>());
+        findings.push(finding.about_all([Subject::entry(&key, &value)]));
+        findings
+            .extend(more_remark(total - 1, ["value was never polled", "values were never polled"]));
     }
     let value = Value::record([
         ("time", Value::from(time_ns)),
@@ -63,4 +67,37 @@ pub(super) fn unseen(evidence: &Evidence) -> Option<Anomaly> {
         ("messages", Value::Map(named)),
     ]);
     Some(Anomaly { name: "unseen", value, findings })
+}
+
+/// The number of acknowledged messages that were never polled.
+pub(super) fn unseen_count(evidence: &Evidence) -> usize {
+    let flags = evidence.is_acknowledged.iter().zip(&evidence.is_read);
+    flags.filter(|(is_acknowledged, is_read)| **is_acknowledged && !**is_read).count()
+}
+
+/// The failed final polls that can explain why messages are unseen. There are none if a client
+/// that polls all keys reached the end of the logs, which an empty last poll shows.
+pub(super) fn failed_final_polls(evidence: &Evidence, has_subscribers: bool) -> FailedReads {
+    let ledger = &evidence.ledger;
+    let mut failed = FailedReads::default();
+    if unseen_count(evidence) == 0 {
+        return failed;
+    }
+    let mut is_at_end = FxHashMap::default();
+    for (id, entry) in ledger.entries().filter(|(_, entry)| entry.is_final_poll()) {
+        is_at_end.insert(entry.process(), entry.is_ok() && ledger.polled(entry).next().is_none());
+        if !entry.is_ok() {
+            failed.add(&ledger.operation(id));
+        }
+    }
+    // A client that cannot subscribe never gets to poll.
+    if is_at_end.is_empty()
+        && let Some((id, entry)) = ledger.entries().last()
+        && entry.function == Function::Subscribe
+        && !entry.is_ok()
+    {
+        failed.add(&ledger.operation(id));
+    }
+    let is_proven = !has_subscribers && is_at_end.values().any(|is_at_end| *is_at_end);
+    if is_proven { FailedReads::default() } else { failed }
 }

@@ -8,6 +8,7 @@ use super::explain::{OfKey, in_words, verdict, verdict_by_key};
 use super::finish::outcomes;
 use super::object_checker::ObjectChecker;
 use super::{Call, Model, Unsuitable};
+use crate::wording::Json;
 use crate::{
     Checker, Interrupt, Operation, OperationKind, Pairing, Requirement, Validity, Value, Verdict,
 };
@@ -240,8 +241,8 @@ impl<M: Model> Checker for Linearizability<M> {
         }
         if self.model.needs_reads() && self.has_success && !self.has_refutable {
             return Verdict::unknown(
-                "No operation that succeeded shows the state, as a read does: there was nothing to \
-                 judge.",
+                "No successful operation observed the state, as a read does, so nothing was \
+                 checked.",
             );
         }
         self.object_of = FxHashMap::default();
@@ -278,7 +279,7 @@ fn split_key(operation: &mut Operation) -> Result<Value, Unsuitable> {
         }
         other => Err(Unsuitable::new(
             operation,
-            format!("its value is {other}, and not a vector of a key and a value"),
+            format!("its value is {}, which is not a [key, value] pair", Json(&other)),
         )),
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use crate::{Piece, Process, Text, text};
+use crate::Process;
 
 /// The number of an event, in the order of the history.
 pub(super) type EventNumber = u64;
@@ -55,17 +55,6 @@ impl Span {
     /// The indices of its entries.
     pub(super) fn indices(self) -> Vec<u64> {
         [self.begin_index].into_iter().chain(self.end_index).collect()
-    }
-}
-
-impl From<Span> for Text {
-    fn from(span: Span) -> Self {
-        match span.end_index {
-            Some(end) => {
-                text!("operations {} to {}", Piece::index(span.begin_index), Piece::index(end))
-            }
-            None => text!("{}, whose outcome is unknown", Piece::operation(span.begin_index)),
-        }
     }
 }
 

@@ -3,7 +3,8 @@
 use super::counterexample::{Counterexample, Described};
 use super::search::Outcome;
 use super::{Effect, Model, maelstrom};
-use crate::{Finding, Operation, Text, Validity, Value, Verdict, text};
+use crate::wording::{Json, client, counted};
+use crate::{Finding, Operation, Piece, Text, Validity, Value, Verdict, edn, text};
 
 /// The kind of finding.
 const NOT_LINEARIZABLE: &str = "not-linearizable";
@@ -12,6 +13,8 @@ const NOT_LINEARIZABLE: &str = "not-linearizable";
 #[derive(Clone, Debug)]
 pub(super) struct ActionText {
     text: String,
+    /// The action in the past tense, if the model provides that.
+    narration: Option<String>,
     /// Whether it never changes the state.
     reads: bool,
 }
@@ -23,6 +26,7 @@ pub(super) fn in_words<M: Model>(
 ) -> Outcome<ActionText, String> {
     let text = |action: M::Action| ActionText {
         text: model.describe_action(&action),
+        narration: model.narrate(&action),
         reads: model.effect(&action) == Effect::Reads,
     };
     outcome.map(text, |state| state.to_string())
@@ -30,21 +34,22 @@ pub(super) fn in_words<M: Model>(
 
 /// The verdict on one object, with its key if it has one.
 pub(super) fn verdict(key: Option<&Value>, outcome: Outcome<ActionText, String>) -> Verdict {
-    let of_key = key.map_or_else(String::new, |key| format!(" of key {key}"));
+    let object = key.map_or_else(|| "the history".into(), |key| text!("key {}", key));
     match outcome {
         Outcome::Linearizable => Verdict::bare(Validity::Valid),
         Outcome::GaveUp(reason) => {
-            Verdict::unknown(format!("The history{of_key} was not judged: {reason}."))
+            Verdict::unknown(format!("The check of {object} did not finish: {reason}."))
         }
-        Outcome::Violated(None) => Verdict::bare(Validity::Invalid).with_finding(Finding::of(
-            NOT_LINEARIZABLE,
-            format!(
-                "No order of the operations{of_key} fits; which one breaks it was not found within \
-                 the budget."
-            ),
-            [],
-        )),
-        Outcome::Violated(Some(counterexample)) => explain(&counterexample, &of_key),
+        Outcome::Violated(None) => {
+            let text = text!(
+                "{} is not linearizable. The search reached its limit before it found the \
+                 operation at fault.",
+                object
+            );
+            let finding = Finding::of(NOT_LINEARIZABLE, text.capitalized(), []);
+            Verdict::bare(Validity::Invalid).with_finding(finding)
+        }
+        Outcome::Violated(Some(counterexample)) => explain(&counterexample, &object),
     }
 }
 
@@ -86,7 +91,7 @@ pub(super) fn verdict_by_key(mut keys: Vec<OfKey>) -> Verdict {
 }
 
 /// The results and findings for a violation.
-fn explain(counterexample: &Counterexample<ActionText, String>, of_key: &str) -> Verdict {
+fn explain(counterexample: &Counterexample<ActionText, String>, object: &Text) -> Verdict {
     let Counterexample { operation, prefix, order, left_out, is_exact, possible, possible_count } =
         counterexample;
     let configs = possible.iter().map(|(state, pending)| {
@@ -117,13 +122,13 @@ fn explain(counterexample: &Counterexample<ActionText, String>, of_key: &str) ->
     operations.extend(operation.span.indices());
     verdict.findings.push(Finding::of(
         NOT_LINEARIZABLE,
-        broken(counterexample, of_key),
+        violation(counterexample, object),
         operations,
     ));
     if *is_exact && !order.is_empty() {
         let operations: Vec<u64> =
             order.iter().flat_map(|(operation, _)| operation.span.indices()).collect();
-        verdict.findings.push(Finding::remark(fitting(order, *left_out, of_key), operations));
+        verdict.findings.push(Finding::remark(valid_order(order, *left_out), operations));
     }
     verdict
 }
@@ -137,50 +142,52 @@ fn described(operation: &Described<ActionText>) -> Value {
     ])
 }
 
-/// The operation that fits in no order, as a sentence.
-fn broken(counterexample: &Counterexample<ActionText, String>, of_key: &str) -> Text {
-    let Counterexample { operation, prefix, is_exact, possible, possible_count, .. } =
-        counterexample;
-    let Described { span, action } = operation;
-    let (process, action) = (span.process, &action.text);
-    let who = text!("Process {process} cannot `{action}`{of_key} ({})", *span);
-    if !is_exact {
-        return text!(
-            "{}: no order fits the operations up to there, and maybe not even fewer.",
-            who
-        );
-    }
-    let (operations, them) =
-        if *prefix == 1 { ("operation", "it") } else { ("operations", "them") };
-    if possible.is_empty() {
-        return text!(
-            "{}: some order fits the {prefix} {operations} that had ended, but none fits this one \
-             too.",
-            who
-        );
-    }
-    let mut states: Vec<String> = possible.iter().map(|(state, _)| state.clone()).collect();
-    states.sort_unstable();
-    states.dedup();
-    let more = if *possible_count > possible.len() { ", among others," } else { "" };
-    let states = states.join(" or ");
-    text!(
-        "{}: {prefix} {operations} had ended, and after {them} only {states}{more} was possible.",
-        who
-    )
+/// `n1 read 3`, with a link to the operation.
+fn narrated(Described { span, action }: &Described<ActionText>) -> Text {
+    let text = action.narration.clone().unwrap_or_else(|| format!("executed `{}`", action.text));
+    let operation = span.end_index.unwrap_or(span.begin_index);
+    let doubt = if span.end_index.is_some() { "" } else { " (unacknowledged)" };
+    text!("{} {}{doubt}", client(span.process), Piece::Operation { operation, text })
 }
 
-/// An order of the operations before, as a sentence.
-fn fitting(order: &[(Described<ActionText>, String)], left_out: u32, of_key: &str) -> Text {
-    let left_out = match left_out {
-        0 => String::new(),
-        1 => "1 operation, then ".to_owned(),
-        _ => format!("{left_out} operations, then "),
+/// A state as JSON, if the model displays it as a value.
+fn state_text(state: &str) -> String {
+    match edn::read(state) {
+        Ok(Value::Symbol(_)) | Err(_) => state.to_owned(),
+        Ok(value) => Json(&value).to_string(),
+    }
+}
+
+/// The sentence about the operation that fits in no order.
+fn violation(counterexample: &Counterexample<ActionText, String>, object: &Text) -> Text {
+    let Counterexample { operation, is_exact, possible, possible_count, .. } = counterexample;
+    let mut states: Vec<String> = possible.iter().map(|(state, _)| state_text(state)).collect();
+    states.sort_unstable();
+    states.dedup();
+    let reason = match () {
+        () if !is_exact => {
+            "and no order fits the operations up to that point (the first violation may be earlier)"
+                .to_owned()
+        }
+        () if states.is_empty() => "which fits no order of the earlier operations".to_owned(),
+        () => {
+            let noun = if operation.action.narration.is_some() { "value" } else { "state" };
+            let more = if *possible_count > possible.len() { ", among others" } else { "" };
+            format!("but the latest {noun} was {}{more}", states.join(" or "))
+        }
     };
-    let steps = order.iter().map(|(operation, state)| {
-        let Described { span, action } = operation;
-        let (process, action) = (span.process, &action.text);
-        text!("`{action}` by process {process} ({}) leaves {state}", *span)
+    text!("{} is not linearizable: {}, {reason}.", object, narrated(operation)).capitalized()
+}
+
+/// The sentence about a valid order of the operations before the violation.
+fn valid_order(order: &[(Described<ActionText>, String)], omitted: u32) -> Text {
+    let omitted = match omitted {
+        0 => String::new(),
+        _ => format!("{}, then ", counted(omitted, "earlier operation")),
+    };
+    let steps = order.iter().map(|(operation, state)| match operation.action.narration {
+        Some(_) => narrated(operation),
+        None => text!("{}, leaving {}", narrated(operation), state_text(state)),
     });
-    text!("Up to there this order{of_key} fits: {left_out}{}.", Text::join(steps, "; "))
+    text!("One valid order up to that point: {omitted}{}.", Text::join(steps, "; "))
 }

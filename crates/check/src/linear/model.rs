@@ -75,6 +75,13 @@ pub trait Model: Clone + Debug + Send {
     /// The action in words, for a counterexample.
     fn describe_action(&self, action: &Self::Action) -> String;
 
+    /// The action in the past tense, with JSON values: `read null`. If it is given, findings use it
+    /// instead of the description, and call the state a value.
+    #[doc(hidden)]
+    fn narrate(&self, _action: &Self::Action) -> Option<String> {
+        None
+    }
+
     /// The action's effect, which must hold in every state. If the object
     /// [decomposes](Model::decomposes), it must hold in every state that the actions of its
     /// component can reach.
@@ -175,7 +182,7 @@ impl<'a> Call<'a> {
 
 /// An operation that the model does not support.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("operation {index} does not suit the model: {reason}")]
+#[error("Operation {index} cannot be checked: {reason}.")]
 pub struct Unsuitable {
     /// The index of its invocation.
     pub index: u64,

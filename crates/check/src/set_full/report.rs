@@ -2,13 +2,15 @@
 
 use std::cmp::Reverse;
 
-use super::SetFull;
 use super::outcome::{Element, Outcome};
+use super::{Duplicate, SetFull};
 use crate::checker::upstream_finding;
+use crate::final_reads::is_final;
 use crate::interner::KeyId;
-use crate::moment::{Moment, tell};
+use crate::moment::Moment;
 use crate::quantile::at_quantile;
-use crate::{Finding, Mode, Operation, Piece, Validity, Value, Verdict, text};
+use crate::wording::{counted, null_list_remark, report_first};
+use crate::{Finding, Mode, Operation, Validity, Value, Verdict, text};
 
 /// How many of the most stale elements are shown in full.
 const WORST_STALE_COUNT: usize = 8;
@@ -24,26 +26,36 @@ struct Judged<'a> {
 pub(super) fn verdict(set: &SetFull) -> Verdict {
     let judged = judge(set);
     let summary = Summary::new(set, &judged);
-    let upstream = summary.upstream_validity();
-    let validity = match set.mode {
-        Mode::Strict => summary.strict_validity(),
-        Mode::Compat => upstream,
-    };
+    let mut validity = summary.validity();
     let mut findings = summary.findings();
-    if validity == Validity::Unknown {
-        findings.push(Finding::new(nothing_to_judge(&judged, set.reads.count()), []));
+    if set.mode == Mode::Strict {
+        let consequence = "that node's values were not checked";
+        validity = set.failed_reads().report(validity, &mut findings, "final read", consequence);
     }
-    findings.extend(upstream_finding(validity, upstream.max(set.stats.validity())));
+    if validity == Validity::Unknown && findings.is_empty() {
+        findings.push(Finding::new(why_unchecked(&judged, set.reads.count()), []));
+    }
+    if set.mode == Mode::Strict {
+        let null_read = set.null_read.map(|read| null_list_remark(read.dated("read"), read.index));
+        findings.extend(null_read);
+    }
+    findings.extend(upstream_finding(validity, summary.upstream_validity()));
     Verdict { validity, results: summary.results(validity), findings }
 }
 
 /// All elements, in the order of their values.
 fn judge(set: &SetFull) -> Vec<Judged<'_>> {
+    // Without a final read, an element that the last read missed may still be on its way.
+    let is_inconclusive =
+        set.final_reads.is_empty() && !set.failed_reads().is_empty() && !set.is_linearizable;
     let judge = |(number, element): (KeyId, _)| Judged {
         number,
         value: set.values.key_value(number),
         element,
-        outcome: Element::outcome(element, &set.final_reads),
+        outcome: match Element::outcome(element, &set.final_reads) {
+            Outcome::Lost { .. } if is_inconclusive => Outcome::NeverRead,
+            outcome => outcome,
+        },
     };
     let mut judged: Vec<Judged<'_>> = (0..).zip(&set.elements).map(judge).collect();
     judged.sort_unstable_by(|one, other| one.value.cmp(&other.value));
@@ -92,19 +104,25 @@ impl<'a> Summary<'a> {
         }
     }
 
+    /// Maelstrom's verdict, which treats final reads like any other.
     fn upstream_validity(&self) -> Validity {
-        match () {
-            () if !self.lost.is_empty() => Validity::Invalid,
-            () if self.stable_count == 0 => Validity::Unknown,
+        let outcomes = || self.all.iter().map(|judged| judged.element.outcome(&[]));
+        let validity = match () {
+            () if outcomes().any(|outcome| outcome.lost_ms().is_some()) => Validity::Invalid,
+            () if outcomes().all(|outcome| outcome.stable_ms().is_none()) => Validity::Unknown,
             () => Validity::from(self.late.is_empty()),
-        }
+        };
+        validity.max(self.set.stats.validity())
     }
 
-    fn strict_validity(&self) -> Validity {
-        let is_clean = self.duplicated.is_empty()
+    fn validity(&self) -> Validity {
+        let is_malformed = self.set.mode == Mode::Strict && !self.set.malformed.is_empty();
+        let is_clean = self.lost.is_empty()
+            && self.late.is_empty()
+            && self.duplicated.is_empty()
             && self.unexpected.is_empty()
-            && self.set.malformed.is_empty();
-        self.upstream_validity().max(Validity::from(is_clean))
+            && !is_malformed;
+        if is_clean && self.stable_count == 0 { Validity::Unknown } else { is_clean.into() }
     }
 
     /// The results map, with upstream's keys.
@@ -152,39 +170,29 @@ impl<'a> Summary<'a> {
 
     fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
-        tell(&mut findings, &self.lost, "elements are lost", |judged| lost_finding(judged));
-        tell(&mut findings, &self.duplicated, "elements are duplicated", |judged| {
-            let duplicate = self.set.duplicates[&judged.number];
-            let text = text!(
-                "Element {} stands {} times in what {} read; a set has every element once.",
-                &judged.value,
-                duplicate.count.to_string(),
-                duplicate.read
-            );
-            Finding::of("duplicated", text, [duplicate.read.index]).about(&judged.value)
+        let more = ["value is missing", "values are missing"];
+        report_first(&mut findings, &self.lost, more, |judged| missing_finding("lost", judged));
+        let more = ["value is duplicated", "values are duplicated"];
+        report_first(&mut findings, &self.duplicated, more, |judged| {
+            let Duplicate { count, read } = self.set.duplicates[&judged.number];
+            let text =
+                text!("Value {} appears {count} times in {}.", &judged.value, read.dated("read"));
+            Finding::of("duplicated", text, [read.index]).about(&judged.value)
         });
-        tell(
-            &mut findings,
-            &self.unexpected,
-            "elements were read that nobody added",
-            |(value, moment, why)| {
-                let text = text!("Element {} was read by {}, {why}.", *value, *moment);
-                Finding::of("unexpected", text, [moment.index]).about(value)
-            },
-        );
+        let more = ["value was read but not added", "values were read but not added"];
+        report_first(&mut findings, &self.unexpected, more, |(value, read, reason)| {
+            let text = text!("Value {} appears in {}, but {reason}.", *value, read.dated("read"));
+            Finding::of("unexpected", text, [read.index]).about(value)
+        });
         if self.set.mode == Mode::Strict {
-            tell(
-                &mut findings,
-                &self.set.malformed,
-                "answers were no list of elements",
-                |(moment, value)| {
-                    let text =
-                        text!("A list of elements was expected, and {} read {}.", *moment, value);
-                    Finding::of("malformed", text, [moment.index])
-                },
-            );
+            let more = ["read did not return a list", "reads did not return a list"];
+            report_first(&mut findings, &self.set.malformed, more, |(read, value)| {
+                let text = text!("{} returned {}, which is not a list.", read.dated("read"), value);
+                Finding::of("malformed", text.capitalized(), [read.index])
+            });
         }
-        tell(&mut findings, &self.late, "elements are stale", |judged| stale_finding(judged));
+        let more = ["value was missing from a read", "values were missing from a read"];
+        report_first(&mut findings, &self.late, more, |judged| missing_finding("stale", judged));
         findings
     }
 }
@@ -194,7 +202,7 @@ fn unexpected<'a>(set: &'a SetFull, judged: &'a [Judged<'a>]) -> Vec<Unexpected<
     let mut unexpected: Vec<_> = set
         .unexpected
         .iter()
-        .map(|(value, moment)| (value, *moment, "although nobody had begun to add it"))
+        .map(|(value, moment)| (value, *moment, "no client had added it"))
         .collect();
     let aborted = judged.iter().filter_map(|judged| {
         let Element { known, adds, failed_adds, .. } = judged.element;
@@ -202,7 +210,7 @@ fn unexpected<'a>(set: &'a SetFull, judged: &'a [Judged<'a>]) -> Vec<Unexpected<
         (!set.unexpected.contains_key(&judged.value)).then_some((
             &judged.value,
             read.moment,
-            "although its addition failed",
+            "its add failed",
         ))
     });
     unexpected.extend(aborted);
@@ -249,49 +257,34 @@ fn distribution(mut latencies_ms: Vec<u64>) -> Option<Value> {
     shares.into_iter().map(entry).collect::<Option<_>>().map(Value::Map)
 }
 
-fn lost_finding(judged: &Judged<'_>) -> Finding {
+/// The finding for an element that a read missed after it was known.
+fn missing_finding(kind: &'static str, judged: &Judged<'_>) -> Finding {
     let (value, element) = (&judged.value, judged.element);
     let (Some(known), Some(absent)) = (&element.known, &element.last_absent) else {
-        unreachable!("a lost element was known, and a read missed it");
+        unreachable!("a missing element was known, and a read missed it");
     };
-    let last = match element.last_present {
-        None => "No read ever found it.".into(),
-        Some((index, _)) if index > absent.index => "Other final reads did.".into(),
-        Some((index, _)) => {
-            text!("The last read that found it began at {}.", Piece::operation(index))
-        }
+    let evidence = match known.read {
+        Some(_) => text!("appears in {}", known.moment.dated("read")),
+        None => text!("was acknowledged by {}", known.moment.node()),
     };
-    let text = text!(
-        "Element {} is lost: it was there at {}, and the read begun at {} did not find it. {}",
-        value,
-        known.moment,
-        Moment::of(absent),
-        last
-    );
-    Finding::of("lost", text, [known.moment.index, absent.index]).about(value)
+    let read = Moment::of(absent);
+    let read = match judged.outcome {
+        Outcome::Lost { .. } if is_final(absent) => read.named("final read"),
+        Outcome::Lost { .. } => read.named("last read"),
+        Outcome::Stable { .. } | Outcome::NeverRead => read.dated("later read"),
+    };
+    let text = text!("Value {} {}, but is missing from {}.", value, evidence, read);
+    Finding::of(kind, text, [known.moment.index, absent.index]).about(value)
 }
 
-fn stale_finding(judged: &Judged<'_>) -> Finding {
-    let (value, element) = (&judged.value, judged.element);
-    let (Some(known), Some(absent)) = (&element.known, &element.last_absent) else {
-        unreachable!("a stale element was known, and a read missed it");
-    };
-    let text = text!(
-        "Element {} is stale: it was there at {}, and the read begun later, at {}, did not find \
-         it.",
-        value,
-        known.moment,
-        Moment::of(absent)
-    );
-    Finding::of("stale", text, [known.moment.index, absent.index]).about(value)
-}
-
-fn nothing_to_judge(judged: &[Judged<'_>], read_count: u64) -> String {
+/// Why no element is either stable or lost.
+fn why_unchecked(judged: &[Judged<'_>], read_count: u64) -> String {
     match (judged.len(), read_count) {
-        (0, _) => "Nothing was added, so there was nothing to judge.".to_owned(),
-        (count, 0) => format!("Of {count} elements none could be looked for: no read succeeded."),
-        (count, _) => {
-            format!("Of {count} elements none was found by the last read, and none is proved lost.")
-        }
+        (0, _) => "No value was added, so nothing was checked.".to_owned(),
+        (_, 0) => "No read succeeded, so nothing was checked.".to_owned(),
+        (count, _) => format!(
+            "No read succeeded after an acknowledged add, so the {} could not be checked.",
+            counted(count, "value")
+        ),
     }
 }

@@ -88,7 +88,7 @@ fn arrow(svg: &mut String, from: (f64, f64), to: (f64, f64), center: (f64, f64),
     let relation = step.get("type").and_then(Value::as_keyword).unwrap_or("?");
     let class = if matches!(relation, "ww" | "wr" | "rw") { relation } else { "muted" };
     let label = match step.get("key") {
-        Some(key) => format!("{relation} {key}"),
+        Some(key) => format!("{relation} {}", key.to_json()),
         None => relation.to_owned(),
     };
     let (start, end) = (at_border(from, to), at_border(to, from));
@@ -117,17 +117,19 @@ fn arrow(svg: &mut String, from: (f64, f64), to: (f64, f64), center: (f64, f64),
 }
 
 fn transaction(svg: &mut String, (x, y): (f64, f64), number: usize, operation: &Value) {
-    let index =
-        operation.get("index").map_or_else(String::new, |index| format!(", operation {index}"));
+    let name = match operation.get("index") {
+        Some(index) => format!("transaction {index}"),
+        None => format!("T{number}"),
+    };
     let process =
-        operation.get("process").map_or_else(String::new, |process| format!(", process {process}"));
-    let value = operation.get("value").map_or_else(String::new, ToString::to_string);
+        operation.get("process").map_or_else(String::new, |process| format!(", client {process}"));
+    let value = operation.get("value").map_or_else(String::new, Value::to_json);
     let written = write!(
         svg,
         "<g><title>{}</title><rect x=\"{:.1}\" y=\"{:.1}\" width=\"{:.0}\" height=\"{:.0}\" \
          rx=\"6\" class=\"f-paper s-muted\"/>\n\
          <text x=\"{x:.1}\" y=\"{:.1}\" text-anchor=\"middle\" class=\"f-text\" \
-         font-weight=\"bold\">T{number}{}{}</text>\n\
+         font-weight=\"bold\">{}{}</text>\n\
          <text x=\"{x:.1}\" y=\"{:.1}\" text-anchor=\"middle\" class=\"f-text\">{}</text></g>\n",
         Escaped(&value),
         x - BOX_HALF_WIDTH_PX,
@@ -135,7 +137,7 @@ fn transaction(svg: &mut String, (x, y): (f64, f64), number: usize, operation: &
         BOX_HALF_WIDTH_PX * 2.0,
         BOX_HALF_HEIGHT_PX * 2.0,
         y - 6.0,
-        Escaped(&index),
+        Escaped(&name),
         Escaped(&process),
         y + 14.0,
         Escaped(&shortened(&value)),

@@ -9,7 +9,7 @@ use super::report::{Case, Report};
 use super::set::Set;
 use super::transactions::{DataType, TransactionId, Transactions};
 use super::weak::{Level, Sessions, Step};
-use crate::{Piece, Text, Value, text};
+use crate::{Text, Value, text, wording};
 
 /// Each anomaly with the level that it rules out, and whether each process is a session there. The
 /// weakest level first.
@@ -26,7 +26,7 @@ const CLOCK_LIMIT: u64 = 1 << 27;
 
 /// The reason for an unknown verdict beyond that limit.
 pub(super) const TOO_LONG: &str =
-    "The history is too long for causal consistency without sessions to be decided.";
+    "The history is too long to decide causal consistency without sessions.";
 
 /// Reports the prohibited anomalies that are present. Returns false if the history is too long to
 /// decide one of them.
@@ -49,10 +49,20 @@ pub(super) fn report<V: InferredOrder>(
             continue;
         }
         let Some(mut cycle) = grouped.cycle(level) else { break };
-        if let [writer] = *cycle {
-            cycle.extend(torn_reader(history, &grouped.ids, writer));
+        let readers = match *cycle {
+            [writer] => Vec::from_iter(torn_reader(history, &grouped.ids, writer)),
+            _ => ordering_readers(history, &grouped.ids, &cycle),
+        };
+        let text = sentence(history.transactions, level, &cycle, &readers);
+        let operations = cycle.iter().chain(&readers);
+        let operations = operations.map(|&id| history.transactions.span(id).index).collect();
+        if cycle.len() == 1 {
+            cycle.extend(readers);
         }
-        report.add(anomaly, || case(history.transactions, level, &cycle));
+        let members = cycle.iter().chain(cycle.first());
+        let members = members.map(|&id| history.transactions.operation_value(id)).collect();
+        let value = Value::record([("cycle", Value::Vector(members))]);
+        report.add(anomaly, || Case { value, text, operations, subjects: Vec::new() });
     }
     is_decided
 }
@@ -79,6 +89,39 @@ fn torn_reader<V: InferredOrder>(
         let steps: Vec<Step> = V::steps(history, id).collect();
         steps.iter().any(saw) && steps.iter().any(missed)
     })
+}
+
+/// The transactions outside a cycle whose reads order its members. For two successive members, that
+/// is a transaction that saw the first, but read a key that both wrote from the second. An order
+/// that follows from a longer causal chain has no such reader.
+fn ordering_readers<V: InferredOrder>(
+    history: &Judged<'_, V>,
+    ids: &[TransactionId],
+    cycle: &[TransactionId],
+) -> Vec<TransactionId> {
+    /// How many members are considered. Each costs a pass over the history.
+    const MEMBER_LIMIT: usize = 8;
+    let steps = |id| V::steps(history, id).collect::<Vec<Step>>();
+    let key_read_from = |step: &Step, writer: &[Step]| match *step {
+        Step::Read { key, value: Some(value) } => {
+            writer.contains(&Step::Write { key, value }).then_some(key)
+        }
+        _ => None,
+    };
+    let mut readers = Vec::new();
+    for (&first, &second) in cycle.iter().zip(cycle.iter().cycle().skip(1)).take(MEMBER_LIMIT) {
+        let (first, second) = (steps(first), steps(second));
+        let is_shared = |key| {
+            first.iter().any(|step| matches!(step, Step::Write { key: other, .. } if *other == key))
+        };
+        let reader = ids.iter().copied().find(|&id| {
+            let own = steps(id);
+            own.iter().any(|step| key_read_from(step, &first).is_some())
+                && own.iter().filter_map(|step| key_read_from(step, &second)).any(is_shared)
+        });
+        readers.extend(reader.filter(|id| !cycle.contains(id) && !readers.contains(id)));
+    }
+    readers
 }
 
 /// The transactions that may have committed, grouped into one session per process or one per
@@ -126,32 +169,28 @@ impl Grouped {
     }
 }
 
-fn case<D: DataType>(
+fn sentence<D: DataType>(
     transactions: &Transactions<D>,
     level: Level,
     cycle: &[TransactionId],
-) -> Case {
-    let operations: Vec<u64> =
-        cycle.iter().map(|&member| transactions.span(member).index).collect();
-    let mut members: Vec<Value> =
-        cycle.iter().map(|&member| transactions.operation_value(member)).collect();
-    members.extend(members.first().cloned());
-    let text = match operations[..] {
-        [one] => text!(
-            "under {level}, the transaction of {} had to commit before the initial state, which a \
-             transaction that depends on it read.",
-            Piece::operation(one)
+    readers: &[TransactionId],
+) -> Text {
+    let named = |ids: &[TransactionId]| {
+        let indices: Vec<u64> = ids.iter().map(|&id| transactions.span(id).index).collect();
+        wording::transactions(&indices)
+    };
+    match (cycle, readers) {
+        ([_], _) => text!(
+            "{} depends on {}, but read the initial value of a key that {} wrote. This violates \
+             {level}.",
+            if readers.is_empty() { "a transaction".into() } else { named(readers) },
+            named(cycle),
+            named(cycle)
         ),
         _ => text!(
-            "under {level}, by what they read, each of the transactions of operations {} had to \
-             commit before the next, and the last before the first.",
-            Text::indices(&operations)
+            "{} have no commit order that explains the reads{} under {level}.",
+            named(cycle),
+            if readers.is_empty() { Text::default() } else { text!(" of {}", named(readers)) }
         ),
-    };
-    Case {
-        text,
-        operations,
-        subjects: Vec::new(),
-        value: Value::record([("cycle", Value::Vector(members))]),
     }
 }

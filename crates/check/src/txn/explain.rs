@@ -5,7 +5,7 @@ use super::judged::{InferredOrder, Judged};
 use super::relation::Relation;
 use super::report::Case;
 use super::transactions::{DataType, TransactionId};
-use crate::{Mode, Piece, Subject, Text, Value, text};
+use crate::{Mode, Subject, Text, Value, text, wording};
 
 /// A cycle as a case of its anomaly.
 pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> Case {
@@ -21,10 +21,8 @@ pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> 
     let mut steps = Vec::new();
     let mut reasons = Vec::new();
     let mut subjects = Vec::new();
-    for (position, &(source, target, relation)) in pairs.iter().enumerate() {
-        let (one, other) =
-            (format!("T{}", position + 1), format!("T{}", (position + 1) % pairs.len() + 1));
-        let (value, reason) = step(history, source, target, relation, (&one, &other));
+    for &(source, target, relation) in &pairs {
+        let (value, reason) = step(history, source, target, relation);
         // The subject is the value that the second wrote or read. For an append that the first
         // missed, that is the append.
         if let (Some(key), Some(written)) =
@@ -33,14 +31,12 @@ pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> 
             subjects.push(Subject::entry(key, written));
         }
         steps.push(value);
-        reasons.push(format!("{one} came before {other}, because {reason}"));
+        reasons.push(reason);
     }
     let members = || cycle.steps.iter().map(|step| step.0);
-    let named = members().enumerate().map(|(position, member)| {
-        let span = transactions.span(member);
-        let (number, process) = (position + 1, span.process);
-        text!("T{number} is {} of process {process}", Piece::operation(span.index))
-    });
+    let indices: Vec<u64> = members().map(|member| transactions.span(member).index).collect();
+    let mut sorted = indices.clone();
+    sorted.sort_unstable();
     let mut operations: Vec<Value> =
         members().map(|member| transactions.operation_value(member)).collect();
     operations.extend(operations.first().cloned());
@@ -51,11 +47,11 @@ pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> 
             ("type", Value::keyword(cycle.kind.anomaly().name())),
         ]),
         text: text!(
-            "no order of these transactions explains them. {}; a contradiction. Here {}.",
-            reasons.join("; but "),
-            Text::join(named, ", ")
+            "{} form a dependency cycle: {}.",
+            wording::transactions(&sorted),
+            Text::join(reasons, "; ")
         ),
-        operations: members().map(|member| transactions.span(member).index).collect(),
+        operations: indices,
         subjects,
     }
 }
@@ -66,15 +62,18 @@ fn step<V: InferredOrder>(
     source: TransactionId,
     target: TransactionId,
     relation: Relation,
-    (one, other): (&str, &str),
-) -> (Value, String) {
+) -> (Value, Text) {
     let transactions = history.transactions;
     let kind = ("type", Value::keyword(relation.name()));
     let (before, after) = (transactions.span(source), transactions.span(target));
+    let (one, other) = (&wording::transaction(before.index), &wording::transaction(after.index));
     match relation {
         Relation::Process => {
             let value = Value::record([kind, ("process", before.process.to_value())]);
-            (value, format!("process {} executed {one} before {other}", before.process))
+            (
+                value,
+                text!("client {} executed {} before {}", before.process.to_string(), one, other),
+            )
         }
         Relation::RealTime => {
             let value = Value::record([
@@ -82,18 +81,14 @@ fn step<V: InferredOrder>(
                 ("a'", transactions.operation_value(source)),
                 ("b", transactions.operation_value(target)),
             ]);
-            let gap_ns = after.invoked_time_ns.saturating_sub(before.time_ns);
-            let reason = format!(
-                "{one} had completed (index {}) {:.3} s before {other} was invoked (index {})",
-                before.index,
-                gap_ns as f64 / 1e9,
-                after.invoked_index
-            );
-            (value, reason)
+            (value, text!("{} completed before {} began", one, other))
         }
         Relation::WriteWrite | Relation::WriteRead | Relation::ReadWrite => {
             let Some(detail) = V::detail(history, source, target, relation, (one, other)) else {
-                return (Value::record([kind]), format!("of a {relation} dependency"));
+                return (
+                    Value::record([kind]),
+                    text!("{} has a {relation} dependency on {}", other, one),
+                );
             };
             // Elle has a name for the list before the first append.
             let is_initial =

@@ -3,8 +3,8 @@
 use super::relation::Relation;
 use super::transactions::{DataType, TransactionId, Transactions};
 use super::weak::Step;
-use crate::Value;
 use crate::interner::ElementId;
+use crate::{Text, Value};
 
 /// The version order that a data type reveals or allows to infer, and its consequences.
 pub(crate) trait InferredOrder: Sized {
@@ -17,7 +17,7 @@ pub(crate) trait InferredOrder: Sized {
         source: TransactionId,
         target: TransactionId,
         relation: Relation,
-        names: (&str, &str),
+        names: (&Text, &Text),
     ) -> Option<Detail>;
 
     /// A transaction's reads of other transactions' writes, and its own writes.
@@ -55,5 +55,5 @@ pub(crate) struct Detail {
     /// The positions of both micro-operations in their transactions.
     pub(crate) positions: (usize, usize),
     /// The explanation in words.
-    pub(crate) reason: String,
+    pub(crate) reason: Text,
 }

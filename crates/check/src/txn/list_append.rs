@@ -40,7 +40,7 @@ use super::transactions::{Action, TransactionId, Unusable};
 use super::version_search::{self, Decision, Question};
 use super::{exact, search};
 use crate::interner::{ElementId, KeyId};
-use crate::{Checker, Mode, Operation, OperationKind, Piece, Requirement, Value, Verdict, text};
+use crate::{Checker, Mode, Operation, OperationKind, Requirement, Value, Verdict, text, wording};
 
 /// Upstream's order of explanations: where an edge has several relations, the first one names it.
 const PREFERENCE: [Relation; 5] = [
@@ -190,7 +190,7 @@ impl TransactionChecker<Lists> {
         if let Some((position, element)) = future {
             let element = self.transactions.interner.element_value(element);
             self.report.add(Anomaly::FUTURE_READ, || {
-                let fault = format!("which holds the {element} that it appended only later");
+                let fault = text!("before it appended {} itself", &element);
                 self.transactions.wrong_read(transaction, position, fault, [("element", element)])
             });
         }
@@ -312,6 +312,10 @@ impl TransactionChecker<Lists> {
     ) {
         let transactions = &self.transactions;
         self.report.add(Anomaly::DIRTY_UPDATE, || {
+            let reader = transactions
+                .first_reader(key, &|list| between.iter().all(|element| list.contains(element)));
+            let reader = reader.filter(|&reader| reader != committed);
+            let reader = reader.map(|reader| transactions.span(reader).index);
             let key = transactions.interner.key_value(key);
             let (one, other) =
                 (transactions.span(failed).index, transactions.span(committed).index);
@@ -322,13 +326,13 @@ impl TransactionChecker<Lists> {
             let values = Value::Vector(values);
             Case {
                 text: text!(
-                    "{} committed an append to key {} on top of {}, which failed: {}.",
-                    Piece::operation(other),
+                    "{} appended to key {} on top of {}, which failed: the list contains {}.",
+                    wording::transaction(other),
                     &key,
-                    Piece::operation(one),
+                    wording::transaction(one),
                     &values
                 ),
-                operations: vec![one, other],
+                operations: [one, other].into_iter().chain(reader).collect(),
                 subjects: Vec::new(),
                 value: Value::record([
                     ("key", key),

@@ -99,8 +99,8 @@ impl Options {
             };
             let broken: Option<Vec<String>> = model.deciding().iter().map(broken).collect();
             Some(format!(
-                "Whether {model} holds is not known: nothing was found that it forbids, but only a \
-                 stronger model could show that it does, and {}.",
+                "Cannot decide {model}: no forbidden anomaly was found, but only a stronger model \
+                 could prove that it holds, and {}.",
                 broken?.join(", and ")
             ))
         };

@@ -7,7 +7,8 @@ use super::cycle::Scope;
 use super::report::{Case, Report};
 use super::transactions::{Action, DataType, TransactionId, Transactions, Unusable};
 use crate::interner::{ElementId, KeyId};
-use crate::{Piece, Subject, Text, Value, text};
+use crate::wording::{Json, transaction};
+use crate::{Subject, Text, Value, text};
 
 /// A read, and what it saw.
 pub(crate) struct Read<R> {
@@ -73,7 +74,10 @@ impl<D: DataType> Transactions<D> {
     ) -> Case {
         let index = self.span(reader).index;
         let mop = self.step_value(self.micro_operations(reader), position);
-        let text = text!("{} read {}, {}.", Piece::operation(index), &mop, fault);
+        let Some([_, key, seen]) = mop.as_sequence() else {
+            unreachable!("a step has three parts")
+        };
+        let text = text!("{} read {} from key {}, {}.", transaction(index), seen, key, fault);
         let first = [("op", self.operation_value(reader)), ("mop", mop)];
         let value = Value::record(first.into_iter().chain(entries));
         Case { text, operations: vec![index], subjects: Vec::new(), value }
@@ -88,7 +92,7 @@ impl<D: DataType> Transactions<D> {
         expected: Value,
     ) {
         report.add(Anomaly::INTERNAL, || {
-            let fault = format!("although its own earlier steps make it {expected}");
+            let fault = text!("but its own earlier steps imply {}", &expected);
             self.wrong_read(reader, position, fault, [("expected", expected)])
         });
     }
@@ -99,9 +103,9 @@ impl<D: DataType> Transactions<D> {
             let span = self.span(mismatch.transaction);
             report.add(Anomaly::REPLY_MISMATCH, || Case {
                 text: text!(
-                    "{} asked for {} and was answered with {}: a reply has the same \
-                     micro-operations as the request, in the same order, with each read filled in.",
-                    Piece::operation(span.invoked_index),
+                    "the reply to {} does not match its request: the request was {}, and the reply \
+                     was {}.",
+                    transaction(span.index),
                     &mismatch.expected,
                     &mismatch.found
                 ),
@@ -128,14 +132,15 @@ impl<D: DataType> Transactions<D> {
         if self.lost_writes {
             let (index, element) = (self.span(reader).index, self.interner.element_value(element));
             return Some(format!(
-                "Operation {index} read {element}, which no transaction is known to have written; \
-                 but what some of those asked for whose outcome is unknown was not recorded. \
-                 Record the value of every :invoke."
+                "Transaction {index} read {}, which no recorded transaction wrote, but the writes \
+                 of some transactions of unknown outcome were not recorded. Record the value of \
+                 every invocation.",
+                Json(&element)
             ));
         }
         report.add(Anomaly::UNWRITTEN_READ, || {
             let (key, element) = self.named(element);
-            let fault = format!("but nobody ever wrote {element} to that key");
+            let fault = text!("but no transaction wrote {} to that key", &element);
             let subjects = vec![Subject::entry(&key, &element)];
             Case { subjects, ..self.wrong_read(reader, position, fault, [("element", element)]) }
         });
@@ -156,12 +161,19 @@ impl<D: DataType> Transactions<D> {
         report.add(anomaly, || {
             let (key, element) = self.named(element);
             let (index, writer_index) = (self.span(reader).index, self.span(writer).index);
-            let fault = match anomaly {
-                Anomaly::G1A => "which failed",
-                _ => "which itself wrote the key again before it ended",
+            let writer_name = transaction(writer_index);
+            let fault = match (anomaly == Anomaly::G1A, D::IS_LIST) {
+                (true, true) => text!("but {}, which appended {}, failed", writer_name, &element),
+                (true, false) => text!("but {}, which wrote it, failed", writer_name),
+                (false, true) => {
+                    text!(
+                        "but {} appended more after {} before it committed",
+                        writer_name,
+                        &element
+                    )
+                }
+                (false, false) => text!("which {} wrote and then overwrote", writer_name),
             };
-            let writer_name = Piece::operation(writer_index);
-            let fault = text!("and so saw the {} of {}, {fault}", &element, writer_name);
             let subjects = vec![Subject::entry(&key, &element)];
             // For a register, the micro-operation already names the element.
             let element = D::IS_LIST.then_some(("element", element));
@@ -182,6 +194,6 @@ impl<D: DataType> Transactions<D> {
     /// Why a history with an element of unknown origin cannot be judged as upstream does.
     pub(crate) fn unknown_writer(&self, element: ElementId) -> Unusable {
         let (key, element) = self.named(element);
-        Unusable::UnknownWriter { key: key.to_string(), element: element.to_string() }
+        Unusable::UnknownWriter { key: Json(&key).to_string(), element: Json(&element).to_string() }
     }
 }

@@ -6,11 +6,14 @@ use super::anomaly::Anomaly;
 use super::model::{Boundary, Model};
 use super::options::Options;
 use super::set::Set;
-use crate::moment::TOLD_LIMIT;
+use crate::wording::{anomaly_label, more_remark};
 use crate::{Finding, Subject, Text, Validity, Value, Verdict, text};
 
 /// How many cases of one anomaly the results show. A broken node can produce one per operation.
 const CASE_LIMIT: usize = 64;
+
+/// How many cases of one anomaly get a finding.
+const FINDING_LIMIT: usize = 3;
 
 /// One occurrence of an anomaly.
 pub(crate) struct Case {
@@ -22,13 +25,6 @@ pub(crate) struct Case {
     pub(crate) operations: Vec<u64>,
     /// The written values that the sentence is about, with their keys.
     pub(crate) subjects: Vec<Subject>,
-}
-
-impl Case {
-    /// The prefix of a case's finding.
-    pub(super) fn label(anomaly: &str) -> String {
-        format!("{anomaly}: ")
-    }
 }
 
 /// The cases of an anomaly: how many there are, and those that the results show.
@@ -55,19 +51,14 @@ impl Cases {
     /// Findings for the first few cases, and one that counts the rest.
     pub(crate) fn findings(&self, anomaly: &str) -> Vec<Finding> {
         let finding = |case: &Case| {
-            let text = text!("{}{}", Case::label(anomaly), &case.text);
+            let text = text!("{}{}", anomaly_label(anomaly), &case.text);
             Finding::of(anomaly, text, case.operations.clone()).about_all(case.subjects.clone())
         };
-        let mut findings: Vec<Finding> = self.shown.iter().take(TOLD_LIMIT).map(finding).collect();
-        let untold = self.count - findings.len();
-        if untold > 0 {
-            let place = match self.shown.len() {
-                all if all == self.count => String::new(),
-                some => format!("; the results show {some}"),
-            };
-            findings
-                .push(Finding::new(format!("{anomaly}: {untold} more of this kind{place}."), []));
-        }
+        let mut findings: Vec<Finding> =
+            self.shown.iter().take(FINDING_LIMIT).map(finding).collect();
+        let more =
+            [format!("case of {anomaly} was found"), format!("cases of {anomaly} were found")];
+        findings.extend(more_remark(self.count - findings.len(), [&more[0], &more[1]]));
         findings
     }
 
@@ -105,11 +96,15 @@ impl Report {
     }
 
     /// The anomalies that the verdict reports, the most severe first.
-    fn by_gravity(&self, options: &Options) -> Vec<(Anomaly, &Cases)> {
+    fn by_severity(&self, options: &Options) -> Vec<(Anomaly, &Cases)> {
         let prohibited = options.prohibited();
         let all = self.found.iter().map(|(anomaly, cases)| (*anomaly, cases));
         let mut reported: Vec<(Anomaly, &Cases)> =
             all.filter(|(anomaly, _)| is_reported(*anomaly, prohibited)).collect();
+        // Once an anomaly is found, it does not matter that the transactions are independent.
+        if reported.len() > 1 {
+            reported.retain(|(anomaly, _)| *anomaly != Anomaly::EMPTY_TRANSACTION_GRAPH);
+        }
         reported.sort_by_cached_key(|(anomaly, _)| {
             std::cmp::Reverse(Model::ruled_out(options.mode, [*anomaly]).iter().count())
         });
@@ -129,7 +124,7 @@ impl Report {
     fn verdict(self, options: &Options) -> Verdict {
         let prohibited = options.prohibited();
         let findings: Vec<Finding> = self
-            .by_gravity(options)
+            .by_severity(options)
             .into_iter()
             .flat_map(|(anomaly, cases)| cases.findings(anomaly.name()))
             .collect();

@@ -46,6 +46,7 @@ use super::transactions::{Action, DataType, MicroOperation, TransactionId, Unusa
 use super::version_search::{self, Decision, Question};
 use super::weak::Level;
 use crate::interner::{ElementId, Interner, KeyId};
+use crate::wording::Json;
 use crate::{Checker, Mode, Operation, Requirement, Validity, Value, Verdict};
 
 /// Upstream's order of explanations: where an edge has several relations, the first one names it.
@@ -314,9 +315,11 @@ impl TransactionChecker<Registers> {
         let (index, key) =
             (self.transactions.span(reader).index, self.transactions.interner.key_value(key));
         format!(
-            "Operation {index} read key {key} as {initial}, which it held from the beginning and \
-             which was written to it again: which of them it saw cannot be told. Nothing else is \
-             wrong. Write values that the key did not begin with."
+            "Transaction {index} read {initial} from key {key}, which is both its initial value \
+             and a value written later, so the read is ambiguous. No anomaly was found otherwise. \
+             Write only values that differ from the initial one.",
+            initial = Json(initial),
+            key = Json(&key)
         )
     }
 
@@ -386,7 +389,12 @@ impl TransactionChecker<Registers> {
                 && transactions.micro_operations(transaction)[position..].iter().any(is_write)
             {
                 self.report.add(Anomaly::FUTURE_READ, || {
-                    transactions.wrong_read(transaction, position, "which it wrote only later", [])
+                    transactions.wrong_read(
+                        transaction,
+                        position,
+                        "before it wrote that value itself",
+                        [],
+                    )
                 });
             }
         }

@@ -45,9 +45,7 @@ impl Cycles {
         if self.is_empty {
             report.add(Anomaly::EMPTY_TRANSACTION_GRAPH, || Case {
                 value: Value::Bool(true),
-                text: "no transaction depends on another, so that the history says nothing about \
-                    isolation."
-                    .into(),
+                text: "no transaction depends on another, so isolation was not tested.".into(),
                 operations: Vec::new(),
                 subjects: Vec::new(),
             });

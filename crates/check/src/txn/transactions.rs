@@ -6,6 +6,7 @@ use std::ops::Range;
 use rustc_hash::FxHashMap;
 
 use crate::interner::{ElementId, Interner, KeyId};
+use crate::wording::Json;
 use crate::{Mode, Name, Operation, OperationKind, Process, Value};
 
 /// The number of a transaction, in the order in which transactions ended.
@@ -71,7 +72,6 @@ pub(crate) struct Span {
     pub(crate) index: u64,
     pub(crate) invoked_index: u64,
     pub(crate) time_ns: u64,
-    pub(crate) invoked_time_ns: u64,
     /// Where its micro-operations begin.
     pub(crate) first: u32,
 }
@@ -88,32 +88,25 @@ pub(crate) struct Mismatch {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Unusable {
     #[error(
-        "operation {index} is not a transaction of reads [:r key value] and writes [:{write} key \
-         value]: {value}. Check that the workload matches the checker."
+        "Operation {index} is not a transaction of reads [\"r\", key, value] and writes \
+         [\"{write}\", key, value]: {value}. Check that the checker matches the workload."
     )]
     NotATransaction { index: u64, write: &'static str, value: String },
     #[error(
-        "operation {index} writes {element} to key {key}, which another transaction wrote before. \
-         Every value written to a key must be different: otherwise a read does not tell whose \
-         write it saw."
+        "Operation {index} writes {element} to key {key} a second time. The values written to a \
+         key must be unique, so that each read identifies its writer."
     )]
     DuplicateWrite { index: u64, key: String, element: String },
-    #[error(
-        "operation {index} was invoked by process {process}, which had not completed its last \
-         operation"
-    )]
+    #[error("Client {process} invoked operation {index} before its previous operation completed.")]
     Overlap { index: u64, process: Process },
-    #[error(
-        "operation {index} completes what was never invoked, so that its place in real time is \
-         unknown"
-    )]
+    #[error("Operation {index} has no invocation, so its real-time order is unknown.")]
     NoInvocation { index: u64 },
     #[error(
-        "the history has {edges} dependencies, more than the limit of {limit}; raise the limit to \
-         check it"
+        "The history has {edges} dependencies, more than the limit of {limit}. Raise the limit to \
+         check it."
     )]
     TooManyEdges { edges: u64, limit: u64 },
-    #[error("a read of key {key} contains {element}, which no completed operation wrote")]
+    #[error("A read of key {key} contains value {element}, which no completed operation wrote.")]
     UnknownWriter { key: String, element: String },
 }
 
@@ -241,7 +234,6 @@ impl<D: DataType> Transactions<D> {
                 index: pending.index,
                 invoked_index: pending.index,
                 time_ns: pending.time_ns,
-                invoked_time_ns: pending.time_ns,
                 first: self.micro_operations.len() as u32,
             };
             self.spans.push(span);
@@ -286,8 +278,8 @@ impl<D: DataType> Transactions<D> {
         if std::mem::replace(&mut self.invoked_writes[element as usize], true) {
             return Err(Unusable::DuplicateWrite {
                 index,
-                key: self.interner.key_value(key).to_string(),
-                element: self.interner.element_value(element).to_string(),
+                key: Json(&self.interner.key_value(key)).to_string(),
+                element: Json(&self.interner.element_value(element)).to_string(),
             });
         }
         Ok(())
@@ -296,6 +288,13 @@ impl<D: DataType> Transactions<D> {
     fn complete(&mut self, operation: &Operation, event: u32) -> Result<TransactionId, Unusable> {
         let transaction = self.spans.len() as TransactionId;
         let pending = self.pending.remove(&operation.process);
+        // Another function without steps would otherwise pass as an empty transaction.
+        let has_steps = pending.as_ref().is_some_and(|pending| !pending.steps.is_empty())
+            || !steps_of(&operation.value).is_some_and(<[Value]>::is_empty);
+        let may_be_blank = matches!(operation.f.as_str(), "txn" | "read" | "write");
+        if self.mode == Mode::Strict && !has_steps && !may_be_blank {
+            return Err(not_transaction::<D>(operation));
+        }
         if pending.is_none() {
             self.without_invocation.get_or_insert(operation.index);
         }
@@ -307,7 +306,6 @@ impl<D: DataType> Transactions<D> {
             index: operation.index,
             invoked_index: pending.as_ref().map_or(operation.index, |pending| pending.index),
             time_ns: operation.time_ns,
-            invoked_time_ns: pending.as_ref().map_or(operation.time_ns, |pending| pending.time_ns),
             first: self.micro_operations.len() as u32,
         });
         if let Some(error) = &operation.error {
@@ -478,6 +476,6 @@ fn not_transaction<D: DataType>(operation: &Operation) -> Unusable {
     Unusable::NotATransaction {
         index: operation.index,
         write: D::WRITE,
-        value: operation.value.to_string(),
+        value: Json(&operation.value).to_string(),
     }
 }

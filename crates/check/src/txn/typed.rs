@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use super::{Anomaly, Case, ListAppend, Model, Options, RwRegister, VersionOrders};
+use super::{Anomaly, ListAppend, Model, Options, RwRegister, VersionOrders};
 use crate::linear::Misuse;
-use crate::{Checker, Finding, Guarded, History, Operation, OperationKind, Validity, Value};
+use crate::wording::anomaly_label;
+use crate::{Checker, Finding, Guarded, History, Operation, OperationKind, Piece, Validity, Value};
 
 /// A step of a transaction on lists. Keys and elements can be anything that converts to a
 /// [`Value`]. Each element may be appended to a key at most once.
@@ -200,14 +201,25 @@ impl<S: Step> Transactions<S> {
         let mut checker = Guarded::new(S::checker(options));
         history.operations().iter().for_each(|operation| checker.observe(operation));
         let verdict = Box::new(checker).finish();
+        // The caller knows transactions by their numbers, not by history indices.
+        let renumbered = |piece: &Piece| match piece {
+            Piece::Operation { operation, .. } => {
+                Some(Piece::index(*numbers.get(operation)? as u64))
+            }
+            _ => None,
+        };
+        let renumber = |finding: Finding| {
+            let text = finding.text().replacing(&renumbered);
+            finding.with_text(text)
+        };
+        let findings: Vec<Finding> = verdict.findings.into_iter().map(renumber).collect();
         Ok(Isolation {
             validity: verdict.validity,
-            occurrences: verdict
-                .findings
+            occurrences: findings
                 .iter()
                 .filter_map(|found| Occurrence::of(found, &numbers))
                 .collect(),
-            sentences: verdict.findings.into_iter().map(|finding| finding.sentence).collect(),
+            sentences: findings.into_iter().map(|finding| finding.sentence).collect(),
         })
     }
 
@@ -306,7 +318,7 @@ impl Occurrence {
         transactions.dedup();
         let sentence = finding.sentence.as_str();
         let explanation =
-            sentence.strip_prefix(&Case::label(anomaly.name())).unwrap_or(sentence).to_owned();
+            sentence.strip_prefix(&anomaly_label(anomaly.name())).unwrap_or(sentence).to_owned();
         (!transactions.is_empty()).then_some(Self { anomaly, transactions, explanation })
     }
 }
@@ -358,6 +370,7 @@ mod tests {
         let [found] = isolation.occurrences() else { panic!("{isolation}") };
         assert_eq!(found.anomaly.name(), "G2-item");
         assert_eq!(found.transactions, [first, second]);
+        assert!(found.explanation.starts_with("transactions 1 and 2 "), "{isolation}");
         assert!(executed.decide(model("snapshot-isolation")).unwrap().is_valid());
     }
 
@@ -406,7 +419,7 @@ mod tests {
             executed.ok(2, 10 + 2 * key..=11 + 2 * key, [Read(key, vec![1])]).unwrap();
         }
         let isolation = executed.decide(model("read-committed")).unwrap();
-        assert!(isolation.to_string().contains("G1a: 2 more of this kind."), "{isolation}");
+        assert!(isolation.to_string().contains("2 more cases of G1a were found."), "{isolation}");
         assert_eq!(isolation.occurrences().len(), 3);
         assert!(isolation.occurrences().iter().all(|found| found.transactions.len() == 2));
 

@@ -5,7 +5,7 @@ use super::anomaly::Anomaly;
 use super::report::{Case, Report};
 use super::transactions::{Action, DataType, MicroOperation, TransactionId, Transactions};
 use crate::interner::KeyId;
-use crate::{Subject, Text, Value, text};
+use crate::{Subject, Value, text, wording};
 
 /// The versions on which committed transactions based a write.
 pub(crate) struct Updates<R> {
@@ -63,11 +63,10 @@ impl<R: Copy + Ord> Updates<R> {
                 Case {
                     subjects: vec![Subject::entry(&name, &value)],
                     text: text!(
-                        "operations {} all read key {} as {} and then wrote it, so that all but \
-                         one of their updates were lost.",
-                        Text::indices(&operations),
-                        &name,
-                        &value
+                        "{} each read {} from key {} and then wrote to that key.",
+                        wording::transactions(&operations),
+                        &value,
+                        &name
                     ),
                     value: Value::record([
                         ("key", name),

@@ -6,6 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
+use crate::wording::Json;
 
 /// A piece of a [`Text`]: plain words, or a reference to something in the history with its label.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +35,15 @@ pub enum Piece {
         /// The id as displayed.
         text: String,
     },
-    /// A value or a message, as the history or the node wrote it.
+    /// A client whose node is not known. [`Verdict::name_nodes`](crate::Verdict::name_nodes)
+    /// replaces it with the node.
+    Client {
+        /// The client's process number.
+        client: u64,
+        /// `client 4`.
+        text: String,
+    },
+    /// A value or a message, as JSON.
     Value {
         /// The value.
         value: String,
@@ -59,6 +68,7 @@ impl Piece {
             | Self::Operation { text, .. }
             | Self::At { text, .. }
             | Self::Node { text, .. }
+            | Self::Client { text, .. }
             | Self::Value { value: text } => text,
         }
     }
@@ -104,6 +114,9 @@ impl Text {
             Piece::Node { node, text: words } => {
                 Value::record([("node", Value::from(node.as_str())), text(words)])
             }
+            Piece::Client { client, text: words } => {
+                Value::record([("client", Value::from(*client)), text(words)])
+            }
             Piece::Value { value } => Value::record([("value", Value::from(value.as_str()))]),
         };
         Value::Vector(self.0.iter().map(piece).collect())
@@ -114,6 +127,16 @@ impl Text {
         self.0
             .iter()
             .any(|piece| matches!(piece, Piece::Operation { operation, .. } if *operation == index))
+    }
+
+    /// Replaces each piece for which `replacement` returns another.
+    pub(crate) fn replacing(mut self, replacement: &dyn Fn(&Piece) -> Option<Piece>) -> Self {
+        for piece in &mut self.0 {
+            if let Some(other) = replacement(piece) {
+                *piece = other;
+            }
+        }
+        self
     }
 
     /// Adds a piece at the end.
@@ -148,8 +171,12 @@ impl Text {
     /// Capitalizes the first letter.
     #[must_use]
     pub fn capitalized(mut self) -> Self {
-        // A name or a value stays as it is.
-        if let Some(Piece::Text(words) | Piece::Operation { text: words, .. }) = self.0.first_mut()
+        // A node's name or a value stays as it is.
+        if let Some(
+            Piece::Text(words)
+            | Piece::Operation { text: words, .. }
+            | Piece::Client { text: words, .. },
+        ) = self.0.first_mut()
             && let Some(first) = words.get_mut(..1)
         {
             first.make_ascii_uppercase();
@@ -212,7 +239,7 @@ impl From<Piece> for Text {
 
 impl From<&Value> for Text {
     fn from(value: &Value) -> Self {
-        Piece::Value { value: value.to_string() }.into()
+        Piece::Value { value: Json(value).to_string() }.into()
     }
 }
 

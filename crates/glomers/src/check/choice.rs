@@ -101,7 +101,7 @@ fn single(
     Ok(Choice {
         guess: Guess { checker: guessed, keys: entry.takes_keys.then_some(keys) },
         checked_as: name_with(entry, keys, question, told),
-        reason: reason_with(reason, entry, question),
+        reason: reason_with(reason, entry, question) + ignored_results(entry),
         general: Vec::new(),
         checker: Box::new(entry.build(&options(keys, false, question, told, watch))),
         needs_the_end: entry.needs_the_end,
@@ -128,6 +128,15 @@ fn needs_sessions(entry: &Entry, question: &Question, told: &Told) -> bool {
 fn reason_with(reason: &str, entry: &Entry, question: &Question) -> String {
     let is_useless = question.initial.is_some() && !entry.takes_initial;
     format!("{reason}{}", if is_useless { "; --initial has no effect on it" } else { "" })
+}
+
+/// A note on the results that the checker ignores, although a history may record them.
+fn ignored_results(entry: &Entry) -> &'static str {
+    match entry.name {
+        // An increment often returns the new sum.
+        "counter" | "pn-counter" => "; any values that adds return are ignored",
+        _ => "",
+    }
 }
 
 /// Refuses options that would have no effect.

@@ -8,7 +8,7 @@ use glomers_workbench::verdict::OperationCounts;
 
 use super::Answer;
 use super::choice::{Choice, Guess};
-use super::records::Records;
+use super::records::{Records, annotate_first, indices_of};
 use super::types::Types;
 
 /// A check in progress.
@@ -79,8 +79,9 @@ impl Examination {
             findings.clear();
         } else if validity == Validity::Invalid {
             // A changed type may be the cause of all other findings.
-            let place = findings.len().min(1);
-            findings.splice(place..place, self.types.into_finding());
+            if let Some(note) = self.types.into_finding() {
+                annotate_first(&mut findings, note);
+            }
         }
         let mut parts = Vec::new();
         for (name, checker) in self.general {
@@ -99,7 +100,10 @@ impl Examination {
             parts.push(("nodes", nodes));
         }
         if let Some(reason) = damage {
-            let sentence = format!("{reason}. The operations before that were checked.");
+            let sentence = format!(
+                "{}. Only the earlier operations were checked.",
+                reason.trim_end_matches('.')
+            );
             if is_hopeless {
                 findings.push(Finding::new(sentence, []));
             } else {
@@ -108,9 +112,10 @@ impl Examination {
             }
         }
         if validity == Validity::Invalid
-            && let Some(place) = findings.first().and_then(|first| self.records.place_of(first))
+            && let Some(first) = findings.first()
+            && let Some(note) = self.records.place_of(first).or_else(|| indices_of(first))
         {
-            findings.insert(1, place);
+            annotate_first(&mut findings, note);
         }
         parts.push(("workload", workload.results));
         parts.push(("valid?", validity.to_value()));
@@ -134,13 +139,16 @@ fn sentence(
     checked_as: &str,
     findings: &[Finding],
 ) -> String {
+    let (count, ending) = (counts.invoked, if counts.invoked == 1 { "" } else { "s" });
     match (validity, findings.first()) {
         (Validity::Unknown | Validity::Invalid, Some(finding)) => finding.sentence.clone(),
         (Validity::Valid, _) => {
-            format!("Nothing is wrong with its {} operations as {checked_as}.", counts.invoked)
+            format!("No violation in {count} operation{ending}, checked as {checked_as}.")
         }
         (Validity::Unknown | Validity::Invalid, None) => {
-            format!("Its {} operations are {validity} as {checked_as}.", counts.invoked)
+            format!(
+                "The verdict on {count} operation{ending}, checked as {checked_as}, is {validity}."
+            )
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_check::{Finding, Operation, Process, Value};
+use glomers_check::{Finding, Operation, Process, RemarkKind, Value};
 
 /// The most lines and processes that are listed. A cycle of transactions can have any number.
 const SHOWN: usize = 8;
@@ -54,11 +54,28 @@ impl Records {
         let processes = listed(places().filter_map(|place| place.process));
         let processes = processes
             .into_iter()
-            .map(|number| format!("process {number} is {}", self.names[&number]));
+            .map(|number| format!("client {number} is {}", self.names[&number]));
         let parts: Vec<String> = lines.chain(processes).collect();
-        let sentence = format!("In the file: {}.", parts.join(", "));
-        (!parts.is_empty()).then(|| Finding::new(sentence, finding.operations.clone()))
+        (!parts.is_empty()).then(|| {
+            Finding::new(format!("In the file: {}.", parts.join(", ")), finding.operations.clone())
+        })
     }
+}
+
+/// A note with the history indices of a finding's operations, which its sentence may not mention.
+pub(super) fn indices_of(finding: &Finding) -> Option<Finding> {
+    let indices: Vec<String> =
+        listed(finding.operations.iter()).iter().map(ToString::to_string).collect();
+    let noun = if indices.len() == 1 { "index" } else { "indices" };
+    let more = if finding.operations.len() > SHOWN { ", …" } else { "." };
+    let sentence = format!("In the history: {noun} {}{more}", indices.join(", "));
+    (!indices.is_empty()).then(|| Finding::new(sentence, finding.operations.clone()))
+}
+
+/// Inserts a note on the first finding after that finding and its count of further cases.
+pub(super) fn annotate_first(findings: &mut Vec<Finding>, note: Finding) {
+    let has_count = findings.get(1).is_some_and(|next| next.remark == Some(RemarkKind::More));
+    findings.insert(findings.len().min(1 + usize::from(has_count)), note);
 }
 
 /// The smallest `SHOWN` distinct values, sorted.

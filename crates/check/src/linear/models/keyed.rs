@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 use self::monitor::KeyedMonitor;
 use crate::Value;
 use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
+use crate::wording::Json;
 
 /// A map of objects. An operation names its key under `:key`, besides its value.
 ///
@@ -89,6 +90,10 @@ impl<M: Model> Model for Keyed<M> {
 
     fn describe_action(&self, (key, action): &Self::Action) -> String {
         format!("{} of {key}", self.model.describe_action(action))
+    }
+
+    fn narrate(&self, (key, action): &Self::Action) -> Option<String> {
+        Some(format!("{} (key {})", self.model.narrate(action)?, Json(key)))
     }
 
     fn effect(&self, (_, action): &Self::Action) -> Effect {

@@ -6,6 +6,7 @@ use std::fmt;
 
 use self::monitor::RegisterMonitor;
 use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
+use crate::wording::Json;
 use crate::{Mode, Operation, Value};
 
 /// A register: `:read` (the value that came back is the value that was there), `:write`, `:delete`,
@@ -150,6 +151,20 @@ impl Model for Register {
 
     fn describe_action(&self, action: &RegisterAction) -> String {
         action.to_string()
+    }
+
+    fn narrate(&self, action: &RegisterAction) -> Option<String> {
+        Some(match action {
+            RegisterAction::Read(Value::Nil) => "found no value".to_owned(),
+            RegisterAction::Read(value) => format!("read {}", Json(value)),
+            RegisterAction::Write(value) => format!("wrote {}", Json(value)),
+            RegisterAction::CompareAndSet(from, to) => {
+                format!("completed a cas from {} to {}", Json(from), Json(to))
+            }
+            RegisterAction::Missed(from) => {
+                format!("reported a mismatch for a cas from {}", Json(from))
+            }
+        })
     }
 
     fn effect(&self, action: &RegisterAction) -> Effect {

@@ -74,10 +74,10 @@ impl Model for Set {
                 Ok(Some(SetAction::Add(begin.value.clone())))
             }
             ("read", Call::Ok { end, .. }) => {
-                let seen = end
-                    .value
-                    .as_elements()
-                    .ok_or_else(|| Unsuitable::new(begin, "a read returns the elements"))?;
+                // Go writes null for a list that was never filled.
+                let seen = if end.value.is_nil() { Some(&[][..]) } else { end.value.as_elements() };
+                let seen =
+                    seen.ok_or_else(|| Unsuitable::new(begin, "a read must return a list"))?;
                 let elements: BTreeSet<Value> = seen.iter().cloned().collect();
                 let twice = (1..seen.len()).find(|&index| {
                     elements.len() < seen.len() && seen[..index].contains(&seen[index])

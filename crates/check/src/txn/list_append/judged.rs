@@ -2,12 +2,12 @@
 
 use super::lists::{Lists, Prefix};
 use super::versions::Versions;
-use crate::Value;
 use crate::interner::ElementId;
 use crate::txn::judged::{Detail, InferredOrder, Judged};
 use crate::txn::relation::Relation;
 use crate::txn::transactions::{Action, MicroOperation, TransactionId, Transactions};
 use crate::txn::weak::Step;
+use crate::{Text, Value, text};
 
 impl InferredOrder for Versions {
     type Data = Lists;
@@ -17,7 +17,7 @@ impl InferredOrder for Versions {
         source: TransactionId,
         target: TransactionId,
         relation: Relation,
-        (one, other): (&str, &str),
+        (one, other): (&Text, &Text),
     ) -> Option<Detail> {
         let Judged { transactions, versions, assumed } = *history;
         let Transactions { data, interner, .. } = transactions;
@@ -40,15 +40,21 @@ impl InferredOrder for Versions {
                     };
                     let (value, next) =
                         (interner.element_value(previous), interner.element_value(element));
-                    let reason = format!(
-                        "{other} appended {next} to key {key} after {one} had appended {value}"
+                    let reason = text!(
+                        "{} appended {} to key {} after {} appended {}",
+                        other,
+                        &next,
+                        &key,
+                        one,
+                        &value
                     );
                     (written_at(previous)?, value, Some(next), reason)
                 }
                 (Relation::WriteRead, Action::Read(prefix)) => {
                     let last = last_seen(step.key, prefix)?;
                     let value = interner.element_value(last);
-                    let reason = format!("{other} saw {one}'s append of {value} to key {key}");
+                    let reason =
+                        text!("{} saw {}'s append of {} to key {}", other, one, &value, &key);
                     (written_at(last)?, value, None, reason)
                 }
                 (Relation::ReadWrite, Action::Write(element)) => {
@@ -64,7 +70,7 @@ impl InferredOrder for Versions {
                         previous.map_or(Value::Nil, |previous| interner.element_value(previous));
                     let next = interner.element_value(element);
                     let reason =
-                        format!("{one} did not see {other}'s append of {next} to key {key}");
+                        text!("{} missed {}'s append of {} to key {}", one, other, &next, &key);
                     (earlier.iter().position(saw)?, value, Some(next), reason)
                 }
                 _ => return None,

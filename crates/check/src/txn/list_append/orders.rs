@@ -8,11 +8,23 @@ use super::lists::{Lists, Prefix};
 use super::versions::Versions;
 use crate::interner::{ElementId, KeyId, NO_ELEMENT};
 use crate::txn::anomaly::Anomaly;
-use crate::txn::reads::Read;
 use crate::txn::report::Case;
 use crate::txn::transaction_checker::TransactionChecker;
 use crate::txn::transactions::{Action, TransactionId, Transactions};
-use crate::{Mode, Piece, Subject, Value, text};
+use crate::{Mode, Subject, Value, text, wording};
+
+impl Transactions<Lists> {
+    /// The first committed transaction that read a list of `key` for which `is_evidence` holds.
+    pub(super) fn first_reader(
+        &self,
+        key: KeyId,
+        is_evidence: &dyn Fn(&[ElementId]) -> bool,
+    ) -> Option<TransactionId> {
+        let mut reads = self.committed_reads().filter(|read| read.key == key);
+        let read = reads.find(|read| is_evidence(self.data.elements(key, read.observed)))?;
+        Some(read.transaction)
+    }
+}
 
 impl TransactionChecker<Lists> {
     pub(super) fn report_duplicates(&mut self) {
@@ -43,13 +55,15 @@ impl TransactionChecker<Lists> {
                         *counts.entry(transactions.interner.element_value(element)).or_default() +=
                             1;
                     }
-                    let repeated = counts.into_iter().filter(|(_, count)| *count > 1);
+                    counts.retain(|_, count| *count > 1);
+                    let fault = match counts.first_key_value() {
+                        Some((value, count)) => {
+                            text!("where value {} appears {count} times", value)
+                        }
+                        None => "which contains duplicates".into(),
+                    };
                     let duplicates = Value::Map(
-                        repeated.map(|(element, count)| (element, Value::from(count))).collect(),
-                    );
-                    let fault = format!(
-                        "in which some elements stand more often than they were appended: \
-                         {duplicates}"
+                        counts.into_iter().map(|(value, count)| (value, count.into())).collect(),
                     );
                     let mut case = transactions.wrong_read(
                         transaction,
@@ -76,11 +90,6 @@ impl TransactionChecker<Lists> {
         if incompatible.is_empty() {
             return;
         }
-        // The first transaction that read each branch.
-        let mut readers: BTreeMap<(KeyId, u32), TransactionId> = BTreeMap::new();
-        for Read { transaction, key, observed, .. } in transactions.committed_reads() {
-            readers.entry((key, observed.branch)).or_insert(transaction);
-        }
         for (key, one, other) in incompatible {
             self.report.add(Anomaly::INCOMPATIBLE_ORDER, || {
                 let list = |branch: u32| {
@@ -91,9 +100,16 @@ impl TransactionChecker<Lists> {
                             .collect(),
                     )
                 };
-                let reader =
-                    |branch| readers.get(&(key, branch)).map(|&id| transactions.span(id).index);
-                let operations = [one, other].into_iter().filter_map(reader).collect();
+                let reader = |branch| {
+                    let whole = transactions.data.branch(key, branch);
+                    let reader = transactions.first_reader(key, &|list| list == whole)?;
+                    Some(transactions.span(reader).index)
+                };
+                let readers = [one, other].map(reader);
+                let operations = readers.into_iter().flatten().collect();
+                let [first, second] = readers.map(|index| {
+                    index.map_or_else(|| "a transaction".into(), wording::transaction)
+                });
                 let (key, one, other) =
                     (transactions.interner.key_value(key), list(one), list(other));
                 let differing = [(&one, &other), (&other, &one)].map(|(list, other)| {
@@ -104,9 +120,12 @@ impl TransactionChecker<Lists> {
                 Case {
                     subjects: differing.into_iter().flatten().collect(),
                     text: text!(
-                        "key {} was read as {} and as {}: neither list grew out of the other.",
-                        &key,
+                        "{} read {} from key {}, and {} read {}, but neither list is a prefix of \
+                         the other.",
+                        first,
                         &one,
+                        &key,
+                        second,
                         &other
                     ),
                     operations,
@@ -151,19 +170,31 @@ impl TransactionChecker<Lists> {
         for (transaction, element) in swapped {
             self.report.add(Anomaly::APPEND_ORDER, || {
                 let index = transactions.span(transaction).index;
-                let key = transactions.interner.key_value(transactions.interner.key_of(element));
+                let key = transactions.interner.key_of(element);
+                let reader = transactions.first_reader(key, &|list| {
+                    let position = list.iter().position(|other| *other == element);
+                    position.is_some_and(|end| !list[..end].contains(&earlier[element as usize]))
+                });
+                let reader = reader.map(|reader| transactions.span(reader).index);
+                let key = transactions.interner.key_value(key);
                 let [one, other] = [earlier[element as usize], element]
                     .map(|element| transactions.interner.element_value(element));
                 Case {
                     text: text!(
-                        "{} appended {} and then {} to key {}, where {other} was read without \
-                         {one} before it.",
-                        Piece::operation(index),
+                        "{} appended {} and then {} to key {}, but {} read {} without {} before \
+                         it.",
+                        wording::transaction(index),
                         &one,
                         &other,
-                        &key
+                        &key,
+                        reader.map_or_else(|| "a transaction".into(), wording::transaction),
+                        &other,
+                        &one
                     ),
-                    operations: vec![index],
+                    operations: [index]
+                        .into_iter()
+                        .chain(reader.filter(|&reader| reader != index))
+                        .collect(),
                     subjects: [&one, &other].map(|value| Subject::entry(&key, value)).into(),
                     value: Value::record([
                         ("op", transactions.operation_value(transaction)),

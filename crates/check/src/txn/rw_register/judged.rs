@@ -8,6 +8,7 @@ use crate::txn::judged::{Detail, InferredOrder, Judged};
 use crate::txn::relation::Relation;
 use crate::txn::transactions::{Action, MicroOperation, TransactionId};
 use crate::txn::weak::Step;
+use crate::{Text, text};
 
 impl InferredOrder for Versions {
     type Data = Registers;
@@ -17,7 +18,7 @@ impl InferredOrder for Versions {
         source: TransactionId,
         target: TransactionId,
         relation: Relation,
-        names: (&str, &str),
+        names: (&Text, &Text),
     ) -> Option<Detail> {
         let Judged { transactions, versions, assumed } = *history;
         let (earlier, later) =
@@ -44,11 +45,25 @@ impl InferredOrder for Versions {
         let (key, (one, other)) = (interner.key_value(found.key), names);
         let reason = match relation {
             Relation::WriteWrite => {
-                format!("{other} wrote {next} to key {key} over {one}'s {value}")
+                text!(
+                    "{} overwrote {}'s value {} of key {} with {}",
+                    other,
+                    one,
+                    &value,
+                    &key,
+                    &next
+                )
             }
-            Relation::WriteRead => format!("{other} read key {key} as {value}, which {one} wrote"),
-            _ => format!(
-                "{one} read key {key} as {value} and missed {other}'s later write of {next}"
+            Relation::WriteRead => {
+                text!("{} read {} from key {}, which {} wrote", other, &value, &key, one)
+            }
+            _ => text!(
+                "{} read {} from key {}, missing {}'s write of {}",
+                one,
+                &value,
+                &key,
+                other,
+                &next
             ),
         };
         let next = (relation != Relation::WriteRead).then_some(next);

@@ -259,8 +259,7 @@ impl Versions {
         let sources = self.sources.iter().map(|source| Value::keyword(*source)).collect();
         Case {
             text: text!(
-                "no order of the versions {} of key {} explains all transactions. The order was \
-                 inferred from {}.",
+                "the values {} of key {} cannot be put in one order (inferred from {}).",
                 &values,
                 &key,
                 self.sources.join(", ")

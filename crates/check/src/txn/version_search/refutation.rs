@@ -8,6 +8,7 @@ use crate::txn::explain;
 use crate::txn::judged::{InferredOrder, Judged};
 use crate::txn::report::Case;
 use crate::txn::set::Set;
+use crate::wording::more_remark;
 use crate::{Text, Value, text};
 
 /// The evidence that every order has a forbidden cycle.
@@ -34,14 +35,14 @@ pub(super) fn case<V: InferredOrder>(
         let text = if pairs.is_empty() {
             case.text
         } else {
-            text!("If {}, {}", Text::join(order, " and "), case.text)
+            text!("if {}, then {}", Text::join(order, " and "), case.text)
         };
         Case { text, ..case }
     });
     let Some(mut all) = explained.next() else { unreachable!("a contradiction has a reason") };
     let (mut texts, mut others) = (vec![all.text], Vec::new());
     for Case { value, text, operations, subjects } in explained {
-        texts.push(text);
+        texts.push(text.capitalized());
         others.push(value);
         all.operations.extend(operations);
         all.subjects.extend(subjects);
@@ -49,9 +50,8 @@ pub(super) fn case<V: InferredOrder>(
     all.operations.sort_unstable();
     all.operations.dedup();
     let others_count = conflicts.len().saturating_sub(EXPLAINED_LIMIT);
-    if others_count > 0 {
-        texts.push(format!("{others_count} more conflicts rule out the other orders.").into());
-    }
+    let more = ["conflict rules out the other orders", "conflicts rule out the other orders"];
+    texts.extend(more_remark(others_count, more).map(|remark| remark.text()));
     if !others.is_empty() {
         all.value.insert("alternatives", Value::Vector(others));
     }
