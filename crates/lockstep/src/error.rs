@@ -1,4 +1,4 @@
-//! Errors, worded for the person who started the program.
+//! The errors of starting and stepping a program.
 
 use std::io;
 use std::path::PathBuf;
@@ -12,13 +12,13 @@ use thiserror::Error;
 pub enum StartError {
     /// Supervision is not implemented for this system.
     #[error(
-        "programs run under virtual time on x86-64 Linux only, and this is {os} on {architecture}; \
-         run it in real time, or on an x86-64 machine with Linux (in a container there, too)"
+        "virtual time requires x86-64 Linux, but this is {os} on {architecture}; run the program \
+         in real time, or on an x86-64 Linux machine or container"
     )]
     Unsupported {
         /// The operating system.
         os: &'static str,
-        /// The processor.
+        /// The CPU architecture.
         architecture: &'static str,
     },
     /// The system supports supervision, but does not permit it.
@@ -29,37 +29,39 @@ pub enum StartError {
     Forbidden {
         /// The system call that was refused.
         request: &'static str,
-        /// How it was refused.
+        /// The error that the call returned.
         error: io::Error,
     },
     /// There is no program of this name in `PATH`.
     #[error(
-        "there is no program `{}` in PATH; give its path, as in `./{}`",
+        "program `{}` was not found in PATH; specify its path, as in `./{}`",
         path.display(),
         path.display()
     )]
     NotFound {
-        /// The name.
+        /// The program's name.
         path: PathBuf,
     },
     /// The kernel cannot run the file.
     #[error("{} cannot be run: {error}{}", path.display(), exec_advice(error))]
     Exec {
-        /// The file.
+        /// The program's path.
         path: PathBuf,
         /// The kernel's error.
         error: io::Error,
     },
     /// The program's directory cannot be entered.
-    #[error("the directory of the program cannot be entered: {error}")]
+    #[error("cannot enter the program's working directory: {error}")]
     Directory {
         /// The kernel's error.
         error: io::Error,
     },
     /// A path, argument or variable contains a zero byte, which the kernel would treat as its end.
-    #[error("{string:?} holds a zero byte, which no argument, path or variable can")]
+    #[error(
+        "{string:?} contains a NUL byte, which is not allowed in an argument, path or variable"
+    )]
     NulByte {
-        /// The string.
+        /// The offending string.
         string: String,
     },
     /// The program is not 64-bit.
@@ -68,16 +70,16 @@ pub enum StartError {
         path.display()
     )]
     Not64Bit {
-        /// The file.
+        /// The program's path.
         path: PathBuf,
     },
     /// The host of this WebAssembly module runs the programs, and can't run this one.
     #[error(
-        "{} is no program that this page can run: it runs JavaScript and Python",
+        "this page cannot run {}: it supports only JavaScript and Python",
         path.display()
     )]
     NotHosted {
-        /// The file.
+        /// The program's path.
         path: PathBuf,
     },
     /// This process is out of descriptors, memory or processes.
@@ -85,7 +87,7 @@ pub enum StartError {
     Io(#[from] io::Error),
 }
 
-/// A step could not finish. The program is stopped where it is; it can be stepped again, or killed.
+/// A step could not finish. The program remains stopped, and can be stepped again or killed.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum StepError {
@@ -98,22 +100,25 @@ pub enum StepError {
     OverBudget {
         /// The thread that ran last, with its name and id.
         thread: String,
-        /// What it was doing: `computing`, or which call it kept making.
+        /// What the thread was doing, such as `computing` or `making system calls`.
         activity: String,
-        /// How long the program has computed in this step.
+        /// The CPU time that the program used in the current second of virtual time. It differs
+        /// from run to run.
         cpu_time: Duration,
     },
-    /// The program uses little CPU time, but does not become idle.
+    /// The step stalled: it took minutes of real time, although the program stayed within its
+    /// budget. This points to an overloaded machine, not to a bug in the program.
     #[error(
-        "{thread} has not come to rest for {} s, in which the program had {:.1} s of CPU time: \
-         the machine is overloaded, or the program waits for a disk that does not answer",
+        "{thread} has not become idle after {} s, although the program used only {:.1} s of CPU \
+         time; the machine may be overloaded, or a disk may not be responding",
         elapsed.as_secs(),
         cpu_time.as_secs_f64()
     )]
     Restless {
         /// The thread that ran last, with its name and id.
         thread: String,
-        /// How long the program has computed in this step.
+        /// The CPU time that the program used in the current second of virtual time. It differs
+        /// from run to run.
         cpu_time: Duration,
         /// How long the step has taken in real time.
         elapsed: Duration,
@@ -121,8 +126,8 @@ pub enum StepError {
     /// The [interrupt](crate::Program::interrupt) was set before the program became idle.
     #[error("the step was interrupted")]
     Interrupted,
-    /// An interpreted program has used up its budget.
-    #[error("it has been computing without waiting for anything until its budget was used up")]
+    /// A program that a web page runs has exceeded its budget.
+    #[error("the program exceeded its computation budget without ever waiting")]
     Endless,
     /// The program exceeded its output limit in one step.
     #[error("the program printed more than {limit} bytes without waiting for anything")]
@@ -139,17 +144,17 @@ pub enum StepError {
         process: String,
     },
     /// The operating system refused something that it permitted when the program was started.
-    #[error("the program cannot be supervised any longer: {0}")]
+    #[error("supervising the program failed: {0}")]
     Io(#[from] io::Error),
 }
 
 fn advice(request: &str, error: &io::Error) -> String {
     if error.raw_os_error() == Some(38) {
-        return "it needs Linux 5.11 or newer, and WSL 2 rather than 1".to_owned();
+        return "use Linux 5.11 or newer, and on Windows, WSL 2".to_owned();
     }
     let yama = std::fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").unwrap_or_default();
     match yama.trim() {
-        "3" => "kernel.yama.ptrace_scope is 3, which only a restart with another value changes"
+        "3" => "kernel.yama.ptrace_scope is 3, which can only be changed by rebooting with a different value"
             .to_owned(),
         "2" => {
             "kernel.yama.ptrace_scope is 2: set it to 1 with `sysctl kernel.yama.ptrace_scope=1`"
@@ -169,7 +174,7 @@ fn exec_advice(error: &io::Error) -> &'static str {
         // ENOENT, EACCES, ENOEXEC.
         Some(2) => "; check the path, and that the interpreter in its first line exists",
         Some(13) => "; is it marked as executable?",
-        Some(8) => "; it is neither a program for this machine nor a script that begins with `#!`",
+        Some(8) => "; it is neither a program for this machine nor a script that starts with `#!`",
         _ => "",
     }
 }

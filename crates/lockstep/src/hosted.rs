@@ -1,5 +1,5 @@
-//! Programs of a WebAssembly module, run by the host of the module: a web page, for example, with
-//! an interpreter for each.
+//! Programs that the host of a WebAssembly module runs, such as a web page with an interpreter per
+//! program.
 //!
 //! The module imports four functions from `glomers_programs`. Times are nanoseconds since the
 //! start, as JavaScript numbers.
@@ -41,9 +41,9 @@ struct Rest {
     flags: u32,
 }
 
-/// A flag: it did not become idle within its budget.
-const IS_RESTLESS: u32 = 1;
-/// A flag: it changed no file.
+/// Flag: the program did not become idle within its budget.
+const IS_OVER_BUDGET: u32 = 1;
+/// Flag: the program changed no file.
 const KEPT_FILES: u32 = 2;
 
 /// How a program ended.
@@ -62,14 +62,14 @@ impl ExitStatus {
     }
 }
 
-/// A program, by its number.
+/// A hosted program, identified by its number.
 #[derive(Debug)]
 pub(crate) struct Tree {
     /// `None` once it has been killed.
     number: Option<i32>,
     output_limit: usize,
     deadline_ns: Option<u64>,
-    /// Input that it was given while paused.
+    /// Input that arrived while the program was paused.
     unread: Vec<u8>,
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) is_paused: bool,
@@ -102,7 +102,7 @@ impl Tree {
         Ok(Tree {
             number: Some(number),
             output_limit: program.output_limit,
-            // It begins to run with its first step.
+            // The program starts running in its first step.
             deadline_ns: Some(0),
             unread: Vec::new(),
             exit: None,
@@ -153,17 +153,17 @@ impl Tree {
         let has_deadline = self.exit.is_none() && rest.deadline_ns >= 0.0;
         // Rounded up: a program that is stepped too early would be stepped again at the same time.
         self.deadline_ns = has_deadline.then(|| rest.deadline_ns.ceil() as u64);
-        if rest.flags & IS_RESTLESS == 0 { Ok(()) } else { Err(StepError::Endless) }
+        if rest.flags & IS_OVER_BUDGET == 0 { Ok(()) } else { Err(StepError::Endless) }
     }
 
     pub(crate) fn deadline_ns(&self) -> Option<u64> {
         self.deadline_ns.filter(|_| !self.is_paused)
     }
 
-    /// Its input never ends.
+    /// Does nothing: a hosted program's input never ends.
     pub(crate) fn close_input(&mut self) {}
 
-    /// Nothing else writes to its files or sockets.
+    /// Always false: nothing else writes to a hosted program's files or sockets.
     pub(crate) fn has_news(&self) -> bool {
         false
     }
@@ -186,7 +186,7 @@ impl Tree {
 
     pub(crate) fn kill(&mut self) {
         if let Some(number) = self.number.take() {
-            // SAFETY: the number is that of a program, and is not used again.
+            // SAFETY: the number identifies a live program, and is not used again.
             unsafe { end(number) };
         }
         self.deadline_ns = None;
@@ -194,7 +194,7 @@ impl Tree {
 
     pub(crate) fn lose_power(&mut self, _may_tear: bool) -> io::Result<()> {
         self.kill();
-        let reason = "it is not known here what a program has synced, so all of its files stay";
+        let reason = "syncs are not tracked in a web page, so no data is discarded";
         Err(io::Error::new(io::ErrorKind::Unsupported, reason))
     }
 }

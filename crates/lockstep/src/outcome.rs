@@ -1,9 +1,8 @@
-//! The output of a step, and statistics and notices about a program's behaviour.
+//! The output of a step, and statistics and notices about a program's behavior.
 
 use std::fmt;
 
-/// What a program printed, in the order of each stream. The order between the two streams is not
-/// known.
+/// What a program printed. The relative order of the two streams is unknown.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Output {
     /// Bytes of standard output.
@@ -21,7 +20,7 @@ impl Output {
 
     #[cfg_attr(
         not(all(target_os = "linux", target_arch = "x86_64")),
-        expect(dead_code, reason = "only supervision prints")
+        expect(dead_code, reason = "only the supervisor produces output")
     )]
     pub(crate) fn append(&mut self, other: &mut Output) {
         self.stdout.append(&mut other.stdout);
@@ -29,9 +28,9 @@ impl Output {
     }
 }
 
-/// Counts of what a process has done since it was started.
+/// Statistics of a process since it was started.
 ///
-/// All but `kernel_waits` are equal in equal runs.
+/// All but `kernel_waits` are deterministic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counters {
@@ -44,7 +43,7 @@ pub struct Counters {
     /// Threads woken at the end of a sleep or timeout, and timers that fired. Thousands per virtual
     /// second indicate a program that polls.
     pub wakeups: u64,
-    /// Pauses of threads that kept looking at the clock, or yielding, without waiting.
+    /// Pauses of threads that kept reading the clock, or yielding, without waiting.
     pub pauses: u64,
     /// Waits in the kernel that the supervisor did not intercept; see [`Notice::WaitedInKernel`].
     pub kernel_waits: u64,
@@ -56,8 +55,8 @@ pub struct Counters {
     pub stderr_bytes: u64,
 }
 
-/// Something that a program did which virtual time does not fully control. Each is reported once
-/// for a process.
+/// Behavior of a program that virtual time does not fully control. Each notice is reported once per
+/// process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Notice {
@@ -70,29 +69,31 @@ pub enum Notice {
         /// The number of the call on this processor.
         call_number: i64,
     },
-    /// It opened a network socket. Data from other machines, or from unsupervised programs, arrives
-    /// in real time, and virtual time does not wait for it.
+    /// The program opened a network socket, or bound or connected a Unix socket. Data from
+    /// unsupervised programs arrives in real time, and virtual time does not wait for it.
     OpenedNetworkSocket,
-    /// It kept reading the clock or yielding instead of waiting, so some time was allowed to pass.
+    /// The program kept reading the clock or yielding instead of waiting, so it was paused to let
+    /// time pass.
     LookedAtClockWithoutWaiting,
-    /// It, or job control, stopped a process by a signal such as SIGSTOP. The signal was ignored.
+    /// A process received a stop signal such as SIGSTOP, which was ignored.
     IgnoredStopSignal,
-    /// One of its processes died of SIGSYS: it made a system call of another instruction set, such
-    /// as `int 0x80`, or one that its own filter forbids.
+    /// A process died of SIGSYS: it made a system call of another instruction set, such as `int
+    /// 0x80`, or one that its own filter forbids.
     ForeignCall,
-    /// It has too many processes: each needs a descriptor in this process, and none is left. New
-    /// ones are killed as they start.
+    /// The program has too many processes. The supervisor needs a descriptor for each, and has none
+    /// left, so new processes are killed as they start.
     TooManyProcesses,
-    /// The kernel loaded it at random addresses, which could not be changed.
+    /// The kernel loaded the program at random addresses, which could not be changed.
     DrawnAddresses,
-    /// The durable state of its files is no longer known, because one of them could not be copied.
+    /// The durable state of the program's files is no longer known, because one of them could not
+    /// be copied.
     UnknownDisk {
-        /// Why.
+        /// The error.
         reason: String,
     },
-    /// Its first process ended while others were running. They were killed.
+    /// The first process exited while others were running, so those were killed.
     KilledRemainingProcesses {
-        /// How many there were.
+        /// The number of killed processes.
         count: usize,
     },
 }
@@ -102,40 +103,40 @@ impl fmt::Display for Notice {
         match self {
             Notice::WaitedInKernel { call_number } => write!(
                 formatter,
-                "it waited in system call {call_number}, which virtual time does not cover, so the \
-                 run may not repeat"
+                "it blocked in system call {call_number}, which virtual time does not support, so \
+                 the run may not be reproducible"
             ),
             Notice::OpenedNetworkSocket => formatter.write_str(
-                "it opened a network socket; virtual time waits for no program behind it but the \
-                 nodes of the run",
+                "it opened a network or Unix socket; nodes can reach each other through it, but \
+                 virtual time does not wait for programs outside the run",
             ),
             Notice::LookedAtClockWithoutWaiting => formatter.write_str(
-                "it kept looking at the clock instead of waiting, and was given some time to pass",
+                "it kept reading the clock instead of sleeping, so it was paused to let time pass",
             ),
             Notice::IgnoredStopSignal => {
-                formatter.write_str("it was sent a stop signal, which was ignored")
+                formatter.write_str("it received a stop signal, which was ignored")
             }
             Notice::ForeignCall => formatter.write_str(
-                "one of its processes died of SIGSYS: virtual time covers no 32-bit system calls \
-                 (nor what the program itself forbids)",
+                "one of its processes died of SIGSYS: it made a 32-bit system call, which virtual \
+                 time does not support, or a call that its own filter forbids",
             ),
             Notice::TooManyProcesses => formatter.write_str(
-                "it has more processes than can be supervised, and new ones are killed; `ulimit \
-                 -n` sets how many there may be",
+                "it has more processes than can be supervised, so new ones are killed; raise the \
+                 limit with `ulimit -n`",
             ),
             Notice::DrawnAddresses => formatter.write_str(
-                "its addresses differ from run to run, so a program that depends on them may not \
-                 repeat; in a container, `--security-opt seccomp=unconfined` fixes them",
+                "its memory addresses are randomized, so the run may not be reproducible; if this \
+                 is a container, start it with `--security-opt seccomp=unconfined`",
             ),
             Notice::UnknownDisk { reason } => write!(
                 formatter,
-                "what a loss of power would leave of its files is not known, so they stay as they \
-                 are: {reason}"
+                "its synced data could not be tracked, so a kill will not discard unsynced writes: \
+                 {reason}"
             ),
             Notice::KilledRemainingProcesses { count } => {
                 write!(
                     formatter,
-                    "its first process ended and left {count} behind, which were killed"
+                    "its main process exited, so its remaining processes ({count}) were killed"
                 )
             }
         }

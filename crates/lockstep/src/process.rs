@@ -1,4 +1,4 @@
-//! The caller's handle on a program in lock step.
+//! The caller's handle to a supervised program.
 
 use std::io;
 use std::marker::PhantomData;
@@ -22,7 +22,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Loads a program. It has not run a single instruction yet: it begins with the first step.
+    /// Loads a program. It starts running in the first step.
     ///
     /// Takes about as long as `fork` and `exec`.
     ///
@@ -34,22 +34,22 @@ impl Process {
         Ok(Process { tree: Tree::start(program)?, belongs_to_thread: PhantomData })
     }
 
-    /// Gives the program input at a point in virtual time, lets it run until all its threads wait,
-    /// and appends what it printed.
+    /// Passes input to the program at a point in virtual time, runs it until all its threads wait,
+    /// and appends what it printed to `output`.
     ///
-    /// `now_ns` is the time since the start, in nanoseconds, and the only time that the program
-    /// sees. It stands still during the step. Sleeps and time-outs that end at or before it are
-    /// over. Call it no later than at the [deadline](Process::deadline_ns); called later, the
-    /// program finds that it overslept. The cost is the program's own computation, plus a few
-    /// microseconds for each system call that involves time, waiting or randomness.
+    /// `now_ns` is the time since the start, in nanoseconds. It is the only time that the program
+    /// sees, and does not advance during the step. Sleeps and timeouts that end at or before it
+    /// expire. Call this no later than the [deadline](Process::deadline_ns), or the program
+    /// oversleeps. A step costs the program's own computation, plus a few microseconds per system
+    /// call that involves time, waiting or randomness.
     ///
-    /// A step of a program that has ended or is paused takes the input and does nothing.
+    /// If the program has ended or is paused, a step only queues the input.
     ///
     /// # Errors
     ///
-    /// If the program does not become idle within its [budget](Program::budget), or prints without
-    /// end. What it printed so far is kept in `output`, and the program is left stopped: it can be
-    /// stepped further, or killed.
+    /// If the program exceeds its [budget](Program::budget) or its [output
+    /// limit](Program::output_limit), or is [interrupted](Program::interrupt). `output` contains
+    /// what it printed so far. The program remains stopped, and can be stepped again or killed.
     ///
     /// # Panics
     ///
@@ -69,7 +69,8 @@ impl Process {
         self.tree.deadline_ns()
     }
 
-    /// How the first process of the program ended, once it has. All others ended with it.
+    /// The exit status of the program's first process, once it has ended. All other processes end
+    /// with it.
     pub fn exit_status(&self) -> Option<ExitStatus> {
         self.tree.exit
     }
@@ -84,7 +85,7 @@ impl Process {
     /// [`close_input`](Process::close_input) has taken effect, what was in the pipe no longer
     /// counts.
     ///
-    /// Once it has ended, or closed its standard input, it never will read them.
+    /// A program that has ended, or closed its standard input, never reads them.
     pub fn unread_input_bytes(&self) -> usize {
         self.tree.unread_input_bytes()
     }
@@ -99,8 +100,7 @@ impl Process {
         self.tree.is_stdin_closed()
     }
 
-    /// Whether the program uses the machine's network, by which it may reach other programs that
-    /// this process steps.
+    /// Whether the program uses sockets through which it may reach other supervised programs.
     pub fn is_networked(&self) -> bool {
         self.tree.notices.contains(&Notice::OpenedNetworkSocket)
     }
@@ -137,13 +137,12 @@ impl Process {
         self.tree.lose_power(may_tear)
     }
 
-    /// Stops the program as SIGSTOP does. Time continues, and the program does not notice. Its
-    /// input is kept.
+    /// Stops the program as SIGSTOP does. Time continues to pass, and input is queued.
     pub fn pause(&mut self) {
         self.tree.is_paused = true;
     }
 
-    /// Ends a pause. The next step, in which the program sees how late it is, may be due at once.
+    /// Ends a pause. The next step may be due immediately.
     pub fn resume(&mut self) {
         self.tree.is_paused = false;
     }
@@ -153,13 +152,13 @@ impl Process {
         self.tree.is_paused
     }
 
-    /// What the program has done since it was started.
+    /// Statistics since the program was started.
     pub fn counters(&self) -> &Counters {
         &self.tree.counters
     }
 
-    /// What the program did that virtual time does not fully control, in the order in which it was
-    /// noticed.
+    /// The program's behavior that virtual time does not fully control, in the order in which it
+    /// was detected.
     pub fn notices(&self) -> &[Notice] {
         &self.tree.notices
     }

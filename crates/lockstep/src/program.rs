@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-/// A program to run in lock step, with everything that decides what it sees of time and randomness.
+/// A program to run, with everything that determines its view of time and randomness.
 ///
-/// Two processes started from equal values, in equal directories with equal files, and stepped
-/// alike, see the same.
+/// Two processes behave identically if they have the same `Program`, the same directory and files,
+/// and the same steps.
 #[derive(Debug, Clone)]
 #[cfg_attr(
     not(any(all(target_os = "linux", target_arch = "x86_64"), target_os = "wasi")),
@@ -25,7 +25,7 @@ pub struct Program {
     pub(crate) cpu_count: usize,
     pub(crate) cpu: Option<usize>,
     pub(crate) shares_cpu: bool,
-    pub(crate) hides_counter: bool,
+    pub(crate) has_virtual_counter: bool,
     pub(crate) has_clock_page: bool,
     pub(crate) budget: Duration,
     pub(crate) interrupt: Option<&'static AtomicUsize>,
@@ -34,8 +34,8 @@ pub struct Program {
 }
 
 impl Program {
-    /// A program by its path. A path with a slash is relative to the current directory; a bare name
-    /// is looked up in `PATH`.
+    /// Creates a program from its path. A path with a slash is relative to the current directory; a
+    /// bare name is looked up in `PATH`.
     pub fn new(path: impl Into<PathBuf>) -> Program {
         Program {
             path: path.into(),
@@ -49,7 +49,7 @@ impl Program {
             cpu_count: 4,
             cpu: None,
             shares_cpu: false,
-            hides_counter: true,
+            has_virtual_counter: true,
             has_clock_page: true,
             budget: Duration::from_secs(10),
             interrupt: None,
@@ -75,14 +75,14 @@ impl Program {
         self
     }
 
-    /// The directory in which it runs; by default the current one.
+    /// Sets the working directory. The default is the current directory.
     #[must_use]
     pub fn directory(mut self, directory: impl Into<PathBuf>) -> Program {
         self.directory = Some(directory.into());
         self
     }
 
-    /// Sets a variable of its environment.
+    /// Sets an environment variable.
     #[must_use]
     pub fn variable(mut self, name: impl Into<OsString>, value: impl Into<OsString>) -> Program {
         self.environment.push((name.into(), value.into()));
@@ -96,33 +96,34 @@ impl Program {
         self
     }
 
-    /// The seed of its random numbers, its process ids and its thread schedule. 0 by default.
+    /// Sets the seed of the program's random numbers, process ids and thread schedule. The default
+    /// is 0.
     ///
-    /// Programs that stand for different machines should have different seeds, or they will draw
-    /// equal random numbers.
+    /// Programs that represent different machines need different seeds, or they generate the same
+    /// random numbers.
     #[must_use]
     pub fn seed(mut self, seed: u64) -> Program {
         self.seed = seed;
         self
     }
 
-    /// The time of day when virtual time is 0, in nanoseconds since 1970. The first second of 2026
-    /// by default.
+    /// Sets the wall-clock time at virtual time 0, in nanoseconds since 1970. The default is the
+    /// start of 2026.
     #[must_use]
     pub fn unix_time_ns(mut self, unix_time_ns: u64) -> Program {
         self.unix_time_ns = unix_time_ns;
         self
     }
 
-    /// The time of day that the program sees when virtual time is 0, in nanoseconds since 1970.
+    /// The wall-clock time at virtual time 0, in nanoseconds since 1970.
     pub fn unix_start_ns(&self) -> u64 {
         self.unix_time_ns
     }
 
-    /// How many CPUs the program sees; runtimes size their thread pools by it. 4 by default, at
-    /// least 1.
+    /// Sets how many CPUs the program sees; runtimes size their thread pools by it. The default is
+    /// 4, and the minimum is 1.
     ///
-    /// However many there are, one of its threads runs at a time.
+    /// Only one thread runs at a time, regardless of this number.
     #[must_use]
     pub fn cpu_count(mut self, cpu_count: usize) -> Program {
         self.cpu_count = cpu_count.max(1);
@@ -132,16 +133,17 @@ impl Program {
     /// Runs the program on the CPU of the thread that starts it, and keeps the thread there while
     /// any such program of that thread is alive.
     ///
-    /// Supervisor and program take turns and never run at once, so on one CPU they hand over
-    /// without waking another. On a virtual machine that may halve the cost of a trap. Off by
-    /// default. The program cannot tell.
+    /// Supervisor and program never run concurrently, so on one CPU they switch without waking
+    /// another. On a virtual machine that may halve the cost of a trap. Off by default. The program
+    /// cannot observe this setting.
     #[must_use]
     pub fn share_cpu(mut self) -> Program {
         self.shares_cpu = true;
         self
     }
 
-    /// Binds the program to one CPU of this machine. Not bound by default. The program cannot tell.
+    /// Binds the program to one CPU of this machine. It is unbound by default. The program cannot
+    /// observe this setting.
     #[must_use]
     pub fn cpu(mut self, cpu: usize) -> Program {
         self.cpu = Some(cpu);
@@ -155,7 +157,7 @@ impl Program {
     /// machines, and by up to half where the hypervisor intercepts the switch.
     #[must_use]
     pub fn virtual_counter(mut self, is_virtual: bool) -> Program {
-        self.hides_counter = is_virtual;
+        self.has_virtual_counter = is_virtual;
         self
     }
 
@@ -190,7 +192,8 @@ impl Program {
         self
     }
 
-    /// How many bytes the program may print in one step before it is an error. 64 MiB by default.
+    /// Sets how many bytes the program may print in one step before the step fails. The default is
+    /// 64 MiB.
     #[must_use]
     pub fn output_limit(mut self, bytes: usize) -> Program {
         self.output_limit = bytes;

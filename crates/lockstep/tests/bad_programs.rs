@@ -1,5 +1,5 @@
-//! Programs that fork, exec, die, spin, or do what virtual time does not cover: each works, or gets
-//! an explanation.
+//! Programs that fork, exec, die, or do something that virtual time does not cover either work or
+//! get an explanation.
 
 use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
@@ -8,14 +8,12 @@ use std::thread;
 
 use glomers_lockstep::{Notice, Output, Process, Program, StartError, StepError};
 
-use crate::support::{
-    SECOND_NS, behaviour, run, run_with, static_behaviour, try_run, within_limit,
-};
+use crate::support::{SECOND_NS, behavior, run, run_with, static_behavior, try_run, within_limit};
 
-/// Runs a behaviour, and compares what it prints and whether that is all there is to say about it.
+/// Runs a behavior, and checks its output and that it succeeds without notices.
 fn assert_prints(name: &'static str, expected: &'static str) {
     within_limit(move || {
-        for program in [behaviour(name), static_behaviour(name)] {
+        for program in [behavior(name), static_behavior(name)] {
             let run = run(&program);
             assert_eq!(run.stdout, expected);
             assert!(run.status.is_some_and(|status| status.success()), "{run:?}");
@@ -25,11 +23,11 @@ fn assert_prints(name: &'static str, expected: &'static str) {
 }
 
 fn status_of(name: &'static str) -> std::process::ExitStatus {
-    run(&behaviour(name)).status.expect("the program ends")
+    run(&behavior(name)).status.expect("the program ends")
 }
 
 #[test]
-fn children_sleep_side_by_side() {
+fn children_sleep_concurrently() {
     assert_prints("children", "2 1.000\n1 2.000\n0 3.000\n");
 }
 
@@ -45,7 +43,7 @@ fn vfork_exec_and_shells_work() {
 
 #[test]
 fn exec_ends_the_other_threads() {
-    assert_prints("exec-beside-threads", "2 1.001\n1 2.001\n0 3.001\n");
+    assert_prints("exec-with-threads", "2 1.001\n1 2.001\n0 3.001\n");
 }
 
 #[test]
@@ -57,8 +55,8 @@ fn a_first_thread_may_end_first() {
 #[test]
 fn a_process_ends_with_all_its_threads() {
     within_limit(|| {
-        assert_eq!(status_of("exit-beside-threads").code(), Some(7));
-        assert_eq!(status_of("abort-beside-threads").signal(), Some(6));
+        assert_eq!(status_of("exit-with-threads").code(), Some(7));
+        assert_eq!(status_of("abort-with-threads").signal(), Some(6));
         assert_eq!(status_of("fault").signal(), Some(11));
     });
 }
@@ -66,7 +64,7 @@ fn a_process_ends_with_all_its_threads() {
 #[test]
 fn signals_between_processes_arrive() {
     within_limit(|| {
-        let kills = run(&behaviour("kills"));
+        let kills = run(&behavior("kills"));
         assert_eq!(kills.stdout, "1 9 1.000\n1 15 2.000\n");
         assert_eq!(kills.status.unwrap().signal(), Some(15));
     });
@@ -78,7 +76,7 @@ fn signals_between_processes_arrive() {
 fn signals_restart_what_they_restart_in_real_time() {
     within_limit(|| {
         let restarts =
-            run_with(&behaviour("signal-restarts"), &[(1_500_000_000, "x"), (50 * SECOND_NS, "")]);
+            run_with(&behavior("signal-restarts"), &[(1_500_000_000, "x"), (50 * SECOND_NS, "")]);
         assert_eq!(restarts.stdout, "read 1 1 1.500\nsleep -1 left 3.500 2 3.000\n");
     });
 }
@@ -95,7 +93,7 @@ fn pipes_and_semaphores_between_processes_work() {
 }
 
 #[test]
-fn a_writer_that_the_kernel_keeps_waiting_is_seen_to_go_on() {
+fn a_writer_blocked_in_the_kernel_resumes() {
     // On a busy machine, a thread that is asleep at two checks may have run in between.
     let is_done = Arc::new(AtomicBool::new(false));
     for _ in 0..4 {
@@ -104,7 +102,7 @@ fn a_writer_that_the_kernel_keeps_waiting_is_seen_to_go_on() {
     }
     within_limit(move || {
         for _ in 0..20 {
-            let pipe = run(&behaviour("full-pipe"));
+            let pipe = run(&behavior("full-pipe"));
             let is_whole =
                 pipe.stdout.contains("wrote 300000\n") && pipe.stdout.contains("300000 1.000\n");
             assert!(is_whole, "{pipe:?}");
@@ -116,7 +114,7 @@ fn a_writer_that_the_kernel_keeps_waiting_is_seen_to_go_on() {
 #[test]
 fn a_write_larger_than_its_pipe_is_not_cut_short() {
     within_limit(|| {
-        let write = run(&behaviour("big-write"));
+        let write = run(&behavior("big-write"));
         assert_eq!((write.stdout.len(), &*write.stderr), (1 << 20, "1048576"));
         assert_eq!(write.notices, []);
     });
@@ -125,7 +123,7 @@ fn a_write_larger_than_its_pipe_is_not_cut_short() {
 #[test]
 fn network_connections_work_and_are_noticed() {
     within_limit(|| {
-        let network = run(&behaviour("network"));
+        let network = run(&behavior("network"));
         assert_eq!(network.stdout, "accepted 1.000\nhello 2.000\n");
         assert!(network.notices.contains(&Notice::OpenedNetworkSocket));
     });
@@ -138,13 +136,13 @@ fn io_uring_is_refused() {
 
 #[test]
 fn a_program_may_not_trace() {
-    within_limit(|| assert!(run(&behaviour("traces")).stdout.starts_with("-1 ")));
+    within_limit(|| assert!(run(&behavior("traces")).stdout.starts_with("-1 ")));
 }
 
 #[test]
 fn a_stop_signal_is_ignored_and_noticed() {
     within_limit(|| {
-        let stop = run(&behaviour("stops-itself"));
+        let stop = run(&behavior("stops-itself"));
         assert_eq!(stop.stdout, "went on\n");
         assert_eq!(stop.notices, [Notice::IgnoredStopSignal]);
     });
@@ -153,7 +151,7 @@ fn a_stop_signal_is_ignored_and_noticed() {
 #[test]
 fn a_32_bit_call_kills_and_is_noticed() {
     within_limit(|| {
-        let call = run(&behaviour("old-call"));
+        let call = run(&behavior("old-call"));
         assert_eq!(call.status.unwrap().signal(), Some(31));
         assert_eq!(call.notices, [Notice::ForeignCall]);
     });
@@ -188,9 +186,9 @@ fn a_32_bit_program_is_refused() {
 }
 
 #[test]
-fn what_a_program_leaves_behind_is_killed() {
+fn leftover_processes_are_killed() {
     within_limit(|| {
-        let leaves = run(&behaviour("leaves-children"));
+        let leaves = run(&behavior("leaves-children"));
         assert_eq!(leaves.stdout, "gone\n");
         assert!(
             matches!(leaves.notices[..], [Notice::KilledRemainingProcesses { .. }]),
@@ -205,13 +203,13 @@ fn calls_with_bad_addresses_fail() {
     assert_prints("bad-addresses", "-1 -1 -1 -1\n");
 }
 
-/// A person asks for the state of the run, or resizes the terminal.
+/// Such signals occur when a user requests the run's status or resizes the terminal.
 #[test]
 #[expect(
     unsafe_code,
     reason = "a signal for one thread, and a handler for it, are unsafe by signature"
 )]
-fn a_signal_to_the_supervisor_does_the_program_no_harm() {
+fn a_signal_to_the_supervisor_does_not_affect_the_program() {
     use std::os::unix::thread::JoinHandleExt;
     extern "C" fn nothing(_signal: i32) {}
     // SAFETY: the handler does nothing.
@@ -219,7 +217,7 @@ fn a_signal_to_the_supervisor_does_the_program_no_harm() {
         nix::libc::signal(nix::libc::SIGUSR2, nothing as *const () as usize);
     }
     let supervisor = thread::spawn(|| {
-        let mut process = Process::start(&behaviour("echo")).unwrap();
+        let mut process = Process::start(&behavior("echo")).unwrap();
         let mut output = Output::default();
         (0..5000)
             .try_for_each(|now_ns| process.step(now_ns, b"x\n", &mut output))
@@ -235,9 +233,9 @@ fn a_signal_to_the_supervisor_does_the_program_no_harm() {
 }
 
 #[test]
-fn a_program_that_prints_for_ever_is_stopped() {
+fn a_program_that_prints_forever_is_stopped() {
     within_limit(|| {
-        let error = try_run(&behaviour("prints-for-ever").output_limit(1 << 20), &[]).unwrap_err();
+        let error = try_run(&behavior("prints-forever").output_limit(1 << 20), &[]).unwrap_err();
         assert!(matches!(error, StepError::OutputLimit { .. }), "{error}");
     });
 }
@@ -266,12 +264,12 @@ fn a_script_with_an_interpreter_works() {
 }
 
 #[test]
-fn what_cannot_be_started_gets_a_sentence() {
+fn start_errors_explain_their_cause() {
     let start = |program: &Program| Process::start(program).unwrap_err();
     let absent = start(&Program::new("no-such-program-anywhere"));
     assert_eq!(
         absent.to_string(),
-        "there is no program `no-such-program-anywhere` in PATH; give its path, as in \
+        "program `no-such-program-anywhere` was not found in PATH; specify its path, as in \
          `./no-such-program-anywhere`"
     );
     assert!(matches!(start(&Program::new("/nowhere/node")), StartError::Exec { .. }));
@@ -284,8 +282,7 @@ fn what_cannot_be_started_gets_a_sentence() {
     assert!(text.to_string().contains("cannot be run"), "{text}");
 }
 
-/// Set for the copy of this test that runs in lock step itself, where its own child cannot be
-/// attached to.
+/// Set for the copy of this test that is itself supervised, and so can't attach to its own child.
 const NESTED: &str = "LOCKSTEP_TEST_NESTED";
 
 #[test]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use glomers_lockstep::{Output, Process, Program, StepError, bind_this_thread};
 
-use crate::support::{behaviour, go_program, run, static_behaviour, try_run, within_limit};
+use crate::support::{behavior, go_program, run, static_behavior, try_run, within_limit};
 
 const BUDGET: Duration = Duration::from_millis(200);
 
@@ -27,8 +27,8 @@ fn exceed_budget(program: Program) -> (String, String) {
 fn the_error_names_the_thread_and_its_activity() {
     within_limit(|| {
         for (name, expected) in [("spin", "computing"), ("spin-in-calls", "making system calls")] {
-            let (thread, activity) = exceed_budget(behaviour(name));
-            assert!(thread.contains("(behaviours)"), "{thread}");
+            let (thread, activity) = exceed_budget(behavior(name));
+            assert!(thread.contains("(behaviors)"), "{thread}");
             assert_eq!(activity, expected);
         }
     });
@@ -36,12 +36,12 @@ fn the_error_names_the_thread_and_its_activity() {
 
 #[test]
 fn a_loop_that_sleeps_for_microseconds_is_stopped() {
-    within_limit(|| drop(exceed_budget(behaviour("spin-with-short-sleeps"))));
+    within_limit(|| drop(exceed_budget(behavior("spin-with-short-sleeps"))));
 }
 
 #[test]
 fn a_loop_of_handled_faults_is_stopped() {
-    within_limit(|| drop(exceed_budget(behaviour("spin-in-faults"))));
+    within_limit(|| drop(exceed_budget(behavior("spin-in-faults"))));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_go_loop_that_allocates_is_stopped() {
 #[test]
 fn the_time_of_ended_children_counts() {
     within_limit(|| {
-        let mut process = Process::start(&behaviour("spin-in-children").budget(BUDGET)).unwrap();
+        let mut process = Process::start(&behavior("spin-in-children").budget(BUDGET)).unwrap();
         let mut output = Output::default();
         while process.step(process.deadline_ns().unwrap(), b"", &mut output).is_ok() {}
         // A child computes for at least 2 ms. The parent alone would last for many more children.
@@ -64,14 +64,14 @@ fn the_time_of_ended_children_counts() {
 #[test]
 fn each_virtual_second_has_a_new_budget() {
     within_limit(|| {
-        let program = behaviour("computes-every-second").budget(Duration::from_millis(50));
+        let program = behavior("computes-every-second").budget(Duration::from_millis(50));
         assert_eq!(run(&program).stdout, "done\n");
     });
 }
 
 #[test]
 fn a_busy_machine_uses_up_no_budget() {
-    // All on one CPU: the program computes for a tenth of the time that passes.
+    // All threads share one CPU, so the program gets a tenth of the elapsed time.
     const RIVALS: usize = 9;
     let is_done = Arc::new(AtomicBool::new(false));
     for _ in 0..RIVALS {
@@ -82,17 +82,17 @@ fn a_busy_machine_uses_up_no_budget() {
         });
     }
     within_limit(move || {
-        let run = run(&static_behaviour("computes").cpu(0).budget(Duration::from_millis(100)));
+        let run = run(&static_behavior("computes").cpu(0).budget(Duration::from_millis(100)));
         is_done.store(true, Ordering::Relaxed);
         assert_eq!(run.stdout, "done\n");
     });
 }
 
 #[test]
-fn a_program_over_its_budget_can_go_on() {
+fn a_program_over_its_budget_can_continue() {
     within_limit(|| {
         let mut process =
-            Process::start(&behaviour("spin").budget(Duration::from_millis(100))).unwrap();
+            Process::start(&behavior("spin").budget(Duration::from_millis(100))).unwrap();
         let mut output = Output::default();
         for _ in 0..3 {
             process.step(0, b"", &mut output).unwrap_err();

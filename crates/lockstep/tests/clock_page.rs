@@ -2,7 +2,7 @@
 
 use glomers_lockstep::Program;
 
-use crate::support::{SECOND_NS, behaviour, race, run, run_with, static_behaviour, within_limit};
+use crate::support::{SECOND_NS, behavior, race, run, run_with, static_behavior, within_limit};
 
 const INPUTS: [(u64, &str); 2] = [(6 * SECOND_NS, "early\n"), (60 * SECOND_NS, "late\n")];
 
@@ -31,9 +31,9 @@ fn runtimes_see_the_same_with_fewer_system_calls() {
 }
 
 #[test]
-fn every_function_and_clock_shows_the_same() {
+fn every_clock_is_the_same_with_and_without_the_page() {
     within_limit(|| {
-        for program in [behaviour("every-clock"), static_behaviour("every-clock")] {
+        for program in [behavior("every-clock"), static_behavior("every-clock")] {
             let [with, without] = assert_same_either_way(&program);
             assert!(
                 with + 1000 < without,
@@ -44,37 +44,37 @@ fn every_function_and_clock_shows_the_same() {
 }
 
 #[test]
-fn loops_that_look_at_the_clock_pause_at_the_same_look() {
+fn spinning_loops_pause_at_the_same_read() {
     within_limit(|| {
-        for name in ["spin-on-clock", "spin-on-yield", "spins-from-many-places"] {
-            assert_same_either_way(&behaviour(name));
+        for name in ["spin-on-clock", "spin-on-yield", "spins-from-many-call-sites"] {
+            assert_same_either_way(&behavior(name));
         }
     });
 }
 
 #[test]
-fn a_thread_that_often_asks_for_its_id_finds_it_in_the_page() {
+fn frequent_gettid_calls_are_served_from_the_page() {
     within_limit(|| {
-        let [with, without] = assert_same_either_way(&behaviour("own-ids"));
+        let [with, without] = assert_same_either_way(&behavior("own-ids"));
         assert!(with + 3000 < without, "the page answers most of the calls: {with} of {without}");
-        assert_eq!(run(&behaviour("own-ids")).stdout, "0 wrong, 0 in a child, 0 differ\n");
+        assert_eq!(run(&behavior("own-ids")).stdout, "0 wrong, 0 in a child, 0 differ\n");
     });
 }
 
 #[test]
 fn children_and_other_programs_read_the_page_too() {
     within_limit(|| {
-        for name in ["children", "programs", "exec-beside-threads", "timers", "signal-restarts"] {
-            assert_same_either_way(&behaviour(name));
+        for name in ["children", "programs", "exec-with-threads", "timers", "signal-restarts"] {
+            assert_same_either_way(&behavior(name));
         }
     });
 }
 
 #[test]
-fn a_runtime_that_measures_loops_at_its_start_gets_there() {
+fn a_runtime_that_calibrates_loops_finishes_starting() {
     within_limit(|| {
-        let [with, without] = assert_same_either_way(&behaviour("measures-loops"));
+        let [with, without] = assert_same_either_way(&behavior("measures-loops"));
         assert!(with < without);
-        assert_eq!(run(&behaviour("measures-loops")).notices, []);
+        assert_eq!(run(&behavior("measures-loops")).notices, []);
     });
 }

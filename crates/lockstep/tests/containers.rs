@@ -1,14 +1,14 @@
-//! Programs run and repeat in containers, whose filters forbid some of the system calls that
-//! supervision makes.
+//! Programs run deterministically in containers, whose filters forbid some of the supervisor's
+//! system calls.
 
 use crate::support::{
-    SECOND_NS, behaviour, enter_container, race, run, run_with, static_behaviour, waiting,
+    SECOND_NS, behavior, enter_container, race, run, run_with, static_behavior, waiting,
     within_limit,
 };
 
 #[test]
-fn addresses_are_those_of_elsewhere() {
-    let programs = || [behaviour("chance"), static_behaviour("chance")];
+fn addresses_are_the_same_as_outside_a_container() {
+    let programs = || [behavior("randomness"), static_behavior("randomness")];
     let elsewhere = programs().map(|program| run(&program));
     for has_capability in [true, false] {
         let elsewhere = elsewhere.clone();
@@ -27,22 +27,22 @@ fn addresses_are_those_of_elsewhere() {
 
 /// The output of programs that wait for files, signals, locks and each other.
 fn outputs() -> Vec<String> {
-    let behaviours = [
+    let behaviors = [
         "timeouts",
         "timers",
         "pipes",
         "programs",
         "signal-restarts",
         "network",
-        "exec-beside-threads",
+        "exec-with-threads",
     ];
     let waits = ["sockets", "queues", "locks", "signal-files"];
-    let programs = behaviours.map(behaviour).into_iter().chain(waits.map(waiting));
+    let programs = behaviors.map(behavior).into_iter().chain(waits.map(waiting));
     programs.map(|program| run(&program).stdout).collect()
 }
 
 #[test]
-fn programs_do_the_same_as_elsewhere() {
+fn programs_behave_as_outside_a_container() {
     let expected = outputs();
     within_limit(move || {
         enter_container(false);
@@ -53,7 +53,7 @@ fn programs_do_the_same_as_elsewhere() {
 }
 
 #[test]
-fn programs_of_every_language_repeat() {
+fn programs_in_every_language_are_deterministic() {
     for language in ["python", "ruby", "node", "go", "java"] {
         within_limit(move || {
             enter_container(false);

@@ -5,18 +5,18 @@ use std::{env, fs};
 
 use glomers_lockstep::{Output, Process};
 
-use crate::support::{behaviour, behaviours_with, within_limit};
+use crate::support::{behavior, behaviors_with, within_limit};
 
 /// Set for the copy of this test that is to be killed.
 const VICTIM: &str = "LOCKSTEP_TEST_VICTIM";
 
-/// Begins to run in a copy of this test, which is killed by its parent: see below.
+/// Runs in a child process, which the next test kills.
 #[test]
 #[ignore = "not a test: the next test runs it as a child process"]
 fn a_victim_holds_a_program() {
     let Some(path) = env::var_os(VICTIM) else { return };
-    let mut process = Process::start(&behaviour("leaves-children")).unwrap();
-    let mut sleeper = Process::start(&behaviour("fork-bomb").variable(VICTIM, &path)).unwrap();
+    let mut process = Process::start(&behavior("leaves-children")).unwrap();
+    let mut sleeper = Process::start(&behavior("fork-bomb").variable(VICTIM, &path)).unwrap();
     let mut output = Output::default();
     sleeper.step(0, b"", &mut output).unwrap();
     process.step(0, b"", &mut output).unwrap();
@@ -42,11 +42,11 @@ fn the_death_of_the_supervisor_kills_its_programs() {
             std::thread::yield_now();
         }
         let mark = format!("{VICTIM}={}", ready.display());
-        assert!(!behaviours_with(&mark).is_empty());
+        assert!(!behaviors_with(&mark).is_empty());
         victim.kill().unwrap();
         victim.wait().unwrap();
-        // The kernel kills them at once, and takes a moment to end them.
-        while !behaviours_with(&mark).is_empty() {
+        // The kernel kills the programs immediately, but they take a moment to exit.
+        while !behaviors_with(&mark).is_empty() {
             std::thread::yield_now();
         }
     });

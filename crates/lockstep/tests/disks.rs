@@ -1,25 +1,24 @@
-//! After a power loss, a program's files hold what it had synced, by whichever call.
+//! After a power loss, a program's files contain what it synced, with any of the sync calls.
 
 use std::fs;
 use std::path::Path;
 
 use glomers_lockstep::{Output, Process};
 
-use crate::support::{behaviour, within_limit};
+use crate::support::{behavior, within_limit};
 
-/// Lets the program write its files, and takes its power away. Returns what it printed, and its
-/// files.
+/// Lets the program write its files, then simulates a power loss. Returns its output and its files.
 fn run(keeps_synced: bool, may_tear: bool) -> (String, Vec<String>) {
     let scratch = tempfile::tempdir().expect("a temporary directory");
     let directory = scratch.path().join("files");
     fs::create_dir(&directory).expect("a new directory");
-    let mut program = behaviour("syncs").directory(&directory);
+    let mut program = behavior("syncs").directory(&directory);
     if keeps_synced {
         program = program.keep_synced(scratch.path().join("synced"));
     }
     let mut process = Process::start(&program).expect("it starts");
     let mut output = Output::default();
-    process.step(0, b"", &mut output).expect("it comes to rest");
+    process.step(0, b"", &mut output).expect("the program becomes idle");
     process.lose_power(may_tear).expect("its files can be written");
     assert!(process.exit_status().is_some() && process.notices().is_empty());
     (String::from_utf8(output.stdout).expect("text"), files(&directory))
@@ -40,7 +39,7 @@ fn files(directory: &Path) -> Vec<String> {
 }
 
 #[test]
-fn what_was_synced_is_left() {
+fn synced_data_survives() {
     within_limit(|| {
         let (said, files) = run(true, false);
         assert_eq!(said, "0 -1 -1 -1\n");
@@ -57,7 +56,7 @@ fn what_was_synced_is_left() {
 }
 
 #[test]
-fn a_part_of_the_rest_may_be_left_too_and_it_is_the_same_part_each_time() {
+fn torn_writes_are_deterministic() {
     within_limit(|| {
         let (_, files) = run(true, true);
         assert!(files.contains(&"dsync: kept kept".to_owned()), "{files:?}");
@@ -70,7 +69,7 @@ fn a_part_of_the_rest_may_be_left_too_and_it_is_the_same_part_each_time() {
 }
 
 #[test]
-fn without_copies_everything_is_left() {
+fn without_copies_all_data_survives() {
     within_limit(|| {
         let (said, files) = run(false, false);
         assert_eq!(said, "0 -1 -1 -1\n");

@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::requirements::ran_in_own_process;
-use crate::support::{behaviour, children, descriptor_count, within_limit};
+use crate::support::{behavior, children, descriptor_count, within_limit};
 
 const RUNS: usize = 200;
 
@@ -24,7 +24,7 @@ fn hundreds_of_runs_leave_nothing_behind() {
             "sleeps",
             "children",
             "leaves-children",
-            "exit-beside-threads",
+            "exit-with-threads",
             "race",
             "kills",
             "fork-bomb",
@@ -33,10 +33,10 @@ fn hundreds_of_runs_leave_nothing_behind() {
         let mut counts = Vec::new();
         for number in 0..RUNS {
             let mut process =
-                Process::start(&behaviour(names[number % names.len()]).seed(number as u64))
-                    .unwrap();
+                Process::start(&behavior(names[number % names.len()]).seed(number as u64)).unwrap();
             let mut output = Output::default();
-            // Some are dropped before they begin, some on their way, some after their end.
+            // Some programs are dropped before they start, some while running, and some after they
+            // exit.
             for _ in 0..number % 7 {
                 let Some(deadline_ns) = process.deadline_ns() else { break };
                 process.step(deadline_ns, b"", &mut output).unwrap();
@@ -57,7 +57,7 @@ fn an_interrupted_fork_leaves_no_child_behind() {
         return;
     }
     within_limit(|| {
-        let mut process = Process::start(&behaviour("forks-in-turn")).unwrap();
+        let mut process = Process::start(&behavior("forks-in-turn")).unwrap();
         let root = Pid::from_raw(children()[0].split(' ').next().unwrap().parse().unwrap());
         let is_done = AtomicBool::new(false);
         thread::scope(|scope| {
@@ -71,7 +71,7 @@ fn an_interrupted_fork_leaves_no_child_behind() {
             result.unwrap();
         });
         let waited = Notice::WaitedInKernel { call_number: nix::libc::SYS_clone };
-        assert!(!process.notices().contains(&waited), "a fork was taken for a wait");
+        assert!(!process.notices().contains(&waited), "a fork was mistaken for a wait");
         drop(process);
         assert_eq!(children(), Vec::<String>::new());
     });

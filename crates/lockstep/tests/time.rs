@@ -3,7 +3,7 @@
 use glomers_lockstep::{Notice, Output, Process};
 
 use crate::support::{
-    SECOND_NS, behaviour, go_program, race, run, run_with, static_behaviour, within_limit,
+    SECOND_NS, behavior, go_program, race, run, run_with, static_behavior, within_limit,
 };
 
 const SLEEPS: &str = "sleep 5.000000000\nusleep 5.001500000\nabsolute 7.001500000\n";
@@ -11,7 +11,7 @@ const SLEEPS: &str = "sleep 5.000000000\nusleep 5.001500000\nabsolute 7.00150000
 #[test]
 fn sleeps_are_exact() {
     within_limit(|| {
-        let sleeps = run(&behaviour("sleeps"));
+        let sleeps = run(&behavior("sleeps"));
         assert_eq!(sleeps.stdout, SLEEPS);
         assert_eq!(sleeps.end_ns, 7_001_500_000);
         assert_eq!(sleeps.counters.wakeups, 3);
@@ -20,13 +20,13 @@ fn sleeps_are_exact() {
 
 #[test]
 fn sleeps_of_a_static_program_are_exact() {
-    within_limit(|| assert_eq!(run(&static_behaviour("sleeps")).stdout, SLEEPS));
+    within_limit(|| assert_eq!(run(&static_behavior("sleeps")).stdout, SLEEPS));
 }
 
 #[test]
-fn every_clock_shows_virtual_time() {
+fn every_clock_returns_virtual_time() {
     within_limit(|| {
-        let clocks = run(&behaviour("clocks").unix_time_ns(1_500_000_000_123_456_789));
+        let clocks = run(&behavior("clocks").unix_time_ns(1_500_000_000_123_456_789));
         assert_eq!(
             clocks.stdout,
             "1500000000.123456789 1500000000.123456 1500000000\n0.000000 0 0 100000 0\n"
@@ -37,7 +37,7 @@ fn every_clock_shows_virtual_time() {
 #[test]
 fn timeouts_are_exact() {
     within_limit(|| {
-        let timeouts = run_with(&behaviour("timeouts"), &[(50 * SECOND_NS, "late")]);
+        let timeouts = run_with(&behavior("timeouts"), &[(50 * SECOND_NS, "late")]);
         let expected = "poll 0 0 1.500\nselect 0 0 2.000\nppoll 0 3.000\npselect 0 0 4.000\n\
             epoll_wait 0 4.250\ncondition 1 7.250\n";
         assert_eq!(timeouts.stdout, expected);
@@ -48,7 +48,7 @@ fn timeouts_are_exact() {
 fn input_ends_a_wait_before_its_timeout() {
     within_limit(|| {
         let timeouts =
-            run_with(&behaviour("timeouts"), &[(SECOND_NS / 2, "early"), (50 * SECOND_NS, "late")]);
+            run_with(&behavior("timeouts"), &[(SECOND_NS / 2, "early"), (50 * SECOND_NS, "late")]);
         let expected = "poll 1 1 0.500\nselect 1 1 0.500\nppoll 0 1.500\npselect 1 1 1.500\n\
             epoll_wait 1 1.500\ncondition 1 4.500\n";
         assert_eq!(timeouts.stdout, expected);
@@ -69,51 +69,51 @@ fn timers_of_every_kind_are_exact() {
             timerfd 1 1 4.800\n\
             timerfd 1 1 5.050\n\
             closed 0 5.550\n";
-        assert_eq!(run(&behaviour("timers")).stdout, expected);
+        assert_eq!(run(&behavior("timers")).stdout, expected);
     });
 }
 
 #[test]
 fn the_time_stamp_counter_follows_virtual_time() {
-    within_limit(|| assert_eq!(run(&behaviour("counter")).stdout, "1000000000\n"));
+    within_limit(|| assert_eq!(run(&behavior("counter")).stdout, "1000000000\n"));
 }
 
 #[test]
 fn a_program_that_spins_on_the_counter_is_given_time() {
     within_limit(|| {
-        let spin = run(&behaviour("spin-on-counter"));
+        let spin = run(&behavior("spin-on-counter"));
         assert_eq!(spin.stdout, "1.0\n");
         assert_eq!(spin.notices, [Notice::LookedAtClockWithoutWaiting]);
-        assert_eq!(run(&behaviour("spin-on-counter")), spin);
+        assert_eq!(run(&behavior("spin-on-counter")), spin);
     });
 }
 
 #[test]
 fn a_program_that_spins_on_the_clock_is_given_time_and_noticed() {
     within_limit(|| {
-        let spin = run(&behaviour("spin-on-clock"));
+        let spin = run(&behavior("spin-on-clock"));
         assert_eq!(spin.stdout, "1.0\n");
         assert_eq!(spin.notices, [Notice::LookedAtClockWithoutWaiting]);
         assert!(spin.counters.pauses > 0);
-        assert_eq!(run(&behaviour("spin-on-clock")), spin);
-        assert_eq!(run(&behaviour("spin-on-yield")).stdout, "thread done 3.000\n4\n");
+        assert_eq!(run(&behavior("spin-on-clock")), spin);
+        assert_eq!(run(&behavior("spin-on-yield")).stdout, "thread done 3.000\n4\n");
     });
 }
 
 #[test]
 fn a_busy_timer_shows_in_the_counters() {
     within_limit(|| {
-        let busy = run(&behaviour("many-wakeups"));
+        let busy = run(&behavior("many-wakeups"));
         assert_eq!(busy.end_ns, SECOND_NS / 2);
         assert_eq!(busy.counters.wakeups, 5000);
-        assert!(run(&behaviour("sleeps")).notices.is_empty());
+        assert!(run(&behavior("sleeps")).notices.is_empty());
     });
 }
 
 #[test]
 fn short_sleeps_in_a_row_are_exact() {
     within_limit(|| {
-        assert_eq!(run(&behaviour("short-sleeps")).stdout, "0.000020 0.040000 0.040000\n");
+        assert_eq!(run(&behavior("short-sleeps")).stdout, "0.000020 0.040000 0.040000\n");
         let Some(program) = go_program("sleeps") else { return };
         // A thousand sleeps of 20 µs, for which Go takes a millisecond, and a thousand by the
         // system call.
@@ -122,7 +122,7 @@ fn short_sleeps_in_a_row_are_exact() {
 }
 
 #[test]
-fn an_idle_go_program_wakes_seldom() {
+fn an_idle_go_program_rarely_wakes() {
     within_limit(|| {
         let Some(program) = race("go") else { return };
         let mut process = Process::start(&program).unwrap();
@@ -133,15 +133,15 @@ fn an_idle_go_program_wakes_seldom() {
         {
             process.step(deadline_ns, b"", &mut output).unwrap();
         }
-        // It sleeps for five seconds. Without a rest its monitor would have looked some sixty times
-        // in the first 10 ms.
+        // The program sleeps for five seconds. If no ticks were skipped, its monitor would wake
+        // about sixty times in the first 10 ms.
         let steps = process.counters().steps;
         assert!(steps < 15, "{steps} steps");
     });
 }
 
 #[test]
-fn a_go_program_answers_at_once() {
+fn a_go_program_replies_immediately() {
     within_limit(|| {
         let Some(program) = go_program("answers") else { return };
         for processors in [1, 4] {
@@ -173,9 +173,9 @@ fn a_go_program_answers_at_once() {
 }
 
 #[test]
-fn a_step_brings_input_and_takes_output_at_its_own_time() {
+fn a_step_delivers_input_and_collects_output_at_its_time() {
     within_limit(|| {
-        let mut process = Process::start(&behaviour("echo")).unwrap();
+        let mut process = Process::start(&behavior("echo")).unwrap();
         let mut output = Output::default();
         process.step(0, b"", &mut output).unwrap();
         assert_eq!((output.stdout.len(), process.deadline_ns()), (0, None));
@@ -202,7 +202,7 @@ fn a_step_brings_input_and_takes_output_at_its_own_time() {
 #[test]
 fn a_paused_program_oversleeps() {
     within_limit(|| {
-        let mut process = Process::start(&behaviour("sleeps")).unwrap();
+        let mut process = Process::start(&behavior("sleeps")).unwrap();
         let mut output = Output::default();
         process.step(0, b"", &mut output).unwrap();
         assert_eq!(process.deadline_ns(), Some(5 * SECOND_NS));
@@ -224,10 +224,10 @@ fn a_paused_program_oversleeps() {
 fn a_program_that_waits_until_the_clock_is_past_its_deadline_does_not_spin() {
     within_limit(|| {
         // Linked statically: the dynamic loader's calls depend on the CPU and on `LD_LIBRARY_PATH`.
-        let polls = run(&static_behaviour("polls-past-deadline"));
+        let polls = run(&static_behavior("polls-past-deadline"));
         assert_eq!(polls.stdout, "past 1.000001\n");
         assert_eq!(polls.counters.wakeups, 2);
-        // Its start takes some calls, and the two waits take two or three each.
+        // Startup takes some calls, and the two waits take two or three each.
         assert!(polls.counters.traps < 100, "{:?}", polls.counters);
     });
 }

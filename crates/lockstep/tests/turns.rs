@@ -1,11 +1,12 @@
-//! The same seed gives the same run, whatever threads race for; another seed gives another.
+//! The same seed produces the same run, even if threads race. Different seeds produce different
+//! runs.
 
 use std::thread;
 
 use glomers_lockstep::Process;
 
 use crate::support::{
-    Run, SECOND_NS, behaviour, interleaved, race, run, run_with, static_behaviour, within_limit,
+    Run, SECOND_NS, behavior, interleaved, race, run, run_with, static_behavior, within_limit,
 };
 
 const RUNS: usize = 6;
@@ -19,7 +20,7 @@ fn assert_seed_decides(language: &'static str, expected_lines: &'static [&'stati
         let first = run(1);
         assert!(first.status.is_some_and(|status| status.success()), "{first:?}");
         for line in expected_lines {
-            assert!(first.stdout.contains(line), "{line:?} is missing in {:?}", first.stdout);
+            assert!(first.stdout.contains(line), "{line:?} is missing from {:?}", first.stdout);
         }
         for number in 2..=RUNS {
             assert_same(language, number, &first, &run(1));
@@ -41,58 +42,58 @@ fn assert_same(language: &str, number: usize, first: &Run, other: &Run) {
 }
 
 #[test]
-fn racing_c_threads_repeat() {
+fn racing_c_threads_are_deterministic() {
     assert_seed_decides("c", &[]);
 }
 
 #[test]
-fn racing_goroutines_repeat() {
+fn racing_goroutines_are_deterministic() {
     assert_seed_decides("go", &["slept 5s\n", "got early\n", "got late\n"]);
 }
 
 #[test]
-fn racing_python_threads_repeat() {
+fn racing_python_threads_are_deterministic() {
     assert_seed_decides("python", &["slept 5.0\nwaited 8.75\n", "got early\ngot late\n"]);
 }
 
 #[test]
-fn chains_of_timers_in_node_repeat() {
+fn timer_chains_in_node_js_are_deterministic() {
     assert_seed_decides("node", &["waited 5000\ngot early\ngot late\n"]);
 }
 
 #[test]
-fn racing_java_threads_repeat() {
+fn racing_java_threads_are_deterministic() {
     assert_seed_decides("java", &["slept 5000\n", "got early\ngot late\n"]);
 }
 
 #[test]
-fn racing_ruby_threads_repeat() {
+fn racing_ruby_threads_are_deterministic() {
     assert_seed_decides("ruby", &["slept 5.0\n", "got early\ngot late\n"]);
 }
 
 #[test]
 fn two_threads_that_print_take_turns() {
     within_limit(|| {
-        let first = run(&behaviour("two-writers").seed(3));
+        let first = run(&behavior("two-writers").seed(3));
         assert_eq!(first.stdout.lines().count(), 2000);
-        assert_eq!(run(&behaviour("two-writers").seed(3)), first);
+        assert_eq!(run(&behavior("two-writers").seed(3)), first);
     });
 }
 
 #[test]
-fn every_program_sees_as_many_cpus() {
+fn every_program_sees_the_configured_cpu_count() {
     within_limit(|| {
-        assert_eq!(run(&behaviour("cpus")).stdout, "4 4\n");
-        assert_eq!(run(&static_behaviour("cpus").cpu_count(1)).stdout, "1 1\n");
+        assert_eq!(run(&behavior("cpus")).stdout, "4 4\n");
+        assert_eq!(run(&static_behavior("cpus").cpu_count(1)).stdout, "1 1\n");
     });
 }
 
 #[test]
-fn chance_addresses_and_ids_come_from_the_seed() {
+fn random_numbers_addresses_and_ids_are_deterministic() {
     within_limit(|| {
-        let first = run(&behaviour("chance").seed(1));
-        assert_eq!(run(&behaviour("chance").seed(1)), first);
-        let other = run(&behaviour("chance").seed(2));
+        let first = run(&behavior("randomness").seed(1));
+        assert_eq!(run(&behavior("randomness").seed(1)), first);
+        let other = run(&behavior("randomness").seed(2));
         let differing = first
             .stdout
             .split(' ')
@@ -108,9 +109,9 @@ fn chance_addresses_and_ids_come_from_the_seed() {
 }
 
 #[test]
-fn ids_are_those_that_the_program_knows() {
+fn process_ids_are_translated_consistently() {
     within_limit(|| {
-        let ids = run(&behaviour("ids"));
+        let ids = run(&behavior("ids"));
         assert_eq!(ids.stdout, "1\nchild 2, parent is 1\nwaited 1 4 -1\nkill 0 -1\n");
     });
 }
@@ -119,7 +120,7 @@ fn ids_are_those_that_the_program_knows() {
 fn programs_on_one_thread_and_on_several_do_not_disturb_each_other() {
     within_limit(|| {
         let alone = (0..6)
-            .map(|seed| run(&behaviour("race").seed(seed)).stdout.into_bytes())
+            .map(|seed| run(&behavior("race").seed(seed)).stdout.into_bytes())
             .collect::<Vec<_>>();
         assert_eq!(interleaved(0..6), alone);
         let threads = [0..2, 2..4, 4..6].map(|seeds| thread::spawn(move || interleaved(seeds)));
@@ -133,7 +134,7 @@ fn a_thread_has_all_its_cpus_again_once_its_last_program_is_gone() {
     within_limit(|| {
         let cpu_count = || thread::available_parallelism().unwrap().get();
         let before = cpu_count();
-        let start = || Process::start(&behaviour("sleeps").share_cpu()).unwrap();
+        let start = || Process::start(&behavior("sleeps").share_cpu()).unwrap();
         let (first, second) = (start(), start());
         assert_eq!(cpu_count(), 1);
         drop(first);

@@ -1,5 +1,4 @@
-//! Waits of kinds that few programs use end at the right virtual time, and no thread is left to the
-//! kernel in them.
+//! Uncommon kinds of waits end at the right virtual time, and never block in the kernel.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
@@ -7,9 +6,9 @@ use std::time::Duration;
 
 use glomers_lockstep::{Notice, Output, Process, StepError};
 
-use crate::support::{behaviour, run, waiting, within_limit};
+use crate::support::{behavior, run, waiting, within_limit};
 
-/// Runs a program, and compares what it prints and whether that is all there is to say about it.
+/// Runs a program, and checks its output and that it succeeds without notices.
 fn assert_prints(name: &'static str, expected: &'static str) {
     within_limit(move || {
         let run = run(&waiting(name));
@@ -30,13 +29,13 @@ fn sockets_have_their_timeouts() {
          at once -1 EAGAIN 0.300000\n\
          1234 us -1 EAGAIN 0.301234\n\
          in time 1 1.301234\n\
-         for ever 1 8.301234\n\
+         forever 1 8.301234\n\
          accept -1 EAGAIN 8.551234\n",
     );
 }
 
 #[test]
-fn semaphores_of_system_v_wait_in_virtual_time() {
+fn system_v_semaphores_wait_in_virtual_time() {
     assert_prints(
         "semaphores",
         "semtimedop -1 EAGAIN 0.100000\n\
@@ -61,7 +60,7 @@ fn message_queues_wait_in_virtual_time() {
 }
 
 #[test]
-fn locks_of_files_are_handed_over_in_virtual_time() {
+fn file_locks_are_handed_over_in_virtual_time() {
     assert_prints(
         "locks",
         "flock 0 1.000000\nflock 0 2.000000\nflock 0 3.000000\nfcntl 0 4.000000\nfcntl 0 \
@@ -78,12 +77,12 @@ fn signals_are_read_from_files() {
 }
 
 #[test]
-fn a_loop_that_measures_a_call_ends() {
+fn a_calibration_loop_ends() {
     within_limit(|| assert_eq!(run(&waiting("calibrates")).stdout, "done\n"));
 }
 
 #[test]
-fn a_loop_that_asks_a_file_without_waiting_is_given_time_and_noticed() {
+fn a_loop_that_polls_a_file_is_given_time_and_noticed() {
     within_limit(|| {
         let run = run(&waiting("asks-again"));
         assert_eq!(run.stdout, "x\n");
@@ -92,7 +91,7 @@ fn a_loop_that_asks_a_file_without_waiting_is_given_time_and_noticed() {
 }
 
 #[test]
-fn a_wait_that_is_not_seen_through_works_and_is_noticed() {
+fn an_unsupported_wait_works_and_is_noticed() {
     within_limit(|| {
         let pipe = run(&waiting("named-pipe"));
         assert_eq!(pipe.stdout, "open 1 2.000\n");
@@ -107,7 +106,7 @@ fn an_interrupt_ends_the_step_of_a_program_that_computes() {
     within_limit(|| {
         for name in ["spin", "spin-in-calls"] {
             INTERRUPT.store(0, Ordering::Relaxed);
-            let program = behaviour(name).budget(Duration::from_secs(200)).interrupt(&INTERRUPT);
+            let program = behavior(name).budget(Duration::from_secs(200)).interrupt(&INTERRUPT);
             let mut process = Process::start(&program).unwrap();
             let interrupter = thread::spawn(|| {
                 thread::sleep(Duration::from_millis(50));

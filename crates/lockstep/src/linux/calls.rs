@@ -1,7 +1,7 @@
 //! The handlers of trapped system calls, one file per family. Each handler is a method of `Tree`
-//! that returns a `Verdict`: execute the call, return a result instead, or park the thread.
+//! that returns an `Action`: execute the call, return a result instead, or park the thread.
 //!
-//! - `judge`: dispatches a call to its handler;
+//! - `dispatch`: routes a call to its handler;
 //! - `clock`: reading clocks and sleeping;
 //! - `futex`, `files`, `signals`: waiting for a futex, a file descriptor or a signal;
 //! - `reads`: reading files, sockets and random bytes;
@@ -12,10 +12,10 @@
 
 mod attempts;
 mod clock;
+mod dispatch;
 mod files;
 mod futex;
 mod ids;
-mod judge;
 mod machine;
 mod reads;
 mod signals;

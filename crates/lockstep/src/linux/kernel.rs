@@ -21,7 +21,7 @@ use self::sys::{Fault, Gone};
 /// id of its first thread.
 pub(crate) type Id = i32;
 
-/// Why a call cannot be judged.
+/// Why a call cannot be handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CallError {
     /// The thread died.

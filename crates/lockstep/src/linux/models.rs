@@ -1,12 +1,12 @@
 //! Deterministic models of what a program would otherwise get from the machine. They know nothing
 //! about `ptrace` or threads.
 //!
-//! - `chance`: seeded random numbers;
+//! - `rng`: seeded random numbers;
 //! - `cpu_files`: the files that describe the CPUs;
 //! - `disk`: which data survives a power loss;
-//! - `looks`: detects a thread that spins on the clock.
+//! - `spin`: detects a thread that spins on the clock.
 
-pub(super) mod chance;
 pub(super) mod cpu_files;
 pub(super) mod disk;
-pub(super) mod looks;
+pub(super) mod rng;
+pub(super) mod spin;

@@ -1,4 +1,4 @@
-// An endless loop that allocates. The garbage collector waits now and then, so the clock creeps on.
+// An endless loop that allocates. The garbage collector waits now and then, so the clock advances slowly.
 package main
 
 var kept [1000][]byte

@@ -1,4 +1,4 @@
-// Answers each line by a goroutine of its own. With one processor, that has to be taken away from the goroutine that reads.
+// Replies to each line in a new goroutine. With GOMAXPROCS=1, the monitor must take the processor from the blocked reader.
 package main
 
 import (

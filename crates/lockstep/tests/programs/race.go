@@ -1,4 +1,4 @@
-// Goroutines that race through a mutex, a channel and time-outs, with garbage collection, random numbers and the order of a map.
+// Goroutines that race through a mutex, a channel and timeouts, with garbage collection, random numbers and the order of a map.
 package main
 
 import (

@@ -1,4 +1,4 @@
-# Threads that race for a mutex and a queue, with time-outs, random numbers and hashes.
+# Threads that race for a mutex and a queue, with timeouts, random numbers and hashes.
 require "timeout"
 
 start = Process.clock_gettime(Process::CLOCK_MONOTONIC)

@@ -67,7 +67,7 @@ static void sockets(void) {
   say("in time", read(ends[0], &byte, 1));
   receive_within(ends[0], 0);
   AFTER(7, write(ends[1], "x", 1));
-  say("for ever", read(ends[0], &byte, 1));
+  say("forever", read(ends[0], &byte, 1));
 
   int listener = socket(AF_UNIX, SOCK_STREAM, 0);
   struct sockaddr_un address = {AF_UNIX, ""};
@@ -157,7 +157,7 @@ static void signal_files(void) {
   say("epoll_wait", epoll_wait(epoll, &event, 1, 5000));
 }
 
-// Doubles a count until so many rounds of something take a microsecond.
+// Doubles a count until that many iterations take a microsecond.
 #define MEASURE(count, ...)                                                                                  \
   do {                                                                                                       \
     count *= 2;                                                                                              \
@@ -166,7 +166,7 @@ static void signal_files(void) {
     clock_gettime(CLOCK_MONOTONIC, &after);                                                                  \
   } while ((after.tv_sec - before.tv_sec) * 1000000000 + after.tv_nsec - before.tv_nsec < 1000)
 
-// .NET finds out in this way whether asking for the processor takes longer than nothing.
+// This is how .NET measures the cost of getting the current CPU number.
 static void calibrates(void) {
   struct timespec before, after;
   long longest = 0;
@@ -180,7 +180,7 @@ static void calibrates(void) {
   printf("%s\n", longest < 1 << 28 ? "done" : "took long");
 }
 
-// It never waits, and never looks at the clock.
+// It never waits, and never reads the clock.
 static void asks_again(void) {
   int ends[2];
   char byte;
@@ -191,7 +191,7 @@ static void asks_again(void) {
   printf("%c\n", byte);
 }
 
-// To open a named pipe is to wait for its other end, which no supervisor sees.
+// Opening a named pipe waits for its other end, which the supervisor does not intercept.
 static void named_pipe(void) {
   char directory[] = "/tmp/lockstep-XXXXXX";
   chdir(mkdtemp(directory));

@@ -45,21 +45,21 @@ pub(crate) fn source(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name)
 }
 
-/// `behaviours.c`, compiled once for each kind of linking. Without a C compiler none of these tests
+/// `behaviors.c`, compiled once for each kind of linking. Without a C compiler none of these tests
 /// means anything, so that is an error.
-pub(crate) fn behaviour(name: &str) -> Program {
+pub(crate) fn behavior(name: &str) -> Program {
     static DYNAMIC: OnceLock<PathBuf> = OnceLock::new();
-    Program::new(DYNAMIC.get_or_init(|| compile("behaviours.c", "behaviours", &[]))).argument(name)
+    Program::new(DYNAMIC.get_or_init(|| compile("behaviors.c", "behaviors", &[]))).argument(name)
 }
 
-pub(crate) fn static_behaviour(name: &str) -> Program {
+pub(crate) fn static_behavior(name: &str) -> Program {
     static STATIC: OnceLock<PathBuf> = OnceLock::new();
     let options = &["-static"];
-    Program::new(STATIC.get_or_init(|| compile("behaviours.c", "behaviours-static", options)))
+    Program::new(STATIC.get_or_init(|| compile("behaviors.c", "behaviors-static", options)))
         .argument(name)
 }
 
-/// Like `behaviour`, for `waits.c`.
+/// Like `behavior`, for `waits.c`.
 pub(crate) fn waiting(name: &str) -> Program {
     static WAITS: OnceLock<PathBuf> = OnceLock::new();
     Program::new(WAITS.get_or_init(|| compile("waits.c", "waits", &[]))).argument(name)
@@ -87,7 +87,8 @@ fn build(tool: &str, arguments: &[&str]) -> Option<()> {
     status.is_ok_and(|status| status.success()).then_some(())
 }
 
-/// A Go program by the name of its file. If Go is not installed, says so and returns `None`.
+/// Builds a Go program from `tests/programs`. Skips the test and returns `None` if Go is not
+/// installed.
 pub(crate) fn go_program(name: &str) -> Option<Program> {
     let built = BUILT.path().join(name);
     let source = source(&format!("{name}.go"));
@@ -99,13 +100,14 @@ pub(crate) fn go_program(name: &str) -> Option<Program> {
     program
 }
 
-/// The racing program of a language. If its runtime is not installed, says so and returns `None`.
+/// The program with racing threads in a language. Skips the test and returns `None` if its runtime
+/// is not installed.
 pub(crate) fn race(language: &str) -> Option<Program> {
     let path = |name: &str| source(name).into_os_string().into_string().unwrap();
     let built = |name: &str| BUILT.path().join(name).into_os_string().into_string().unwrap();
     let program =
         match language {
-            "c" => Some(behaviour("race")),
+            "c" => Some(behavior("race")),
             "go" => return go_program("race"),
             "java" => build("javac", &["-d", &built("java"), &path("Race.java")])
                 .map(|()| Program::new("java").arguments(["-cp", &built("java"), "Race"])),
@@ -123,7 +125,7 @@ pub(crate) fn race(language: &str) -> Option<Program> {
     program
 }
 
-/// A whole run of a program.
+/// The result of running a program to its end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Run {
     pub(crate) stdout: String,
@@ -134,8 +136,8 @@ pub(crate) struct Run {
     pub(crate) notices: Vec<Notice>,
 }
 
-/// Gives a program input at certain times, runs it until it ends, or has nothing left to wait for,
-/// or 100 virtual seconds have passed.
+/// Runs a program with input at the given times, until it exits, has no deadline left, or has run
+/// for 100 virtual seconds.
 pub(crate) fn run_with(program: &Program, inputs: &[(u64, &str)]) -> Run {
     try_run(program, inputs).unwrap()
 }
@@ -197,23 +199,22 @@ pub(crate) fn descriptor_count() -> usize {
     fs::read_dir("/proc/self/fd").unwrap().count()
 }
 
-/// The running behaviours that carry a variable in their environment.
-pub(crate) fn behaviours_with(mark: &str) -> Vec<PathBuf> {
+/// The running test programs that have this variable in their environment.
+pub(crate) fn behaviors_with(mark: &str) -> Vec<PathBuf> {
     let processes = fs::read_dir("/proc").unwrap().map(|entry| entry.unwrap().path());
     let has_mark = |process: &PathBuf| {
-        let is_behaviour =
-            fs::read(process.join("comm")).is_ok_and(|name| name.starts_with(b"behaviours"));
+        let is_behavior =
+            fs::read(process.join("comm")).is_ok_and(|name| name.starts_with(b"behaviors"));
         let environment = fs::read(process.join("environ")).unwrap_or_default();
-        is_behaviour
+        is_behavior
             && environment.split(|&byte| byte == 0).any(|variable| variable == mark.as_bytes())
     };
     processes.filter(has_mark).collect()
 }
 
-/// Steps several programs by turns on one thread, each to its next deadline, and returns what each
-/// printed.
+/// Steps several programs alternately on one thread, and returns what each printed.
 pub(crate) fn interleaved(seeds: std::ops::Range<u64>) -> Vec<Vec<u8>> {
-    let start = |seed| (Process::start(&behaviour("race").seed(seed)).unwrap(), Output::default());
+    let start = |seed| (Process::start(&behavior("race").seed(seed)).unwrap(), Output::default());
     let mut programs = seeds.map(start).collect::<Vec<_>>();
     let mut now_ns = 0;
     while let Some(next_ns) = programs.iter().filter_map(|(process, _)| process.deadline_ns()).min()

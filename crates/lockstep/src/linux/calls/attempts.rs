@@ -11,7 +11,7 @@ use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_timespec, write_below_stack};
 use crate::linux::kernel::{Id, sys};
 use crate::linux::supervisor::thread::{
-    After, CallResult, Park, Resume, Saved, State, Verdict, Wait,
+    Action, After, CallResult, Park, Resume, Saved, State, Wait,
 };
 use crate::linux::supervisor::tree::Tree;
 
@@ -62,7 +62,7 @@ impl Tree {
         };
         let count = registers.argument(2);
         if !(1..=MAX_OPERATIONS).contains(&count) {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         let mut operations = vec![0; count as usize * OPERATION_BYTES];
         sys::read_memory(tid, registers.argument(1), &mut operations)?;
@@ -70,14 +70,14 @@ impl Tree {
             let flags = i16::from_ne_bytes([operation[4], operation[5]]);
             if flags & libc::IPC_NOWAIT as i16 != 0 {
                 // We couldn't tell which of the operations was refused.
-                return Ok(Verdict::Execute);
+                return Ok(Action::Execute);
             }
             operation[4..].copy_from_slice(&(flags | libc::IPC_NOWAIT as i16).to_ne_bytes());
         }
-        let Ok(place) = write_below_stack(tid, registers, &operations) else {
-            return Ok(Verdict::Execute);
+        let Ok(address) = write_below_stack(tid, registers, &operations) else {
+            return Ok(Action::Execute);
         };
-        self.try_with(id, registers, 1, place, deadline_ns)
+        self.try_with(id, registers, 1, address, deadline_ns)
     }
 
     fn try_with_flag(
@@ -89,7 +89,7 @@ impl Tree {
     ) -> CallResult {
         let flags = registers.argument(argument);
         if flags & flag as u64 != 0 {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         self.try_with(id, registers, argument, flags | flag as u64, None)
     }
@@ -106,7 +106,7 @@ impl Tree {
         let original = Saved::of(registers);
         registers.set_argument(argument, value);
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::Tried { original, deadline_ns }))
+        Ok(Action::ExecuteThen(After::Tried { original, deadline_ns }))
     }
 
     /// Retries the refused calls for which something may have changed, until one succeeds.

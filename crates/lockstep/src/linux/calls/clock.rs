@@ -1,16 +1,18 @@
-//! Calls that read a clock or sleep. Time stands still while a program computes.
+//! Calls that read a clock or sleep. Time does not advance while a program computes.
 
 use nix::libc;
 
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_timespec, write_timespec, write_timeval, write_words};
 use crate::linux::kernel::{CallError, Id, sys};
-use crate::linux::models::looks::{Looks, PATIENCE, PATIENCE_AT_START, Patience, Pause};
-use crate::linux::supervisor::thread::{CallResult, Tick, Verdict, Wait};
+use crate::linux::models::spin::{
+    Pause, SPIN_LIMITS, SPIN_LIMITS_AT_START, SpinDetector, SpinLimits,
+};
+use crate::linux::supervisor::thread::{Action, CallResult, Tick, Wait};
 use crate::linux::supervisor::tree::Tree;
 use crate::outcome::Notice;
 
-/// What the monotonic clocks show when virtual time is 0. Some runtimes take 0 for "not set".
+/// The value of the monotonic clocks at virtual time 0. Some runtimes treat 0 as "not set".
 const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;
 /// The length of a tick of `times`, matching `sysconf(_SC_CLK_TCK)` on every Linux.
 const NS_PER_TICK: u64 = 10_000_000;
@@ -27,7 +29,7 @@ impl Tree {
         self.program.unix_time_ns.saturating_add(self.now_ns)
     }
 
-    /// A clock's reading. CPU-time clocks show how long the program has been running.
+    /// A clock's value. CPU-time clocks return the virtual time since the program started.
     fn clock_ns(&self, clock: u64) -> Result<u64, CallError> {
         match clock as i32 {
             libc::CLOCK_REALTIME
@@ -40,68 +42,70 @@ impl Tree {
             | libc::CLOCK_BOOTTIME
             | libc::CLOCK_BOOTTIME_ALARM => Ok(self.monotonic_ns()),
             libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => Ok(self.now_ns),
-            // The CPU time of a certain thread or process, or a clock device.
+            // The CPU time of a specific thread or process, or a clock device.
             clock if clock < 0 => Ok(self.now_ns),
             _ => Err(CallError::Errno(libc::EINVAL)),
         }
     }
 
-    /// When a clock will show `ns`, in virtual time.
+    /// The virtual time at which a clock reaches `ns`.
     pub(crate) fn time_of_clock(&self, clock: u64, ns: u64) -> Result<u64, CallError> {
-        let shown_ns = self.clock_ns(clock)?;
-        Ok(if ns >= shown_ns {
-            self.now_ns.saturating_add(ns - shown_ns)
+        let value_ns = self.clock_ns(clock)?;
+        Ok(if ns >= value_ns {
+            self.now_ns.saturating_add(ns - value_ns)
         } else {
-            self.now_ns.saturating_sub(shown_ns - ns)
+            self.now_ns.saturating_sub(value_ns - ns)
         })
     }
 
     /// Writes the current time to the clock page.
-    pub(crate) fn show_time(&self) {
+    pub(crate) fn update_clock_page(&self) {
         if let Some(page) = &self.clock_page {
             page.set(|clock| self.clock_ns(clock).ok());
         }
     }
 
-    /// Grants the running thread as many reads of the clock page as can't trigger a pause.
-    pub(crate) fn grant_looks(&mut self, id: Id) {
-        self.count_looks();
-        let patience = self.patience();
+    /// Allows the running thread as many reads of the clock page as are certain not to trigger a
+    /// pause.
+    pub(crate) fn grant_clock_reads(&mut self, id: Id) {
+        self.count_clock_reads();
+        let limits = self.limits();
         if let Some(page) = &mut self.clock_page {
-            page.grant(id, &self.threads[&id].looks, patience);
+            page.grant(id, &self.threads[&id].clock_spin, limits);
         }
     }
 
-    fn patience(&self) -> Patience {
-        if self.has_read_input { PATIENCE } else { PATIENCE_AT_START }
+    fn limits(&self) -> SpinLimits {
+        if self.has_read_input { SPIN_LIMITS } else { SPIN_LIMITS_AT_START }
     }
 
     /// Adds the reads of the clock page to those that the supervisor has trapped.
-    fn count_looks(&mut self) {
-        let patience = self.patience();
+    fn count_clock_reads(&mut self) {
+        let limits = self.limits();
         if let Some(page) = &mut self.clock_page
             && let Some(thread) = self.threads.get_mut(&page.reader)
         {
-            page.count(&mut thread.looks, patience);
+            page.count(&mut thread.clock_spin, limits);
         }
     }
 
     /// Resets a thread's count of clock reads, when it waits or executes a new program.
-    pub(crate) fn forget_looks(&mut self, id: Id) {
-        self.count_looks();
+    pub(crate) fn reset_spin_detectors(&mut self, id: Id) {
+        self.count_clock_reads();
         let thread = self.thread_mut(id);
-        (thread.looks, thread.counter_reads) = (Looks::default(), Looks::default());
-        self.grant_looks(id);
+        (thread.clock_spin, thread.counter_spin) =
+            (SpinDetector::default(), SpinDetector::default());
+        self.grant_clock_reads(id);
     }
 
     /// Counts a clock read or a yield. A thread that keeps doing these without ever waiting is
     /// paused briefly, since time would not pass otherwise.
-    pub(crate) fn look(&mut self, id: Id, registers: &Registers) -> Option<Verdict> {
-        self.count_looks();
-        let patience = self.patience();
-        let pause = self.thread_mut(id).looks.look(registers.place(), patience);
-        self.grant_looks(id);
-        Some(Verdict::park(Wait::Pause, Some(self.begin_pause(pause?))))
+    pub(crate) fn pause_if_spinning(&mut self, id: Id, registers: &Registers) -> Option<Action> {
+        self.count_clock_reads();
+        let limits = self.limits();
+        let pause = self.thread_mut(id).clock_spin.observe(registers.call_site(), limits);
+        self.grant_clock_reads(id);
+        Some(Action::park(Wait::Pause, Some(self.begin_pause(pause?))))
     }
 
     /// Records a pause of a spinning thread, and returns its end.
@@ -114,16 +118,16 @@ impl Tree {
     }
 
     pub(crate) fn clock_gettime(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.look(id, registers) {
+        if let Some(pause) = self.pause_if_spinning(id, registers) {
             return Ok(pause);
         }
         let ns = self.clock_ns(registers.argument(0))?;
         write_timespec(self.thread(id).tid, registers.argument(1), ns)?;
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     pub(crate) fn gettimeofday(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.look(id, registers) {
+        if let Some(pause) = self.pause_if_spinning(id, registers) {
             return Ok(pause);
         }
         let tid = self.thread(id).tid;
@@ -134,33 +138,33 @@ impl Tree {
         if zone != 0 {
             sys::write_memory(tid, zone, &[0; 8])?;
         }
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     pub(crate) fn time(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.look(id, registers) {
+        if let Some(pause) = self.pause_if_spinning(id, registers) {
             return Ok(pause);
         }
         let seconds = self.unix_time_ns() / 1_000_000_000;
         if registers.argument(0) != 0 {
             write_words(self.thread(id).tid, registers.argument(0), [seconds])?;
         }
-        Ok(Verdict::Return(seconds as i64))
+        Ok(Action::Return(seconds as i64))
     }
 
     pub(crate) fn times(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.look(id, registers) {
+        if let Some(pause) = self.pause_if_spinning(id, registers) {
             return Ok(pause);
         }
         if registers.argument(0) != 0 {
             let own_ticks = self.now_ns / NS_PER_TICK;
             write_words(self.thread(id).tid, registers.argument(0), [own_ticks, 0, 0, 0])?;
         }
-        Ok(Verdict::Return((self.monotonic_ns() / NS_PER_TICK) as i64))
+        Ok(Action::Return((self.monotonic_ns() / NS_PER_TICK) as i64))
     }
 
-    /// Overwrites the kernel's figures for CPU time, page faults and context switches, which differ
-    /// from run to run. The memory figures stay.
+    /// Overwrites the kernel's statistics of CPU time, page faults and context switches, which
+    /// differ from run to run. The memory statistics are kept.
     pub(crate) fn hide_usage(&self, id: Id, address: u64) {
         let tid = self.thread(id).tid;
         let [seconds, microseconds] =
@@ -190,14 +194,14 @@ impl Tree {
         Ok(self.sleep(id, deadline_ns, None))
     }
 
-    fn sleep(&mut self, id: Id, deadline_ns: u64, tick: Option<Tick>) -> Verdict {
+    fn sleep(&mut self, id: Id, deadline_ns: u64, tick: Option<Tick>) -> Action {
         self.thread_mut(id).tick = tick;
-        Verdict::park(Wait::Sleep, Some(self.until(id, deadline_ns)))
+        Action::park(Wait::Sleep, Some(self.until(id, deadline_ns)))
     }
 
-    /// When to resume a thread that wants to wait until `deadline_ns`. A zero-length wait only lets
-    /// the other threads run first. A second one at the same instant lasts a moment, because many
-    /// programs wait until the clock is past their deadline, which in real time it always is.
+    /// When to resume a thread that waits until `deadline_ns`. A zero-length wait only lets the
+    /// other threads run first. A second one at the same instant lasts 1 µs, because many programs
+    /// loop until the clock is past their deadline, which in real time happens at once.
     pub(crate) fn until(&mut self, id: Id, deadline_ns: u64) -> u64 {
         let now_ns = self.now_ns;
         if deadline_ns > now_ns {

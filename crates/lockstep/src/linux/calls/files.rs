@@ -19,16 +19,16 @@ use crate::linux::kernel::poll::poll_now;
 use crate::linux::kernel::watchdog::is_asleep;
 use crate::linux::kernel::{CallError, Id, arch, sys};
 use crate::linux::supervisor::thread::{
-    Awaited, CallResult, KeptDeadline, Park, Resume, State, Verdict, Wait,
+    Action, Awaited, CallResult, KeptDeadline, Park, Resume, State, Wait,
 };
 use crate::linux::supervisor::tree::Tree;
 
-/// The most descriptors handled in one `poll` or `select`: the kernel's default limit on
+/// The maximum number of descriptors in one `poll` or `select`: the kernel's default limit on
 /// descriptors.
 const MAX_POLLED: u64 = 1 << 20;
 impl Tree {
     pub(crate) fn poll(&mut self, id: Id, registers: &Registers) -> CallResult {
-        let timeout = time_out_of_ms(registers.argument(2));
+        let timeout = timeout_from_ms(registers.argument(2));
         self.wait_for_polled(id, registers, timeout, None)
     }
 
@@ -49,7 +49,7 @@ impl Tree {
         let tid = self.thread(id).tid;
         let [address, count] = [registers.argument(0), registers.argument(1)];
         if count > MAX_POLLED {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         let mut files = Vec::with_capacity(count as usize);
         for index in 0..count {
@@ -75,7 +75,7 @@ impl Tree {
         };
         let count = registers.argument(0);
         if count > MAX_POLLED {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         let mut files = Vec::new();
         for (argument, events) in [(1, libc::POLLIN), (2, libc::POLLOUT), (3, libc::POLLPRI)] {
@@ -103,7 +103,7 @@ impl Tree {
         mask_address: u64,
     ) -> CallResult {
         let tid = self.thread(id).tid;
-        let timeout = time_out_of_ms(registers.argument(3));
+        let timeout = timeout_from_ms(registers.argument(3));
         let mask = optional(mask_address, |address| Ok(read_u64(tid, address)?))?;
         Ok(self.wait_for_epoll(id, registers, timeout, mask))
     }
@@ -121,17 +121,17 @@ impl Tree {
         registers: &Registers,
         timeout_ns: Option<u64>,
         mask: Option<u64>,
-    ) -> Verdict {
+    ) -> Action {
         match self.copy_descriptor(id, registers.argument(0) as i32) {
             Ok(epoll) => {
                 self.wait_for_files(id, registers, vec![Awaited::Epoll(epoll)], timeout_ns, mask)
             }
             // Let the kernel report the error.
-            Err(_) => Verdict::Execute,
+            Err(_) => Action::Execute,
         }
     }
 
-    /// Makes the call if it would return at once, else waits.
+    /// Executes the call if it would return immediately, and parks the thread otherwise.
     fn wait_for_files(
         &mut self,
         id: Id,
@@ -139,21 +139,21 @@ impl Tree {
         files: Vec<Awaited>,
         timeout_ns: Option<u64>,
         mask: Option<u64>,
-    ) -> Verdict {
+    ) -> Action {
         if self.is_any_ready(id, &files) {
-            return Verdict::Execute;
+            return Action::Execute;
         }
         if timeout_ns == Some(0) {
             // A thread whose wait has just timed out is polling again. Its program waits until the
             // clock is past the deadline, not at it, and would spin until then.
             if self.thread(id).expired_at_ns == Some(self.now_ns) {
                 let deadline_ns = Some(self.now_ns + SHORTEST_WAIT_NS);
-                return Verdict::Park { wait: Wait::Files(files), deadline_ns, mask };
+                return Action::Park { wait: Wait::Files(files), deadline_ns, mask };
             }
-            return self.look(id, registers).unwrap_or(Verdict::Execute);
+            return self.pause_if_spinning(id, registers).unwrap_or(Action::Execute);
         }
         let deadline_ns = timeout_ns.map(|timeout_ns| self.now_ns.saturating_add(timeout_ns));
-        Verdict::Park { wait: Wait::Files(files), deadline_ns, mask }
+        Action::Park { wait: Wait::Files(files), deadline_ns, mask }
     }
 
     /// Always true, because writes are not trapped.
@@ -178,7 +178,7 @@ impl Tree {
 
     fn is_any_ready(&self, id: Id, files: &[Awaited]) -> bool {
         files.iter().any(|file| match file {
-            // A descriptor that is not open is ready to fail.
+            // A closed descriptor counts as ready, so that the call fails.
             &Awaited::Descriptor(descriptor, events) => self
                 .copy_descriptor(id, descriptor)
                 .map_or(true, |file| self.has_event(id, &file, events)),
@@ -225,7 +225,7 @@ impl Tree {
 
     /// The result of a wait for files that timed out. Writes to the program's memory what the
     /// kernel would have written.
-    pub(crate) fn time_out_files(&self, id: Id, registers: &Registers) -> i64 {
+    pub(crate) fn expire_file_wait(&self, id: Id, registers: &Registers) -> i64 {
         let tid = self.thread(id).tid;
         let result = match arch::call(registers.call_number()) {
             Some(Call::Poll | Call::Ppoll) => {
@@ -239,7 +239,7 @@ impl Tree {
                     vec![0; registers.argument(0).min(MAX_POLLED).div_ceil(64) as usize * 8];
                 let sets =
                     (1..=3).map(|argument| registers.argument(argument)).filter(|&set| set != 0);
-                // The time that is left of the time-out.
+                // The remaining timeout.
                 let clear = |address| sys::write_memory(tid, address, &[0; 16]);
                 sets.into_iter()
                     .try_for_each(|set| sys::write_memory(tid, set, &bytes))
@@ -256,7 +256,7 @@ impl Tree {
 
     /// Polls the files that threads wait for, if anything may have changed since the last poll.
     /// Returns false if none is ready.
-    pub(crate) fn look_at_files(&mut self) -> bool {
+    pub(crate) fn poll_awaited_files(&mut self) -> bool {
         let turn = self.turn;
         let waiting = self.threads.iter().filter_map(|(&id, thread)| match &thread.state {
             State::Parked(Park { wait: Wait::Files(_), checked_at_turn, .. })
@@ -266,27 +266,27 @@ impl Tree {
             }
             _ => None,
         });
-        let mut with_news = Vec::new();
+        let mut ready = Vec::new();
         for id in waiting.collect::<Vec<_>>() {
             let State::Parked(park) = &self.thread(id).state else { continue };
             let Wait::Files(files) = &park.wait else { continue };
             if self.is_any_ready(id, files) {
-                with_news.push((id, park.deadline_ns));
+                ready.push((id, park.deadline_ns));
             } else if let State::Parked(park) = &mut self.thread_mut(id).state {
                 park.checked_at_turn = turn;
             }
         }
         // A single thread is sure to find the data that the poll saw. With several, another may
         // take it first.
-        if let [(id, _)] = with_news[..] {
+        if let [(id, _)] = ready[..] {
             self.make_ready(id, Resume::Go);
             return true;
         }
-        for &(id, deadline_ns) in &with_news {
+        for &(id, deadline_ns) in &ready {
             self.keep_deadline(id, deadline_ns);
             self.make_ready(id, Resume::Again);
         }
-        !with_news.is_empty()
+        !ready.is_empty()
     }
 
     /// Remembers the deadline of a stopped thread, in case it has to wait again.
@@ -314,7 +314,7 @@ pub(super) fn optional<T>(
     if address == 0 { Ok(None) } else { read(address).map(Some) }
 }
 
-/// A time-out in milliseconds; `None` for a negative one, which never ends.
-fn time_out_of_ms(argument: u64) -> Option<u64> {
+/// Converts a timeout in milliseconds. A negative one is infinite, and becomes `None`.
+fn timeout_from_ms(argument: u64) -> Option<u64> {
     u64::try_from(argument as i32).ok().map(|ms| ms * 1_000_000)
 }

@@ -9,7 +9,7 @@ use nix::libc;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_timespec, read_u32, write_i32};
 use crate::linux::kernel::{CallError, Id};
-use crate::linux::supervisor::thread::{CallResult, FutexKey, Resume, State, Verdict, Wait};
+use crate::linux::supervisor::thread::{Action, CallResult, FutexKey, Resume, State, Wait};
 use crate::linux::supervisor::tree::Tree;
 
 const ANY: u32 = libc::FUTEX_BITSET_MATCH_ANY as u32;
@@ -26,11 +26,11 @@ impl Tree {
             libc::FUTEX_WAIT_BITSET => self.futex_wait(id, registers, registers.argument(5) as u32),
             libc::FUTEX_WAKE => {
                 let key = key(self, first)?;
-                Ok(Verdict::Return(self.wake(key, value as i32, ANY)))
+                Ok(Action::Return(self.wake(key, value as i32, ANY)))
             }
             libc::FUTEX_WAKE_BITSET => {
                 let key = key(self, first)?;
-                Ok(Verdict::Return(self.wake(key, value as i32, registers.argument(5) as u32)))
+                Ok(Action::Return(self.wake(key, value as i32, registers.argument(5) as u32)))
             }
             requeue @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
                 let (from, to) = (key(self, first)?, key(self, registers.argument(4))?);
@@ -41,7 +41,7 @@ impl Tree {
                 }
                 let woken = self.wake(from, value as i32, ANY);
                 let moved = self.requeue(from, to, registers.argument(3) as i32);
-                Ok(Verdict::Return(if is_compared { woken + moved } else { woken }))
+                Ok(Action::Return(if is_compared { woken + moved } else { woken }))
             }
             libc::FUTEX_WAKE_OP => self.futex_wake_op(id, registers, is_private),
             // Priority inheritance compares words with the kernel's thread ids, which the program
@@ -75,7 +75,7 @@ impl Tree {
             }
         };
         let deadline_ns = deadline_ns.map(|deadline_ns| self.until(id, deadline_ns));
-        Ok(Verdict::park(Wait::Futex { key, mask }, deadline_ns))
+        Ok(Action::park(Wait::Futex { key, mask }, deadline_ns))
     }
 
     /// Wakes up to `limit` threads, longest waiting first, and returns how many.
@@ -119,8 +119,8 @@ impl Tree {
         waiting.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// Changes the second word, wakes waiters of the first, and those of the second if its old
-    /// value compares as asked.
+    /// Changes the second word and wakes waiters of the first. Also wakes waiters of the second
+    /// word if its old value satisfies the comparison.
     fn futex_wake_op(&mut self, id: Id, registers: &Registers, is_private: bool) -> CallResult {
         let tid = self.thread(id).tid;
         let [first, second] = [registers.argument(0), registers.argument(4)];
@@ -130,7 +130,7 @@ impl Tree {
         let sign_extended = |bits: u32| ((bits << 20) as i32) >> 20;
         let mut argument = sign_extended(encoded >> 12);
         let comparand = sign_extended(encoded);
-        // The top bit says that the argument is the number of a bit.
+        // If the top bit is set, the argument is a bit index.
         if encoded >> 31 != 0 {
             argument = 1_i32.wrapping_shl(argument as u32);
         }
@@ -157,7 +157,7 @@ impl Tree {
         if wakes_second {
             woken += self.wake(keys[1], registers.argument(3) as i32, ANY);
         }
-        Ok(Verdict::Return(woken))
+        Ok(Action::Return(woken))
     }
 
     /// The key that identifies a futex word. The mapping is looked up only if several processes may

@@ -10,11 +10,11 @@ use crate::linux::kernel::memory::{read_u32, write_i32};
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{Id, sys};
 use crate::linux::loader::clock_page::answer_from_page;
-use crate::linux::supervisor::thread::{After, CallResult, Saved, Verdict};
+use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
 use crate::linux::supervisor::tree::{PARENT_ID, Tree};
 
 /// The number of `gettid` calls after which a thread gets the fast path. Most threads call it once.
-const FEW_ID_QUESTIONS: u64 = 100;
+const TRAPPED_GETTID_CALLS: u64 = 100;
 
 impl Tree {
     /// Translates a kernel id to the id that the program sees. Errors, groups and ids outside the
@@ -51,14 +51,14 @@ impl Tree {
         }
     }
 
-    pub(crate) fn gettid(&mut self, id: Id, registers: &Registers) -> Verdict {
+    pub(crate) fn gettid(&mut self, id: Id, registers: &Registers) -> Action {
         let tid = self.thread(id).tid;
-        let questions = self.thread(id).id_questions + 1;
-        let is_changed = questions > FEW_ID_QUESTIONS
+        let count = self.thread(id).gettid_count + 1;
+        let is_changed = count > TRAPPED_GETTID_CALLS
             && self.clock_page.is_some()
             && answer_from_page(tid, registers);
-        self.thread_mut(id).id_questions = if is_changed { 0 } else { questions };
-        Verdict::Return(i64::from(id))
+        self.thread_mut(id).gettid_count = if is_changed { 0 } else { count };
+        Action::Return(i64::from(id))
     }
 
     pub(crate) fn takes_ids(
@@ -72,10 +72,10 @@ impl Tree {
         if arguments.iter().all(|&argument| {
             registers.argument(argument) as u32 == original.argument(argument) as u32
         }) {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::Restore { original }))
+        Ok(Action::ExecuteThen(After::Restore { original }))
     }
 
     pub(crate) fn returns_id(
@@ -87,16 +87,16 @@ impl Tree {
         let original = Saved::of(registers);
         self.translate(registers, argument.as_slice());
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::RestoreAndTranslate { original }))
+        Ok(Action::ExecuteThen(After::RestoreAndTranslate { original }))
     }
 
-    /// Makes the call without waiting; what it returns says whether it must wait.
+    /// Makes the call with `WNOHANG`. Its result determines whether the thread must wait.
     pub(crate) fn wait4(&mut self, id: Id, registers: &mut Registers) -> CallResult {
         let original = Saved::of(registers);
         self.translate(registers, &[0]);
         registers.set_argument(2, registers.argument(2) | libc::WNOHANG as u64);
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::Wait4 { original }))
+        Ok(Action::ExecuteThen(After::Wait4 { original }))
     }
 
     pub(crate) fn waitid(&mut self, id: Id, registers: &mut Registers) -> CallResult {
@@ -109,11 +109,11 @@ impl Tree {
             // Without a result buffer we can't tell whether a child was found, so let the kernel
             // wait.
             registers.store(self.thread(id).tid)?;
-            return Ok(Verdict::ExecuteThen(After::Restore { original }));
+            return Ok(Action::ExecuteThen(After::Restore { original }));
         }
         registers.set_argument(3, registers.argument(3) | libc::WNOHANG as u64);
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::Waitid { original }))
+        Ok(Action::ExecuteThen(After::Waitid { original }))
     }
 
     /// Forgets the ended processes that have been reaped, as may have happened after a wait.
@@ -134,7 +134,7 @@ impl Tree {
         if child == 0 {
             return original.argument(3) as i32 & libc::WNOHANG == 0;
         }
-        // The address was good a moment ago, and nothing of the program has run since.
+        // The address was valid a moment ago, and the program has not run since.
         let _fault = write_i32(tid, info + OFFSET_OF_PID, self.id_of(i64::from(child)) as Id);
         self.forget_collected();
         false

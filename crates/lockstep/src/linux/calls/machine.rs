@@ -6,21 +6,21 @@ use nix::libc;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_path, write_below_stack, write_i32};
 use crate::linux::kernel::{CallError, Id, sys};
-use crate::linux::supervisor::thread::{After, CallResult, Saved, Verdict};
+use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
 use crate::linux::supervisor::tree::Tree;
 
-/// Where the limits on the CPU time of a control group are, and the files that state them.
+/// The directory of the control groups, and the files in it that contain CPU limits.
 const CONTROL_GROUPS: &[u8] = b"/sys/fs/cgroup/";
 const CPU_LIMITS: [&[u8]; 5] =
     [b"cpu.max", b"cpu.weight", b"cpu.cfs_quota_us", b"cpu.cfs_period_us", b"cpu.shares"];
 /// The prefix of the directory in which Java programs publish statistics for tools such as `jstat`.
-const JAVA_FIGURES: &[u8] = b"/tmp/hsperfdata_";
+const JAVA_PERF_DATA: &[u8] = b"/tmp/hsperfdata_";
 
 impl Tree {
     /// Always answers CPU 0 and memory node 0. .NET calls this in a loop, to measure how long it
     /// takes.
     pub(crate) fn getcpu(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.look(id, registers) {
+        if let Some(pause) = self.pause_if_spinning(id, registers) {
             return Ok(pause);
         }
         let tid = self.thread(id).tid;
@@ -29,10 +29,10 @@ impl Tree {
                 write_i32(tid, address, 0)?;
             }
         }
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
-    /// The thread may run on each of the CPUs that the program was promised.
+    /// Reports that the thread may run on all of the program's configured CPUs.
     pub(crate) fn get_affinity(&mut self, id: Id, registers: &Registers) -> CallResult {
         let [size, address] = [registers.argument(1), registers.argument(2)];
         let count = self.program.cpu_count;
@@ -45,7 +45,7 @@ impl Tree {
             mask[cpu / 8] |= 1 << (cpu % 8);
         }
         sys::write_memory(self.thread(id).tid, address, &mask)?;
-        Ok(Verdict::Return(needed as i64))
+        Ok(Action::Return(needed as i64))
     }
 
     /// Handles the trapped calls of `open`. Hides a container's CPU limit, which is irrelevant
@@ -65,17 +65,17 @@ impl Tree {
         let tid = self.thread(id).tid;
         // Let the kernel reject a bad address.
         let path = read_path(tid, registers.argument(argument)).unwrap_or_default();
-        if is_cpu_limit(&path) || path.starts_with(JAVA_FIGURES) {
+        if is_cpu_limit(&path) || path.starts_with(JAVA_PERF_DATA) {
             return Err(CallError::Errno(libc::ENOENT));
         }
-        let Some(path) = self.cpu_files.in_place_of(&path, self.program.cpu_count) else {
-            return Ok(Verdict::Execute);
+        let Some(path) = self.cpu_files.replacement_for(&path, self.program.cpu_count) else {
+            return Ok(Action::Execute);
         };
         let address = write_below_stack(tid, registers, path.as_bytes())?;
         let original = Saved::of(registers);
         registers.set_argument(argument, address);
         registers.store(tid)?;
-        Ok(Verdict::ExecuteThen(After::Restore { original }))
+        Ok(Action::ExecuteThen(After::Restore { original }))
     }
 }
 
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_is_known_by_its_directory_and_name() {
+    fn cpu_limit_files_are_recognized_by_directory_and_name() {
         for limit in
             ["/sys/fs/cgroup/cpu.max", "/sys/fs/cgroup/cpu,cpuacct/docker/1/cpu.cfs_quota_us"]
         {

@@ -13,11 +13,11 @@ use super::files::optional;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_timespec, read_words};
 use crate::linux::kernel::{Id, sys};
-use crate::linux::supervisor::thread::{Awaited, CallResult, Verdict, Wait};
+use crate::linux::supervisor::thread::{Action, Awaited, CallResult, Wait};
 use crate::linux::supervisor::tree::Tree;
 
-/// The most bytes returned by one read of a random device or by `getrandom`. A caller that wants
-/// more asks again.
+/// The maximum number of bytes returned by one read of a random device or by `getrandom`. A caller
+/// that needs more calls again.
 const MAX_RANDOM: u64 = 1 << 20;
 /// The major number of the memory devices, and the minor numbers of `/dev/random` and
 /// `/dev/urandom`.
@@ -27,15 +27,15 @@ const RANDOM_DEVICES: [u64; 2] = [8, 9];
 /// What a read of a file would do.
 #[derive(Clone, Copy)]
 enum Readiness {
-    /// Not wait, or fail: the kernel makes the call.
+    /// It would return or fail immediately, so the kernel executes it.
     Ready,
     Waits {
         timeout_ns: Option<u64>,
         is_stdin: bool,
     },
-    /// Return at once with nothing.
+    /// It would return immediately without data.
     Empty,
-    /// Give random numbers.
+    /// It would return random bytes.
     Random,
 }
 
@@ -44,7 +44,7 @@ impl Tree {
         self.has_read_input |= registers.argument(0) == 0;
         match self.readiness(id, registers, false) {
             Readiness::Random => {
-                self.give_random(id, &[[registers.argument(1), registers.argument(2)]])
+                self.return_random(id, &[[registers.argument(1), registers.argument(2)]])
             }
             readiness => Ok(self.wait_to_read(id, registers, readiness)),
         }
@@ -58,19 +58,19 @@ impl Tree {
                 let buffers =
                     (0..count).map(|index| read_words(tid, registers.argument(1) + 16 * index));
                 let buffers = buffers.collect::<Result<Vec<[u64; 2]>, _>>()?;
-                self.give_random(id, &buffers)
+                self.return_random(id, &buffers)
             }
             readiness => Ok(self.wait_to_read(id, registers, readiness)),
         }
     }
 
-    /// A positioned read never blocks, but it may be of a random device.
+    /// A positioned read never blocks, but it may read a random device.
     pub(crate) fn pread(&mut self, id: Id, registers: &Registers) -> CallResult {
         match self.readiness(id, registers, true) {
             Readiness::Random => {
-                self.give_random(id, &[[registers.argument(1), registers.argument(2)]])
+                self.return_random(id, &[[registers.argument(1), registers.argument(2)]])
             }
-            _ => Ok(Verdict::Execute),
+            _ => Ok(Action::Execute),
         }
     }
 
@@ -86,11 +86,11 @@ impl Tree {
         Ok(self.wait_to_read(id, registers, readiness))
     }
 
-    fn wait_to_read(&mut self, id: Id, registers: &Registers, readiness: Readiness) -> Verdict {
+    fn wait_to_read(&mut self, id: Id, registers: &Registers, readiness: Readiness) -> Action {
         match readiness {
-            Readiness::Ready | Readiness::Random => Verdict::Execute,
+            Readiness::Ready | Readiness::Random => Action::Execute,
             // A thread that keeps polling needs time to pass.
-            Readiness::Empty => self.look(id, registers).unwrap_or(Verdict::Execute),
+            Readiness::Empty => self.pause_if_spinning(id, registers).unwrap_or(Action::Execute),
             Readiness::Waits { timeout_ns, is_stdin } => {
                 let deadline_ns =
                     timeout_ns.map(|timeout_ns| self.now_ns.saturating_add(timeout_ns));
@@ -99,7 +99,7 @@ impl Tree {
                 } else {
                     Awaited::Descriptor(registers.argument(0) as i32, libc::POLLIN)
                 };
-                Verdict::park(Wait::Files(vec![file]), deadline_ns)
+                Action::park(Wait::Files(vec![file]), deadline_ns)
             }
         }
     }
@@ -111,7 +111,7 @@ impl Tree {
             .copy_descriptor(id, descriptor)
             .map_or(true, |file| is_non_blocking(&file) || self.has_event(id, &file, event));
         if is_immediate {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         let tid = self.thread(id).tid;
         let deadline_ns =
@@ -122,29 +122,29 @@ impl Tree {
                 }
                 None => None,
             };
-        Ok(Verdict::park(Wait::Files(vec![Awaited::Descriptor(descriptor, event)]), deadline_ns))
+        Ok(Action::park(Wait::Files(vec![Awaited::Descriptor(descriptor, event)]), deadline_ns))
     }
 
     pub(crate) fn getrandom(&mut self, id: Id, registers: &Registers) -> CallResult {
-        self.give_random(id, &[[registers.argument(0), registers.argument(1)]])
+        self.return_random(id, &[[registers.argument(0), registers.argument(1)]])
     }
 
     /// Fills buffers, each an address and a length, from the program's random stream.
-    fn give_random(&mut self, id: Id, buffers: &[[u64; 2]]) -> CallResult {
+    fn return_random(&mut self, id: Id, buffers: &[[u64; 2]]) -> CallResult {
         let tid = self.thread(id).tid;
         let mut given = 0;
         for &[address, length] in buffers {
             let mut bytes = vec![0; length.min(MAX_RANDOM - given) as usize];
-            self.chance.fill(&mut bytes);
+            self.rng.fill(&mut bytes);
             if !bytes.is_empty() {
                 sys::write_memory(tid, address, &bytes)?;
             }
             given += bytes.len() as u64;
         }
-        Ok(Verdict::Return(given as i64))
+        Ok(Action::Return(given as i64))
     }
 
-    /// What a read would do. An immediate read never waits, whatever the file.
+    /// What a read would do. With `is_immediate`, it never waits, regardless of the file.
     fn readiness(&self, id: Id, registers: &Registers, is_immediate: bool) -> Readiness {
         let Ok(file) = self.copy_descriptor(id, registers.argument(0) as i32) else {
             return Readiness::Ready;

@@ -8,13 +8,13 @@ use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_timespec, read_u64};
 use crate::linux::kernel::sys::{Status, Until};
 use crate::linux::kernel::{Id, sys, watchdog};
-use crate::linux::supervisor::thread::{After, CallResult, Resume, Saved, State, Verdict, Wait};
+use crate::linux::supervisor::thread::{Action, After, CallResult, Resume, Saved, State, Wait};
 use crate::linux::supervisor::tree::Tree;
 
 impl Tree {
     pub(crate) fn signal_suspend(&mut self, id: Id, registers: &Registers) -> CallResult {
         let mask = read_u64(self.thread(id).tid, registers.argument(0))?;
-        Ok(Verdict::Park { wait: Wait::Signal { set: 0 }, deadline_ns: None, mask: Some(mask) })
+        Ok(Action::Park { wait: Wait::Signal { set: 0 }, deadline_ns: None, mask: Some(mask) })
     }
 
     pub(crate) fn signal_timed_wait(&mut self, id: Id, registers: &Registers) -> CallResult {
@@ -26,12 +26,12 @@ impl Tree {
         };
         // One may be pending already.
         self.has_new_signals = true;
-        Ok(Verdict::park(Wait::Signal { set }, deadline_ns))
+        Ok(Action::park(Wait::Signal { set }, deadline_ns))
     }
 
     /// Finds the parked threads that have a signal waiting for them. A signal sent to a process
     /// interrupts one thread of it, the first that does not block it, as in the kernel.
-    pub(crate) fn look_at_signals(&mut self) {
+    pub(crate) fn check_signals(&mut self) {
         let mut taken = Vec::new();
         let ids = self.threads.keys().copied().collect::<Vec<_>>();
         for id in ids {
@@ -74,7 +74,7 @@ impl Tree {
         let is_kill = (1..=2).any(|argument| registers.argument(argument) as i32 == libc::SIGKILL);
         self.translate(registers, arguments);
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::SignalSent { original, is_kill }))
+        Ok(Action::ExecuteThen(After::SignalSent { original, is_kill }))
     }
 
     /// Finds the processes that a SIGKILL from `killer` ended, and reaps them.
@@ -102,7 +102,7 @@ impl Tree {
                     let _gone = sys::resume(tid, Until::Trap, 0);
                     return true;
                 }
-                Some(status) => self.came_back(process, status),
+                Some(status) => self.on_kernel_return(process, status),
                 // Every thread that is not in the kernel is stopped.
                 None if !is_in_kernel && !watchdog::is_stopped_or_asleep(tid, tid) => return true,
                 None => {}

@@ -9,7 +9,7 @@ use nix::sys::stat::fstat;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_bytes, read_timeval, read_u32};
 use crate::linux::kernel::{Id, sys};
-use crate::linux::supervisor::thread::{After, CallResult, Saved, Verdict};
+use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
 use crate::linux::supervisor::tree::Tree;
 use crate::outcome::Notice;
 
@@ -21,26 +21,26 @@ const NODELAY_AS_SET: i32 = libc::TCP_THIN_LINEAR_TIMEOUTS;
 const WHOLE_TICKS_NS: u64 = 20_000_000;
 
 impl Tree {
-    pub(super) fn socket(&mut self, registers: &Registers) -> Verdict {
+    pub(super) fn socket(&mut self, registers: &Registers) -> Action {
         if !matches!(registers.argument(0) as i32, libc::AF_INET | libc::AF_INET6) {
-            return Verdict::Execute;
+            return Action::Execute;
         }
         self.notice(Notice::OpenedNetworkSocket);
-        Verdict::ExecuteThen(After::OpenedNetworkSocket)
+        Action::ExecuteThen(After::OpenedNetworkSocket)
     }
 
     /// `bind` and `connect`. A Unix socket reaches other programs only if one of these succeeds.
-    /// Creating one says nothing: the C library tries to connect to `nscd` in many programs.
-    pub(super) fn address_socket(&self, id: Id, registers: &Registers) -> Verdict {
+    /// Creating one is not enough of a sign: the C library probes for `nscd` in many programs.
+    pub(super) fn address_socket(&self, id: Id, registers: &Registers) -> Action {
         let family = read_bytes(self.thread(id).tid, registers.argument(1)).map(u16::from_ne_bytes);
         if family == Ok(libc::AF_UNIX as u16) {
-            Verdict::ExecuteThen(After::AddressedUnixSocket)
+            Action::ExecuteThen(After::AddressedUnixSocket)
         } else {
-            Verdict::Execute
+            Action::Execute
         }
     }
 
-    pub(super) fn set_socket_option(&mut self, id: Id, registers: &Registers) -> Verdict {
+    pub(super) fn set_socket_option(&mut self, id: Id, registers: &Registers) -> Action {
         let (tid, value) = (self.thread(id).tid, registers.argument(3));
         let socket = || self.copy_descriptor(id, registers.argument(0) as i32);
         // If anything is wrong with the call, the kernel reports the error.
@@ -51,7 +51,7 @@ impl Tree {
                     && sys::set_tcp_option(&socket, NODELAY_AS_SET, value != 0)
                     && value == 0
                 {
-                    return Verdict::Return(0);
+                    return Action::Return(0);
                 }
             }
             // The kernel rounds this timeout up to a tick, whose length depends on the machine.
@@ -68,17 +68,17 @@ impl Tree {
             }
             _ => {}
         }
-        Verdict::Execute
+        Action::Execute
     }
 
     pub(super) fn get_socket_option(&self, id: Id, registers: &mut Registers) -> CallResult {
         if option(registers) != (libc::IPPROTO_TCP, libc::TCP_NODELAY) {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         let original = Saved::of(registers);
         registers.set_argument(2, NODELAY_AS_SET as u64);
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::Restore { original }))
+        Ok(Action::ExecuteThen(After::Restore { original }))
     }
 }
 

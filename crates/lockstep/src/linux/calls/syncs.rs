@@ -9,9 +9,9 @@ use nix::sys::stat::{SFlag, fstat};
 
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Registers;
-use crate::linux::models::chance::{Chance, Stream};
 use crate::linux::models::disk::Disk;
-use crate::linux::supervisor::thread::{After, CallResult, Verdict};
+use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::supervisor::thread::{Action, After, CallResult};
 use crate::linux::supervisor::tree::Tree;
 use crate::outcome::Notice;
 
@@ -19,20 +19,20 @@ impl Tree {
     /// `fsync` and `fdatasync`.
     pub(crate) fn sync_file(&mut self, id: Id, registers: &Registers) -> CallResult {
         let Ok(file) = self.copy_descriptor(id, registers.argument(0) as i32) else {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         };
         let kind = fstat(&file).map_or(0, |data| data.st_mode & SFlag::S_IFMT.bits());
         if kind != SFlag::S_IFREG.bits() && kind != SFlag::S_IFDIR.bits() {
-            return Ok(Verdict::Execute);
+            return Ok(Action::Execute);
         }
         self.on_disk(|disk| disk.sync(&File::from(file)));
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     /// `sync`, and `syncfs`, whose argument is ignored.
     pub(crate) fn sync_all(&mut self) -> CallResult {
         self.on_disk(Disk::sync_all);
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     /// `msync`.
@@ -46,15 +46,15 @@ impl Tree {
                 self.on_disk(|disk| disk.sync_path(path.as_ref()));
             }
         }
-        Ok(Verdict::Execute)
+        Ok(Action::Execute)
     }
 
     /// `open` with `O_SYNC` or `O_DSYNC`.
-    pub(crate) fn open_written_through(&self) -> Verdict {
+    pub(crate) fn open_written_through(&self) -> Action {
         if self.disk.is_some() {
-            Verdict::ExecuteThen(After::OpenedWrittenThrough)
+            Action::ExecuteThen(After::OpenedWrittenThrough)
         } else {
-            Verdict::Execute
+            Action::Execute
         }
     }
 
@@ -69,9 +69,9 @@ impl Tree {
     /// Kills the program, and keeps only the durable state of its files.
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         self.kill();
-        let mut chance = Chance::new(self.program.seed, Stream::Disk);
+        let mut rng = Rng::new(self.program.seed, Stream::Disk);
         match self.disk.take() {
-            Some(mut disk) => disk.lose_power(may_tear.then_some(&mut chance)),
+            Some(mut disk) => disk.lose_power(may_tear.then_some(&mut rng)),
             None => Ok(()),
         }
     }

@@ -7,7 +7,7 @@ use std::rc::{Rc, Weak};
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
 
-/// The id by which the kernel denotes the calling thread.
+/// The id that refers to the calling thread.
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
 /// Binds the calling thread to one CPU.
@@ -28,8 +28,8 @@ pub(crate) fn bind_worker_thread(number: usize) {
     }
 }
 
-/// The CPU on which a supervising thread and its programs take turns. Dropping it gives the thread
-/// back all CPUs that it had.
+/// The CPU that a supervising thread shares with its programs. Dropping it restores the thread's
+/// original affinity.
 #[derive(Debug)]
 pub(crate) struct SharedCpu {
     pub(crate) number: usize,

@@ -1,6 +1,6 @@
 //! The system calls that stop a thread, by meaning. Their numbers depend on the processor.
 
-/// A call that the supervisor looks at before the kernel does.
+/// A system call that the supervisor intercepts before the kernel executes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Call {
     ClockGettime,
@@ -89,7 +89,7 @@ pub(crate) enum Call {
     GetSocketOption,
     /// Makes a file from which signals are read.
     SignalFile,
-    /// Answered as if the kernel were too old to know the call: every runtime has a fallback.
+    /// Fails with `ENOSYS`, as on an old kernel. Every runtime has a fallback.
     Unsupported,
 
     Clone,

@@ -11,7 +11,7 @@ use super::sys::{self, Fault, Tid};
 
 const NS_PER_S: u64 = 1_000_000_000;
 
-/// What a function may use below the stack pointer without moving it.
+/// The red zone: the bytes below the stack pointer that a function may use without moving it.
 const RED_ZONE_BYTES: u64 = 128;
 
 /// A line of `/proc/PID/maps`.
@@ -53,7 +53,7 @@ pub(crate) fn read_path(tid: Tid, address: u64) -> Result<Vec<u8>, Fault> {
     const PAGE: u64 = 4096;
     let mut path = Vec::new();
     while path.len() < libc::PATH_MAX as usize {
-        // The next page may not be there.
+        // The next page may not be mapped.
         let from = address.wrapping_add(path.len() as u64);
         let mut chunk = vec![0; (PAGE - from % PAGE).min(256) as usize];
         sys::read_memory(tid, from, &mut chunk)?;
@@ -66,7 +66,7 @@ pub(crate) fn read_path(tid: Tid, address: u64) -> Result<Vec<u8>, Fault> {
     Ok(path)
 }
 
-/// Neighbouring 64-bit words.
+/// Consecutive 64-bit words.
 pub(crate) fn read_words<const N: usize>(tid: Tid, address: u64) -> Result<[u64; N], Fault> {
     let mut words = [[0; 8]; N];
     sys::read_memory(tid, address, words.as_flattened_mut())?;

@@ -1,9 +1,9 @@
-//! Asking the kernel about files without waiting.
+//! Non-blocking polls.
 
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollTimeout, poll};
 
-/// Asks about files without waiting. A signal to this process interrupts even that.
+/// Polls files without blocking. Retries if a signal to this process interrupts the call.
 pub(crate) fn poll_now(files: &mut [PollFd<'_>]) -> nix::Result<i32> {
     loop {
         match poll(files, PollTimeout::ZERO) {

@@ -1,8 +1,8 @@
-//! The requests to the kernel that nix does not offer in a safe form, or offers for fewer signals
-//! than there are.
+//! Wrappers for system calls that nix doesn't offer in a safe form, or doesn't offer for all
+//! signals.
 //!
 //! Every function here is safe to call with any argument: a wrong thread id or address is an error,
-//! never undefined behaviour, because the kernel checks both, and no function hands the kernel a
+//! never undefined behavior, because the kernel checks both, and no function hands the kernel a
 //! pointer that outlives the call.
 #![expect(
     unsafe_code,
@@ -23,7 +23,7 @@ use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 pub(crate) use shared_page::{PAGE_WORDS, SharedPage};
 
-/// The kernel's id of a thread.
+/// A thread's id in the kernel.
 pub(crate) type Tid = libc::pid_t;
 
 /// The thread died (another thread or a signal killed its process) before the request arrived.
@@ -45,7 +45,7 @@ pub(crate) enum Status {
     Cloned,
     /// It is running a new program.
     Executed,
-    /// It is about to end, for whatever reason; nothing of the program runs in it any more.
+    /// The thread is about to exit, for any reason, and will run no more of the program's code.
     Ending,
     /// A thread that has just been attached, or one that job control stopped.
     Paused,
@@ -73,7 +73,7 @@ const OPTIONS: libc::c_int = libc::PTRACE_O_EXITKILL
     | libc::PTRACE_O_TRACEEXIT
     | libc::PTRACE_O_TRACESYSGOOD;
 
-/// The request of Linux 5.3, which the `libc` crate does not define for musl.
+/// A ptrace request added in Linux 5.3, which the `libc` crate does not define for musl.
 const PTRACE_GET_SYSCALL_INFO: libc::c_long = 0x420e;
 
 /// Makes a ptrace request. It calls the kernel directly, because glibc and musl declare `ptrace`
@@ -142,8 +142,8 @@ pub(crate) fn event_message(tid: Tid) -> Result<Tid, Gone> {
 
 /// Whether a stopped thread is about to make a call that matched the seccomp filter.
 pub(crate) fn is_before_call(tid: Tid) -> Result<bool, Gone> {
-    /// Room for `struct ptrace_syscall_info`, which begins with the kind of stop, and the kind in
-    /// question.
+    /// The size of a buffer for `struct ptrace_syscall_info`. Its first byte is the kind of stop,
+    /// which is `SECCOMP` for a trapped call.
     const INFO_BYTES: usize = 128;
     const SECCOMP: u8 = 3;
     let mut info = [0_u8; INFO_BYTES];
@@ -213,7 +213,7 @@ impl SignalInfo {
         let is_from_child = self.0.si_signo == libc::SIGCHLD && self.0.si_code > 0;
         let is_from_process =
             matches!(self.0.si_code, libc::SI_USER | libc::SI_TKILL | libc::SI_QUEUE);
-        // SAFETY: si_pid is read from a structure whose every byte is initialised, and is
+        // SAFETY: si_pid is read from a structure whose every byte is initialized, and is
         // meaningful for these codes.
         (is_from_child || is_from_process).then(|| unsafe { self.0.si_pid() })
     }
@@ -225,7 +225,7 @@ impl SignalInfo {
         unsafe { ptrace(libc::PTRACE_SETSIGINFO, tid, 0, &raw const self.0) }
     }
 
-    /// What a POSIX timer sends: its id, its overrun count and the value that its owner chose.
+    /// The signal information of a POSIX timer: its id, its overrun count and its owner's value.
     pub(crate) fn of_timer(signal: i32, timer: i32, overrun: i32, value: u64) -> SignalInfo {
         // SAFETY: every field of siginfo_t is a number, for which zero is a value.
         let mut info =
@@ -275,7 +275,7 @@ pub(crate) fn wait(tid: Tid) -> Status {
     }
 }
 
-/// What a traced thread has to report, if anything.
+/// The pending status of a traced thread, if any.
 pub(crate) fn try_wait(tid: Tid) -> Option<Status> {
     wait_with(tid, libc::__WALL | libc::WNOHANG)
 }
@@ -329,7 +329,7 @@ pub(crate) fn write_memory(tid: Tid, address: u64, from: &[u8]) -> Result<(), Fa
     }
 }
 
-/// The address is not mapped, or the process is gone: what the kernel would answer with EFAULT.
+/// The address is not mapped, or the process is gone. Corresponds to `EFAULT`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Fault;
 
@@ -340,7 +340,7 @@ pub(crate) fn open_pidfd(process: Tid) -> io::Result<OwnedFd> {
     if descriptor < 0 {
         return Err(io::Error::last_os_error());
     }
-    // SAFETY: the call succeeded, so this is an open descriptor that nobody else owns.
+    // SAFETY: the call succeeded, so this is an open descriptor that has no other owner.
     Ok(unsafe { OwnedFd::from_raw_fd(descriptor as i32) })
 }
 
@@ -351,7 +351,7 @@ pub(crate) fn duplicate_from(pidfd: BorrowedFd<'_>, descriptor: i32) -> io::Resu
     if copy < 0 {
         return Err(io::Error::last_os_error());
     }
-    // SAFETY: the call succeeded, so this is an open descriptor that nobody else owns.
+    // SAFETY: the call succeeded, so this is an open descriptor that has no other owner.
     Ok(unsafe { OwnedFd::from_raw_fd(copy as i32) })
 }
 
@@ -396,12 +396,12 @@ pub(crate) fn receive_timeout_ns(socket: &OwnedFd) -> Option<u64> {
     // SAFETY: the kernel writes at most `length` bytes to the first pointer, which has room for
     // them. On failure it stays 0.
     unsafe {
-        let place = (&raw mut timeout).cast();
+        let pointer = (&raw mut timeout).cast();
         libc::getsockopt(
             socket.as_raw_fd(),
             libc::SOL_SOCKET,
             libc::SO_RCVTIMEO,
-            place,
+            pointer,
             &raw mut length,
         );
     }

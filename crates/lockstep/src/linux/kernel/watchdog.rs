@@ -1,4 +1,4 @@
-//! The only place that measures real time and CPU time. It notices a thread that computes forever,
+//! The only module that measures real time and CPU time. It detects a thread that computes forever,
 //! or that blocks where the supervisor cannot see it.
 //!
 //! `waitpid` has no timeout, and only the thread that attached may stop a tracee through `ptrace`.
@@ -6,7 +6,7 @@
 //! a stop, and the supervisor swallows the signal. This is called a nudge.
 #![expect(
     clippy::disallowed_methods,
-    reason = "a budget of real time is measured in real time, and decides nothing but an error"
+    reason = "real time is only used to detect programs that never become idle"
 )]
 
 use std::cell::RefCell;
@@ -28,7 +28,7 @@ const TICK: Duration = Duration::from_millis(10);
 /// one.
 const IDLE_TICKS: u32 = 50;
 
-/// Real time since it was made.
+/// Measures real time since its creation.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Stopwatch(Instant);
 
@@ -48,13 +48,13 @@ pub(crate) fn cpu_time(process: Tid) -> Duration {
     time.map_or(Duration::ZERO, Duration::from)
 }
 
-/// How long this thread has computed.
+/// The CPU time of the calling thread.
 pub(crate) fn own_cpu_time() -> Duration {
     clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).map_or(Duration::ZERO, Duration::from)
 }
 
-/// Gives the other programs on the machine a moment.
-pub(crate) fn give_way() {
+/// Sleeps briefly, so that other processes can run.
+pub(crate) fn sleep_briefly() {
     thread::sleep(Duration::from_micros(50));
 }
 
@@ -78,9 +78,9 @@ pub(crate) fn is_set(interrupt: &AtomicUsize) -> bool {
     interrupt.load(Ordering::Relaxed) != 0
 }
 
-/// The tracee has stopped.
-pub(crate) fn rest() {
-    WATCHDOG.with_borrow(Watchdog::rest);
+/// Stops watching, because the tracee has stopped.
+pub(crate) fn unwatch() {
+    WATCHDOG.with_borrow(Watchdog::unwatch);
 }
 
 /// Whether a thread sleeps in the kernel where a signal could wake it.
@@ -101,7 +101,7 @@ pub(crate) fn is_zombie(process: Tid, thread: Tid) -> bool {
 /// The letter of a thread's state in `/proc`; `None` when it is gone.
 fn state(process: Tid, thread: Tid) -> Option<u8> {
     let stat = fs::read(format!("/proc/{process}/task/{thread}/stat")).ok()?;
-    // The name, in parentheses, may hold anything.
+    // The name, in parentheses, may contain any character.
     let end_of_name = stat.iter().rposition(|&byte| byte == b')')?;
     stat.get(end_of_name + 2).copied()
 }
@@ -161,7 +161,7 @@ impl Watchdog {
         }
     }
 
-    fn rest(&self) {
+    fn unwatch(&self) {
         self.shared.tracee.store(0, Ordering::Relaxed);
     }
 }
@@ -181,14 +181,14 @@ impl Shared {
     fn run(&self) {
         let mut last_turn = 0;
         let mut since = Instant::now();
-        let mut looks_asleep = 0;
+        let mut ticks_asleep = 0;
         let mut idle_ticks = 0;
         while !self.is_over.load(Ordering::SeqCst) {
             let turn = self.turn.load(Ordering::SeqCst);
             let tracee = self.tracee.load(Ordering::Relaxed);
             if tracee == 0 || turn != last_turn {
                 idle_ticks = if tracee == 0 { idle_ticks + 1 } else { 0 };
-                (last_turn, since, looks_asleep) = (turn, Instant::now(), 0);
+                (last_turn, since, ticks_asleep) = (turn, Instant::now(), 0);
                 if idle_ticks > IDLE_TICKS {
                     self.sleep(turn);
                     idle_ticks = 0;
@@ -199,11 +199,11 @@ impl Shared {
             }
             let process = self.process.load(Ordering::Relaxed);
             let budget = Duration::from_millis(self.budget_ms.load(Ordering::Relaxed));
-            looks_asleep = if is_asleep(process, tracee) { looks_asleep + 1 } else { 0 };
+            ticks_asleep = if is_asleep(process, tracee) { ticks_asleep + 1 } else { 0 };
             let is_over_budget = since.elapsed() > budget;
             let interrupt = *self.interrupt.lock().unwrap_or_else(PoisonError::into_inner);
             let is_over = is_over_budget || interrupt.is_some_and(is_set);
-            if (looks_asleep >= 2 || is_over) && self.turn.load(Ordering::SeqCst) == turn {
+            if (ticks_asleep >= 2 || is_over) && self.turn.load(Ordering::SeqCst) == turn {
                 nudge(process, tracee);
             }
             thread::park_timeout(TICK);

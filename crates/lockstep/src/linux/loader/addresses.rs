@@ -1,4 +1,4 @@
-//! Gives a program fixed addresses despite address space randomisation.
+//! Gives a program fixed addresses despite address space randomization.
 //!
 //! The kernel loads a program at random addresses unless `personality` turns that off, which
 //! containers forbid by default. Many programs order things by address, so their runs would not be
@@ -42,14 +42,14 @@ const MOVABLE_IMAGES: Range<u64> = 0x5000_0000_0000..0x6800_0000_0000;
 const STACK_BYTES: RangeInclusive<u64> = 8 << 20..=1 << 30;
 /// A guard area below a stack, so that an overflow faults instead of writing elsewhere.
 const GUARD_BYTES: u64 = 1 << 20;
-/// Room for the random bytes and the name of the processor that the kernel gives a program.
-const GIFT_BYTES: u64 = 64;
+/// Space for the random bytes and the platform string that the kernel puts on a program's stack.
+const AUXILIARY_DATA_BYTES: u64 = 64;
 /// More than the distance between the vDSO and the loader, which the kernel maps side by side.
 const LOADER_BYTES: u64 = 1 << 30;
 const PAGE_BYTES: u64 = 4096;
 
-/// Whether the kernel has randomised a program's addresses.
-pub(crate) fn are_drawn(tid: Tid) -> bool {
+/// Whether the kernel has randomized a program's addresses.
+pub(crate) fn are_randomized(tid: Tid) -> bool {
     let personality = fs::read_to_string(format!("/proc/{tid}/personality")).unwrap_or_default();
     u32::from_str_radix(personality.trim(), 16)
         .is_ok_and(|flags| flags & libc::ADDR_NO_RANDOMIZE as u32 == 0)
@@ -153,11 +153,11 @@ impl Caller {
         const SYSCALL: [u8; 2] = [0x0f, 0x05];
         let mut code = vec![0; (vdso.end - vdso.start) as usize];
         sys::read_memory(tid, vdso.start, &mut code)?;
-        let place = code
+        let offset = code
             .windows(2)
             .position(|bytes| bytes == SYSCALL)
             .ok_or(CallError::Errno(libc::ENOSYS))?;
-        Ok(Caller { tid, instruction: vdso.start + place as u64, registers: Registers::of(tid)? })
+        Ok(Caller { tid, instruction: vdso.start + offset as u64, registers: Registers::of(tid)? })
     }
 
     fn call(&self, number: libc::c_long, arguments: [u64; 6]) -> Result<u64, CallError> {
@@ -176,7 +176,7 @@ impl Caller {
         }
     }
 
-    /// Moves neighbouring parts of the program's memory.
+    /// Moves adjacent parts of the program's memory.
     fn relocate(&self, mappings: &[&Mapping], part: &Move) -> Result<(), CallError> {
         for mapping in mappings {
             let length = mapping.end - mapping.start;
@@ -224,7 +224,7 @@ impl Caller {
         heap: u64,
         [moved, moved_end]: [&dyn Fn(u64) -> u64; 2],
     ) -> Result<(), CallError> {
-        /// The first of these fields of `/proc/PID/stat` after the name, which is the second.
+        /// Indexes of fields in `/proc/PID/stat`, counted from the field after the name.
         const START_CODE: usize = 26 - 3;
         const START_DATA: usize = 45 - 3;
         const ARGUMENTS: usize = 48 - 3;
@@ -266,14 +266,14 @@ impl Caller {
 
 /// A program's initial stack: the arguments, the environment and the auxiliary vector.
 struct Stack {
-    /// Where it begins, with the number of arguments.
+    /// The initial stack pointer, which points to the argument count.
     top: u64,
     words: Vec<u64>,
-    /// The random bytes and the name of the processor, and their address.
-    gift: (u64, Vec<u8>),
-    /// The strings of arguments and environment, and their address.
+    /// The address and contents of the random bytes and the platform string.
+    data: (u64, Vec<u8>),
+    /// The address and contents of the argument and environment strings.
     strings: (u64, Vec<u8>),
-    /// How far they have been moved.
+    /// How far the strings have moved.
     distance: u64,
     auxiliary: u64,
     auxiliary_bytes: u64,
@@ -314,33 +314,33 @@ impl Stack {
         for pointer in words[1..auxiliary].iter_mut().filter(|pointer| **pointer != 0) {
             *pointer = pointer.wrapping_add(distance);
         }
-        let gift_start = (start - GIFT_BYTES) & !15;
-        let mut gift = vec![0; GIFT_BYTES as usize];
+        let data_start = (start - AUXILIARY_DATA_BYTES) & !15;
+        let mut data = vec![0; AUXILIARY_DATA_BYTES as usize];
         for entry in words[auxiliary..].chunks_exact_mut(2) {
             let value = entry[1];
-            let mut give = |at: usize, length: usize| {
+            let mut copy = |at: usize, length: usize| {
                 let given = after(value).unwrap_or_default();
                 let length = length.min(given.len());
-                gift[at..at + length].copy_from_slice(&given[..length]);
-                gift_start + at as u64
+                data[at..at + length].copy_from_slice(&given[..length]);
+                data_start + at as u64
             };
             entry[1] = match entry[0] {
                 libc::AT_PHDR | libc::AT_ENTRY | libc::AT_BASE | libc::AT_SYSINFO_EHDR => {
                     moved(value)
                 }
                 libc::AT_EXECFN => value.wrapping_add(distance),
-                libc::AT_RANDOM => give(0, 16),
-                libc::AT_PLATFORM => give(16, "x86_64\0".len()),
+                libc::AT_RANDOM => copy(0, 16),
+                libc::AT_PLATFORM => copy(16, "x86_64\0".len()),
                 _ => value,
             };
         }
-        let top = (gift_start - 8 * words.len() as u64) & !15;
+        let top = (data_start - 8 * words.len() as u64) & !15;
         Ok(Stack {
             top,
             auxiliary: top + 8 * auxiliary as u64,
             auxiliary_bytes: 8 * (end - auxiliary) as u64,
             words,
-            gift: (gift_start, gift),
+            data: (data_start, data),
             strings: (start, strings),
             distance,
         })
@@ -349,7 +349,7 @@ impl Stack {
     fn write(&self, tid: Tid) -> Result<(), CallError> {
         let words = self.words.iter().flat_map(|word| word.to_ne_bytes()).collect::<Vec<_>>();
         sys::write_memory(tid, self.top, &words)?;
-        sys::write_memory(tid, self.gift.0, &self.gift.1)?;
+        sys::write_memory(tid, self.data.0, &self.data.1)?;
         Ok(sys::write_memory(tid, self.strings.0, &self.strings.1)?)
     }
 }

@@ -1,13 +1,13 @@
 //! The clock that a program reads without a system call.
 //!
-//! Time stands still during a step, so a program need not ask the supervisor for it. Every runtime
-//! reads the time through the vDSO, a small library that the kernel gives each program. Its
-//! functions are replaced by ones that read a page, which the supervisor shares with all processes
-//! of the tree and writes once per step. If that isn't possible, the vDSO is hidden, and the
-//! program makes system calls. It sees the same times either way.
+//! Time does not advance during a step, so a program need not ask the supervisor for it. Every
+//! runtime reads the time through the vDSO, a small library that the kernel maps into each program.
+//! Its functions are replaced with ones that read a page, which the supervisor shares with all
+//! processes of the tree and updates once per step. If that isn't possible, the vDSO is hidden, and
+//! the program makes system calls. It sees the same times either way.
 //!
-//! A thread that spins until the clock moves must still be noticed. So each clock read (a "look")
-//! records its call site in the page, and a thread is granted only as many reads as can't trigger a
+//! A thread that spins on the clock must still be detected. So each clock read records its call
+//! site in the page, and a thread is granted only as many reads as are certain not to trigger a
 //! pause.
 
 mod own_id;
@@ -20,14 +20,14 @@ use nix::libc;
 pub(crate) use own_id::answer_from_page;
 
 use crate::linux::kernel::arch::{
-    CLOCKS, LOOKS_LEFT, MICROSECONDS, PAGE_ADDRESS, PLACES, Registers, TURN,
+    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Registers, TURN,
 };
 use crate::linux::kernel::sys::{Gone, PAGE_WORDS, SharedPage, Status, Tid, Until};
 use crate::linux::kernel::{Id, sys};
-use crate::linux::models::looks::{Looks, Patience, Place};
+use crate::linux::models::spin::{CallSite, SpinDetector, SpinLimits};
 
 /// How many clock reads the page can record.
-const MAX_LOOKS: u64 = ((PAGE_WORDS - PLACES) / 2) as u64;
+const MAX_READS: u64 = ((PAGE_WORDS - CALL_SITES) / 2) as u64;
 const NS_PER_S: u64 = 1_000_000_000;
 
 #[derive(Debug)]
@@ -56,29 +56,30 @@ impl ClockPage {
         self.page[MICROSECONDS].store(time_of_day_ns / 1000, Relaxed);
     }
 
-    /// Grants the running thread as many clock reads as can't trigger a pause.
-    pub(crate) fn grant(&mut self, reader: Id, looks: &Looks, patience: Patience) {
+    /// Grants the running thread as many clock reads as are certain not to trigger a pause.
+    pub(crate) fn grant(&mut self, reader: Id, detector: &SpinDetector, limits: SpinLimits) {
         self.reader = reader;
         self.page[TURN].store(reader as u64, Relaxed);
-        self.granted = u64::from(looks.harmless(patience)).min(MAX_LOOKS);
-        self.page[LOOKS_LEFT].store(self.granted, Relaxed);
+        self.granted = u64::from(detector.safe_reads(limits)).min(MAX_READS);
+        self.page[READS_LEFT].store(self.granted, Relaxed);
     }
 
-    /// Adds to `looks` the clock reads made since the last grant.
-    pub(crate) fn count(&mut self, looks: &mut Looks, patience: Patience) {
+    /// Reports the clock reads since the last grant to `detector`.
+    pub(crate) fn count(&mut self, detector: &mut SpinDetector, limits: SpinLimits) {
         // A program may write to the page, and then only harms itself.
-        let left = self.page[LOOKS_LEFT].load(Relaxed).min(self.granted);
-        for look in (left..self.granted).rev() {
-            let word = PLACES + 2 * look as usize;
-            let place: Place = (self.page[word].load(Relaxed), self.page[word + 1].load(Relaxed));
-            let _none = looks.look(place, patience);
+        let left = self.page[READS_LEFT].load(Relaxed).min(self.granted);
+        for slot in (left..self.granted).rev() {
+            let word = CALL_SITES + 2 * slot as usize;
+            let call_site: CallSite =
+                (self.page[word].load(Relaxed), self.page[word + 1].load(Relaxed));
+            let _none = detector.observe(call_site, limits);
         }
         self.granted = left;
     }
 
     /// Maps the page into a freshly loaded program whose vDSO is at `vdso`. Returns false if that
     /// fails; the vDSO is then unusable.
-    pub(crate) fn give(&self, tid: Tid, vdso: u64) -> Result<bool, Gone> {
+    pub(crate) fn map_into(&self, tid: Tid, vdso: u64) -> Result<bool, Gone> {
         let Ok(system_call) = vdso::replace(tid, vdso) else { return Ok(false) };
         let registers = Registers::of(tid)?;
         let mut call = registers;

@@ -48,7 +48,7 @@ impl Inbox {
         // Discard anything left by an earlier program with this name.
         while sys::receive_descriptor(&self.socket).is_ok() {}
         let sent = self
-            .have_sent(tid, descriptor)
+            .make_thread_send(tid, descriptor)
             .map_err(|Gone| io::Error::from(io::ErrorKind::BrokenPipe))?;
         if sent < 0 {
             Err(io::Error::from_raw_os_error(-sent as i32))
@@ -58,7 +58,7 @@ impl Inbox {
     }
 
     /// Makes the thread send the descriptor. Returns the result of `sendmsg`.
-    fn have_sent(&self, tid: Tid, descriptor: i32) -> Result<i64, Gone> {
+    fn make_thread_send(&self, tid: Tid, descriptor: i32) -> Result<i64, Gone> {
         let blocked = sys::blocked_signals(tid)?;
         sys::block_signals(tid, u64::MAX)?;
         let original = Registers::of(tid)?;
@@ -83,13 +83,13 @@ impl Inbox {
             run_to_call_boundary(tid)?;
             Ok(Registers::of(tid)?.result())
         };
-        let place = (original.stack() - SCRATCH_BYTES) & !15;
-        let message = self.message(place, descriptor);
+        let base = (original.stack() - SCRATCH_BYTES) & !15;
+        let message = self.message(base, descriptor);
         let mut result =
             call(libc::SYS_socket, [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0])?;
         if let Ok(socket) = u64::try_from(result) {
-            result = match sys::write_memory(tid, place, &message) {
-                Ok(()) => call(libc::SYS_sendmsg, [socket, place, libc::MSG_DONTWAIT as u64])?,
+            result = match sys::write_memory(tid, base, &message) {
+                Ok(()) => call(libc::SYS_sendmsg, [socket, base, libc::MSG_DONTWAIT as u64])?,
                 Err(sys::Fault) => -i64::from(libc::EFAULT),
             };
             call(libc::SYS_close, [socket, 0, 0])?;
@@ -109,15 +109,15 @@ impl Inbox {
         Ok(result)
     }
 
-    /// The arguments of `sendmsg` as laid out in memory from `place` on: the header, one part with
-    /// one byte, the descriptor, and the address.
-    fn message(&self, place: u64, descriptor: i32) -> Vec<u8> {
-        let part = place + HEADER_BYTES;
+    /// The arguments of `sendmsg` as laid out in memory from `base`: the header, one part with one
+    /// byte, the descriptor, and the address.
+    fn message(&self, base: u64, descriptor: i32) -> Vec<u8> {
+        let part = base + HEADER_BYTES;
         let control = part + PART_BYTES;
         let address = control + CONTROL_BYTES;
         let level_and_type = libc::SOL_SOCKET as u64 | (libc::SCM_RIGHTS as u64) << 32;
         let header = [address, self.address.len() as u64, part, 1, control, CONTROL_LENGTH, 0];
-        let rest = [place, 1, CONTROL_LENGTH, level_and_type, u64::from(descriptor as u32)];
+        let rest = [base, 1, CONTROL_LENGTH, level_and_type, u64::from(descriptor as u32)];
         let mut message =
             header.into_iter().chain(rest).flat_map(u64::to_ne_bytes).collect::<Vec<_>>();
         message.extend_from_slice(&self.address);

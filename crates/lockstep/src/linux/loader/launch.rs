@@ -1,4 +1,5 @@
-//! Starting a program so that nothing it does goes unseen: fork, attach, filter, exec.
+//! Starts a program so that it is supervised from its first instruction: fork, attach, filter,
+//! exec.
 //!
 //! ```text
 //! supervisor                          child
@@ -8,9 +9,9 @@
 //! waits for the exec stop
 //! ```
 //!
-//! The child is attached before it execs, so it dies with the supervisor from its first instruction
-//! of the new program on. Should the supervisor die before it attaches, the child reads end-of-file
-//! instead of the byte, and ends.
+//! The child is attached before it calls exec, so the new program always dies with the supervisor.
+//! If the supervisor dies before it attaches, the child reads end-of-file instead of the byte, and
+//! exits.
 #![expect(unsafe_code, reason = "fork, and what runs between fork and exec, are unsafe by nature")]
 
 use std::ffi::{CString, OsStr};
@@ -34,7 +35,7 @@ use crate::linux::kernel::sys::{Status, Tid, Until};
 use crate::linux::kernel::{arch, sys};
 use crate::program::Program;
 
-/// How much the pipes of standard output and error hold.
+/// The capacity of the stdout and stderr pipes.
 const OUTPUT_PIPE_BYTES: i32 = 256 << 10;
 
 /// A lock held while a child has copies of this process's descriptors: from fork until exec.
@@ -70,8 +71,8 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
     for descriptor in [&stdin, &stdout, &stderr] {
         fcntl(descriptor, FcntlArg::F_SETFL(OFlag::O_NONBLOCK)).map_err(io::Error::from)?;
     }
-    // With more room the program rarely waits for us in the middle of a step. What an unprivileged
-    // user may have is limited.
+    // With larger pipes, the program rarely blocks in the middle of a step. This may fail, because
+    // the size is limited for unprivileged users.
     for descriptor in [&stdout, &stderr] {
         let _result = fcntl(descriptor, FcntlArg::F_SETPIPE_SZ(OUTPUT_PIPE_BYTES));
     }
@@ -99,7 +100,7 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
         theirs: theirs.as_raw_fd(),
         // A CPU mask has no bit for a higher number.
         cpu: program.cpu.filter(|&cpu| cpu < libc::CPU_SETSIZE as usize),
-        hides_counter: program.hides_counter,
+        has_virtual_counter: program.has_virtual_counter,
     };
     let _guard = forking();
     // SAFETY: the child calls only `become_program`, which is async-signal-safe (see there) and
@@ -185,7 +186,8 @@ const SHELL: &std::ffi::CStr = c"/bin/sh";
 /// The child's end of the socket, once everything else is closed.
 const SOCKET: RawFd = 3;
 
-/// All that the child needs, made before the fork, since it may not allocate.
+/// Everything that the child needs. It is prepared before the fork, because the child must not
+/// allocate.
 struct Prepared {
     file: CString,
     arguments: Strings,
@@ -197,10 +199,10 @@ struct Prepared {
     streams: [RawFd; 3],
     theirs: RawFd,
     cpu: Option<usize>,
-    hides_counter: bool,
+    has_virtual_counter: bool,
 }
 
-/// The life of the child up to exec.
+/// Runs in the child between fork and exec.
 ///
 /// # Safety
 ///
@@ -218,8 +220,7 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
                 fail(prepared, STEP_SET_UP);
             }
         }
-        // Nothing else that the supervisor has open may be held open here, least of all the other
-        // ends of these pipes.
+        // Close all other descriptors of the supervisor, especially the other ends of these pipes.
         if libc::dup2(prepared.theirs, SOCKET) < 0
             || libc::syscall(libc::SYS_close_range, SOCKET + 1, u32::MAX, 0) < 0
         {
@@ -244,7 +245,7 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
         let mut no_signals = std::mem::zeroed::<libc::sigset_t>();
         libc::sigemptyset(&raw mut no_signals);
         libc::sigprocmask(libc::SIG_SETMASK, &raw const no_signals, ptr::null_mut());
-        // Turn off address randomisation. If this is forbidden, the addresses are fixed after the
+        // Turn off address randomization. If this is forbidden, the addresses are fixed after the
         // program has been loaded.
         libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
         if let Some(cpu) = prepared.cpu {
@@ -254,7 +255,7 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
             libc::sched_setaffinity(0, size_of::<libc::cpu_set_t>(), &raw const set);
         }
         // From here on the supervisor must emulate the time-stamp counter.
-        if prepared.hides_counter && arch::trap_counter_reads().is_err() {
+        if prepared.has_virtual_counter && arch::trap_counter_reads().is_err() {
             fail(prepared, STEP_SET_UP);
         }
         if seccompiler::apply_filter(&prepared.filter).is_err() {
@@ -266,8 +267,7 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
             prepared.environment.as_ptr(),
         );
         if *libc::__errno_location() == libc::ENOEXEC {
-            // As every shell and the C library's execvp do with a script whose first line names no
-            // interpreter.
+            // Run a script without a `#!` line in the shell, as `execvp` does.
             libc::execve(
                 SHELL.as_ptr(),
                 prepared.shell_arguments.as_ptr(),
@@ -285,7 +285,7 @@ fn fail(prepared: &Prepared, step: u8) -> ! {
     unsafe {
         let error = (*libc::__errno_location()).to_ne_bytes();
         let report = [step, error[0], error[1], error[2], error[3]];
-        // The socket is in one of two places, depending on the step.
+        // The socket has one of two descriptors, depending on the step.
         if libc::write(SOCKET, report.as_ptr().cast(), report.len()) < 0 {
             libc::write(prepared.theirs, report.as_ptr().cast(), report.len());
         }
@@ -293,10 +293,10 @@ fn fail(prepared: &Prepared, step: u8) -> ! {
     }
 }
 
-/// Strings for exec, with the list of pointers to them that the kernel wants.
+/// Strings for exec, with the null-terminated array of pointers that the kernel expects.
 struct Strings {
     pointers: Vec<*const libc::c_char>,
-    /// What the pointers point to.
+    /// Owns the strings that `pointers` refers to.
     _strings: Vec<CString>,
 }
 
@@ -330,7 +330,7 @@ fn above_standard(descriptor: OwnedFd) -> Result<OwnedFd, StartError> {
         return Ok(descriptor);
     }
     let copy = fcntl(&descriptor, FcntlArg::F_DUPFD_CLOEXEC(3)).map_err(io::Error::from)?;
-    // SAFETY: the call succeeded, so this is an open descriptor that nobody else owns.
+    // SAFETY: the call succeeded, so this is an open descriptor that has no other owner.
     Ok(unsafe { std::os::fd::FromRawFd::from_raw_fd(copy) })
 }
 

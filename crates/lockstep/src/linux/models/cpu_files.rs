@@ -1,4 +1,4 @@
-//! The files about CPUs that a program under virtual time finds in place of the machine's own.
+//! Replacements for the files that describe the machine's CPUs.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -12,7 +12,7 @@ const LISTS: [&[u8]; 2] = [b"/sys/devices/system/cpu/online", b"/sys/devices/sys
 /// Statistics for each CPU. Node.js counts the CPUs here.
 const TIMES: &[u8] = b"/proc/stat";
 
-/// Made when the program first asks for one of them.
+/// Created when the program first opens one of the files.
 #[derive(Debug, Default)]
 pub(crate) struct CpuFiles(Option<Files>);
 
@@ -23,8 +23,8 @@ struct Files {
 }
 
 impl CpuFiles {
-    /// The path of the file that a program gets instead of this one, with a zero byte at its end.
-    pub(crate) fn in_place_of(&mut self, path: &[u8], cpu_count: usize) -> Option<String> {
+    /// The null-terminated path of the replacement for a file, if it has one.
+    pub(crate) fn replacement_for(&mut self, path: &[u8], cpu_count: usize) -> Option<String> {
         let is_list = LISTS.contains(&path);
         if !is_list && path != TIMES {
             return None;

@@ -16,7 +16,7 @@ use std::time::SystemTime;
 use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
 
-use super::chance::Chance;
+use super::rng::Rng;
 
 /// The files below one directory.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub(crate) struct Disk {
     copies: PathBuf,
     /// The durable names in each directory.
     names: BTreeMap<FileId, BTreeMap<OsString, Entry>>,
-    /// The files that a program has opened so that each write is synced.
+    /// The files that were opened with `O_SYNC` or `O_DSYNC`.
     written_through: Vec<FileId>,
 }
 
@@ -46,8 +46,8 @@ enum Entry {
 }
 
 impl Disk {
-    /// Everything that is there now is durable. `copies` is created, or emptied if it exists; it
-    /// has to lie beside the directory or elsewhere on the same file system.
+    /// Treats all existing files as durable. `copies` is created, or emptied if it exists. It must
+    /// be outside `directory`, on the same file system.
     pub(crate) fn new(directory: &Path, copies: &Path) -> io::Result<Disk> {
         let root = directory.canonicalize()?;
         let mut disk = Disk {
@@ -67,7 +67,7 @@ impl Disk {
         self.sync_path(&path)
     }
 
-    /// Everything has been synced.
+    /// Records a sync of all files.
     pub(crate) fn sync_all(&mut self) -> io::Result<()> {
         ignore_missing(fs::remove_dir_all(&self.copies))?;
         fs::create_dir(&self.copies)?;
@@ -75,10 +75,10 @@ impl Disk {
         for (path, metadata) in files_below(&self.root)? {
             self.sync_content(&path, &metadata)?;
         }
-        self.take_names()
+        self.sync_all_names()
     }
 
-    /// The file at this path has been synced, if it is there and below the directory.
+    /// Records a sync of the file at this path, if it exists and is below the root.
     pub(crate) fn sync_path(&mut self, path: &Path) -> io::Result<()> {
         let metadata = match fs::symlink_metadata(path) {
             Ok(metadata) if path.starts_with(&self.root) => metadata,
@@ -102,9 +102,9 @@ impl Disk {
         Ok(())
     }
 
-    /// Replaces the directory's contents with what is durable. With `chance`, a random part of the
+    /// Replaces the directory's contents with their durable state. With `rng`, a random part of the
     /// unsynced data survives too, and may end in the middle of a write.
-    pub(crate) fn lose_power(&mut self, mut chance: Option<&mut Chance>) -> io::Result<()> {
+    pub(crate) fn lose_power(&mut self, mut rng: Option<&mut Rng>) -> io::Result<()> {
         let mut present = BTreeMap::new();
         for (path, metadata) in files_below(&self.root)? {
             let id = FileId::of(&metadata);
@@ -113,8 +113,8 @@ impl Disk {
             }
             present.insert(id, path);
         }
-        if chance.as_mut().is_some_and(|chance| chance.below(2) == 1) {
-            self.take_names()?;
+        if rng.as_mut().is_some_and(|rng| rng.below(2) == 1) {
+            self.sync_all_names()?;
         }
         let held = self.copies.join("held");
         let root = fs::metadata(&self.root)?;
@@ -138,8 +138,8 @@ impl Disk {
                         } else {
                             File::create(&path)?;
                         }
-                        if let (Some(chance), Some(present)) = (&mut chance, present.get(id)) {
-                            write_part(present, &path, chance)?;
+                        if let (Some(rng), Some(present)) = (&mut rng, present.get(id)) {
+                            write_part(present, &path, rng)?;
                         }
                     }
                 }
@@ -198,8 +198,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Makes all present names durable.
-    fn take_names(&mut self) -> io::Result<()> {
+    /// Makes all current names durable.
+    fn sync_all_names(&mut self) -> io::Result<()> {
         self.names =
             BTreeMap::from([(FileId::of(&fs::metadata(&self.root)?), names_in(&self.root)?)]);
         for (path, metadata) in files_below(&self.root)? {
@@ -243,7 +243,7 @@ impl FileId {
 }
 
 impl Entry {
-    /// `None` for a socket, a pipe or a device, which mean nothing after a restart.
+    /// `None` for a socket, a pipe or a device, which have no meaning after a restart.
     fn of(path: &Path, metadata: &Metadata) -> io::Result<Option<Entry>> {
         Ok(if metadata.is_dir() {
             Some(Entry::Directory(FileId::of(metadata)))
@@ -282,7 +282,7 @@ fn files_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
             files.push((entry.path(), metadata));
         }
     }
-    // The order must be the same on every machine, because random draws follow it.
+    // The order must be the same on every machine, because it determines the random choices.
     files.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(files)
 }
@@ -298,7 +298,7 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     loop {
         let start = match lseek(&source, end, Whence::SeekData) {
             Ok(start) => start,
-            // There is only a hole left, or nothing.
+            // The rest of the file is a hole, or empty.
             Err(Errno::ENXIO) => break,
             Err(error) => return Err(error.into()),
         };
@@ -311,11 +311,11 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Copies a part of the difference between two files, up to a random byte.
-fn write_part(from: &Path, to: &Path, chance: &mut Chance) -> io::Result<()> {
+fn write_part(from: &Path, to: &Path, rng: &mut Rng) -> io::Result<()> {
     let (source, target) = (File::open(from)?, File::options().read(true).write(true).open(to)?);
     let lengths = [source.metadata()?.len(), target.metadata()?.len()];
     let Some((first, last)) = difference(&source, &target, lengths)? else { return Ok(()) };
-    let end = first + chance.below((last - first + 2) as usize) as u64;
+    let end = first + rng.below((last - first + 2) as usize) as u64;
     let mut bytes = vec![0; 64 << 10];
     let mut at = first;
     while at < end.min(lengths[0]) {
@@ -358,163 +358,4 @@ fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-    use std::os::unix::fs::PermissionsExt;
-
-    use super::super::chance::Stream;
-    use super::*;
-
-    struct Test {
-        _scratch: tempfile::TempDir,
-        directory: PathBuf,
-        disk: Disk,
-    }
-
-    impl Test {
-        fn new() -> Test {
-            let scratch = tempfile::tempdir().unwrap();
-            let directory = scratch.path().join("n1");
-            fs::create_dir(&directory).unwrap();
-            fs::write(directory.join("log"), "one ").unwrap();
-            let disk = Disk::new(&directory, &scratch.path().join("n1.synced")).unwrap();
-            Test { _scratch: scratch, directory, disk }
-        }
-
-        fn write(&self, name: &str, text: &str) {
-            fs::write(self.directory.join(name), text).unwrap();
-        }
-
-        fn rename(&self, from: &str, to: &str) {
-            fs::rename(self.directory.join(from), self.directory.join(to)).unwrap();
-        }
-
-        fn sync(&mut self, name: &str) {
-            self.disk.sync(&File::open(self.directory.join(name)).unwrap()).unwrap();
-        }
-
-        /// What the directory holds after a loss of power: names and contents.
-        fn left(&mut self) -> String {
-            self.disk.lose_power(None).unwrap();
-            self.read()
-        }
-
-        fn read(&self) -> String {
-            let file = |(path, metadata): &(PathBuf, Metadata)| {
-                let content =
-                    if metadata.is_dir() { "/".into() } else { fs::read_to_string(path).unwrap() };
-                format!("{}: {content}", path.strip_prefix(&self.directory).unwrap().display())
-            };
-            files_below(&self.directory).unwrap().iter().map(file).collect::<Vec<_>>().join(", ")
-        }
-    }
-
-    #[test]
-    fn what_was_not_synced_is_lost() {
-        let mut test = Test::new();
-        test.write("log", "one two ");
-        test.sync("log");
-        test.write("log", "one two three ");
-        test.write("new", "never synced");
-        assert_eq!(test.left(), "log: one two ");
-    }
-
-    #[test]
-    fn a_file_keeps_its_name_with_its_first_sync() {
-        let mut test = Test::new();
-        fs::create_dir_all(test.directory.join("data/segments")).unwrap();
-        test.write("data/segments/1", "a");
-        test.sync("data/segments/1");
-        test.write("data/segments/2", "b");
-        assert_eq!(test.left(), "data: /, data/segments: /, data/segments/1: a, log: one ");
-    }
-
-    #[test]
-    fn a_rename_lasts_once_the_directory_or_the_file_is_synced() {
-        for (synced, left) in
-            [("", "log: one , log.new: two "), (".", "log: two "), ("log", "log: two ")]
-        {
-            let mut test = Test::new();
-            test.write("log.new", "two ");
-            test.sync("log.new");
-            test.rename("log.new", "log");
-            if !synced.is_empty() {
-                test.sync(synced);
-            }
-            assert_eq!(test.left(), left, "{synced:?} was synced");
-        }
-    }
-
-    #[test]
-    fn a_name_without_its_content_is_an_empty_file() {
-        let mut test = Test::new();
-        test.write("log.new", "two ");
-        test.rename("log.new", "log");
-        test.sync(".");
-        assert_eq!(test.left(), "log: ");
-    }
-
-    #[test]
-    fn a_private_directory_stays_private() {
-        let mut test = Test::new();
-        let private = test.directory.join("data");
-        fs::create_dir(&private).unwrap();
-        fs::set_permissions(&private, PermissionsExt::from_mode(0o700)).unwrap();
-        test.sync("data");
-        assert_eq!(test.left(), "data: /, log: one ");
-        assert_eq!(fs::metadata(&private).unwrap().mode() & 0o777, 0o700);
-    }
-
-    #[test]
-    fn what_is_removed_comes_back_unless_the_directory_is_synced() {
-        for (is_synced, left) in [(false, "log: one "), (true, "")] {
-            let mut test = Test::new();
-            fs::remove_file(test.directory.join("log")).unwrap();
-            if is_synced {
-                test.sync(".");
-                assert_eq!(fs::read_dir(&test.disk.copies).unwrap().count(), 0);
-            }
-            assert_eq!(test.left(), left);
-        }
-    }
-
-    #[test]
-    fn what_is_written_through_needs_no_sync() {
-        let mut test = Test::new();
-        test.write("term", "");
-        test.disk.write_through(&File::open(test.directory.join("term")).unwrap()).unwrap();
-        test.write("term", "3");
-        assert_eq!(test.left(), "log: one , term: 3");
-    }
-
-    #[test]
-    fn a_torn_write_ends_anywhere() {
-        let mut logs = BTreeSet::new();
-        let mut chance = Chance::new(1, Stream::Disk);
-        for _ in 0..200 {
-            let mut test = Test::new();
-            test.write("log", "one two ");
-            test.disk.lose_power(Some(&mut chance)).unwrap();
-            logs.insert(test.read());
-        }
-        let expected: BTreeSet<String> =
-            (0..="two ".len()).map(|end| format!("log: one {}", &"two "[..end])).collect();
-        assert_eq!(logs, expected);
-    }
-
-    #[test]
-    fn holes_stay_holes() {
-        let mut test = Test::new();
-        let file = File::create(test.directory.join("reserved")).unwrap();
-        file.set_len(1 << 30).unwrap();
-        file.write_all_at(b"end", 1 << 29).unwrap();
-        test.sync("reserved");
-        test.disk.lose_power(None).unwrap();
-        let left = File::open(test.directory.join("reserved")).unwrap();
-        let mut end = [0; 3];
-        left.read_exact_at(&mut end, 1 << 29).unwrap();
-        let metadata = left.metadata().unwrap();
-        assert_eq!((&end, metadata.len()), (b"end", 1 << 30));
-        assert!(metadata.blocks() < 100, "{} blocks", metadata.blocks());
-    }
-}
+mod tests;

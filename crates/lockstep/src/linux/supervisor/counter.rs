@@ -10,7 +10,7 @@ use super::turn::Flow;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::sys::{Gone, SignalInfo, Until};
 use crate::linux::kernel::{Id, sys};
-use crate::linux::models::looks::PATIENCE;
+use crate::linux::models::spin::SPIN_LIMITS;
 
 impl Tree {
     /// Handles SIGSEGV: emulates a read of the counter, or delivers the signal.
@@ -24,7 +24,7 @@ impl Tree {
             sys::resume(tid, Until::Trap, libc::SIGSEGV)?;
             return Ok(Flow::Runs(id));
         }
-        if let Some(pause) = self.thread_mut(id).counter_reads.look(site, PATIENCE) {
+        if let Some(pause) = self.thread_mut(id).counter_spin.observe(site, SPIN_LIMITS) {
             // The registers are not stored, so the thread repeats the instruction after the pause.
             let end_ns = self.begin_pause(pause);
             self.park(id, Wait::CounterPause, Some(end_ns), None);

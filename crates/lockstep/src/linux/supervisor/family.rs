@@ -1,4 +1,4 @@
-//! How threads and processes begin, execute programs and end.
+//! Handles fork, clone, exec and exit.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -6,7 +6,7 @@ use std::process::ExitStatus;
 use nix::libc;
 
 use super::thread::{
-    After, CallResult, EndedProcess, FutexKey, Resume, State, Thread, TracedProcess, Verdict, Wait,
+    Action, After, CallResult, EndedProcess, FutexKey, Resume, State, Thread, TracedProcess, Wait,
 };
 use super::tree::Tree;
 use super::turn::Flow;
@@ -28,7 +28,7 @@ impl Tree {
         if flags & libc::CLONE_UNTRACED as u64 != 0 {
             write_words(tid, registers.argument(0), [flags & !(libc::CLONE_UNTRACED as u64)])?;
         }
-        Ok(Verdict::Execute)
+        Ok(Action::Execute)
     }
 
     /// A thread or process has been created by `id`, which is stopped inside the call. The new one
@@ -45,13 +45,13 @@ impl Tree {
         self.next_id += 1;
         self.counters.threads += 1;
         if let Status::Ended { .. } | Status::Unknown = sys::wait(new_tid) {
-            // Killed at once, together with its creator.
+            // The new thread was killed immediately, together with its creator.
             return Err(Gone);
         }
         let process = if has(libc::CLONE_THREAD) { creator } else { child };
         if process == child {
             let Ok(pidfd) = sys::open_pidfd(new_tid) else {
-                // To its parent it looks like a child that died at once.
+                // The parent sees a child that died immediately.
                 self.notice(Notice::TooManyProcesses);
                 sys::kill(new_tid, libc::SIGKILL);
                 wait_for_end(new_tid);
@@ -115,8 +115,7 @@ impl Tree {
                 };
                 match sys::try_wait(other_tid) {
                     Some(Status::Executed) => break 'exec,
-                    // The new program could not be loaded, when it was too late to go back to the
-                    // old one.
+                    // The exec failed after the point of no return.
                     Some(Status::Ended { raw_status }) if other_tid == leader_tid => {
                         self.forget_process(process, raw_status);
                         return Err(Gone);
@@ -135,7 +134,7 @@ impl Tree {
                     return Ok(id);
                 }
                 Some(Status::Executed) => break,
-                // Killed on the way.
+                // The thread was killed during the exec.
                 Some(Status::Ending) => {
                     sys::resume(tid, Until::Trap, 0)?;
                     return Ok(id);
@@ -146,7 +145,7 @@ impl Tree {
                 }
                 _ => {}
             }
-            watchdog::give_way();
+            watchdog::sleep_briefly();
         }
         for other in others {
             self.forget_thread(other);
@@ -185,7 +184,7 @@ impl Tree {
             thread.clear_tid = 0;
             thread.after = None;
             thread.kept = None;
-            self.forget_looks(process);
+            self.reset_spin_detectors(process);
         }
         self.timers.forget_posix(process);
         self.release_vfork(process);
@@ -202,19 +201,19 @@ impl Tree {
         run_to_call_boundary(tid)?;
         match addresses::fix(tid) {
             Err(CallError::Gone) => return Err(Gone),
-            Err(CallError::Errno(_)) if addresses::are_drawn(tid) => {
+            Err(CallError::Errno(_)) if addresses::are_randomized(tid) => {
                 self.notice(Notice::DrawnAddresses);
             }
             Ok(()) | Err(CallError::Errno(_)) => {}
         }
         let registers = Registers::of(tid)?;
         let mut random = [0; 16];
-        self.chance.fill(&mut random);
+        self.rng.fill(&mut random);
         // A stack that cannot be read is that of a process being killed.
         let vdso = prepare_stack(tid, registers.stack(), random).map_err(|_| Gone)?;
         if let Some([entry, address]) = vdso {
             let is_ours = match &self.clock_page {
-                Some(page) => page.give(tid, address)?,
+                Some(page) => page.map_into(tid, address)?,
                 None => false,
             };
             if !is_ours {
@@ -242,7 +241,7 @@ impl Tree {
         sys::resume(tid, Until::Trap, 0)?;
         // The kernel reports the end of a first thread only after that of all others.
         while !watchdog::is_zombie(leader_tid, tid) {
-            watchdog::give_way();
+            watchdog::sleep_briefly();
         }
         self.thread_mut(id).state = State::Ended;
         self.wake_joiner(id);
@@ -253,7 +252,7 @@ impl Tree {
         !matches!(self.thread(id).state, State::Ended)
     }
 
-    /// A process ends itself, with all its threads.
+    /// Handles `exit_group`, which ends a process with all its threads.
     pub(crate) fn exit_process(&mut self, id: Id) -> Result<(), Gone> {
         let process = self.thread(id).process;
         sys::resume(self.thread(id).tid, Until::Trap, 0)?;
@@ -279,7 +278,7 @@ impl Tree {
         let (leader_tid, tid) = self.tids(id);
         let process = self.thread(id).process;
         if tid == leader_tid {
-            // It is reaped last, so the process is over.
+            // The leader is reaped last, so the whole process has ended.
             self.forget_process(process, raw_status);
         } else if libc::WIFSIGNALED(raw_status) {
             self.end_process(process);
@@ -467,7 +466,7 @@ fn clone_arguments(tid: Tid, registers: &Registers) -> CloneArguments {
                 read_words(tid, registers.argument(0)).unwrap_or_default();
             CloneArguments { flags, parent_tid, child_tid }
         }
-        // The old calls, which take no arguments.
+        // `fork` and `vfork`, which take no arguments.
         _ => arch::clone_arguments_of_old_call(registers.call_number()),
     }
 }

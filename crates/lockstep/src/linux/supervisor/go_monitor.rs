@@ -28,8 +28,9 @@ const TICK_NS: RangeInclusive<u64> = 20_000..=10_000_000;
 const IDLE_TICKS: u32 = 2;
 /// The number of useless ticks after which the monitor rests. A program that needs the monitor has
 /// one useless tick for each useful one, and a few when it becomes idle.
-const VAIN_TICKS: u32 = 20;
-/// How long it rests. The odd part keeps it from waking together with a timer of the program.
+const USELESS_TICKS: u32 = 20;
+/// The length of a rest. The extra 10 µs keep the monitor from waking together with a timer of the
+/// program.
 const REST_NS: u64 = 100_010_000;
 
 impl Tree {
@@ -39,14 +40,15 @@ impl Tree {
             return None;
         }
         let turns = self.counters.turns;
-        let mut tick = Tick { began_ns: self.now_ns, length_ns, turns, idle: 0, vain: 0 };
+        let mut tick = Tick { began_ns: self.now_ns, length_ns, turns, idle: 0, useless: 0 };
         if let Some(last) = self.thread(id).tick {
             if last.turns + 1 == turns {
                 tick.idle = last.idle + 1;
             }
-            // It also sends signals to threads that have been blocked for long, but to no purpose.
+            // The monitor also sends signals to threads that have been blocked for long, which has
+            // no effect.
             if !self.has_woken {
-                tick.vain = last.vain.saturating_add(1);
+                tick.useless = last.useless.saturating_add(1);
             }
         }
         Some(tick)
@@ -71,7 +73,7 @@ impl Tree {
 }
 
 impl Tick {
-    /// When the monitor is to wake if no other thread runs before.
+    /// When the monitor wakes if no other thread runs first.
     pub(crate) fn end_ns(&self) -> u64 {
         let length_ns = match self.idle {
             _ if self.is_rest() => REST_NS,
@@ -83,7 +85,7 @@ impl Tick {
 
     /// Whether the monitor keeps sleeping when another thread runs.
     fn is_rest(&self) -> bool {
-        self.vain >= VAIN_TICKS
+        self.useless >= USELESS_TICKS
     }
 }
 

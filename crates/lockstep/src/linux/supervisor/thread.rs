@@ -1,4 +1,4 @@
-//! What the supervisor knows of each thread and process of a program.
+//! The supervisor's state of each thread and process.
 
 use std::os::fd::OwnedFd;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{CallError, Id};
-use crate::linux::models::looks::Looks;
+use crate::linux::models::spin::SpinDetector;
 
 #[derive(Debug)]
 pub(crate) struct Thread {
@@ -20,16 +20,16 @@ pub(crate) struct Thread {
     pub(crate) clear_tid: u64,
     /// What to do when its current call returns.
     pub(crate) after: Option<After>,
-    /// When the wait that it has just left would have ended, in case the same wait begins again.
+    /// The deadline of the wait that the thread has just left, in case the wait is restarted.
     pub(crate) kept: Option<KeptDeadline>,
     /// Detects a loop that reads the clock or yields.
-    pub(crate) looks: Looks,
+    pub(crate) clock_spin: SpinDetector,
     /// Detects a loop that reads the time-stamp counter.
-    pub(crate) counter_reads: Looks,
+    pub(crate) counter_spin: SpinDetector,
     /// Its last sleep, if it is the monitor of a Go program.
     pub(crate) tick: Option<Tick>,
-    /// How often it has asked the supervisor for its own id.
-    pub(crate) id_questions: u64,
+    /// The number of its trapped `gettid` calls.
+    pub(crate) gettid_count: u64,
     /// When it last waited with a deadline that had passed.
     pub(crate) expired_at_ns: Option<u64>,
     /// Whether it has called `exit`, which ends only this thread. Otherwise it ends with its
@@ -48,10 +48,10 @@ impl Thread {
             clear_tid,
             after: None,
             kept: None,
-            looks: Looks::default(),
-            counter_reads: Looks::default(),
+            clock_spin: SpinDetector::default(),
+            counter_spin: SpinDetector::default(),
             tick: None,
-            id_questions: 0,
+            gettid_count: 0,
             expired_at_ns: None,
             is_exiting: false,
         }
@@ -85,7 +85,7 @@ impl TracedProcess {
     }
 }
 
-/// A process that has ended, and that its parent has not asked about yet.
+/// A process that has ended, and that its parent has not reaped yet.
 #[derive(Debug)]
 pub(crate) struct EndedProcess {
     pub(crate) id: Id,
@@ -112,19 +112,19 @@ pub(crate) enum State {
 /// How a ready thread is resumed when it gets the turn.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Resume {
-    /// As it is.
+    /// Continue unchanged.
     Go,
-    /// Up to the end of the call that it is in.
+    /// Run to the end of the current call.
     FinishCall,
     /// Its call has returned from the kernel.
     CallMade,
-    /// The call returns this, without being made.
+    /// Skip the call, and return this result.
     Return(i64),
     /// Its wait for files has timed out.
     TimedOut,
-    /// The call, which has not been made, is judged again.
+    /// Dispatch the call again. It has not been executed yet.
     Again,
-    /// The call has been made and is made again.
+    /// Execute the call again.
     Repeat,
     /// A signal interrupts its call, which has not been made.
     Interrupt,
@@ -147,7 +147,7 @@ pub(crate) struct Park {
     pub(crate) checked_at_turn: u64,
 }
 
-/// What a parked thread waits for, beside its deadline.
+/// What a parked thread waits for, in addition to its deadline.
 #[derive(Debug)]
 pub(crate) enum Wait {
     /// Only the deadline.
@@ -197,17 +197,17 @@ pub(crate) struct KeptDeadline {
     pub(crate) deadline_ns: Option<u64>,
 }
 
-/// A sleep of the monitor of a Go program.
+/// A sleep of Go's monitor thread.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tick {
     pub(crate) began_ns: u64,
     pub(crate) length_ns: u64,
-    /// How many turns the threads of the program had had by then.
+    /// The program's turn count when the sleep began.
     pub(crate) turns: u64,
     /// The number of preceding ticks in which no other thread had a turn.
     pub(crate) idle: u32,
     /// The number of consecutive ticks in which the monitor did nothing for another thread.
-    pub(crate) vain: u32,
+    pub(crate) useless: u32,
 }
 
 /// What to do when a call returns to the program.
@@ -229,7 +229,7 @@ pub(crate) enum After {
     SignalSent { original: Saved, is_kill: bool },
     /// The result is the id of the new thread.
     Cloned { child: Id },
-    /// Remove machine-dependent figures from the resource usage at this address.
+    /// Remove machine-dependent statistics from the resource usage at this address.
     Usage { address: u64 },
     /// A write that was cut short. The result is the number of bytes of all its parts.
     Written(Written),
@@ -277,31 +277,31 @@ impl Saved {
 }
 
 /// The result of a system call's handler.
-pub(crate) type CallResult = Result<Verdict, CallError>;
+pub(crate) type CallResult = Result<Action, CallError>;
 
 /// How to handle a trapped call.
 #[derive(Debug)]
-pub(crate) enum Verdict {
-    /// The kernel makes it.
+pub(crate) enum Action {
+    /// Let the kernel execute the call.
     Execute,
-    /// The kernel makes it, and the supervisor sees the result.
+    /// Let the kernel execute the call, then handle its result.
     ExecuteThen(After),
-    /// It returns this, and the kernel never sees it.
+    /// Skip the call, and return this result.
     Return(i64),
-    /// The thread waits.
+    /// Park the thread.
     Park { wait: Wait, deadline_ns: Option<u64>, mask: Option<u64> },
-    /// It returns 0 when the thread gets its next turn.
+    /// End the turn. The call returns 0 in the thread's next turn.
     Yield,
     /// The thread ends.
     Exit,
     /// The process ends.
     ExitProcess,
-    /// The process may become another program.
+    /// The process executes another program, if the call succeeds.
     Exec,
 }
 
-impl Verdict {
-    pub(crate) fn park(wait: Wait, deadline_ns: Option<u64>) -> Verdict {
-        Verdict::Park { wait, deadline_ns, mask: None }
+impl Action {
+    pub(crate) fn park(wait: Wait, deadline_ns: Option<u64>) -> Action {
+        Action::Park { wait, deadline_ns, mask: None }
     }
 }

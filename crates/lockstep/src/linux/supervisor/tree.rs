@@ -1,8 +1,7 @@
-//! A program with all its threads and child processes: the state, and the loop that gives the
-//! threads their turns.
+//! A program with all its threads and child processes, and the loop that schedules the threads.
 //!
 //! At any time all threads are stopped, except the running one and those blocked in the kernel. The
-//! program is quiet (idle) when no thread is ready. Only then may time advance.
+//! program is idle when no thread is ready. Only then may time advance.
 
 mod budget;
 mod streams;
@@ -24,14 +23,14 @@ use super::thread::{EndedProcess, Park, Resume, State, Thread, TracedProcess, Wa
 use crate::error::{StartError, StepError};
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::sys::{Gone, Status, Tid, Until};
-use crate::linux::kernel::watchdog::{give_way, is_asleep};
+use crate::linux::kernel::watchdog::{is_asleep, sleep_briefly};
 use crate::linux::kernel::{Id, sys};
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::loader::inbox::Inbox;
 use crate::linux::loader::launch::{Launched, launch};
-use crate::linux::models::chance::{Chance, Stream};
 use crate::linux::models::cpu_files::CpuFiles;
 use crate::linux::models::disk::Disk;
+use crate::linux::models::rng::{Rng, Stream};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
@@ -49,15 +48,15 @@ pub(crate) struct Tree {
     pub(crate) processes: BTreeMap<Id, TracedProcess>,
     pub(crate) ended: Vec<EndedProcess>,
     pub(crate) root: Id,
-    /// Threads whose state is `Ready`, in the order in which they became so.
+    /// The ready threads, in the order in which they became ready.
     pub(crate) ready: Vec<Id>,
     pub(crate) next_id: Id,
     pub(crate) next_memory: u32,
     pub(crate) next_park: u64,
     /// Counts turns, and other events that may change whether a file is ready.
     pub(crate) turn: u64,
-    pub(crate) schedule: Chance,
-    pub(crate) chance: Chance,
+    pub(crate) schedule: Rng,
+    pub(crate) rng: Rng,
     pub(crate) timers: Timers,
     /// `None` if programs make system calls to read their clocks.
     pub(crate) clock_page: Option<ClockPage>,
@@ -70,7 +69,7 @@ pub(crate) struct Tree {
     pub(crate) has_new_signals: bool,
     /// The thread that had the last turn has woken another one, or created it.
     pub(crate) has_woken: bool,
-    /// It has made a file from which signals are read.
+    /// Whether the program has created a signalfd.
     pub(crate) reads_signals: bool,
     /// The receive timeouts of sockets, by inode, for those that the kernel would round.
     pub(crate) receive_timeouts: BTreeMap<u64, u64>,
@@ -98,7 +97,7 @@ impl Tree {
             .map(|copies| Disk::new(directory, copies))
             .transpose()?;
         let Launched { tid, pidfd, is_open, stdin, stdout, stderr } = launch(&program)?;
-        let root = FIRST_ID + Chance::new(program.seed, Stream::Ids).below(1_000_000) as Id;
+        let root = FIRST_ID + Rng::new(program.seed, Stream::Ids).below(1_000_000) as Id;
         let mut tree = Tree {
             now_ns: 0,
             threads: BTreeMap::from([(root, Thread::new(tid, root, 0))]),
@@ -110,8 +109,8 @@ impl Tree {
             next_memory: 1,
             next_park: 0,
             turn: 0,
-            schedule: Chance::new(program.seed, Stream::Schedule),
-            chance: Chance::new(program.seed, Stream::Program),
+            schedule: Rng::new(program.seed, Stream::Schedule),
+            rng: Rng::new(program.seed, Stream::Program),
             timers: Timers::default(),
             clock_page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
             disk,
@@ -143,7 +142,7 @@ impl Tree {
         }
     }
 
-    /// Gives the program its input and the time, and runs it until it is quiet.
+    /// Passes the input and the time to the program, and runs it until it is idle.
     pub(crate) fn step(
         &mut self,
         now_ns: u64,
@@ -153,7 +152,7 @@ impl Tree {
         assert!(now_ns >= self.now_ns, "time went back from {} to {now_ns} ns", self.now_ns);
         self.counters.steps += 1;
         self.now_ns = now_ns;
-        self.show_time();
+        self.update_clock_page();
         self.streams.add_input(input);
         if self.exit.is_some() || self.is_paused {
             return Ok(());
@@ -186,13 +185,13 @@ impl Tree {
         self.streams.unread_input_bytes()
     }
 
-    /// When the program has something to do even if it gets no input.
+    /// When the program next needs to run, even without input.
     pub(crate) fn deadline_ns(&self) -> Option<u64> {
         if self.exit.is_some() || self.is_paused {
             return None;
         }
         if !self.ready.is_empty() {
-            // It was started, or resumed, or a step did not finish.
+            // The program was just started or resumed, or the last step did not finish.
             return Some(self.now_ns);
         }
         let parked = self.threads.values().filter_map(|thread| match &thread.state {
@@ -210,17 +209,17 @@ impl Tree {
         while self.exit.is_none() {
             if self.has_new_signals {
                 self.has_new_signals = false;
-                self.look_at_signals();
+                self.check_signals();
             }
-            if let Some(thread) = self.draw() {
+            if let Some(thread) = self.choose_next() {
                 self.turn(thread)?;
                 continue;
             }
             self.check_budget(None)?;
             self.turn += u64::from(self.streams.feed()?);
             // The kernel first: a thread that it resumes may write what another thread waits for.
-            if self.look_in_kernel()?
-                || self.look_at_files()
+            if self.check_blocked_threads()?
+                || self.poll_awaited_files()
                 || self.try_refused()?
                 || self.fire_due()
             {
@@ -248,8 +247,8 @@ impl Tree {
             && due.all(|wait| matches!(wait, Wait::Sleep | Wait::Pause | Wait::Futex { .. }))
     }
 
-    /// The next thread to run, drawn from the seed.
-    fn draw(&mut self) -> Option<Id> {
+    /// Chooses the next thread to run, at random.
+    fn choose_next(&mut self) -> Option<Id> {
         match self.ready.len() {
             0 => None,
             1 => self.ready.pop(),
@@ -284,7 +283,7 @@ impl Tree {
             Park { wait, deadline_ns, mask, sequence: self.next_park, checked_at_turn: self.turn };
         let is_pause = matches!(park.wait, Wait::Pause | Wait::CounterPause);
         if !is_pause && park.deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.now_ns) {
-            self.forget_looks(id);
+            self.reset_spin_detectors(id);
         }
         self.thread_mut(id).state = State::Parked(park);
         if self.has_new_signals {
@@ -350,7 +349,7 @@ impl Tree {
 
     /// Whether a thread that was blocked in the kernel has returned. Waits while one may be about
     /// to.
-    fn look_in_kernel(&mut self) -> Result<bool, StepError> {
+    fn check_blocked_threads(&mut self) -> Result<bool, StepError> {
         let in_kernel =
             self.threads.iter().filter(|(_, thread)| matches!(thread.state, State::InKernel));
         let in_kernel = in_kernel.map(|(&id, _)| id).collect::<Vec<_>>();
@@ -367,14 +366,14 @@ impl Tree {
                 }
                 let (process, tid) = self.tids(id);
                 match sys::try_wait(tid) {
-                    // The repeated call is trapped again, but it has already been judged.
+                    // The restarted call is trapped again, but it has already been handled.
                     Some(Status::Trap) => {
                         is_busy = true;
                         let _gone = sys::resume(tid, Until::CallBoundary, 0);
                     }
                     Some(status) => {
                         has_news = true;
-                        self.came_back(id, status);
+                        self.on_kernel_return(id, status);
                     }
                     // It has reported nothing: it is still asleep, or running.
                     None => is_busy |= !is_asleep(process, tid),
@@ -384,7 +383,7 @@ impl Tree {
                 return Ok(has_news);
             }
             self.check_budget(None)?;
-            give_way();
+            sleep_briefly();
         }
     }
 

@@ -2,7 +2,7 @@
 
 use nix::libc;
 
-use super::thread::{After, KeptDeadline, Resume, Saved, State, Verdict, Wait, Written};
+use super::thread::{Action, After, KeptDeadline, Resume, Saved, State, Wait, Written};
 use super::tree::Tree;
 use crate::error::StepError;
 use crate::linux::kernel::arch::Registers;
@@ -18,7 +18,7 @@ const RESTART_SYS: i64 = -512;
 const RESTART_ALWAYS: i64 = -513;
 const RESTART_NO_HANDLER: i64 = -514;
 const RESTART_RESULTS: [i64; 4] = [RESTART_SYS, RESTART_ALWAYS, RESTART_NO_HANDLER, -516];
-/// How many traps there are between two checks of the budget.
+/// The number of traps between two checks of the budget.
 const TRAPS_PER_BUDGET_CHECK: u64 = 256;
 
 /// Whether the thread that had the turn still has it.
@@ -46,7 +46,7 @@ impl Tree {
         let thread = self.thread_mut(id);
         thread.state = State::Running;
         let registers = thread.registers.take();
-        self.grant_looks(id);
+        self.grant_clock_reads(id);
         let mut flow = match self.begin_turn(id, resume, registers) {
             Ok(flow) => flow,
             // It was killed; the next wait reports how it ended.
@@ -59,7 +59,7 @@ impl Tree {
             let (process, tid) = self.tids(id);
             watchdog::watch(process, tid, self.remaining_budget(), self.program.interrupt);
             let status = sys::wait(tid);
-            watchdog::rest();
+            watchdog::unwatch();
             flow = self.on_status(id, status)?;
             // The watchdog sees only a thread that runs without stopping. A loop of handled faults
             // or of forks stops all the time, and may never make a trapped call.
@@ -95,7 +95,7 @@ impl Tree {
             }
             Resume::TimedOut => {
                 let mut registers = stopped_registers()?;
-                let result = self.time_out_files(id, &registers);
+                let result = self.expire_file_wait(id, &registers);
                 registers.skip_call(result);
                 registers.store(tid)?;
                 sys::resume(tid, Until::Trap, 0)?;
@@ -156,7 +156,7 @@ impl Tree {
     }
 
     /// Checks the budget of a thread that may be making calls forever. If the budget is used up,
-    /// the thread stays in its trap, to be judged again when it resumes.
+    /// the thread stays in its trap, and the call is dispatched when it resumes.
     fn check_budget_in_trap(&mut self, id: Id) -> Result<(), StepError> {
         let result = self.check_budget(Some(id));
         if result.is_err() {
@@ -165,41 +165,41 @@ impl Tree {
         result
     }
 
-    /// Judges a call that has not been made, and resumes the thread if the verdict allows.
+    /// Dispatches a call that has not been executed, and resumes the thread unless it has to wait.
     fn decide(&mut self, id: Id, registers: &mut Registers) -> Result<Flow, Gone> {
         let tid = self.thread(id).tid;
-        let verdict = match self.judge(id, registers) {
-            Ok(verdict) => verdict,
-            Err(CallError::Errno(error)) => Verdict::Return(-i64::from(error)),
+        let action = match self.dispatch(id, registers) {
+            Ok(action) => action,
+            Err(CallError::Errno(error)) => Action::Return(-i64::from(error)),
             Err(CallError::Gone) => return Err(Gone),
         };
-        match verdict {
-            Verdict::Execute => sys::resume(tid, Until::Trap, 0)?,
-            Verdict::ExecuteThen(after) => {
+        match action {
+            Action::Execute => sys::resume(tid, Until::Trap, 0)?,
+            Action::ExecuteThen(after) => {
                 self.thread_mut(id).after = Some(after);
                 sys::resume(tid, Until::CallBoundary, 0)?;
             }
-            Verdict::Return(result) => {
+            Action::Return(result) => {
                 registers.skip_call(result);
                 registers.store(tid)?;
                 sys::resume(tid, Until::Trap, 0)?;
             }
-            Verdict::Park { wait, deadline_ns, mask } => {
+            Action::Park { wait, deadline_ns, mask } => {
                 self.thread_mut(id).registers = Some(*registers);
                 self.park(id, wait, deadline_ns, mask);
                 return Ok(Flow::Stopped);
             }
-            Verdict::Yield => {
+            Action::Yield => {
                 self.thread_mut(id).registers = Some(*registers);
                 self.make_ready(id, Resume::Return(0));
                 return Ok(Flow::Stopped);
             }
-            Verdict::Exit => return Ok(self.exit_thread(id)?.map_or(Flow::Stopped, Flow::Runs)),
-            Verdict::ExitProcess => {
+            Action::Exit => return Ok(self.exit_thread(id)?.map_or(Flow::Stopped, Flow::Runs)),
+            Action::ExitProcess => {
                 self.exit_process(id)?;
                 return Ok(Flow::Stopped);
             }
-            Verdict::Exec => return Ok(Flow::Runs(self.execute(id)?)),
+            Action::Exec => return Ok(Flow::Runs(self.execute(id)?)),
         }
         Ok(Flow::Runs(id))
     }
@@ -328,7 +328,7 @@ impl Tree {
         Ok(Flow::Runs(id))
     }
 
-    /// Delivers a signal; its sender appears by the id that the program knows.
+    /// Delivers a signal, with the sender's id translated.
     fn deliver(&mut self, id: Id, signal: i32) -> Result<(), Gone> {
         let tid = self.thread(id).tid;
         self.leave_remaining_sleep(id)?;
@@ -337,7 +337,7 @@ impl Tree {
             self.thread_mut(id).kept = None;
         }
         if let Some(after @ After::Written(_)) = self.thread_mut(id).after.take() {
-            // A signal of the program's own cuts the write short, as it may.
+            // One of the program's own signals may legitimately cut the write short.
             let mut registers = Registers::of(tid)?;
             self.finish_call(id, after, &mut registers);
             registers.store(tid)?;
@@ -360,7 +360,7 @@ impl Tree {
             return Ok(());
         };
         let registers = Registers::of(thread.tid)?;
-        let place = match arch::call(number) {
+        let address = match arch::call(number) {
             Some(Call::Nanosleep) => registers.argument(1),
             Some(Call::ClockNanosleep)
                 if registers.argument(1) & libc::TIMER_ABSTIME as u64 == 0 =>
@@ -369,9 +369,10 @@ impl Tree {
             }
             _ => 0,
         };
-        if place != 0 && RESTART_RESULTS.contains(&registers.result()) {
-            // A bad address has been noticed by the kernel already.
-            let _fault = write_timespec(thread.tid, place, deadline_ns.saturating_sub(self.now_ns));
+        if address != 0 && RESTART_RESULTS.contains(&registers.result()) {
+            // The kernel has already reported a bad address.
+            let _fault =
+                write_timespec(thread.tid, address, deadline_ns.saturating_sub(self.now_ns));
         }
         Ok(())
     }
@@ -412,13 +413,12 @@ impl Tree {
         let had_not_begun =
             result == RESTART_ALWAYS && !matches!(arch::call(number), Some(Call::Futex));
         if !was_in_call || had_not_begun || has_printed && written.is_none() {
-            // It computes, or it had waited for room in the pipe of its output.
+            // The thread is computing, or was blocked on its full output pipe.
             let _gone = sys::resume(tid, Until::Trap, 0);
             return Ok(Flow::Runs(id));
         }
         if result == -i64::from(libc::EINTR) {
-            // A call that no signal restarts; without this the program would see an interruption
-            // that it never had.
+            // The kernel never restarts this call, so the program would see a spurious `EINTR`.
             registers.rewind_call(number);
             let _gone = registers.store(tid);
         }
@@ -451,8 +451,8 @@ impl Tree {
         sys::resume(tid, Until::CallBoundary, 0)
     }
 
-    /// A thread that waited in the kernel has reported something.
-    pub(crate) fn came_back(&mut self, id: Id, status: Status) {
+    /// Handles a status of a thread that was blocked in the kernel.
+    pub(crate) fn on_kernel_return(&mut self, id: Id, status: Status) {
         match status {
             Status::Ended { raw_status } => self.on_ended(id, raw_status),
             Status::Unknown => self.on_vanished(id),

@@ -8,7 +8,7 @@ mod clock_code;
 use std::io;
 
 pub(crate) use clock_code::{
-    CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, LOOKS_LEFT, MICROSECONDS, PAGE_ADDRESS, PLACES, TURN,
+    CALL_SITES, CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, TURN,
 };
 use nix::libc;
 use seccompiler::TargetArch;
@@ -98,7 +98,7 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     (libc::SYS_rseq, Call::Unsupported),
     (libc::SYS_sched_getaffinity, Call::GetAffinity),
     (libc::SYS_sched_setaffinity, Call::SetAffinity),
-    // Ways to wait that no supervisor sees.
+    // io_uring would let a program wait unseen; sockets and signalfds need special handling.
     (libc::SYS_io_uring_setup, Call::Unsupported),
     (libc::SYS_socket, Call::Socket),
     (libc::SYS_bind, Call::AddressSocket),
@@ -291,7 +291,7 @@ impl Registers {
         self.0.rip
     }
 
-    /// The top of its stack. In a program that has just been loaded, its argument count lies there.
+    /// The stack pointer. In a freshly loaded program, it points to the argument count.
     pub(crate) fn stack(&self) -> u64 {
         self.0.rsp
     }
@@ -316,8 +316,7 @@ impl Registers {
         const RDTSC: [u8; 2] = [0x0f, 0x31];
         const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
         let mut bytes = [0; 3];
-        // The instruction may end at the end of a page, so the third byte is only asked for when it
-        // is needed.
+        // The instruction may end at a page boundary, so the third byte is read only when needed.
         if sys::read_memory(tid, self.0.rip, &mut bytes[..2]).is_err() {
             return false;
         }

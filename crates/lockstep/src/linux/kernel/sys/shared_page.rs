@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicU64;
 
 use nix::libc;
 
-/// How many words it has.
+/// The number of 64-bit words in the page.
 pub(crate) const PAGE_WORDS: usize = 512;
 
 /// A page of System V shared memory, mapped here. A program maps it by one call of `shmat`, which

@@ -16,16 +16,16 @@ use crate::linux::kernel::sys::Tid;
 /// page. Returns false, and changes nothing, if the thread asks in another way.
 pub(crate) fn answer_from_page(tid: Tid, registers: &Registers) -> bool {
     let call = registers.call_instruction();
-    let place = call - LOAD_LAST_ARGUMENT.len() as u64;
-    if read_bytes(tid, place) != Ok(LOAD_LAST_ARGUMENT) {
+    let address = call - LOAD_LAST_ARGUMENT.len() as u64;
+    if read_bytes(tid, address) != Ok(LOAD_LAST_ARGUMENT) {
         return false;
     }
     // If it fails, the program keeps asking the supervisor.
-    let _changed = change(tid, call, place);
+    let _changed = change(tid, call, address);
     true
 }
 
-fn change(tid: Tid, call: u64, place: u64) -> Option<()> {
+fn change(tid: Tid, call: u64, address: u64) -> Option<()> {
     let mappings = mappings(tid).ok()?;
     let vdso = mappings.iter().find(|mapping| mapping.name == "[vdso]")?;
     let mut image = vec![0; (vdso.end - vdso.start) as usize];
@@ -35,5 +35,5 @@ fn change(tid: Tid, call: u64, place: u64) -> Option<()> {
     let detour = code.detour(call, vdso.start + start as u64)?;
     // Unlike other ways to access another process's memory, this one can write to read-only pages.
     let memory = File::options().write(true).open(format!("/proc/{tid}/mem")).ok()?;
-    memory.write_all_at(&detour, place).ok()
+    memory.write_all_at(&detour, address).ok()
 }

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 use crate::linux::kernel::arch::ClockCode;
 use crate::linux::kernel::sys::Tid;
 
-/// No vDSO is nearly as large.
+/// An upper bound for the size of a vDSO.
 const MAX_BYTES: u64 = 1 << 16;
 /// Sizes in an ELF file, and the values that matter here.
 const PROGRAM_HEADER_BYTES: usize = 56;
@@ -138,7 +138,7 @@ mod tests {
             .map(|symbol| word(&image, symbol + 8).expect("the table is whole") as usize - start);
         let mut starts = starts.collect::<Vec<_>>();
         starts.sort_unstable();
-        // Each has two names.
+        // Each function has two symbols.
         let expected = code.functions.iter().flat_map(|&(_, offset)| [offset as usize; 2]);
         assert_eq!(starts, expected.collect::<Vec<_>>());
     }

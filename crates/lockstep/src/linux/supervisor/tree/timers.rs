@@ -13,11 +13,11 @@ use crate::linux::kernel::memory::{
 use crate::linux::kernel::poll::poll_now;
 use crate::linux::kernel::sys::SignalInfo;
 use crate::linux::kernel::{CallError, Id, sys};
-use crate::linux::supervisor::thread::{After, CallResult, Saved, Verdict};
+use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
 
 /// The call made in place of `timerfd_create`. An eventfd behaves the same when read and polled,
 /// and the supervisor can make it readable.
-const STAND_IN: libc::c_long = libc::SYS_eventfd2;
+const SUBSTITUTE_CALL: libc::c_long = libc::SYS_eventfd2;
 
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
@@ -116,7 +116,7 @@ impl Timer {
     }
 
     /// Fires the timer, and returns the number of expirations up to now.
-    fn go_off(&mut self, now_ns: u64) -> u64 {
+    fn expire(&mut self, now_ns: u64) -> u64 {
         let Some(next_ns) = self.next_ns else { return 0 };
         if self.interval_ns == 0 {
             self.next_ns = None;
@@ -149,7 +149,7 @@ impl Tree {
         let now_ns = self.now_ns;
         let timer = &mut self.timers.timers[index];
         let owner = timer.owner;
-        let count = timer.go_off(now_ns);
+        let count = timer.expire(now_ns);
         match &mut timer.kind {
             Kind::Alarm => self.send_from_timer(owner, None, None),
             Kind::Posix { number, signal, thread, value, .. } => {
@@ -189,7 +189,7 @@ impl Tree {
         let seconds = registers.argument(0) & 0xffff_ffff;
         timer.next_ns = (seconds > 0).then(|| now_ns + seconds * 1_000_000_000);
         timer.interval_ns = 0;
-        Ok(Verdict::Return(remaining_ns.div_ceil(1_000_000_000) as i64))
+        Ok(Action::Return(remaining_ns.div_ceil(1_000_000_000) as i64))
     }
 
     pub(crate) fn setitimer(&mut self, id: Id, registers: &Registers) -> CallResult {
@@ -206,7 +206,7 @@ impl Tree {
             if old != 0 {
                 sys::write_memory(tid, old, &[0; 32])?;
             }
-            return Ok(Verdict::Return(0));
+            return Ok(Action::Return(0));
         }
         let timer = self.timers.alarm(owner);
         let before = timer.remaining_ns(now_ns);
@@ -216,7 +216,7 @@ impl Tree {
             write_timeval(tid, old, before.1)?;
             write_timeval(tid, old + 16, before.0)?;
         }
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     pub(crate) fn getitimer(&mut self, id: Id, registers: &Registers) -> CallResult {
@@ -227,7 +227,7 @@ impl Tree {
             if is_real { self.timers.alarm(owner).remaining_ns(now_ns) } else { (0, 0) };
         write_timeval(tid, registers.argument(1), interval_ns)?;
         write_timeval(tid, registers.argument(1) + 16, remaining_ns)?;
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     pub(crate) fn timer_create(&mut self, id: Id, registers: &Registers) -> CallResult {
@@ -267,7 +267,7 @@ impl Tree {
         };
         write_i32(tid, registers.argument(2), number)?;
         self.timers.add(owner, kind);
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     pub(crate) fn timer_settime(&mut self, id: Id, registers: &Registers) -> CallResult {
@@ -292,7 +292,7 @@ impl Tree {
 
     pub(crate) fn timer_getoverrun(&mut self, id: Id, registers: &Registers) -> CallResult {
         let owner = self.thread(id).process;
-        Ok(Verdict::Return(self.timers.posix(owner, registers.argument(0))?.overrun as i64))
+        Ok(Action::Return(self.timers.posix(owner, registers.argument(0))?.overrun as i64))
     }
 
     pub(crate) fn timer_delete(&mut self, id: Id, registers: &Registers) -> CallResult {
@@ -303,7 +303,7 @@ impl Tree {
             timer.owner != owner
                 || !matches!(timer.kind, Kind::Posix { number, .. } if number == wanted)
         });
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 
     pub(crate) fn timerfd_create(&mut self, id: Id, registers: &mut Registers) -> CallResult {
@@ -315,10 +315,10 @@ impl Tree {
         // Both calls have the same flags, in the same place; the first argument is a clock here and
         // a count there.
         let original = Saved::of(registers);
-        registers.set_call_number(STAND_IN);
+        registers.set_call_number(SUBSTITUTE_CALL);
         registers.set_argument(0, 0);
         registers.store(self.thread(id).tid)?;
-        Ok(Verdict::ExecuteThen(After::TimerDescriptor { original }))
+        Ok(Action::ExecuteThen(After::TimerDescriptor { original }))
     }
 
     /// Records a new timer descriptor. An earlier one with this number must have been closed.
@@ -401,7 +401,7 @@ impl Tree {
             write_timespec(tid, address, interval_ns)?;
             write_timespec(tid, address + 16, value_ns)?;
         }
-        Ok(Verdict::Return(0))
+        Ok(Action::Return(0))
     }
 }
 

@@ -1,9 +1,8 @@
 //! Replacements for the vDSO's functions. They read the clocks from the page that the supervisor
 //! shares with the program.
 //!
-//! Each function counts the read (a "look") and records its call site in the page. When the granted
-//! reads are used up, it makes the system call instead, with the page's address in r9 and its
-//! caller in r8.
+//! Each function counts the read and records its call site in the page. When the granted reads are
+//! used up, it makes the system call instead, with the page's address in r9 and its caller in r8.
 //!
 //! `gettid` is also answered from the page, if a program calls it through the C library's
 //! `syscall`.
@@ -29,28 +28,28 @@ pub(crate) const CLOCKS: usize = 12;
 /// The word with the microseconds of the time of day.
 pub(crate) const MICROSECONDS: usize = 2 * CLOCKS;
 /// The word with the number of clock reads left that need no system call.
-pub(crate) const LOOKS_LEFT: usize = MICROSECONDS + 1;
+pub(crate) const READS_LEFT: usize = MICROSECONDS + 1;
 /// The word with the id of the thread that has the turn.
-pub(crate) const TURN: usize = LOOKS_LEFT + 1;
+pub(crate) const TURN: usize = READS_LEFT + 1;
 /// From this word on, each clock read records two words: its caller and the stack pointer. The
 /// first read uses the highest slot.
-pub(crate) const PLACES: usize = TURN + 1;
+pub(crate) const CALL_SITES: usize = TURN + 1;
 
 /// The last instruction before the system call in the C library's `syscall`: `mov r9, [rsp + 8]`.
 pub(crate) const LOAD_LAST_ARGUMENT: [u8; 5] = [0x4c, 0x8b, 0x4c, 0x24, 0x08];
 
 /// Counts a clock read by the caller in r8. If none is left, jumps to the next label 2. Clobbers
 /// only rcx.
-macro_rules! count_look {
+macro_rules! count_read {
     () => {
         "
-        mov rcx, [r10 + {looks_left}]
+        mov rcx, [r10 + {reads_left}]
         sub rcx, 1
         jb 2f
-        mov [r10 + {looks_left}], rcx
+        mov [r10 + {reads_left}], rcx
         shl rcx, 4
-        mov [r10 + rcx + {places}], r8
-        mov [r10 + rcx + {places} + 8], rsp
+        mov [r10 + rcx + {call_sites}], r8
+        mov [r10 + rcx + {call_sites} + 8], rsp
         "
     };
 }
@@ -73,7 +72,7 @@ global_asm!(
     "mov rdx, [r10 + rax + 8]",
     "test rdx, rdx",
     "js 2f",
-    count_look!(),
+    count_read!(),
     "mov rax, [r10 + rax]",
     "mov [rsi], rax",
     "mov [rsi + 8], rdx",
@@ -85,8 +84,8 @@ global_asm!(
     "syscall",
     "xor r9d, r9d",
     "ret",
-    // int gettimeofday(struct timeval *rdi, struct timezone *rsi). Where it is not called by the C
-    // library, its callers count as one.
+    // int gettimeofday(struct timeval *rdi, struct timezone *rsi). All its callers count as one
+    // call site.
     "glomers_gettimeofday:",
     "mov r10d, {page}",
     "lea r8, [rip + glomers_gettimeofday]",
@@ -94,7 +93,7 @@ global_asm!(
     "je 2f",
     "test rsi, rsi",
     "jne 2f",
-    count_look!(),
+    count_read!(),
     "mov rax, [r10]",
     "mov [rdi], rax",
     "mov rax, [r10 + {microseconds}]",
@@ -110,7 +109,7 @@ global_asm!(
     "glomers_time:",
     "mov r10d, {page}",
     "lea r8, [rip + glomers_time]",
-    count_look!(),
+    count_read!(),
     "mov rax, [r10]",
     "test rdi, rdi",
     "je 3f",
@@ -138,9 +137,9 @@ global_asm!(
     page = const PAGE_ADDRESS,
     clocks = const CLOCKS,
     microseconds = const MICROSECONDS * 8,
-    looks_left = const LOOKS_LEFT * 8,
+    reads_left = const READS_LEFT * 8,
     turn = const TURN * 8,
-    places = const PLACES * 8,
+    call_sites = const CALL_SITES * 8,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,
     time = const libc::SYS_time,
@@ -203,7 +202,7 @@ impl ClockCode {
 impl Registers {
     /// The call site of a thread's clock read. For a read through the code above, that is its
     /// caller, as in the page.
-    pub(crate) fn place(&self) -> (u64, u64) {
+    pub(crate) fn call_site(&self) -> (u64, u64) {
         let is_ours = self.0.r9 == PAGE_ADDRESS;
         (if is_ours { self.0.r8 } else { self.instruction() }, self.stack())
     }

@@ -1,14 +1,14 @@
 //! Seeded random numbers, in place of the machine's randomness.
 
 use chacha20::ChaCha8Rng;
-use chacha20::rand_core::{Rng, SeedableRng};
+use chacha20::rand_core::{Rng as _, SeedableRng};
 
-/// A stream of random numbers. Streams of one seed are independent, so drawing from one doesn't
-/// shift another.
+/// A stream of random numbers. The streams of one seed are independent, so using one doesn't shift
+/// another.
 #[derive(Debug)]
-pub(crate) struct Chance(ChaCha8Rng);
+pub(crate) struct Rng(ChaCha8Rng);
 
-/// What a stream is for.
+/// The purpose of a stream.
 #[derive(Debug, Clone, Copy)]
 #[repr(u64)]
 pub(crate) enum Stream {
@@ -16,17 +16,17 @@ pub(crate) enum Stream {
     Schedule,
     /// The program's own randomness: `getrandom`, the random devices, `AT_RANDOM`.
     Program,
-    /// The ids of its processes.
+    /// The process ids.
     Ids,
     /// Which unsynced data reached the disk before the power failed.
     Disk,
 }
 
-impl Chance {
-    pub(crate) fn new(seed: u64, stream: Stream) -> Chance {
+impl Rng {
+    pub(crate) fn new(seed: u64, stream: Stream) -> Rng {
         let mut generator = ChaCha8Rng::seed_from_u64(seed);
         generator.set_stream(stream as u64);
-        Chance(generator)
+        Rng(generator)
     }
 
     /// A number below `bound`, which is not 0.

@@ -5,35 +5,35 @@ use nix::libc;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::{Id, arch};
-use crate::linux::supervisor::thread::{After, CallResult, Saved, Verdict, Wait};
+use crate::linux::supervisor::thread::{Action, After, CallResult, Saved, Wait};
 use crate::linux::supervisor::tree::Tree;
 
 impl Tree {
     /// Decides how to handle a trapped call that has not run yet.
-    pub(crate) fn judge(&mut self, id: Id, registers: &mut Registers) -> CallResult {
+    pub(crate) fn dispatch(&mut self, id: Id, registers: &mut Registers) -> CallResult {
         let mut number = registers.call_number();
         let kept = self.thread_mut(id).kept.take();
         if arch::call(number) == Some(Call::RestartSyscall) {
-            // The kernel continues a wait whose deadline it never knew. The call is made again,
-            // with its old deadline.
-            let Some(kept) = kept else { return Ok(Verdict::Return(-i64::from(libc::EINTR))) };
+            // The kernel restarts a wait whose deadline it never knew. Make the original call
+            // again, with its old deadline.
+            let Some(kept) = kept else { return Ok(Action::Return(-i64::from(libc::EINTR))) };
             number = kept.number;
             registers.set_call_number(number);
             registers.store(self.thread(id).tid)?;
         }
-        let Some(call) = arch::call(number) else { return Ok(Verdict::Execute) };
-        let mut verdict = self.judge_call(id, call, registers)?;
+        let Some(call) = arch::call(number) else { return Ok(Action::Execute) };
+        let mut action = self.dispatch_call(id, call, registers)?;
         if let Some(kept) = kept.filter(|kept| kept.number == number)
-            && let Verdict::Park { deadline_ns, .. }
-            | Verdict::ExecuteThen(After::Tried { deadline_ns, .. }) = &mut verdict
+            && let Action::Park { deadline_ns, .. }
+            | Action::ExecuteThen(After::Tried { deadline_ns, .. }) = &mut action
             && deadline_ns.is_some()
         {
             *deadline_ns = kept.deadline_ns;
         }
-        Ok(verdict)
+        Ok(action)
     }
 
-    fn judge_call(&mut self, id: Id, call: Call, registers: &mut Registers) -> CallResult {
+    fn dispatch_call(&mut self, id: Id, call: Call, registers: &mut Registers) -> CallResult {
         let tid = self.thread(id).tid;
         match call {
             Call::ClockGettime => self.clock_gettime(id, registers),
@@ -41,11 +41,11 @@ impl Tree {
             Call::Time => self.time(id, registers),
             Call::Times => self.times(id, registers),
             Call::Getrusage => {
-                Ok(Verdict::ExecuteThen(After::Usage { address: registers.argument(1) }))
+                Ok(Action::ExecuteThen(After::Usage { address: registers.argument(1) }))
             }
             Call::Nanosleep => self.nanosleep(id, registers),
             Call::ClockNanosleep => self.clock_nanosleep(id, registers),
-            Call::Pause => Ok(Verdict::park(Wait::Signal { set: 0 }, None)),
+            Call::Pause => Ok(Action::park(Wait::Signal { set: 0 }, None)),
             Call::SignalSuspend => self.signal_suspend(id, registers),
             Call::SignalTimedWait => self.signal_timed_wait(id, registers),
             Call::RestartSyscall => unreachable!("replaced by the call that is restarted"),
@@ -70,7 +70,7 @@ impl Tree {
             Call::UseSemaphores { has_timeout } => self.use_semaphores(id, registers, has_timeout),
             Call::UseMessages { flags } => self.use_messages(id, registers, flags),
             Call::Futex => self.futex(id, registers),
-            Call::Yield => Ok(self.look(id, registers).unwrap_or(Verdict::Yield)),
+            Call::Yield => Ok(self.pause_if_spinning(id, registers).unwrap_or(Action::Yield)),
             Call::Wait4 => self.wait4(id, registers),
             Call::Waitid => self.waitid(id, registers),
             Call::Alarm => self.alarm(id, registers),
@@ -87,39 +87,39 @@ impl Tree {
             Call::Getrandom => self.getrandom(id, registers),
             Call::Getcpu => self.getcpu(id, registers),
             Call::GetAffinity => self.get_affinity(id, registers),
-            Call::SetAffinity => Ok(Verdict::Return(0)),
+            Call::SetAffinity => Ok(Action::Return(0)),
             Call::Socket => Ok(self.socket(registers)),
             Call::AddressSocket => Ok(self.address_socket(id, registers)),
             Call::SetSocketOption => Ok(self.set_socket_option(id, registers)),
             Call::GetSocketOption => self.get_socket_option(id, registers),
             Call::SignalFile => {
                 self.reads_signals = true;
-                Ok(Verdict::Execute)
+                Ok(Action::Execute)
             }
-            Call::Unsupported => Ok(Verdict::Return(-i64::from(libc::ENOSYS))),
+            Call::Unsupported => Ok(Action::Return(-i64::from(libc::ENOSYS))),
             Call::Clone => {
                 let flags = registers.clone_arguments().flags;
                 if flags & libc::CLONE_UNTRACED as u64 != 0 {
                     registers.set_clone_flags(flags & !(libc::CLONE_UNTRACED as u64));
                     registers.store(tid)?;
                 }
-                Ok(Verdict::Execute)
+                Ok(Action::Execute)
             }
             Call::Clone3 => self.clone3(id, registers),
-            Call::Exec => Ok(Verdict::Exec),
-            Call::Exit => Ok(Verdict::Exit),
-            Call::ExitGroup => Ok(Verdict::ExitProcess),
+            Call::Exec => Ok(Action::Exec),
+            Call::Exit => Ok(Action::Exit),
+            Call::ExitGroup => Ok(Action::ExitProcess),
             Call::SetTidAddress => {
                 self.thread_mut(id).clear_tid = registers.argument(0);
-                Ok(Verdict::ExecuteThen(After::RestoreAndTranslate {
+                Ok(Action::ExecuteThen(After::RestoreAndTranslate {
                     original: Saved::of(registers),
                 }))
             }
-            Call::Getpid => Ok(Verdict::Return(i64::from(self.thread(id).process))),
+            Call::Getpid => Ok(Action::Return(i64::from(self.thread(id).process))),
             Call::Gettid => Ok(self.gettid(id, registers)),
             Call::Getppid => {
                 let process = self.thread(id).process;
-                Ok(Verdict::Return(i64::from(self.processes[&process].parent)))
+                Ok(Action::Return(i64::from(self.processes[&process].parent)))
             }
             Call::ReturnsId { argument } => self.returns_id(id, registers, argument),
             Call::TakesIds { arguments } => self.takes_ids(id, registers, arguments),

@@ -1,4 +1,4 @@
-// One program with many behaviours, each a function named by the first argument. Times are virtual seconds since the start.
+// One program with many behaviors, each a function named by the first argument. Times are virtual seconds since the start.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -182,7 +182,7 @@ static void spin_on_yield(void) {
   printf("%.0f\n", now());
 }
 
-// Every way to ask for the time, from threads, signal handlers and children, with and without a place for the answer.
+// Every way to ask for the time, from threads, signal handlers and children, with and without a result pointer.
 static void print_clocks(void) {
   struct timespec time_of;
   for (int clock = -1; clock < 14; clock++) {
@@ -209,7 +209,7 @@ static void *ask_for_id(void *unused) {
   return (void *)wrong;
 }
 
-// By the C library's `syscall`, which passes its sixth argument on the stack, and beside another way to ask.
+// Compares the C library's `syscall`, which takes its sixth argument on the stack, with the direct wrappers.
 static void own_ids(void) {
   pthread_t threads[2];
   void *wrong[2];
@@ -248,19 +248,19 @@ static void every_clock(void) {
   wait(NULL);
 }
 
-// Looks from one more place with each round, and from few of them often enough to pause.
-static double look_from(int depth) {
+// Reads the clock from one more call site in each round, sometimes often enough to be paused.
+static double read_from(int depth) {
   volatile char room[64];
   room[0] = depth;
-  return depth ? look_from(depth - 1) + room[0] * 0 : now();
+  return depth ? read_from(depth - 1) + room[0] * 0 : now();
 }
 
-static void spins_from_many_places(void) {
+static void spins_from_many_call_sites(void) {
   for (int depth = 0; depth < 12; depth++) {
-    for (int i = 0; i < 97 * depth; i++) look_from(i % (depth + 1));
+    for (int i = 0; i < 97 * depth; i++) read_from(i % (depth + 1));
     printf("%d %.9f\n", depth, now());
   }
-  while (look_from(3) < 14) {
+  while (read_from(3) < 14) {
   }
   printf("%.3f\n", now());
 }
@@ -298,9 +298,9 @@ static void many_wakeups(void) {
   for (int i = 0; i < 5000; i++) usleep(100);
 }
 
-// Chance and ids
+// Randomness and ids
 
-static void chance(void) {
+static void randomness(void) {
   unsigned numbers[2];
   int device = open("/dev/urandom", O_RDONLY);
   read(device, numbers, sizeof numbers);
@@ -310,7 +310,7 @@ static void chance(void) {
   printf("%x %x ", numbers[0], numbers[1]);
   syscall(SYS_getrandom, numbers, sizeof numbers, 0);
   void *heap = malloc(10);
-  printf("%x %p %p %p %d %d\n", numbers[0], heap, (void *)&device, (void *)chance, getpid(), gettid());
+  printf("%x %p %p %p %d %d\n", numbers[0], heap, (void *)&device, (void *)randomness, getpid(), gettid());
 }
 
 static void cpus(void) {
@@ -390,7 +390,7 @@ static void *exec_body(void *unused) {
   return NULL;
 }
 
-static void exec_beside_threads(void) {
+static void exec_with_threads(void) {
   in_thread(sleep_3_s);
   in_thread(sleep_3_s);
   usleep(1000);
@@ -398,13 +398,13 @@ static void exec_beside_threads(void) {
   pause();
 }
 
-static void exit_beside_threads(void) {
+static void exit_with_threads(void) {
   for (int i = 0; i < 20; i++) in_thread(sleep_3_s);
   usleep(1000);
   exit(7);
 }
 
-static void abort_beside_threads(void) {
+static void abort_with_threads(void) {
   for (int i = 0; i < 5; i++) in_thread(sleep_3_s);
   usleep(1000);
   abort();
@@ -632,14 +632,14 @@ static void two_writers(void) {
   for (int i = 0; i < 2; i++) pthread_join(threads[i], NULL);
 }
 
-// What cannot be, or never ends
+// Unsupported calls and endless loops
 
 static void spin(void) {
   for (;;) {
   }
 }
 
-// Some 20 ms of CPU time.
+// Takes up to about 20 ms of CPU time.
 static void computes(void) {
   for (volatile long i = 0; i < 10000000; i++) {
   }
@@ -684,7 +684,7 @@ static void computes_every_second(void) {
   printf("done\n");
 }
 
-static void prints_for_ever(void) {
+static void prints_forever(void) {
   for (;;) write(1, "yyyyyyyyyyyyyyy\n", 16);
 }
 
@@ -704,7 +704,7 @@ static void rings(void) {
   printf("%ld %d\n", result, errno == ENOSYS);
 }
 
-// Threads that race for a lock and for a turn, with time-outs.
+// Threads that race for a lock and for a turn, with timeouts.
 
 static pthread_mutex_t race_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t race_turn = PTHREAD_COND_INITIALIZER;
@@ -734,7 +734,7 @@ static void race(void) {
   printf("\n%.3f\n", now());
 }
 
-// As Ruby sleeps: until the clock is past the end, and not at it.
+// Sleeps as Ruby does: until the clock is past the deadline, not just at it.
 static void polls_past_deadline(void) {
   struct timespec start, time;
   clock_gettime(CLOCK_MONOTONIC, &start);
@@ -755,7 +755,7 @@ static int write_file(const char *name, int flags) {
   return file;
 }
 
-// Each file is named by what makes its first word durable. The second word comes later.
+// Each file is named after the call that makes its first word durable. The second word comes later.
 static void syncs(void) {
   int files[] = {write_file("fsync", 0), write_file("fdatasync", 0), write_file("msync", 0), write_file("nothing", 0)};
   fsync(files[0]);
@@ -773,7 +773,7 @@ static void syncs(void) {
   pause();
 }
 
-// Nothing lies at the highest address.
+// Nothing is mapped at the highest address.
 static void bad_addresses(void) {
   void *nowhere = (void *)-1;
   int timer = timerfd_create(CLOCK_MONOTONIC, 0);
@@ -794,18 +794,18 @@ static void echo(void) {
 static const struct {
   const char *name;
   void (*run)(void);
-} behaviours[] = {
+} behaviors[] = {
     {"sleeps", sleeps}, {"clocks", clocks}, {"timeouts", timeouts}, {"timers", timers}, {"counter", counter},
     {"spin-on-clock", spin_on_clock}, {"spin-on-yield", spin_on_yield}, {"many-wakeups", many_wakeups},
-    {"short-sleeps", short_sleeps}, {"measures-loops", measures_loops}, {"every-clock", every_clock}, {"own-ids", own_ids}, {"spins-from-many-places", spins_from_many_places},
-    {"chance", chance}, {"cpus", cpus}, {"ids", ids}, {"children", children}, {"waits-by-id", waits_by_id}, {"programs", programs},
-    {"exec-beside-threads", exec_beside_threads}, {"exit-beside-threads", exit_beside_threads},
-    {"abort-beside-threads", abort_beside_threads}, {"leader-exits", leader_exits}, {"joins-leader", joins_leader},
+    {"short-sleeps", short_sleeps}, {"measures-loops", measures_loops}, {"every-clock", every_clock}, {"own-ids", own_ids}, {"spins-from-many-call-sites", spins_from_many_call_sites},
+    {"randomness", randomness}, {"cpus", cpus}, {"ids", ids}, {"children", children}, {"waits-by-id", waits_by_id}, {"programs", programs},
+    {"exec-with-threads", exec_with_threads}, {"exit-with-threads", exit_with_threads},
+    {"abort-with-threads", abort_with_threads}, {"leader-exits", leader_exits}, {"joins-leader", joins_leader},
     {"leaves-children", leaves_children}, {"fault", fault}, {"kills", kills}, {"kills-its-group", kills_its_group}, {"fork-bomb", fork_bomb},
     {"signal-waits", signal_waits}, {"signal-restarts", signal_restarts}, {"waits-again", waits_again}, {"stops-itself", stops_itself},
     {"pipes", pipes}, {"full-pipe", full_pipe}, {"big-write", big_write},
     {"network", network}, {"shared-semaphore", shared_semaphore}, {"two-writers", two_writers}, {"spin", spin}, {"computes", computes},
-    {"spin-in-calls", spin_in_calls}, {"prints-for-ever", prints_for_ever}, {"traces", traces},
+    {"spin-in-calls", spin_in_calls}, {"prints-forever", prints_forever}, {"traces", traces},
     {"old-call", old_call}, {"rings", rings}, {"race", race}, {"polls-past-deadline", polls_past_deadline}, {"syncs", syncs}, {"echo", echo},
     {"bad-addresses", bad_addresses}, {"forks-in-turn", forks_in_turn}, {"spin-on-counter", spin_on_counter},
     {"spin-with-short-sleeps", spin_with_short_sleeps}, {"spin-in-children", spin_in_children},
@@ -816,12 +816,12 @@ int main(int count, char **arguments) {
   program = arguments[0];
   // Children must not print again what their parent has printed.
   setvbuf(stdout, NULL, _IOLBF, 0);
-  for (size_t i = 0; i < sizeof behaviours / sizeof *behaviours; i++) {
-    if (count == 2 && strcmp(behaviours[i].name, arguments[1]) == 0) {
-      behaviours[i].run();
+  for (size_t i = 0; i < sizeof behaviors / sizeof *behaviors; i++) {
+    if (count == 2 && strcmp(behaviors[i].name, arguments[1]) == 0) {
+      behaviors[i].run();
       return 0;
     }
   }
-  fprintf(stderr, "no behaviour of this name\n");
+  fprintf(stderr, "no behavior of this name\n");
   return 2;
 }
