@@ -1,14 +1,14 @@
-//! Text that a node printed, made safe to place in a page or a drawing.
+//! Escapes untrusted text for pages and drawings.
 
 use std::fmt::{self, Display, Write};
 
 use glomers_protocol::text;
 
-/// Shows a string as text of HTML or XML: in element content and in quoted attributes alike.
+/// Displays a string as HTML or XML text, for both element content and quoted attributes.
 ///
-/// It escapes the five characters with a meaning in markup, and replaces control characters, which
-/// XML forbids, and the marks that reverse the direction of writing, which could make a node's
-/// output read as something else.
+/// It escapes the five characters that have a meaning in markup. It also replaces control
+/// characters, which XML forbids, and bidirectional overrides, which could disguise a node's
+/// output.
 ///
 /// ```
 /// use glomers_canvas::escape::Escaped;
@@ -35,7 +35,7 @@ impl Display for Escaped<'_> {
     }
 }
 
-/// Cuts a text to `limit` characters, the last of which is an ellipsis.
+/// Truncates a text to `limit` characters, including a final ellipsis.
 ///
 /// ```
 /// use glomers_canvas::escape::shortened;

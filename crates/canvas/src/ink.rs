@@ -1,13 +1,13 @@
-//! The colours of every report, each with its meaning.
+//! The color palette of all reports.
 //!
-//! One meaning has one colour everywhere: in the plots, the timeline, the message diagram and the
-//! pages. The three outcomes differ in lightness as well as in hue, so they stay distinct in print
-//! and for readers with red-green colour blindness. The quantiles follow viridis, whose lightness
-//! falls evenly.
+//! Each meaning has the same color everywhere: in the plots, the timeline, the message diagram and
+//! the pages. The three outcomes differ in lightness as well as in hue, so they stay distinct in
+//! print and for readers with red-green color blindness. The quantiles follow viridis, whose
+//! lightness decreases evenly.
 
 use glomers_check::OperationKind;
 
-/// A colour by its meaning, in a light and a dark rendition.
+/// A semantic color, with a light and a dark variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ink {
     /// The main text.
@@ -24,7 +24,7 @@ pub enum Ink {
     Info,
     /// A failed operation.
     Fail,
-    /// A fault, and the time it lasted.
+    /// A fault and its duration.
     Fault,
     /// The median.
     Median,
@@ -34,7 +34,7 @@ pub enum Ink {
     P99,
     /// The largest value.
     Max,
-    /// Traffic between servers.
+    /// Traffic between nodes.
     Server,
     /// Traffic with a client.
     Client,
@@ -43,11 +43,11 @@ pub enum Ink {
 }
 
 impl Ink {
-    /// The colors in the style sheets of pages.
+    /// The colors that the pages' style sheets use.
     pub const OF_PAGES: &[Ink] =
         &[Ink::Text, Ink::Muted, Ink::Grid, Ink::Paper, Ink::Ok, Ink::Info, Ink::Fail, Ink::Fault];
 
-    /// The colour of an outcome; an operation that is still running is muted.
+    /// The color of an outcome; an operation that is still running is muted.
     pub fn of(kind: OperationKind) -> Ink {
         match kind {
             OperationKind::Invoke => Ink::Muted,
@@ -57,17 +57,17 @@ impl Ink {
         }
     }
 
-    /// The colour on white paper, as `#rrggbb`.
+    /// The color on a light background, as `#rrggbb`.
     pub fn light(self) -> &'static str {
         self.definition().1
     }
 
-    /// The colour on dark paper, as `#rrggbb`.
+    /// The color on a dark background, as `#rrggbb`.
     pub fn dark(self) -> &'static str {
         self.definition().2
     }
 
-    /// The name of the class that carries the colour in an SVG.
+    /// The CSS class of this color in an SVG.
     pub fn class(self) -> &'static str {
         self.definition().0
     }

@@ -13,36 +13,36 @@ use ttf_parser::{Face, OutlineBuilder};
 use crate::ink::Ink;
 use crate::svg::{Anchor, HALO, Part, Path, Point, Step, Style, Svg, Text};
 
-/// Pixels per unit of the drawing: sharp on a dense screen, and on paper at the width of a page.
+/// Pixels per unit of the drawing: enough for a high-density screen, and for print at page width.
 pub const SCALE: f32 = 2.0;
 
 /// Inter, regular: a subset, under the SIL Open Font License in `fonts`.
 const REGULAR: &[u8] = include_bytes!("../fonts/Inter-Regular.otf");
 
-/// Inter, semi-bold: a subset under the same licence.
+/// Inter, semi-bold: a subset under the same license.
 const SEMI_BOLD: &[u8] = include_bytes!("../fonts/Inter-SemiBold.otf");
 
-/// The most pixels in a picture, which then takes 300 MB.
+/// The maximum number of pixels in an image. Such an image takes 300 MB.
 const MAX_PIXELS: f64 = 1e8;
 
-/// Why a drawing can't be rasterised. None of these happens to a drawing of a sensible size.
+/// Why a drawing can't be rasterized. These errors don't occur for a drawing of reasonable size.
 #[derive(Debug, thiserror::Error)]
 pub enum RasterError {
     /// The drawing is empty or too large to hold in memory.
-    #[error("a picture of {width} by {height} pixels cannot be held in memory")]
+    #[error("an image of {width} by {height} pixels does not fit in memory")]
     Size {
         /// Its width in pixels.
         width: u32,
         /// Its height in pixels.
         height: u32,
     },
-    /// The picture could not be compressed.
-    #[error("the picture could not be encoded: {0}")]
+    /// The image could not be compressed.
+    #[error("the image could not be encoded: {0}")]
     Encode(#[from] io::Error),
 }
 
-/// The drawing as a PNG in light colours, [`SCALE`] times its size. Dashed lines are drawn solid.
-/// Takes a few milliseconds.
+/// Renders the drawing as a PNG in light colors, at [`SCALE`] times its size. Dashed lines are
+/// drawn solid. Takes a few milliseconds.
 pub fn png(drawing: &Svg) -> Result<Vec<u8>, RasterError> {
     let [width, height] = drawing.size.map(|side| (side * f64::from(SCALE)).round());
     if !(1.0..=MAX_PIXELS).contains(&(width * height)) {
@@ -106,7 +106,7 @@ impl Canvas {
         }
     }
 
-    /// Paints lines: a strip for each side, and a dot where two meet.
+    /// Paints lines: a strip per segment, and a dot where two segments meet.
     fn stroke(&mut self, lines: &[Ring], ink: Ink, width: f64, opacity: f64) {
         let mut rings = Vec::new();
         for side in lines.iter().flat_map(|line| line.windows(2)).filter(|side| side[0] != side[1])
@@ -135,7 +135,7 @@ impl Canvas {
             before.zip(ring).for_each(|(from, to)| self.add_side(*from, *to, &mut changes));
         }
         changes.sort_unstable_by_key(|(pixel, _)| *pixel);
-        let colour = rgb(ink);
+        let color = rgb(ink);
         let mut covered = 0.0;
         for (index, (pixel, change)) in changes.iter().enumerate() {
             covered += change;
@@ -147,7 +147,7 @@ impl Canvas {
                 };
                 for [red, green, blue] in &mut self.pixels[*pixel..next] {
                     (*red, *green, *blue) =
-                        (mix(*red, colour[0]), mix(*green, colour[1]), mix(*blue, colour[2]));
+                        (mix(*red, color[0]), mix(*green, color[1]), mix(*blue, color[2]));
                 }
             }
         }
@@ -193,7 +193,7 @@ impl Canvas {
             rows.write_all(row.as_flattened())?;
         }
         let [width, height] = [self.width, self.height].map(|side| (side as u32).to_be_bytes());
-        // Eight bits a channel, red, green and blue.
+        // RGB with eight bits per channel.
         let header = [&width[..], &height, &[8, 2, 0, 0, 0]].concat();
         let mut file = b"\x89PNG\r\n\x1a\n".to_vec();
         for (kind, data) in [(b"IHDR", header), (b"IDAT", rows.finish()?), (b"IEND", Vec::new())] {
@@ -224,7 +224,7 @@ fn rings(path: &Path) -> Vec<Ring> {
             (Step::Line(point), Some(ring)) => ring.push(point),
             (Step::Close, Some(ring)) => ring.push(ring[0]),
             (Step::Line(_) | Step::Close, None) => {}
-            (Step::Dot(centre, radius), _) => rings.push(circle(centre, radius)),
+            (Step::Dot(center, radius), _) => rings.push(circle(center, radius)),
             (Step::Rect([x, y], [width, height]), _) => {
                 let (right, bottom) = (x + width, y + height);
                 rings.push(vec![[x, y], [right, y], [right, bottom], [x, bottom], [x, y]]);
@@ -252,10 +252,10 @@ struct Pen {
 impl Pen {
     fn write(&mut self, content: &str, text: Text) -> Vec<Ring> {
         let font = if text.bold { SEMI_BOLD } else { REGULAR };
-        let face = Face::parse(font, 0).expect("the embedded fonts are whole");
+        let face = Face::parse(font, 0).expect("the embedded fonts are valid");
         self.unit = text.size / f64::from(face.units_per_em());
         for letter in content.chars() {
-            // Glyph 0 stands for letters that the font lacks.
+            // Glyph 0 represents characters that the font lacks.
             let glyph = face.glyph_index(letter).unwrap_or_default();
             face.outline_glyph(glyph, self);
             self.x += f64::from(face.glyph_hor_advance(glyph).unwrap_or_default()) * self.unit;
@@ -318,7 +318,7 @@ mod tests {
 
     use super::*;
 
-    /// How much of a drawing of 20 by 20 is covered with ink, in its own units.
+    /// The painted area of a 20 by 20 drawing, in the drawing's units.
     fn inked(draw: impl FnOnce(&mut Svg)) -> f64 {
         let mut drawing = Svg::new(20.0, 20.0, "test");
         draw(&mut drawing);
@@ -343,7 +343,7 @@ mod tests {
         }
 
         #[test]
-        fn nothing_outside_the_paper_is_drawn(
+        fn nothing_outside_the_canvas_is_drawn(
             corners in prop::collection::vec(prop::array::uniform2(-1e9..1e9), 0..5),
         ) {
             let mut path = Path::new();

@@ -1,9 +1,8 @@
-//! A drawing, and its SVG file: only the shapes that the reports need. All text is escaped.
-//! [`raster`](super::raster) makes a PNG of it.
+//! A drawing and its SVG output, with only the shapes that the reports need. All text is escaped.
+//! [`raster`](super::raster) renders it as a PNG.
 //!
-//! Colours are named by meaning ([`Ink`]). In the file each shape carries its light colour as an
-//! attribute, and its class, through which a browser that prefers dark pages recolours the same
-//! file.
+//! Colors are semantic ([`Ink`]). Each shape in the file has its light color as an attribute, and a
+//! class through which a browser in dark mode overrides that color.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Write};
@@ -11,8 +10,8 @@ use std::fmt::{self, Display, Write};
 use crate::escape::Escaped;
 use crate::ink::Ink;
 
-/// The typefaces of every drawing; the first is embedded in the binary, the rest serve browsers
-/// that lack it.
+/// The font stack of every drawing. The first font is embedded in the binary; the others are
+/// fallbacks for browsers.
 pub const FONT_FAMILY: &str = "Inter, system-ui, 'Segoe UI', 'Helvetica Neue', Arial, sans-serif";
 
 /// A drawing under construction.
@@ -91,7 +90,7 @@ pub struct Text {
     pub(crate) turn_degrees: f64,
 }
 
-/// Which part of a text is at its point.
+/// Which part of a text is aligned with its position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Anchor {
     /// Its left end.
@@ -103,7 +102,7 @@ pub enum Anchor {
 }
 
 impl Text {
-    /// Regular weight, `size` pixels high, starting at its point.
+    /// Creates a style with regular weight, a height of `size` pixels, and left alignment.
     pub const fn new(ink: Ink, size: f64) -> Text {
         Text { ink, size, anchor: Anchor::Start, bold: false, halo: false, turn_degrees: 0.0 }
     }
@@ -118,18 +117,18 @@ impl Text {
         Text { bold: true, ..self }
     }
 
-    /// Adds an outline in the background colour, so that lines below do not cross the letters.
+    /// Adds an outline in the background color, so that lines below do not cross the letters.
     pub const fn halo(self) -> Text {
         Text { halo: true, ..self }
     }
 
-    /// Rotates the text clockwise around its point.
+    /// Rotates the text clockwise around its position.
     pub const fn turned(self, turn_degrees: f64) -> Text {
         Text { turn_degrees, ..self }
     }
 
     fn attributes(self) -> String {
-        let (size, colour, class) = (Number(self.size), self.ink.light(), self.ink.class());
+        let (size, color, class) = (Number(self.size), self.ink.light(), self.ink.class());
         let anchor = match self.anchor {
             Anchor::Start => "",
             Anchor::Middle => r#" text-anchor="middle""#,
@@ -146,13 +145,13 @@ impl Text {
             ("", String::new())
         };
         format!(
-            r#" font-size="{size}" fill="{colour}"{halo} class="f-{class}{halo_class}"{anchor}{weight}"#
+            r#" font-size="{size}" fill="{color}"{halo} class="f-{class}{halo_class}"{anchor}{weight}"#
         )
     }
 }
 
 impl Svg {
-    /// An empty drawing; screen readers read the title.
+    /// Creates an empty drawing. The title is for screen readers.
     pub fn new(width: f64, height: f64, title: &str) -> Svg {
         let mut svg = Svg { size: [width, height], title: title.to_owned(), parts: Vec::new() };
         svg.rect([0.0, 0.0], svg.size, Style::fill(Ink::Paper));
@@ -170,8 +169,8 @@ impl Svg {
     }
 
     /// A circle.
-    pub fn circle(&mut self, centre: Point, radius: f64, style: Style) {
-        self.path(&Path { steps: vec![Step::Dot(centre, radius)] }, style);
+    pub fn circle(&mut self, center: Point, radius: f64, style: Style) {
+        self.path(&Path { steps: vec![Step::Dot(center, radius)] }, style);
     }
 
     /// A path. An empty one is ignored.
@@ -181,13 +180,12 @@ impl Svg {
         }
     }
 
-    /// One line of text, escaped; its point is on the base line.
+    /// Adds one line of text, escaped. `at` is on the baseline.
     pub fn text(&mut self, at: Point, content: &str, text: Text) {
         self.text_runs(at, &[(content, text)]);
     }
 
-    /// Several texts on one line, each in its own ink and weight, one after the other, starting at
-    /// a point.
+    /// Adds several texts on one line, starting at `at`. Each has its own color and weight.
     pub fn text_runs(&mut self, at: Point, runs: &[(&str, Text)]) {
         let runs = runs.iter().map(|(content, text)| ((*content).to_owned(), *text)).collect();
         self.parts.push(Part::Text(at, runs));
@@ -200,7 +198,7 @@ impl Svg {
         self.parts.push(Part::TipEnd);
     }
 
-    /// The file, for browsers: with the colours for dark pages.
+    /// Returns the SVG file for browsers, including the colors for dark mode.
     pub fn finish(&self) -> String {
         self.file("prefers-color-scheme: dark")
     }
@@ -210,7 +208,7 @@ impl Svg {
         self.file("not all")
     }
 
-    /// The file, with dark colours where the media query is true.
+    /// Returns the SVG file, with dark colors when the media query `is_dark` matches.
     fn file(&self, is_dark: &str) -> String {
         let ([width, height], title) = (self.size.map(Number), Escaped(&self.title));
         let mut file = format!(
@@ -221,8 +219,8 @@ impl Svg {
              <style>@media ({is_dark}) {{"
         );
         let inks: BTreeSet<Ink> = self.parts.iter().flat_map(Part::inks).collect();
-        for (class, colour) in inks.into_iter().map(|ink| (ink.class(), ink.dark())) {
-            file += &format!(" .f-{class} {{ fill: {colour} }} .s-{class} {{ stroke: {colour} }}");
+        for (class, color) in inks.into_iter().map(|ink| (ink.class(), ink.dark())) {
+            file += &format!(" .f-{class} {{ fill: {color} }} .s-{class} {{ stroke: {color} }}");
         }
         file += " }</style>\n";
         self.parts.iter().for_each(|part| file += &part.to_string());
@@ -240,22 +238,22 @@ impl Part {
     }
 }
 
-/// The part as an SVG element. Each colour appears twice: as an attribute, and as the class by
+/// The part as an SVG element. Each color appears twice: as an attribute, and as the class by
 /// which a dark page overrides it.
 impl Display for Part {
     fn fmt(&self, file: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Part::Path(path, style) => {
-                let (colour, class) = (style.ink.light(), style.ink.class());
+                let (color, class) = (style.ink.light(), style.ink.class());
                 write!(file, r#"<path d="{path}""#)?;
                 let kind = if let Some(width) = style.width.map(Number) {
                     write!(
                         file,
-                        r#" fill="none" stroke="{colour}" stroke-width="{width}" stroke-linejoin="round""#
+                        r#" fill="none" stroke="{color}" stroke-width="{width}" stroke-linejoin="round""#
                     )?;
                     "stroke"
                 } else {
-                    write!(file, r#" fill="{colour}""#)?;
+                    write!(file, r#" fill="{color}""#)?;
                     "fill"
                 };
                 write!(file, r#" class="{}-{class}""#, &kind[..1])?;
@@ -305,7 +303,7 @@ pub(crate) enum Step {
     Move(Point),
     Line(Point),
     Close,
-    /// A circle: its centre and radius.
+    /// A circle: its center and radius.
     Dot(Point, f64),
     /// A rectangle: its upper left corner and size.
     Rect(Point, Point),
@@ -317,7 +315,7 @@ impl Path {
         Path::default()
     }
 
-    /// Lifts the pen and puts it down at a point.
+    /// Starts a new subpath at a point.
     pub fn move_to(&mut self, point: Point) {
         self.steps.push(Step::Move(point));
     }
@@ -333,22 +331,22 @@ impl Path {
     }
 
     /// A round dot around a point.
-    pub fn dot(&mut self, centre: Point, radius: f64) {
-        self.steps.push(Step::Dot(centre, radius));
+    pub fn dot(&mut self, center: Point, radius: f64) {
+        self.steps.push(Step::Dot(center, radius));
     }
 
     /// A square dot around a point: cheaper than a round one, and when tiny it looks the same.
-    pub fn speck(&mut self, centre: Point, radius: f64) {
-        self.steps.push(Step::Rect(centre.map(|value| value - radius), [2.0 * radius; 2]));
+    pub fn speck(&mut self, center: Point, radius: f64) {
+        self.steps.push(Step::Rect(center.map(|value| value - radius), [2.0 * radius; 2]));
     }
 
-    /// Whether nothing was drawn yet.
+    /// Whether the path is empty.
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty()
     }
 }
 
-/// The value of the attribute `d`.
+/// The value of the `d` attribute.
 impl Display for Path {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.steps.iter().try_for_each(|step| match *step {
@@ -367,7 +365,7 @@ impl Display for Path {
     }
 }
 
-/// A coordinate to a hundredth of a pixel, without needless zeroes.
+/// A coordinate, rounded to a hundredth of a pixel, without trailing zeros.
 struct Number(f64);
 
 impl Display for Number {
@@ -390,7 +388,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_drawing_carries_both_renditions_of_its_colours() {
+    fn a_drawing_has_light_and_dark_colors() {
         let mut drawing = Svg::new(40.0, 20.0, "Two marks");
         drawing.line([0.0, 10.0], [40.0, 10.005], Style::stroke(Ink::Grid, 1.0).dashed(2.0, 1.5));
         drawing.text(
@@ -402,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_from_outside_becomes_markup() {
+    fn untrusted_text_never_becomes_markup() {
         let hostile = "\"/></text><script>alert(1)</script>\u{1b}]0;";
         let mut drawing = Svg::new(10.0, 10.0, hostile);
         drawing.with_tip(hostile, |drawing| {

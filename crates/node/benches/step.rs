@@ -1,4 +1,4 @@
-//! What one echo costs a node, without its system calls.
+//! Measures the cost of handling one echo request, without system calls.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use glomers_node::protocol::{Envelope, Header};

@@ -6,9 +6,9 @@ use crate::{Node, Notify, Time};
 
 /// A timer that can be set, rescheduled and cleared at any time.
 ///
-/// It suits a state machine that says when it wants to be called next: after every event, set the
-/// alarm to the machine's deadline, and let one task call the machine whenever the alarm goes off.
-/// However often the alarm is moved, at most one timer is armed.
+/// Use it to drive a state machine that has a deadline: set the alarm to that deadline after every
+/// event, and let one task call the state machine whenever the alarm fires. At most one timer is
+/// armed, no matter how often the alarm is rescheduled.
 ///
 /// ```
 /// use std::{cell::Cell, rc::Rc, time::Duration};
@@ -41,13 +41,13 @@ pub struct Alarm {
 }
 
 impl Alarm {
-    /// An alarm that is not set.
+    /// Creates an alarm that is not set.
     pub fn new(node: &Node) -> Self {
         Self { node: node.clone(), due: Cell::new(None), changed: Notify::new() }
     }
 
-    /// Sets the alarm to `due`, replacing any earlier setting. If `due` has passed, the alarm goes
-    /// off at once.
+    /// Sets the alarm to `due`, replacing any earlier setting. If `due` has passed, the alarm fires
+    /// immediately.
     pub fn set(&self, due: Time) {
         if self.due.replace(Some(due)) != Some(due) {
             self.changed.notify();
@@ -61,18 +61,18 @@ impl Alarm {
         }
     }
 
-    /// Clears the alarm: it does not go off until it is set again.
+    /// Clears the alarm, so that it does not fire until it is set again.
     pub fn clear(&self) {
         self.due.set(None);
     }
 
-    /// When the alarm goes off, or `None` if it is not set.
+    /// When the alarm will fire, or `None` if it is not set.
     pub fn due(&self) -> Option<Time> {
         self.due.get()
     }
 
-    /// Waits until the alarm goes off, which also clears it. If several tasks wait, only one gets
-    /// each ring.
+    /// Waits until the alarm fires, which also clears it. If several tasks are waiting, only one of
+    /// them wakes each time.
     pub async fn rings(&self) {
         // Yield, so that an alarm that keeps being set to the past hits the executor's poll limit
         // instead of looping here forever.
@@ -84,7 +84,7 @@ impl Alarm {
                 return;
             }
             let is_moved = || self.due.get() != Some(due);
-            // Moved or due: the loop finds out which.
+            // The alarm was either rescheduled or is due. The next iteration checks which.
             let _ = self.node.timeout_at(due, self.changed.until(is_moved)).await;
         }
     }

@@ -1,21 +1,20 @@
 //! Assertions across all runs of a node: conditions that must always hold, and events that must
 //! happen in at least one run.
 //!
-//! An ordinary `assert!` ends the handler, and can't report that something never happened. With
-//! these macros the handler continues, and the workbench gets a report:
+//! An ordinary `assert!` aborts the handler, and can't report that something never happened. With
+//! these macros, the handler continues and Glomers receives a report:
 //!
 //! - [`assert_always!`] fails a run in which the condition is ever false, and a sweep in which it
 //!   is never evaluated.
 //! - [`assert_always_or_unreachable!`] fails a run in which the condition is ever false.
-//! - [`assert_unreachable!`] fails a run that reaches this place.
+//! - [`assert_unreachable!`] fails a run that reaches it.
 //! - [`assert_sometimes!`] fails a sweep in which the condition is never true.
-//! - [`assert_reachable!`] fails a sweep that never reaches this place.
+//! - [`assert_reachable!`] fails a sweep that never reaches it.
 //!
-//! Names, meaning and text format are those of [Antithesis's
+//! The names, semantics and report format are those of [Antithesis's
 //! SDKs](https://antithesis.com/docs/using_antithesis/sdk/). Like the SDKs for other languages,
-//! [`run`](crate::run) writes each report as a line to the file named by
-//! `ANTITHESIS_SDK_LOCAL_OUTPUT`. A test that uses [`testing`](crate::testing) panics if an
-//! assertion fails.
+//! [`run`](crate::run) appends each report to the file in `ANTITHESIS_SDK_LOCAL_OUTPUT`. A test
+//! that uses [`testing`](crate::testing) panics if an assertion fails.
 //!
 //! ```
 //! use glomers_node::{
@@ -53,13 +52,13 @@
 //! assert!(text.contains(r#"n1: "only what is there is paid out" was false"#), "{text}");
 //! ```
 //!
-//! Each assertion reports at most twice per start of a node: the first time its condition is true,
-//! and the first time it is false. Any other evaluation costs a lookup in a small set. Details are
-//! serialized only for a report.
+//! Each assertion is reported at most twice until the node restarts: the first time its condition
+//! is true, and the first time it is false. Any other evaluation costs a lookup in a small set.
+//! Details are serialized only for a report.
 
 pub(crate) mod assertion;
-#[cfg_attr(target_family = "wasm", path = "assertions/no_catalogue.rs")]
-mod catalogue;
+#[cfg_attr(target_family = "wasm", path = "assertions/no_catalog.rs")]
+mod catalog;
 mod macros;
 
 use std::cell::RefCell;
@@ -69,11 +68,11 @@ use std::collections::BTreeSet;
 #[doc(hidden)]
 pub use assertion::{AssertType, Assertion, Location};
 #[doc(hidden)]
-pub use catalogue::*;
+pub use catalog::*;
 use glomers_protocol::RawValue;
 use serde::Serialize;
 
-// Macros are exported from the crate's root, and shown here.
+// The macros are exported from the crate root, and documented here.
 #[doc(inline)]
 pub use crate::{
     assert_always, assert_always_or_unreachable, assert_reachable, assert_sometimes,
@@ -123,14 +122,14 @@ impl Reports {
 
 /// Reports the assertions declared in a server's crate. `server` is the name of the server's type.
 /// Other servers in the same program may have different assertions.
-pub(crate) fn report_catalogue_of(server: &str) {
+pub(crate) fn report_catalog_of(server: &str) {
     let crates: BTreeSet<&str> = server
         .split(|character: char| !(character.is_alphanumeric() || "_:".contains(character)))
         .filter_map(|path| path.split("::").next())
         .collect();
     let is_of_server =
         |site: &&&Site| crates.contains(site.module.split("::").next().unwrap_or_default());
-    let listed = CATALOGUE.iter().filter(is_of_server);
+    let listed = CATALOG.iter().filter(is_of_server);
     let listed: Vec<Assertion> =
         listed.map(|site| site.assertion(false, false, Box::<RawValue>::default())).collect();
     REPORTS.with_borrow_mut(|reports| reports.new.extend(listed));
@@ -146,7 +145,7 @@ impl Site {
     /// Reports the condition, with its details.
     pub fn report(&self, condition: bool, details: &impl Serialize) {
         let details = serde_json::value::to_raw_value(details).unwrap_or_else(|error| {
-            let text = format!("the details can't be written as JSON: {error}");
+            let text = format!("the details cannot be serialized as JSON: {error}");
             serde_json::value::to_raw_value(&text).expect("a text is JSON")
         });
         let assertion = self.assertion(true, condition, details);

@@ -5,26 +5,26 @@ use glomers_protocol::RpcError;
 /// Tracks the failed attempts of an operation, so that its final error is definite only if no
 /// attempt took effect.
 ///
-/// A [definite](glomers_protocol::ErrorCode::is_definite) error says that *one attempt* had no
-/// effect. After an attempt that got no reply, or failed indefinitely, the operation may have
-/// happened whatever later attempts return. A client that gets a definite error could then still
-/// observe the effect. This holds for idempotent operations too: a write that is refused the second
-/// time may have succeeded the first time.
+/// A [definite](glomers_protocol::ErrorCode::is_definite) error only means that *one attempt* had
+/// no effect. If an earlier attempt timed out or failed with an indefinite error, the operation may
+/// have taken effect, regardless of what later attempts return. Reporting a definite error to the
+/// client would then be wrong. This applies to idempotent operations too: a write that is rejected
+/// the second time may have succeeded the first time.
 ///
-/// [`Rpc`](crate::Rpc) with a [`Retry`](crate::Retry) does this by itself. This type is for loops
-/// written by hand:
+/// An [`Rpc`](crate::Rpc) with a [`Retry`](crate::Retry) does this automatically. Use this type in
+/// your own retry loops:
 ///
 /// ```
 /// use glomers_node::{Attempts, ErrorCode, Node, RpcError};
 ///
-/// /// Sets a lock that nobody holds; tries again while the service does not answer.
+/// /// Acquires a lock if it is free, and retries while the service does not reply.
 /// async fn lock(node: &Node) -> Result<(), RpcError> {
 ///     let mut attempts = Attempts::new();
 ///     loop {
 ///         match node.lin_kv().cas_or_create("lock", (), node.id()).await {
 ///             Ok(()) => return Ok(()),
 ///             Err(error) if error.code == ErrorCode::TIMEOUT => attempts.note(&error),
-///             // Says that the lock is taken, unless it may have been taken by an earlier attempt.
+///             // Reports that the lock is taken, unless an earlier attempt may have acquired it.
 ///             Err(error) => return Err(attempts.conclude(error)),
 ///         }
 ///     }
@@ -43,7 +43,7 @@ pub struct Attempts {
 }
 
 impl Attempts {
-    /// No attempts yet.
+    /// Creates a tracker with no attempts.
     pub fn new() -> Self {
         Self::default()
     }
@@ -55,7 +55,7 @@ impl Attempts {
         }
     }
 
-    /// Whether any of the attempts noted so far may have had an effect.
+    /// Whether any recorded attempt may have taken effect.
     pub fn may_have_taken_effect(&self) -> bool {
         self.indefinite.is_some()
     }

@@ -13,11 +13,11 @@ use crate::alarm::yield_now;
 use crate::panics::panic_text;
 use crate::{Node, Notify};
 
-/// Gathers requests while a batch is being served, and serves them together in the next.
+/// Collects requests while one batch is being processed, and processes them together in the next.
 ///
 /// At most one batch runs at a time. A request that arrives while the batcher is idle starts a
-/// batch at once (or after the [linger](Self::with_linger)). Requests that arrive during a batch
-/// wait and share the next one. So an idle node answers without delay, and under load one round
+/// batch immediately (or after the [linger](Self::with_linger) time). Requests that arrive during a
+/// batch wait for the next one. So an idle node replies without delay, and under load one round
 /// trip serves any number of requests.
 ///
 /// ```
@@ -32,8 +32,7 @@ use crate::{Node, Notify};
 ///     fn new(node: Node) -> Self {
 ///         let additions = Rc::new(Batcher::new());
 ///         let store = node.lin_kv();
-///         // One write to the service for all additions of a batch. (What the key held before does
-///         // not matter here.)
+///         // One write to the service per batch. This example ignores the key's old value.
 ///         additions.start(&node, async move |deltas: Vec<u64>| {
 ///             let written = store.write("total", deltas.iter().sum::<u64>()).await;
 ///             vec![written; deltas.len()]
@@ -80,12 +79,13 @@ enum State {
 }
 
 impl<Q: 'static, A: 'static> Batcher<Q, A> {
-    /// A batcher that gathers requests, and serves them once it is [started](Self::start).
+    /// Creates a batcher. It queues requests until it is [started](Self::start).
     pub fn new() -> Self {
         Self::with_linger(Duration::ZERO)
     }
 
-    /// A batcher that waits for `linger` before each batch, so that more requests can join it.
+    /// Creates a batcher that waits for `linger` before each batch, so that more requests can join
+    /// it.
     pub fn with_linger(linger: Duration) -> Self {
         Self {
             queue: RefCell::default(),
@@ -95,15 +95,15 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
         }
     }
 
-    /// Adds a request, and returns the future of its answer. The request is in the queue when this
-    /// returns. Dropping the future does not remove it.
+    /// Queues a request immediately, and returns a future of its answer. Dropping the future does
+    /// not remove the request.
     pub fn submit(&self, request: Q) -> Answer<A> {
         let slot = Rc::new(RefCell::new(Slot::Waiting(None)));
         self.submit_job(Job { request, responder: Responder { slot: Rc::clone(&slot) } });
         Answer { slot }
     }
 
-    /// Adds a job that another batcher has begun to serve and not answered.
+    /// Queues an unanswered job from another batcher.
     pub fn submit_job(&self, job: Job<Q, A>) {
         self.queue.borrow_mut().push(job);
         if self.state.get() == State::Idle {
@@ -112,19 +112,20 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
         self.submitted.notify();
     }
 
-    /// Whether a batch is being served or about to be.
+    /// Whether a batch is being processed, or is about to start.
     pub fn is_busy(&self) -> bool {
         self.state.get() == State::Busy
     }
 
-    /// Starts a task that serves batches. `serve` gets the requests of a batch in arrival order,
-    /// and returns one answer for each, in the same order.
+    /// Spawns the task that processes batches. `serve` receives the requests of a batch in arrival
+    /// order, and must return one answer per request, in the same order.
     ///
-    /// If `serve` panics or returns the wrong number of answers, the handlers that wait for that
-    /// batch panic too, and their clients get an error. The next batch is served as usual.
+    /// If `serve` panics or returns the wrong number of answers, the handlers that are waiting for
+    /// that batch panic too, and their clients receive an error. The next batch is processed as
+    /// usual.
     ///
     /// # Panics
-    /// When the batcher has been started before.
+    /// If the batcher has already been started.
     pub fn start(self: &Rc<Self>, node: &Node, serve: impl AsyncFn(Vec<Q>) -> Vec<A> + 'static) {
         self.start_with_jobs(node, async move |jobs: Vec<Job<Q, A>>| {
             let (requests, responders): (Vec<Q>, Vec<_>) =
@@ -133,7 +134,7 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
             assert_eq!(
                 answers.len(),
                 responders.len(),
-                "a batch needs one answer for each of its requests"
+                "a batch must return exactly one answer per request"
             );
             responders
                 .into_iter()
@@ -148,14 +149,14 @@ impl<Q: 'static, A: 'static> Batcher<Q, A> {
     /// answer makes its handler panic.
     ///
     /// # Panics
-    /// When the batcher has been started before.
+    /// If the batcher has already been started.
     pub fn start_with_jobs(
         self: &Rc<Self>,
         node: &Node,
         serve: impl AsyncFn(Vec<Job<Q, A>>) -> Vec<Job<Q, A>> + 'static,
     ) {
         let former = self.state.replace(State::Idle);
-        assert_eq!(former, State::New, "a batcher is started once");
+        assert_eq!(former, State::New, "the batcher has already been started");
         let (batcher, node) = (Rc::clone(self), node.clone());
         node.clone().spawn(async move { batcher.serve_batches(&node, serve).await });
     }
@@ -234,8 +235,8 @@ impl<Q: fmt::Debug, A> fmt::Debug for Job<Q, A> {
 /// request.
 ///
 /// # Panics
-/// When it is polled after its batch has panicked.
-#[must_use = "the answer comes when it is awaited"]
+/// If it is polled after its batch has panicked.
+#[must_use = "futures do nothing unless they are awaited"]
 pub struct Answer<A> {
     slot: Rc<RefCell<Slot<A>>>,
 }
@@ -290,7 +291,7 @@ impl<A> Future for Answer<A> {
                 Poll::Pending
             }
             Slot::Empty => {
-                panic!("the batch that this request was in has panicked, or has dropped it")
+                panic!("this request's batch panicked, or dropped the request without answering it")
             }
         }
     }

@@ -1,8 +1,7 @@
 //! Runs a node's core on stdin and stdout.
 //!
-//! There is no runtime and no second thread. While no timer is armed, the driver blocks in `read`;
-//! while one is, it polls until it is due. Each burst of input is one `read` and, if it leads to
-//! any output, one `write`.
+//! There is no async runtime and no second thread. The driver blocks in `read`, or in `poll` if a
+//! timer is armed. Each burst of input costs one `read` and at most one `write`.
 
 mod assertion_file;
 mod lines;
@@ -23,20 +22,21 @@ use thiserror::Error;
 use crate::line_core::LineCore;
 use crate::{CoreOptions, Node, NodeCore, Router, Storage, Time, init_logging};
 
-/// Runs a node on stdin and stdout until stdin ends. `start` creates the server when the init
-/// message arrives.
+/// Runs a node on stdin and stdout until stdin is closed. `start` creates the server when the
+/// `init` message arrives.
 ///
-/// When stdin ends, handlers that still run have five seconds to finish; spawned tasks are dropped.
-/// A line that is not a message is logged and skipped. The exit status is 0, or 1 when stdin or
-/// stdout failed, for example because stdout was closed.
+/// After stdin is closed, running handlers have five seconds to finish, and spawned tasks are
+/// dropped. A line that is not a message is logged and skipped. The exit status is 1 if reading
+/// stdin or writing stdout fails, and 0 otherwise.
 ///
-/// The log goes to stderr. These environment variables change what a node does:
+/// The log goes to stderr. These environment variables configure the node:
 ///
-/// - `GLOMERS_LOG`, or else `RUST_LOG`: what is logged, such as `debug`. The default is `info`.
-/// - `GLOMERS_DATA_DIR`: the directory of the node's [`Storage`]. By default, files are in memory.
-/// - `GLOMERS_NODE_SEED`: the seed of its random numbers. By default, they differ from run to run.
-/// - `ANTITHESIS_SDK_LOCAL_OUTPUT`: the file that its [assertions](mod@crate::assertions) report
-///   to. By default, they only log.
+/// - `GLOMERS_LOG`, or else `RUST_LOG`: the log filter, such as `debug`. The default is `info`.
+/// - `GLOMERS_DATA_DIR`: the directory of the node's [`Storage`]. By default, files are kept in
+///   memory.
+/// - `GLOMERS_NODE_SEED`: the seed of the node's random numbers. By default, the seed is random.
+/// - `ANTITHESIS_SDK_LOCAL_OUTPUT`: the file to which [assertions](mod@crate::assertions) are
+///   reported. By default, they are only logged.
 pub fn run<S: 'static>(start: impl FnOnce(Node) -> Router<S> + 'static) -> ExitCode {
     run_core(|options| NodeCore::new(options, start))
 }
@@ -58,8 +58,7 @@ pub fn run_core(make: impl FnOnce(CoreOptions) -> NodeCore) -> ExitCode {
     }
 }
 
-/// The variable that names the node's data directory. The workbench sets it, and keeps it across
-/// restarts.
+/// The environment variable with the node's data directory, which Glomers keeps across restarts.
 const DATA_DIRECTORY: &str = "GLOMERS_DATA_DIR";
 
 /// Storage in the node's data directory. Without one, as under Maelstrom, a restarted node could
@@ -69,15 +68,14 @@ fn storage() -> Storage {
     directory.map_or_else(Storage::in_memory, Storage::in_directory)
 }
 
-/// How long handlers may run after the end of stdin: as long as a client of the workbench waits for
-/// a reply.
+/// How long handlers may run after stdin is closed. Equal to the default timeout of a client.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Error)]
 enum DriveError {
-    #[error("stdin cannot be read: {0}")]
+    #[error("cannot read stdin: {0}")]
     Input(#[source] io::Error),
-    #[error("stdout cannot be written, so this node can send no message: {0}")]
+    #[error("cannot write to stdout, so this node cannot send messages: {0}")]
     Output(#[source] io::Error),
 }
 
@@ -180,13 +178,13 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
         Ok(())
     }
 
-    /// Input has ended: only timers can still wake a handler.
+    /// Runs the remaining handlers after the end of input, when only timers can wake them.
     fn finish_handlers(&mut self) -> Result<(), DriveError> {
         let end = self.clock.now() + SHUTDOWN_GRACE;
         while !self.core.is_answered() {
             let now = self.clock.now();
             let Some(deadline) = self.core.deadline().filter(|_| now < end) else {
-                tracing::warn!("stdin has ended; giving up handlers that still wait for messages");
+                tracing::warn!("stdin was closed; dropping the handlers that are still waiting");
                 break;
             };
             // Only a sleep. If it is interrupted, the next iteration waits for the rest.
@@ -251,7 +249,8 @@ fn seed() -> u64 {
     text.parse().unwrap_or_else(|error| {
         let expected = "an integer from 0 to 2^64 - 1";
         tracing::error!(
-            "GLOMERS_NODE_SEED is {text:?}, expected {expected} ({error}); drawing a seed instead"
+            "GLOMERS_NODE_SEED is {text:?}, expected {expected} ({error}); using a random seed \
+             instead"
         );
         entropy()
     })

@@ -16,16 +16,16 @@ pub(crate) type TaskFuture = Pin<Box<dyn Future<Output = ()>>>;
 /// loop.
 const MAX_POLLS_PER_STEP: u32 = 100_000;
 
-const BUSY_LOOP: &str = "a task went on 100000 times while no time passed, so it is a busy loop: \
-    wait with node.sleep, an Alarm or a Notify; neither a message nor a timer can come before the \
-    task waits";
+const BUSY_LOOP: &str = "busy loop: a task was polled 100,000 times without time passing. Messages \
+    and timers are handled only while all tasks wait, so wait with node.sleep, an Alarm or a \
+    Notify";
 
-const FOREIGN_WAKE: &str = "a task was woken from another thread, which a node does not notice: it \
-    runs only when a message comes or a timer of its own is due. Inside a node, await only \
-    node.rpc, node.sleep, Notify and the like, or what other tasks of the same node complete; \
-    futures of Tokio, of async-std and of threads do not work";
+const FOREIGN_WAKE: &str = "a task was woken from another thread, but a node runs only when a \
+    message arrives or one of its timers is due. Inside a node, await only node.rpc, node.sleep, \
+    Notify and other futures that the same node completes; futures from Tokio, async-std or other \
+    threads do not work";
 
-/// A coroutine, and on whose behalf it runs.
+/// A future, and the request that it handles.
 pub(crate) struct Task {
     pub(crate) future: TaskFuture,
     /// The origin of the message that the task handles; `None` for a task that the node's author
@@ -42,8 +42,8 @@ pub(crate) struct Panicked {
 /// The tasks, and the queue of those that are ready.
 ///
 /// A slot keeps its waker when its task ends, so a message costs one allocation: its future. A
-/// waker that outlives its task can wake the slot's next one, which does no harm: a future may be
-/// polled too often.
+/// waker that outlives its task can wake the slot's next task. That is harmless, because futures
+/// must tolerate spurious polls.
 #[derive(Default)]
 pub(crate) struct Executor {
     slots: RefCell<Slots>,
@@ -77,7 +77,7 @@ impl Executor {
     /// Adds a task at the back of the ready queue.
     pub(crate) fn spawn(&self, task: Task) {
         let index = self.insert(task);
-        self.slots.borrow().all[index].signal.ring();
+        self.slots.borrow().all[index].signal.schedule();
     }
 
     /// Adds a task and runs it at once, until it first waits.
@@ -116,13 +116,13 @@ impl Executor {
         slots.all.len() == slots.free.len()
     }
 
-    /// Whether no handler of a message is left; spawned tasks don't count.
+    /// Whether all message handlers have finished. Spawned tasks don't count.
     pub(crate) fn is_answered(&self) -> bool {
         self.handler_count.get() == 0
     }
 
-    /// Drops all tasks. They hold the node, and so this executor: without this, neither would ever
-    /// be freed.
+    /// Drops all tasks. They hold the node, which holds this executor, so the cycle must be broken
+    /// explicitly.
     pub(crate) fn clear(&self) {
         let slots = std::mem::take(&mut *self.slots.borrow_mut()).all;
         self.queue.lock().clear();
@@ -157,11 +157,11 @@ impl Executor {
             let slot = &mut self.slots.borrow_mut().all[index];
             // The task was woken after it had ended.
             let Some(task) = slot.task.take() else { return Ok(()) };
-            (task, slot.waker.take().expect("a slot's waker is there while its task does not run"))
+            (task, slot.waker.take().expect("a slot has its waker unless its task is running"))
         };
         let mut context = Context::from_waker(&waker);
-        // A task that panicked is never polled again. Only the server's own cells may be left half
-        // changed, which its author must keep in mind.
+        // A task that panicked is never polled again, but it may leave the server's own state
+        // partially updated.
         let polled = catch_in_task(|| task.future.as_mut().poll(&mut context));
         let panic = match polled {
             Ok(Poll::Pending) => {
@@ -183,7 +183,7 @@ impl Executor {
         }
     }
 
-    /// Ends a task that breaks the rules, as if it had panicked with this text.
+    /// Aborts a misbehaving task, as if it had panicked with this message.
     fn end(&self, index: usize, text: &str) -> Result<(), Panicked> {
         let Some(task) = self.slots.borrow_mut().all[index].task.take() else { return Ok(()) };
         let origin = self.retire(task);
@@ -246,9 +246,9 @@ struct SlotSignal {
 
 impl SlotSignal {
     /// # Panics
-    /// In a thread other than the node's. The task also ends, with the same message, when the node
-    /// next runs.
-    fn ring(&self) {
+    /// If called from a thread other than the node's. The task is also aborted, with the same
+    /// message, when the node next runs.
+    fn schedule(&self) {
         let is_foreign = ThreadMark::current() != self.queue.thread;
         if is_foreign {
             self.is_woken_by_other_thread.store(true, Ordering::Relaxed);
@@ -262,10 +262,10 @@ impl SlotSignal {
 
 impl Wake for SlotSignal {
     fn wake(self: Arc<Self>) {
-        self.ring();
+        self.schedule();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        self.ring();
+        self.schedule();
     }
 }

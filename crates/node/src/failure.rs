@@ -1,4 +1,4 @@
-//! How a handler fails.
+//! The error type of handlers.
 
 use std::any::Any;
 use std::error::Error;
@@ -7,11 +7,12 @@ use glomers_protocol::{ErrorCode, RpcError};
 
 use crate::{Elapsed, QuorumError};
 
-/// The error of a handler, which its caller gets instead of a reply.
+/// A handler's error, which is sent to the requester as an error reply.
 ///
-/// Every error converts into it with `?`. An [`RpcError`] stays as it is; the library's own errors
-/// ([`Elapsed`], [`QuorumError`]) have their codes; any other error becomes a `crash` (code 13)
-/// with the error's text, because the handler may have done part of its work.
+/// The `?` operator converts any error into a `Failure`. An [`RpcError`] is kept unchanged, and the
+/// library's own errors ([`Elapsed`], [`QuorumError`]) have specific codes. Any other error becomes
+/// a `crash` (code 13) with the error's message, because the handler may have done part of its
+/// work.
 ///
 /// ```
 /// use glomers_node::{ErrorCode, Failure};
@@ -30,7 +31,7 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// The error that the caller gets.
+    /// Converts the failure into the error that the requester receives.
     pub fn into_rpc_error(self) -> RpcError {
         self.error
     }

@@ -116,8 +116,8 @@ impl<'a> Incoming<'a> {
         }
     }
 
-    /// Whether the sender passed its payload as a Rust value, and so accepts the reply's payload
-    /// the same way.
+    /// Whether the sender passed its payload as a Rust value, and so accepts the reply's payload in
+    /// that form too.
     pub(crate) fn has_payload(self) -> bool {
         matches!(self, Self::Sent { sent: SentBody { payload: Some(_), .. }, .. })
     }
@@ -126,7 +126,7 @@ impl<'a> Incoming<'a> {
 /// A reply as it was received.
 #[derive(Debug, Clone)]
 pub struct RawReply {
-    /// The value of the body's key `type`.
+    /// The body's `type`.
     pub kind: String,
     /// The text of the whole body, with its reserved keys.
     pub body: String,
@@ -136,10 +136,10 @@ impl RawReply {
     /// Decodes the payload as `B`, ignoring the reply's `type`.
     ///
     /// # Errors
-    /// When the payload does not fit the type.
+    /// If the payload does not match `B`.
     ///
     /// # Panics
-    /// When the body has been replaced by something that is not JSON.
+    /// If `body` has been changed to something that is not JSON.
     pub fn decode<B: Body>(&self) -> Result<B, DecodeError> {
         decode_body(self.json())
     }
@@ -151,7 +151,7 @@ impl RawReply {
 
 /// A body's text as JSON.
 fn read(text: &str) -> &RawValue {
-    serde_json::from_str(text).expect("what has come is JSON")
+    serde_json::from_str(text).expect("a received body is JSON")
 }
 
 /// A reply that waits until its request is polled.

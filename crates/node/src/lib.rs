@@ -1,7 +1,7 @@
-//! Write nodes for Maelstrom and Glomers: typed messages, async handlers, RPC, timers, clients of
-//! the built-in services, and tests that need no workbench.
+//! A library for writing Maelstrom and Glomers nodes: typed messages, async handlers, RPC, timers,
+//! clients for the built-in services, and in-process tests.
 //!
-//! A server has one async method for each type of message. [`run`] is the whole of `main`:
+//! A server has one async method per message type, and `main` only calls [`run`]:
 //!
 //! ```no_run
 //! use std::process::ExitCode;
@@ -22,7 +22,7 @@
 //! }
 //!
 //! fn main() -> ExitCode {
-//!     // Called once init has come; the library answers init_ok when this returns.
+//!     // Called when `init` arrives. The library replies with `init_ok` when this returns.
 //!     glomers_node::run(|_node| Router::new(EchoServer).on(EchoServer::echo))
 //! }
 //! ```
@@ -51,19 +51,19 @@
 //! );
 //! ```
 //!
-//! # What a node needs, and when
+//! # Where to find what
 //!
 //! | to | use |
 //! |---|---|
-//! | declare messages, answer them, start the node | [`messages!`], [`Router`], [`run`] |
-//! | refuse a request | [`RpcError`] with an [`ErrorCode`]; [`Failure`] for any other error |
-//! | know its name and its peers, send, draw random numbers | [`Node`], which the server keeps |
-//! | ask another node, or a quorum | [`Node::rpc`] with a [`Retry`], [`Node::rpc_all`] |
+//! | declare messages, handle them, start the node | [`messages!`], [`Router`], [`run`] |
+//! | reply with an error | [`RpcError`] with an [`ErrorCode`]; [`Failure`] for any other error |
+//! | get the node's id and peers, send messages, generate random numbers | [`Node`], which the server keeps |
+//! | send a request to another node, or to a quorum | [`Node::rpc`] with a [`Retry`], [`Node::rpc_all`] |
 //! | wait for a time or a condition | [`Node::sleep`], [`Node::timeout`], [`Notify`], [`Alarm`] |
 //! | handle many requests together | [`Batcher`] |
-//! | keep data in `lin-kv`, `seq-kv` or `lww-kv`, or take a timestamp | [`services`] |
-//! | keep data on its own disk | [`Storage`] |
-//! | be tested | [`testing`]; [`assertions`](mod@assertions) say what must hold in every run |
+//! | store data in `lin-kv`, `seq-kv` or `lww-kv`, or get a timestamp | [`services`] |
+//! | store data on the node's own disk | [`Storage`] |
+//! | test a node | [`testing`]; [`assertions`](mod@assertions) state what must hold in every run |
 //! | forward messages unchanged | [`Router::otherwise`], [`Node::rpc_raw`], [`protocol`] |
 //!
 //! [`sans_io`] is for programs that run nodes, such as a simulator.
@@ -71,32 +71,35 @@
 //! # Concurrency
 //!
 //! A node is single-threaded, and keeps its state in `Cell` and `RefCell`. Handlers start in the
-//! order in which their messages arrive, and interleave only where they await. The same messages at
-//! the same times give the same run.
+//! order in which their messages arrive, and interleave only at `.await`. So don't hold a `RefCell`
+//! borrow across an `.await`: another handler that borrows it meanwhile panics. A node is
+//! deterministic: the same messages at the same times produce the same output. If a handler panics,
+//! the requester receives error 13 and the node continues. Each distinct panic is printed only
+//! once, by a wrapper that the library installs around the process's panic hook.
 //!
 //! # What a handler may await
 //!
 //! A node runs only when a message arrives or one of its timers is due. So a handler or a
 //! [spawned](Node::spawn) task may await
 //!
-//! - this crate's futures: requests, sleeps, [`Notify`], [`Alarm`], [`Batcher`] and the clients of
+//! - this crate's futures: requests, sleeps, [`Notify`], [`Alarm`], [`Batcher`] and the clients in
 //!   [`services`];
-//! - futures that other tasks of the same node complete, such as a channel or a join of the
+//! - futures that other tasks of the same node complete, such as a channel or a join from the
 //!   `futures` crate.
 //!
-//! It must not await a future that something else completes: a timer or a socket of Tokio or
-//! async-std, or another thread. The node would not notice, and wait for its next message. A
-//! wake-up from another thread therefore panics in that thread, and ends the task with code 13 and
-//! an explanation. A task that is polled 100,000 times in one step, in which no time passes, is
-//! ended in the same way. A loop that never awaits cannot be interrupted.
+//! It must not await a future that is completed from outside the node, such as a Tokio or async-std
+//! timer or socket, or another thread. The node would miss the wake-up and keep waiting for its
+//! next message. So a wake-up from another thread panics in that thread, and aborts the task with
+//! error 13 and an explanation. A task that is polled 100,000 times without time passing is aborted
+//! in the same way. A loop that never awaits cannot be interrupted.
 //!
-//! # For readers of the source
+//! # Modules, in reading order
 //!
-//! The API comes first: `node`, `messages`, `router`, `failure`; then `rpc`, `retry`, `attempts`
+//! Start with the API: `node`, `messages`, `router` and `failure`; then `rpc`, `retry`, `attempts`
 //! and `rpc_all`; then `sleep`, `notify`, `alarm`, `batcher`, `time`, `random` and `storage`.
-//! `node_core` drives all of it without I/O, on top of `executor`, `timers`, `incoming`, `replies`,
-//! `origin` and `outputs`. `line_core` wraps the core in lines of text, and `driver` runs that on
-//! stdin and stdout.
+//! `node_core` drives them without I/O, using `executor`, `panics`, `timers`, `incoming`,
+//! `replies`, `origin` and `outputs`. `line_core` adds a line-based interface, and `driver` runs
+//! that on stdin and stdout.
 
 // `messages!` refers to this crate as `glomers_node`, which must resolve inside the crate too.
 extern crate self as glomers_node;

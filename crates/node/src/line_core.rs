@@ -1,4 +1,4 @@
-//! A core that reads and prints lines, as a program does.
+//! A line-based interface to a node's core.
 
 use glomers_protocol::{Envelope, text, write_envelope};
 use tracing::Level;
@@ -56,7 +56,7 @@ impl LineCore {
         self.collect_outputs("");
     }
 
-    /// The lines that have not been taken yet.
+    /// The output lines that have not been taken yet.
     pub fn printed(&mut self) -> &mut Vec<u8> {
         &mut self.printed
     }

@@ -1,4 +1,4 @@
-//! A node's log: lines on stderr, since stdout belongs to the protocol.
+//! Logging to stderr, since stdout is reserved for the protocol.
 
 use std::{env, io};
 
@@ -9,8 +9,8 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 /// Sends `tracing` output to stderr. [`run`](crate::run) calls this first.
 ///
-/// The filter comes from `GLOMERS_LOG`, else from `RUST_LOG`, else it is `info`: a level, or
-/// `target=level` pairs separated by commas. At `debug`, every line received and sent is logged.
+/// The filter is read from `GLOMERS_LOG` or else `RUST_LOG`, and defaults to `info`. It is a level,
+/// or comma-separated `target=level` pairs. At `debug`, every received and sent line is logged.
 /// Does nothing if the program already has a subscriber. A closed stderr is not an error.
 pub fn init_logging() {
     let (filter, mistake) = filter();
@@ -44,9 +44,8 @@ fn filter() -> (Targets, Option<String>) {
     match directives.parse::<Targets>() {
         Ok(filter) => (filter, None),
         Err(error) => {
-            let mistake = format!(
-                "the log filter {directives:?} is not understood, so info is used: {error}"
-            );
+            let mistake =
+                format!("invalid log filter {directives:?}, using `info` instead: {error}");
             (info(), Some(mistake))
         }
     }

@@ -1,6 +1,6 @@
-//! A short way to declare the types of messages.
+//! The macro that declares message types.
 
-/// Declares the payloads of messages, names their `type`s, and says which payload answers which.
+/// Declares message payloads, their `type` strings, and the reply type of each request.
 ///
 /// ```
 /// use glomers_node::{Body, messages};
@@ -40,8 +40,8 @@
 /// messages! { "lookup" Lookup => "found" Found; }
 /// ```
 ///
-/// In a simulation the receiver of a message may be given a clone of the payload instead of its
-/// JSON. So a payload that is `Clone` must not share state with its clones, as an `Rc<Cell<_>>`
+/// In a simulation, the receiver of a message may get a clone of the payload instead of its JSON.
+/// So a payload that implements `Clone` must not share state with its clones, as an `Rc<Cell<_>>`
 /// would.
 #[macro_export]
 macro_rules! messages {
@@ -115,8 +115,8 @@ macro_rules! messages {
     };
 }
 
-/// Copies a payload if its type is `Clone`, which [`messages!`](crate::messages) can't know of a
-/// type that is declared elsewhere.
+/// Copies a payload if its type implements `Clone`. [`messages!`](crate::messages) can't know that
+/// for a type that is declared elsewhere.
 ///
 /// `(&Payload(value)).copy()` uses autoref specialization. `IfClone` matches the reference as it
 /// is, but only if the value is `Clone`. `Otherwise` matches any value but needs one more
@@ -161,7 +161,7 @@ mod tests {
     messages! { "once" Once; "copied" Copied<Vec<u8>>; "declared" struct Declared {}; }
 
     #[test]
-    fn a_payload_is_copied_where_its_type_can_be() {
+    fn a_payload_is_copied_if_its_type_is_clone() {
         assert!(Once {}.copy_payload().is_none());
         assert!(Copied(vec![1]).copy_payload().is_some_and(|copy| copy.0 == [1]));
         assert!(Declared {}.copy_payload().is_some());

@@ -1,5 +1,4 @@
-//! A server's handle on its node: the node's name and peers, and ways to send, spawn and draw
-//! random numbers.
+//! A server's handle to its node: the node's id and peers, sending, spawning and random numbers.
 
 use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::fmt;
@@ -14,43 +13,44 @@ use crate::replies::Replies;
 use crate::timers::Timers;
 use crate::{CoreOptions, Random, SentBody, Storage, Time};
 
-/// A handle on the node that a server runs on. Cheap to clone; all clones are the same node.
+/// A handle to the node that a server runs on. Cloning it is cheap, and all clones refer to the
+/// same node.
 #[derive(Clone)]
 pub struct Node {
     shared: Rc<Shared>,
 }
 
 impl Node {
-    /// The node's own name.
+    /// This node's id, such as `n1`.
     ///
     /// # Panics
-    /// Before the init message, when the node has no name. A server never sees that: it is made
-    /// after init.
+    /// If the node has not received `init` yet. This can't happen in a server, which is created
+    /// after `init`.
     pub fn id(&self) -> &NodeId {
         &self.identity().id
     }
 
-    /// All nodes of the cluster, including this one, in the order of the init message.
+    /// The ids of all nodes in the cluster, including this one, in the order of the `init` message.
     ///
     /// # Panics
-    /// Before the init message, as [`id`](Self::id).
+    /// If the node has not received `init` yet, like [`id`](Self::id).
     pub fn node_ids(&self) -> &[NodeId] {
         &self.identity().node_ids
     }
 
-    /// All nodes of the cluster but this one.
+    /// The ids of all other nodes in the cluster.
     ///
     /// # Panics
-    /// Before the init message, as [`id`](Self::id).
+    /// If the node has not received `init` yet, like [`id`](Self::id).
     pub fn peers(&self) -> &[NodeId] {
         &self.identity().peers
     }
 
-    /// Sends a message without a `msg_id`, which asks for no reply.
+    /// Sends a one-way message. It has no `msg_id`, so the receiver does not reply.
     ///
     /// # Panics
-    /// When the payload does not serialize as a JSON object, or uses a reserved key: both are
-    /// mistakes in its Rust type.
+    /// If the payload does not serialize as a JSON object, or has a reserved key. Both are bugs in
+    /// its Rust type.
     pub fn send<B: Body>(&self, dest: impl Into<NodeId>, body: &B) {
         let mut outputs = self.outputs();
         let sent = outputs.push(dest.into(), |text| write_body(text, B::TYPE, None, None, body));
@@ -60,12 +60,12 @@ impl Node {
         }
     }
 
-    /// The time of the message or timer that is being handled.
+    /// The current time. It does not advance while a message or timer is being handled.
     pub fn now(&self) -> Time {
         self.shared.now.get()
     }
 
-    /// This node's stream of random numbers. Don't hold the borrow, especially across an await: a
+    /// Borrows this node's random number generator. Don't hold the borrow across an `.await`: a
     /// second borrow panics.
     pub fn rng(&self) -> RefMut<'_, Random> {
         self.shared.random.borrow_mut()
@@ -76,16 +76,18 @@ impl Node {
         &self.shared.storage
     }
 
-    /// How many replies matched no waiting request: late replies, second replies, and replies with
-    /// a wrong or unusable `in_reply_to`.
+    /// The number of replies that matched no pending request: late replies, duplicate replies, and
+    /// replies with a wrong or unusable `in_reply_to`.
     pub fn unclaimed_replies(&self) -> u64 {
         self.shared.unclaimed_replies.get()
     }
 
-    /// Runs a task alongside the handlers. It starts when the running handler waits or ends, and is
-    /// dropped with the node. If it panics, the panic is logged and the node continues.
+    /// Spawns a task that runs concurrently with the handlers. It starts when the current handler
+    /// awaits or returns, and is dropped with the node. If it panics, the panic is logged and the
+    /// node continues.
     ///
-    /// See [the crate's page](crate#what-a-handler-may-await) for the futures that it may await.
+    /// See [the crate documentation](crate#what-a-handler-may-await) for the futures that it may
+    /// await.
     pub fn spawn(&self, future: impl Future<Output = ()> + 'static) {
         self.shared.executor.spawn(Task { future: Box::pin(future), origin: None });
     }
@@ -178,11 +180,11 @@ impl Node {
         self.outputs().keeps_bodies()
     }
 
-    /// Answers a request. A message without a `msg_id` asked for no reply and gets none.
+    /// Replies to a request. Does nothing for a message without a `msg_id`.
     pub(crate) fn reply<B: Body>(&self, origin: &RequestOrigin, body: &B) {
         let Some(msg_id) = &origin.msg_id else {
             tracing::debug!(
-                "{}: no `{}` is sent to {}, whose message has no msg_id",
+                "{}: not sending `{}` to {}, because its message has no msg_id",
                 self.name(),
                 B::TYPE,
                 origin.src
@@ -195,7 +197,7 @@ impl Node {
         // The core catches the panic, logs it, and replies with an error.
         sent.unwrap_or_else(|error| panic!("{error}"));
         if outputs.keeps_bodies() {
-            let payload = if origin.takes_payload { body.copy_payload() } else { None };
+            let payload = if origin.accepts_payload { body.copy_payload() } else { None };
             outputs.keep_body(SentBody::new(payload).in_reply_to(msg_id));
         }
     }
@@ -221,6 +223,6 @@ impl Node {
     }
 
     fn identity(&self) -> &Identity {
-        self.shared.identity.get().expect("a node has a name once init has come")
+        self.shared.identity.get().expect("the node has no id until it receives `init`")
     }
 }

@@ -1,4 +1,4 @@
-//! The node without input and output: messages and time go in, messages come out.
+//! The node's state machine: it takes messages and the time, and produces messages.
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,8 +18,8 @@ use crate::{Node, Random, Router, SentBody, Storage, Time};
 
 /// A node that does no I/O, reads no clock and owns no thread.
 ///
-/// Its driver hands it each message with the time, sends its outputs, and steps it again no later
-/// than its deadline. [`run`](crate::run) and simulators drive the same core.
+/// A driver passes in each message with the current time, sends the outputs, and steps the core
+/// again no later than its deadline. [`run`](crate::run) and simulators drive the same core.
 ///
 /// ```
 /// use glomers_node::{CoreOptions, Input, NodeCore, Outputs, Random, Router, Time};
@@ -44,15 +44,16 @@ pub struct NodeCore {
 /// The options of a core.
 #[derive(Debug, Clone)]
 pub struct CoreOptions {
-    /// The source of the node's random numbers. The node forks its own stream from this one, by its
-    /// id.
+    /// The source of the node's random numbers. The node derives its own stream from this one and
+    /// its id.
     pub random: Random,
     /// Storage for data that must survive a kill.
     pub storage: Storage,
 }
 
 impl CoreOptions {
-    /// Options with these random numbers and in-memory files, which are lost when the node ends.
+    /// Creates options with this random number generator and in-memory storage, which is lost when
+    /// the node is dropped.
     pub fn new(random: Random) -> Self {
         Self { random, storage: Storage::in_memory() }
     }
@@ -64,14 +65,14 @@ impl CoreOptions {
     }
 }
 
-/// Why the core is stepped.
+/// The input of one step.
 #[derive(Debug, Clone, Copy)]
 pub enum Input<'a> {
     /// A message has arrived.
     Message {
         /// The sender.
         src: &'a str,
-        /// The receiver that the envelope names.
+        /// The receiver, according to the envelope.
         dest: &'a str,
         /// The body's text.
         body: &'a RawValue,
@@ -90,14 +91,14 @@ pub enum Input<'a> {
     Tick,
 }
 
-/// The messages that came before init, in order. They are handled once the node has answered it.
+/// The messages that arrived before `init`, in order. They are handled after `init`.
 #[derive(Default)]
 struct HeldMessages {
     messages: Vec<(NodeId, Box<RawValue>)>,
     byte_count: usize,
 }
 
-/// The most bytes of messages that are held before init. Further messages are refused.
+/// The maximum total size of the messages held before `init`. Further messages are rejected.
 const MAX_HELD_BYTES: usize = 16 << 20;
 
 type Start = Box<dyn FnOnce(Node) -> Routes>;
@@ -119,11 +120,11 @@ enum Phase {
 }
 
 impl NodeCore {
-    /// A node that waits for its init message, and then calls `start`, once.
+    /// Creates a node that waits for its `init` message and then calls `start`.
     ///
-    /// The core answers init by itself when `start` returns. Messages that come before init (peers
-    /// that started earlier may send some) are handled after that, in the order they came. The
-    /// node's random numbers depend on the options' stream and its id.
+    /// The core replies with `init_ok` when `start` returns. Messages that arrive before `init`,
+    /// from peers that started earlier, are handled afterward in arrival order. The node's random
+    /// numbers depend on `options.random` and its id.
     pub fn new<S: 'static>(
         options: CoreOptions,
         start: impl FnOnce(Node) -> Router<S> + 'static,
@@ -136,8 +137,8 @@ impl NodeCore {
         )
     }
 
-    /// A node that knows its name and needs no init message, as clients and services do. Calls
-    /// `start` at once.
+    /// Creates a node that already has its id and needs no `init` message, such as a service. Calls
+    /// `start` immediately.
     ///
     /// `node_ids` are the cluster's nodes, which do not include clients.
     pub fn started<S: 'static>(
@@ -152,9 +153,8 @@ impl NodeCore {
         Self::of(node, Phase::Running(routes))
     }
 
-    /// A host that only sends requests, as the clients of a test do. It answers nothing:
-    /// `on_unexpected` is called with the sender and the body of every message that is not the
-    /// reply to an open request.
+    /// Creates a client, which only sends requests and never replies. `on_unexpected` is called
+    /// with the sender and body of every message that is not a reply to a pending request.
     pub fn client(
         options: CoreOptions,
         id: NodeId,
@@ -172,9 +172,9 @@ impl NodeCore {
 
     /// Sets the `msg_id` of the node's next request; 1 by default.
     ///
-    /// Messages are routed by name, so a reply to a node that was killed reaches the restarted
-    /// node. Give a restarted node ids that it has not used before, or that reply would answer the
-    /// wrong request.
+    /// Messages are routed by node id, so a reply to a killed node reaches its restarted successor.
+    /// Give a restarted node message ids that it has not used before, or that reply would be
+    /// matched with the wrong request.
     pub fn set_first_msg_id(&mut self, first_msg_id: u64) {
         self.node.shared().replies.borrow_mut().set_first_msg_id(first_msg_id);
     }
@@ -182,9 +182,8 @@ impl NodeCore {
     /// Handles one input, and runs every task until it waits. Appends the node's messages to
     /// `outputs`.
     ///
-    /// Timers that are due fire first, in the order of their times; then the message is handled. A
-    /// `now` that is earlier than that of the last step counts as that one: a node's time does not
-    /// run backwards.
+    /// Due timers fire first, in time order, and then the message is handled. Time never runs
+    /// backward: if `now` is earlier than in the last step, the last step's time is used.
     pub fn step(&mut self, now: Time, input: Input<'_>, outputs: &mut Outputs) {
         self.assertions.swap();
         let shared = self.node.shared();
@@ -224,12 +223,12 @@ impl NodeCore {
         self.node.shared().timers.borrow().next_due()
     }
 
-    /// A handle on the node, to spawn tasks from outside. Step with [`Input::Tick`] after that.
+    /// A handle to the node, for spawning tasks from outside. Step with [`Input::Tick`] afterward.
     pub fn node(&self) -> &Node {
         &self.node
     }
 
-    /// The node's name; `None` before init.
+    /// The node's id, or `None` before `init`.
     pub fn id(&self) -> Option<&NodeId> {
         self.node.shared().identity.get().map(|identity| &identity.id)
     }
@@ -239,7 +238,7 @@ impl NodeCore {
         self.node.shared().executor.is_idle()
     }
 
-    /// Whether no handler is running or waiting; tasks that the server spawned may be.
+    /// Whether all handlers have finished. Spawned tasks may still be running.
     pub fn is_answered(&self) -> bool {
         self.node.shared().executor.is_answered()
     }
@@ -267,16 +266,16 @@ impl NodeCore {
             }
             return;
         }
-        let takes_payload = body.has_payload();
+        let accepts_payload = body.has_payload();
         let header = match body.header() {
             Ok(header) => header,
             Err(error) => {
                 let origin = RequestOrigin {
                     src: src.into(),
                     msg_id: error.msg_id().cloned(),
-                    takes_payload,
+                    accepts_payload,
                 };
-                self.refuse(&origin, ErrorCode::MALFORMED_REQUEST, error.to_string());
+                self.reject(&origin, ErrorCode::MALFORMED_REQUEST, error.to_string());
                 return;
             }
         };
@@ -285,7 +284,7 @@ impl NodeCore {
             return;
         }
         let Header { kind, msg_id, .. } = header;
-        let origin = RequestOrigin { src: src.into(), msg_id, takes_payload };
+        let origin = RequestOrigin { src: src.into(), msg_id, accepts_payload };
         if kind == Init::TYPE {
             self.receive_init(&origin, body);
             return;
@@ -297,7 +296,7 @@ impl NodeCore {
                         self.node.shared().executor.start(Task { future, origin: Some(origin) });
                     self.report(started);
                 }
-                Err(error) => self.refuse(&origin, error.code, error.text),
+                Err(error) => self.reject(&origin, error.code, error.text),
             },
             Phase::Client(_) => unreachable!("a client's messages were handled above"),
             Phase::AwaitingInit { held, .. } => {
@@ -308,15 +307,15 @@ impl NodeCore {
                     held.messages.push((origin.src, body.to_owned()));
                 } else {
                     let text = format!(
-                        "the node has had no init message yet, and holds too many messages to keep \
+                        "the node has not received `init` yet, and its queue is too full to hold \
                          this `{kind}`"
                     );
-                    self.refuse(&origin, ErrorCode::TEMPORARILY_UNAVAILABLE, text);
+                    self.reject(&origin, ErrorCode::TEMPORARILY_UNAVAILABLE, text);
                 }
             }
             Phase::Failed(text) => {
                 let text = format!("the node could not start: {text}");
-                self.refuse(&origin, ErrorCode::CRASH, text);
+                self.reject(&origin, ErrorCode::CRASH, text);
             }
         }
     }
@@ -337,12 +336,12 @@ impl NodeCore {
         let name = self.node.name();
         if in_reply_to.as_u64().is_some() {
             tracing::debug!(
-                "{name}: no request waits for the `{kind}` of {src} to request {in_reply_to}"
+                "{name}: ignoring `{kind}` from {src}: request {in_reply_to} is not pending"
             );
         } else {
             tracing::warn!(
-                "{name}: the `{kind}` of {src} answers request {}, but requests here are numbered \
-                 from 0 to 2^64 - 1",
+                "{name}: ignoring `{kind}` from {src}: its in_reply_to is {}, but this node's \
+                 msg_ids are integers from 0 to 2^64 - 1",
                 text::excerpt(in_reply_to.to_string().as_bytes(), text::EXCERPT_CHARS)
             );
         }
@@ -350,24 +349,23 @@ impl NodeCore {
 
     fn receive_init(&mut self, origin: &RequestOrigin, body: Incoming<'_>) {
         if !matches!(self.phase, Phase::AwaitingInit { .. }) {
-            let text =
-                format!("{} has had its init message already: init is sent once", self.node.name());
-            self.refuse(origin, ErrorCode::PRECONDITION_FAILED, text);
+            let text = format!("{} has already received `init`", self.node.name());
+            self.reject(origin, ErrorCode::PRECONDITION_FAILED, text);
             return;
         }
         let init = match body.decode::<Init>() {
             Ok(init) => init,
             Err(error) => {
-                self.refuse(origin, ErrorCode::MALFORMED_REQUEST, error.to_string());
+                self.reject(origin, ErrorCode::MALFORMED_REQUEST, error.to_string());
                 return;
             }
         };
         identify(&self.node, Identity::new(init.node_id, init.node_ids));
         let starting = std::mem::replace(&mut self.phase, Phase::Failed(String::new()));
         let Phase::AwaitingInit { start, server, held } = starting else {
-            unreachable!("the phase was looked at above")
+            unreachable!("the phase was checked above")
         };
-        assertions::report_catalogue_of(server);
+        assertions::report_catalog_of(server);
         let node = self.node.clone();
         // After a panic, only the tasks that the server spawned are left.
         match catch_unwind(AssertUnwindSafe(|| start(node))) {
@@ -377,7 +375,7 @@ impl NodeCore {
             }
             Err(panic) => {
                 let text = panic_text(panic.as_ref());
-                self.refuse(origin, ErrorCode::CRASH, format!("the node could not start: {text}"));
+                self.reject(origin, ErrorCode::CRASH, format!("the node could not start: {text}"));
                 self.phase = Phase::Failed(text);
             }
         }
@@ -387,11 +385,10 @@ impl NodeCore {
         }
     }
 
-    /// Logs a warning and replies with an error, for a mistake of the sender or a failure in this
-    /// library's own handling.
-    fn refuse(&self, origin: &RequestOrigin, code: ErrorCode, text: String) {
+    /// Logs a warning and replies with an error, for a message that never reaches a handler.
+    fn reject(&self, origin: &RequestOrigin, code: ErrorCode, text: String) {
         tracing::warn!(
-            "{}: a message from {} is refused: {code}: {text}",
+            "{}: rejected a message from {}: {code}: {text}",
             self.node.name(),
             origin.src
         );
@@ -403,7 +400,7 @@ impl NodeCore {
         if self.logged_panics.insert(&text) {
             let task = origin.as_ref().map_or_else(
                 || "a spawned task".to_owned(),
-                |origin| format!("the handler of a message from {}", origin.src),
+                |origin| format!("the handler for a message from {}", origin.src),
             );
             let name = self.node.name();
             tracing::error!("{name}: {task} panicked: {text} (repeats are not logged)");
@@ -443,7 +440,7 @@ fn identify(node: &Node, identity: Identity) {
     let random = node.rng().fork(identity.id.as_str());
     *node.rng() = random;
     let is_first = node.shared().identity.set(identity).is_ok();
-    assert!(is_first, "a node is named once");
+    assert!(is_first, "a node's id is set only once");
 }
 
 #[cfg(test)]

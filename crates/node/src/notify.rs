@@ -1,4 +1,4 @@
-//! Waiting until something becomes true.
+//! Waiting for a condition.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -8,9 +8,9 @@ use std::task::{Context, Poll, Waker};
 
 /// Lets tasks wait for a condition that other tasks of the same node make true.
 ///
-/// Keep one beside the state that the condition is about, and call [`notify`](Self::notify) after
-/// each change. There is no lost wake-up: the condition is tested before the wait and again after
-/// each notification, in the order in which the tasks began to wait.
+/// Keep a `Notify` next to the state that the condition reads, and call [`notify`](Self::notify)
+/// after each change. Wake-ups can't be lost: the condition is tested before waiting and again
+/// after each notification, in the order in which the tasks started waiting.
 ///
 /// ```
 /// use std::cell::Cell;
@@ -75,7 +75,7 @@ impl Notify {
 
     /// Waits until `find` returns a value, and returns that value.
     pub async fn until_some<T>(&self, find: impl FnMut() -> Option<T>) -> T {
-        Until { notify: self, find, place: None }.await
+        Until { notify: self, find, key: None }.await
     }
 }
 
@@ -89,7 +89,7 @@ struct Until<'a, F> {
     notify: &'a Notify,
     find: F,
     /// The key of the task's waker in `waiting`, if it is registered.
-    place: Option<u64>,
+    key: Option<u64>,
 }
 
 // The future holds no pointer into itself.
@@ -103,28 +103,27 @@ impl<T, F: FnMut() -> Option<T>> Future for Until<'_, F> {
             return Poll::Ready(found);
         }
         let mut waiting = self.notify.waiting.borrow_mut();
-        // After a notification the task has lost its place, and waits behind those that kept
-        // theirs.
-        let place = match self.place {
-            Some(place) if waiting.contains_key(&place) => place,
+        // A notification removes the task from the queue, so it rejoins at the back.
+        let key = match self.key {
+            Some(key) if waiting.contains_key(&key) => key,
             _ => {
-                let place = self.notify.wait_count.get();
-                self.notify.wait_count.set(place + 1);
-                place
+                let key = self.notify.wait_count.get();
+                self.notify.wait_count.set(key + 1);
+                key
             }
         };
-        waiting.insert(place, context.waker().clone());
+        waiting.insert(key, context.waker().clone());
         drop(waiting);
-        self.place = Some(place);
+        self.key = Some(key);
         Poll::Pending
     }
 }
 
-/// A cancelled wait must remove its waker.
+/// A canceled wait must remove its waker.
 impl<F> Drop for Until<'_, F> {
     fn drop(&mut self) {
-        if let Some(place) = self.place {
-            self.notify.waiting.borrow_mut().remove(&place);
+        if let Some(key) = self.key {
+            self.notify.waiting.borrow_mut().remove(&key);
         }
     }
 }

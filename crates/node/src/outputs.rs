@@ -4,7 +4,8 @@ use glomers_protocol::NodeId;
 
 use crate::SentBody;
 
-/// The messages that a step sends, in order, in one arena that is reused for the next step.
+/// The messages sent in a step, in order. Their text is stored in one buffer, which is reused for
+/// the next step.
 #[derive(Debug, Default)]
 pub struct Outputs {
     text: Vec<u8>,
@@ -12,7 +13,7 @@ pub struct Outputs {
     keeps_bodies: bool,
 }
 
-/// One message that a step sends; its sender is the core's node.
+/// One message sent in a step, by the core's node.
 #[derive(Debug, Clone, Copy)]
 pub struct Output<'a> {
     /// The receiver.
@@ -32,13 +33,13 @@ struct Entry {
 }
 
 impl Outputs {
-    /// An empty list.
+    /// Creates an empty list.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// An empty list that also keeps each body in parsed form. Pass that to a receiver in the same
-    /// process as [`Input::Sent`](crate::Input::Sent).
+    /// Creates an empty list that also keeps each body in parsed form. Pass that to a receiver in
+    /// the same process as [`Input::Sent`](crate::Input::Sent).
     pub fn with_bodies() -> Self {
         Self { keeps_bodies: true, ..Self::default() }
     }
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sent_before_comes_first() {
+    fn earlier_messages_come_first() {
         let (mut first, mut second) = (Outputs::new(), Outputs::new());
         push(&mut first, "n1", "a");
         push(&mut second, "n2", "bc");

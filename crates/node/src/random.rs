@@ -1,4 +1,4 @@
-//! Random numbers as an input: streams whose output never changes between versions.
+//! Seeded random numbers that are stable across versions.
 
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
@@ -6,7 +6,7 @@ use chacha20::rand_core::{Rng, SeedableRng};
 /// A stream of random numbers, the same on every platform and in every version of this crate.
 ///
 /// The stream is the keystream of ChaCha with 8 rounds (Bernstein 2008), read as little-endian
-/// words. Each consumer has a stream of its own, so that drawing more from one does not shift
+/// words. Give each consumer its own stream, so that using more numbers from one does not shift
 /// another.
 ///
 /// ```
@@ -30,14 +30,14 @@ impl Clone for Random {
 }
 
 impl Random {
-    /// The stream named `stream_name` for a run's seed.
+    /// Creates the stream with this name for a seed.
     ///
     /// The key is the seed, eight zero bytes, and the 128-bit FNV-1a hash of the name.
     pub fn derive(seed: u64, stream_name: &str) -> Self {
         Self::from_words(seed, 0, stream_name)
     }
 
-    /// Derives a new stream named `stream_name` from this one. Draws two words from this stream.
+    /// Derives a new named stream from this one. Consumes two words of this stream.
     #[must_use]
     pub fn fork(&mut self, stream_name: &str) -> Self {
         let (first, second) = (self.next_u64(), self.next_u64());
@@ -57,16 +57,16 @@ impl Random {
         self.stream.next_u64()
     }
 
-    /// A number from 0 to `bound` - 1, exactly uniform: Lemire, "Fast Random Integer Generation in
-    /// an Interval" (2019).
+    /// A uniformly distributed number in `0..bound`, without bias. See Lemire, "Fast Random Integer
+    /// Generation in an Interval" (2019).
     ///
     /// # Panics
-    /// When `bound` is 0: there is no such number.
+    /// If `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
-        assert!(bound > 0, "there is no number below 0 to draw");
+        assert!(bound > 0, "the bound must be greater than 0");
         let mut product = u128::from(self.next_u64()) * u128::from(bound);
         if (product as u64) < bound {
-            // Reject the few lowest values, which would bias the result, and draw again.
+            // Reject the few lowest values, which would bias the result, and try again.
             let threshold = bound.wrapping_neg() % bound;
             while (product as u64) < threshold {
                 product = u128::from(self.next_u64()) * u128::from(bound);
@@ -75,19 +75,19 @@ impl Random {
         (product >> 64) as u64
     }
 
-    /// A fraction from 0 to just under 1, a multiple of 2^-53.
+    /// A uniformly distributed number in `0.0..1.0`. It is a multiple of 2^-53.
     pub fn f64(&mut self) -> f64 {
         const STEP: f64 = 1.0 / (1_u64 << 53) as f64;
         (self.next_u64() >> 11) as f64 * STEP
     }
 
-    /// True with the given probability: never at 0, always at 1.
+    /// Returns true with the given probability: never at 0, always at 1.
     pub fn chance(&mut self, probability: f64) -> bool {
         self.f64() < probability
     }
 
-    /// A number from the exponential distribution with this mean, by inversion. The logarithm is
-    /// `libm`'s, since the platform's may differ in its last bit.
+    /// An exponentially distributed number with this mean. Uses the logarithm of `libm`, since the
+    /// platform's may differ in the last bit.
     pub fn exponential(&mut self, mean: f64) -> f64 {
         -mean * libm::log(1.0 - self.f64())
     }

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use crate::incoming::{Incoming, Reply};
 
-/// The requests of a node that have no reply yet, by their `msg_id`.
+/// A node's pending requests, by `msg_id`.
 #[derive(Default)]
 pub(crate) struct Replies {
     pending: FxHashMap<u64, Pending>,
@@ -24,7 +24,7 @@ impl Replies {
         self.last_msg_id = first_msg_id.saturating_sub(1);
     }
 
-    /// Gives a new request its id: 1 more than the last.
+    /// Registers a new request, and returns its id.
     pub(crate) fn open(&mut self) -> u64 {
         self.last_msg_id += 1;
         self.pending.insert(self.last_msg_id, Pending::Waiting(None));

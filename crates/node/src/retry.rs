@@ -2,26 +2,26 @@
 
 use std::time::Duration;
 
-/// How often, and after which pauses, a request is sent again when it times out or its receiver is
+/// How often, and after what backoff, a request is retried when it times out or its receiver is
 /// temporarily unavailable (code 11).
 ///
-/// Every attempt has its own `msg_id`, and a reply to any attempt counts, however late. The
-/// receiver may execute the request several times, so retry only requests that are safe to repeat.
+/// Every attempt has its own `msg_id`, and a reply to any attempt is accepted, even a late one. The
+/// receiver may execute the request several times, so only retry requests for which that is safe.
 ///
-/// An error is definite only if no attempt can have had an effect (see
-/// [`Attempts`](crate::Attempts)). If one attempt gets no reply and a later one is refused, the
-/// error is a timeout (code 0). A request that is marked [`read_only`](crate::Rpc::read_only) fails
-/// with the error of its last attempt.
+/// An error is definite only if no attempt can have taken effect (see
+/// [`Attempts`](crate::Attempts)). If one attempt times out and a later one is rejected, the error
+/// is a timeout (code 0). A request that is marked [`read_only`](crate::Rpc::read_only) fails with
+/// the error of its last attempt.
 ///
-/// The pauses double from the first to the longest. Random jitter shortens each by up to half, so
-/// that nodes which failed together do not retry together.
+/// The backoff is exponential: pauses double from `first_pause` up to `longest_pause`. Random
+/// jitter shortens each by up to half, so that nodes that failed together do not retry together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retry {
     /// The maximum number of attempts after the first.
     pub retries: u32,
     /// The pause after the first attempt.
     pub first_pause: Duration,
-    /// No pause is longer than this.
+    /// The maximum pause.
     pub longest_pause: Duration,
 }
 
@@ -35,16 +35,16 @@ impl Retry {
         }
     }
 
-    /// Tries until there is a reply.
+    /// Retries until there is a reply.
     pub const fn forever() -> Self {
         Self::times(u32::MAX)
     }
 
-    /// The pause after failed attempt number `attempt`, counted from 0. `chance`, from 0 to 1, is
-    /// the jitter.
-    pub(crate) fn pause(&self, attempt: u32, chance: f64) -> Duration {
+    /// The pause after failed attempt number `attempt`, counted from 0. `jitter` is between 0 and
+    /// 1.
+    pub(crate) fn pause(&self, attempt: u32, jitter: f64) -> Duration {
         let pause = self.first_pause.saturating_mul(1 << attempt.min(31)).min(self.longest_pause);
-        pause.mul_f64(1.0 - chance / 2.0)
+        pause.mul_f64(1.0 - jitter / 2.0)
     }
 }
 
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_double_up_to_the_longest_and_chance_only_shortens_them() {
+    fn pauses_double_up_to_the_maximum_and_jitter_only_shortens_them() {
         let retry = Retry::forever();
         assert_eq!(
             [0, 1, 2, 9, 4_000_000].map(|attempt| retry.pause(attempt, 0.0)),

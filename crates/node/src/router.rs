@@ -1,4 +1,4 @@
-//! Which handler gets which message.
+//! Routes each message to its handler.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -10,10 +10,10 @@ use crate::incoming::Incoming;
 use crate::origin::RequestOrigin;
 use crate::{Failure, Node};
 
-/// A server and its handlers, one for each type of message.
+/// A server and its handlers, one per message type.
 ///
-/// A handler is an async method of the server. It takes the message's payload, and its signature
-/// says which type that is:
+/// A handler is an async method of the server. The type of its payload parameter determines which
+/// messages it receives:
 ///
 /// ```
 /// use glomers_node::{Node, Router, RpcError, messages};
@@ -34,22 +34,22 @@ use crate::{Failure, Node};
 /// # };
 /// ```
 ///
-/// Handlers start in the order that their messages came, and interleave only where they await.
+/// Handlers start in the order in which their messages arrive, and interleave only at `.await`.
 pub struct Router<S> {
     server: Rc<S>,
     routes: Routes,
 }
 
 impl<S: 'static> Router<S> {
-    /// A server without handlers.
+    /// Creates a router without handlers.
     pub fn new(server: S) -> Self {
         Self { server: Rc::new(server), routes: Routes::default() }
     }
 
-    /// Answers requests of type `R`.
+    /// Registers a handler for requests of type `R`.
     ///
     /// # Panics
-    /// When the type has a handler already.
+    /// If the type already has a handler.
     #[must_use]
     pub fn on<R, E, H>(self, handler: H) -> Self
     where
@@ -62,10 +62,10 @@ impl<S: 'static> Router<S> {
         })
     }
 
-    /// Answers requests of type `R`, with a handler that is given the sender too.
+    /// Registers a handler for requests of type `R` that also receives the sender's id.
     ///
     /// # Panics
-    /// When the type has a handler already.
+    /// If the type already has a handler.
     #[must_use]
     pub fn on_from<R, E, H>(self, handler: H) -> Self
     where
@@ -86,10 +86,10 @@ impl<S: 'static> Router<S> {
         })
     }
 
-    /// Handles messages of type `B`, which get no reply.
+    /// Registers a handler for one-way messages of type `B`, which get no reply.
     ///
     /// # Panics
-    /// When the type has a handler already.
+    /// If the type already has a handler.
     #[must_use]
     pub fn on_notice<B, H>(self, handler: H) -> Self
     where
@@ -104,11 +104,11 @@ impl<S: 'static> Router<S> {
         })
     }
 
-    /// Answers requests of one type with a handler that gets the raw body, for example to forward
-    /// it.
+    /// Registers a handler that receives the raw body of requests of one type, for example to
+    /// forward them.
     ///
     /// # Panics
-    /// When the type has a handler already.
+    /// If the type already has a handler.
     #[must_use]
     pub fn on_raw<E, H>(self, kind: &'static str, handler: H) -> Self
     where
@@ -121,7 +121,7 @@ impl<S: 'static> Router<S> {
         })
     }
 
-    /// Answers requests of every type that has no handler of its own. `handler` gets the raw body.
+    /// Registers a fallback handler, which receives the raw body of requests of any other type.
     #[must_use]
     pub fn otherwise<E, H>(mut self, handler: H) -> Self
     where
@@ -150,7 +150,7 @@ impl<S: 'static> Router<S> {
         let handler: MessageHandler =
             Box::new(move |node, origin, body| start(&server, node, origin, body));
         let former = self.routes.by_kind.insert(kind, handler);
-        assert!(former.is_none(), "`{kind}` has two handlers: which one is meant?");
+        assert!(former.is_none(), "`{kind}` has two handlers; remove one of them");
         self
     }
 }
@@ -180,8 +180,10 @@ impl Routes {
                 let known: Vec<&str> = self.by_kind.keys().copied().collect();
                 let known =
                     if known.is_empty() { "no other type".to_owned() } else { known.join(", ") };
-                let text =
-                    format!("{} does not know `{kind}`; it knows init, {known}", node.name());
+                let text = format!(
+                    "{} has no handler for `{kind}`; it handles init, {known}",
+                    node.name()
+                );
                 Err(RpcError::new(ErrorCode::NOT_SUPPORTED, text))
             }
         }

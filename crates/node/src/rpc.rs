@@ -15,8 +15,8 @@ impl Node {
     /// is first polled.
     ///
     /// # Panics
-    /// When the request does not serialize as a JSON object, or uses a reserved key: both are
-    /// mistakes in its Rust type.
+    /// If the request does not serialize as a JSON object, or has a reserved key. Both are bugs in
+    /// its Rust type.
     pub fn rpc<R: Request>(&self, dest: impl Into<NodeId>, request: R) -> Rpc<R> {
         let mut call = self.rpc_raw(dest, body_of(&request));
         call.sent = self.keeps_bodies().then(|| SentBody::new(Some(request)));
@@ -33,14 +33,15 @@ pub(crate) fn body_of<R: Request>(request: &R) -> RawBody {
     RawBody::of(request).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// A typed request: await it for the reply.
+/// A typed request. Await it to get the reply.
 ///
-/// - Without a reply it fails with code 0 after a [timeout](Self::timeout) of one second. That
-///   leaves a handler time to retry before a workbench client gives up, after five seconds.
+/// - Without a reply, it fails with code 0 after a [timeout](Self::timeout) of one second. That
+///   leaves a handler time to retry before its client times out, after five seconds.
 /// - A reply of type `error` becomes the `Err`. A reply that does not match the expected type is a
 ///   `crash` (13), because the request may have taken effect.
 /// - With a [retry](Self::retry), the error is definite only if no attempt can have taken effect.
-/// - Dropping it forgets the request; a late reply is ignored.
+/// - Dropping it stops waiting, and a late reply is ignored. The receiver may still execute the
+///   request.
 ///
 /// ```
 /// use std::time::Duration;
@@ -53,7 +54,7 @@ pub(crate) fn body_of<R: Request>(request: &R) -> RawBody {
 /// }
 /// ```
 #[derive(Debug)]
-#[must_use = "a request is sent when it is awaited"]
+#[must_use = "a request is not sent until it is awaited"]
 pub struct Rpc<R> {
     call: RawRpc,
     reply: PhantomData<fn() -> R>,
@@ -64,7 +65,7 @@ impl<R: Request> Rpc<R> {
         Self { call, reply: PhantomData }
     }
 
-    /// How long each attempt waits for its reply; one second by default.
+    /// Sets how long each attempt waits for its reply. The default is one second.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.call = self.call.timeout(timeout);
         self
@@ -76,10 +77,10 @@ impl<R: Request> Rpc<R> {
         self
     }
 
-    /// Declares that the request changes nothing at its receiver. Earlier attempts then can't have
-    /// had an effect, so the error of the last attempt is returned unchanged.
+    /// Declares that the request has no side effects. Earlier attempts then don't matter, so the
+    /// error of the last attempt is returned unchanged.
     ///
-    /// Idempotence is not enough: a write that is refused the second time may have succeeded the
+    /// Idempotence is not enough: a write that is rejected the second time may have succeeded the
     /// first time.
     pub fn read_only(mut self) -> Self {
         self.call = self.call.read_only();
@@ -98,10 +99,10 @@ impl<R: Request> Future for Rpc<R> {
     }
 }
 
-/// An untyped request, forwarded unchanged: await it for the raw reply. Like [`Rpc`], but a reply
-/// of any type except `error` is a success.
+/// An untyped request that is forwarded unchanged. Await it to get the raw reply. It behaves like
+/// [`Rpc`], but a reply of any type except `error` is a success.
 #[derive(Debug)]
-#[must_use = "a request is sent when it is awaited"]
+#[must_use = "a request is not sent until it is awaited"]
 pub struct RawRpc {
     node: Node,
     dest: NodeId,
@@ -117,7 +118,7 @@ pub struct RawRpc {
     /// The attempts that were answered with an error.
     failed: Attempts,
     /// Whether a reply of type `error` is returned as a normal reply.
-    takes_errors: bool,
+    returns_error_replies: bool,
     phase: Phase,
 }
 
@@ -147,12 +148,12 @@ impl RawRpc {
             attempt_count: 0,
             unanswered: Vec::new(),
             failed: Attempts::new(),
-            takes_errors: false,
+            returns_error_replies: false,
             phase: Phase::Sending,
         }
     }
 
-    /// How long each attempt waits for its reply; one second by default.
+    /// Sets how long each attempt waits for its reply. The default is one second.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
@@ -164,7 +165,7 @@ impl RawRpc {
         self
     }
 
-    /// Declares that the request changes nothing at its receiver: see [`Rpc::read_only`].
+    /// Declares that the request has no side effects: see [`Rpc::read_only`].
     pub fn read_only(mut self) -> Self {
         self.is_read_only = true;
         self
@@ -173,9 +174,9 @@ impl RawRpc {
     /// Waits for the reply and returns it unchanged, even if it is an error.
     ///
     /// # Errors
-    /// Code 0 if no reply arrives in time.
+    /// A timeout (code 0) if no reply arrives in time.
     pub async fn verbatim(mut self) -> Result<RawReply, RpcError> {
-        self.takes_errors = true;
+        self.returns_error_replies = true;
         std::future::poll_fn(|context| self.poll_reply(context)).await.map(Reply::into_raw)
     }
 
@@ -185,7 +186,7 @@ impl RawRpc {
                 self.node.shared().replies.borrow_mut().take(&self.unanswered, context.waker());
             if let Some((msg_id, reply)) = arrived {
                 self.unanswered.retain(|unanswered| *unanswered != msg_id);
-                match if self.takes_errors { Ok(reply) } else { into_result(reply) } {
+                match if self.returns_error_replies { Ok(reply) } else { into_result(reply) } {
                     Err(error) if self.may_pass(&error) => {
                         self.failed.note(&error);
                         self.pause();
@@ -211,7 +212,7 @@ impl RawRpc {
                     ready!(Pin::new(pause).poll(context));
                     self.phase = Phase::Sending;
                 }
-                Phase::Done => panic!("an rpc was polled after it had given its outcome"),
+                Phase::Done => panic!("an RPC was polled after it completed"),
             }
         }
     }
@@ -318,12 +319,9 @@ enum ReplyError {
 }
 
 impl ReplyError {
-    /// The request may well have taken effect, so the error must be indefinite.
+    /// The request may have taken effect, so the error must be indefinite.
     fn into_rpc_error(self, src: &NodeId) -> RpcError {
-        RpcError::new(
-            ErrorCode::CRASH,
-            format!("the reply of {src} does not fit its request: {self}"),
-        )
+        RpcError::new(ErrorCode::CRASH, format!("unexpected reply from {src}: {self}"))
     }
 }
 

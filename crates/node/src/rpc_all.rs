@@ -1,4 +1,4 @@
-//! Requests to several nodes at once.
+//! Concurrent requests to several nodes.
 
 use std::fmt;
 use std::pin::Pin;
@@ -11,15 +11,12 @@ use thiserror::Error;
 use crate::{Attempts, Node, Retry, Rpc};
 
 impl Node {
-    /// Sends one request to several nodes, and waits for as many replies as are needed: see
+    /// Sends the same request to several nodes, to wait for some or all of the replies: see
     /// [`RpcAll`].
     ///
     /// # Panics
-    /// As [`rpc`](Self::rpc).
-    #[expect(
-        clippy::needless_pass_by_value,
-        reason = "a request is made for its call, as with `rpc`"
-    )]
+    /// In the same cases as [`rpc`](Self::rpc).
+    #[expect(clippy::needless_pass_by_value, reason = "takes the request by value, like `rpc`")]
     pub fn rpc_all<R: Request>(
         &self,
         dests: impl IntoIterator<Item = impl Into<NodeId>>,
@@ -31,17 +28,17 @@ impl Node {
         RpcAll { calls: dests.into_iter().map(|dest| call(dest.into())).collect() }
     }
 
-    /// The size of a majority of the cluster, counting this node. A node that counts itself needs
-    /// `majority() - 1` of its peers.
+    /// The size of a majority of the cluster, including this node. A node that counts itself needs
+    /// replies from `majority() - 1` peers.
     ///
     /// # Panics
-    /// Before the init message, as [`id`](Self::id).
+    /// If the node has not received `init` yet, like [`id`](Self::id).
     pub fn majority(&self) -> usize {
         self.node_ids().len() / 2 + 1
     }
 }
 
-/// One request to several nodes. The requests are sent when the first reply is waited for.
+/// The same request to several nodes. The requests are sent when the first reply is awaited.
 ///
 /// ```
 /// use glomers_node::{Node, RpcError, messages};
@@ -51,7 +48,7 @@ impl Node {
 ///         => "read_copy_ok" struct ReadCopyOk { version: u64, value: u64 };
 /// }
 ///
-/// /// The newest value that a majority knows, this node's own copy included (Attiya, Bar-Noy and
+/// /// The newest value in a majority of the nodes, including this one (Attiya, Bar-Noy and
 /// /// Dolev, 1995).
 /// async fn read_newest(node: &Node, own: ReadCopyOk) -> Result<u64, RpcError> {
 ///     let replies =
@@ -60,7 +57,7 @@ impl Node {
 ///     Ok(copies.max_by_key(|copy| copy.version).expect("the own copy is one").value)
 /// }
 /// ```
-#[must_use = "requests are sent when their replies are awaited"]
+#[must_use = "the requests are not sent until a reply is awaited"]
 pub struct RpcAll<R> {
     calls: Vec<Call<R>>,
 }
@@ -72,7 +69,7 @@ struct Call<R> {
 }
 
 impl<R: Request> RpcAll<R> {
-    /// How long each attempt waits for its reply: see [`Rpc::timeout`].
+    /// Sets how long each attempt waits for its reply: see [`Rpc::timeout`].
     pub fn timeout(self, timeout: Duration) -> Self {
         self.map(|rpc| rpc.timeout(timeout))
     }
@@ -82,14 +79,14 @@ impl<R: Request> RpcAll<R> {
         self.map(|rpc| rpc.retry(retry))
     }
 
-    /// Declares that the request changes nothing at its receivers: see [`Rpc::read_only`].
+    /// Declares that the request has no side effects: see [`Rpc::read_only`].
     pub fn read_only(self) -> Self {
         self.map(Rpc::read_only)
     }
 
     /// Waits for the next outcome: a node and its result. Returns `None` after the last one.
     ///
-    /// If several outcomes are ready, they are returned in the order in which the nodes were named.
+    /// If several outcomes are ready, they are returned in the order of the destinations.
     pub async fn next(&mut self) -> Option<(NodeId, Result<R::Reply, RpcError>)> {
         std::future::poll_fn(|context| {
             let mut is_any_left = false;
@@ -110,7 +107,7 @@ impl<R: Request> RpcAll<R> {
     /// dropped, but their receivers may still execute them.
     ///
     /// # Errors
-    /// [`QuorumError`], as soon as too few nodes are left that can still reply.
+    /// [`QuorumError`], as soon as so many requests have failed that the quorum is unreachable.
     pub async fn quorum(mut self, wanted: usize) -> Result<Vec<(NodeId, R::Reply)>, QuorumError> {
         let mut replies = Vec::with_capacity(wanted);
         let mut failures = Vec::new();
@@ -121,20 +118,20 @@ impl<R: Request> RpcAll<R> {
             match self.next().await {
                 Some((dest, Ok(reply))) => replies.push((dest, reply)),
                 Some((dest, Err(error))) => failures.push((dest, error)),
-                None => unreachable!("as many nodes as are wanted have not failed"),
+                None => unreachable!("enough requests are still pending"),
             }
         }
         Ok(replies)
     }
 
-    /// Waits for every outcome, and returns them in the order in which the nodes were named.
+    /// Waits for all outcomes, and returns them in the order of the destinations.
     pub async fn all(mut self) -> Vec<(NodeId, Result<R::Reply, RpcError>)> {
         let dests: Vec<NodeId> = self.calls.iter().map(|call| call.dest.clone()).collect();
         let mut outcomes = Vec::with_capacity(dests.len());
         while let Some(outcome) = self.next().await {
             outcomes.push(outcome);
         }
-        // Stable, so that a node that was named twice keeps its own order.
+        // The sort is stable, so the outcomes of a duplicate destination stay in order.
         outcomes.sort_by_key(|(dest, _)| dests.iter().position(|named| named == dest));
         outcomes
     }
@@ -155,7 +152,7 @@ impl<R> fmt::Debug for RpcAll<R> {
 
 /// Too few nodes replied: see [`RpcAll::quorum`].
 #[derive(Debug, Clone, PartialEq, Error)]
-#[error("{reply_count} of the {wanted} replies needed came; {}", list(failures))]
+#[error("received {reply_count} of {wanted} required replies; {}", list(failures))]
 pub struct QuorumError {
     /// How many replies were needed.
     pub wanted: usize,
@@ -167,7 +164,7 @@ pub struct QuorumError {
 
 fn list(failures: &[(NodeId, RpcError)]) -> String {
     match failures {
-        [] => "there are no more nodes".to_owned(),
+        [] => "there are not enough nodes".to_owned(),
         _ => failures
             .iter()
             .map(|(dest, error)| format!("{dest}: {error}"))
@@ -176,12 +173,12 @@ fn list(failures: &[(NodeId, RpcError)]) -> String {
     }
 }
 
-/// Definite only if no node can have carried the request out.
+/// The error is definite only if no node can have executed the request.
 impl From<QuorumError> for RpcError {
     fn from(error: QuorumError) -> Self {
         let mut attempts = Attempts::new();
         if error.reply_count > 0 {
-            attempts.note(&Self::new(ErrorCode::TIMEOUT, "some nodes have done it"));
+            attempts.note(&Self::new(ErrorCode::TIMEOUT, "some nodes executed the request"));
         }
         error.failures.iter().for_each(|(_, failure)| attempts.note(failure));
         let code = if attempts.may_have_taken_effect() {

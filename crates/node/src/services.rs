@@ -1,18 +1,19 @@
-//! Clients of the services that Maelstrom and Glomers provide to every node.
+//! Clients for the services that Maelstrom and Glomers provide to every node.
 //!
 //! - `lin-kv` ([`Node::lin_kv`]): linearizable registers.
-//! - `seq-kv` ([`Node::seq_kv`]): sequentially consistent registers; a read may be stale, but a
-//!   node never sees time run backwards.
-//! - `lww-kv` ([`Node::lww_kv`]): last write wins, eventually; until then replicas disagree.
-//! - `lin-tso` ([`Node::lin_tso`]): increasing integers, one for each request.
+//! - `seq-kv` ([`Node::seq_kv`]): sequentially consistent registers. A read may be stale, but a
+//!   node never sees an older state than it has seen before.
+//! - `lww-kv` ([`Node::lww_kv`]): eventually consistent registers. The last write wins, and
+//!   replicas may disagree until they converge.
+//! - `lin-tso` ([`Node::lin_tso`]): a timestamp oracle, which returns increasing integers.
 //!
-//! The messages have the shapes of Maelstrom's services (`doc/services.md`). A service of your own
-//! can take their types from here: `Read`, `Write`, `Cas`, `Ts`, and `ReadOk` to `TsOk`.
+//! The messages are those of Maelstrom's services (`doc/services.md`). To implement such a service
+//! yourself, use the types `Read`, `Write`, `Cas` and `Ts`, and their replies.
 //!
 //! ```
 //! use glomers_node::{ErrorCode, Node, RpcError};
 //!
-//! /// Adds to a counter that all nodes share, whatever they do at the same time.
+//! /// Adds to a counter that all nodes share, even if they update it concurrently.
 //! async fn add(node: &Node, delta: u64) -> Result<u64, RpcError> {
 //!     let counters = node.lin_kv();
 //!     loop {
@@ -57,7 +58,7 @@ impl Node {
     }
 }
 
-/// A client of a key-value service. Keys and values are any JSON.
+/// A client for a key-value service. Keys and values can be any JSON.
 #[derive(Debug, Clone)]
 pub struct KeyValue {
     service: Service,
@@ -68,24 +69,24 @@ impl KeyValue {
         Self { service: Service::new(node, name) }
     }
 
-    /// How long each attempt waits for its reply; one second by default.
+    /// Sets how long each attempt waits for its reply. The default is one second.
     #[must_use]
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.service.timeout = timeout;
         self
     }
 
-    /// Tries again after a timeout, see [`Retry`]. A write may then take effect twice. A
-    /// compare-and-set that is refused after an attempt without a reply fails with a time-out (code
-    /// 0), because that attempt may have succeeded; to find out, read the key or try the
-    /// compare-and-set once more.
+    /// Retries after a timeout: see [`Retry`]. A write may then take effect twice. If a
+    /// compare-and-set is rejected after an earlier attempt timed out, it fails with a timeout
+    /// (code 0), because the earlier attempt may have succeeded. To find out, read the key or try
+    /// the compare-and-set again.
     #[must_use]
     pub fn retry(mut self, retry: Retry) -> Self {
         self.service.retry = retry;
         self
     }
 
-    /// The value under a key.
+    /// Reads the value of a key.
     ///
     /// # Errors
     /// [`ErrorCode::KEY_DOES_NOT_EXIST`] if the key is missing, [`ErrorCode::CRASH`] if the value
@@ -94,14 +95,14 @@ impl KeyValue {
         let reply = self.service.rpc(Read { key: raw(&key)? }).read_only().await?;
         serde_json::from_str(reply.value.get()).map_err(|error| {
             let text = format!(
-                "{} holds {} under that key, which does not fit: {error}",
+                "{} returned {}, which does not match the expected type: {error}",
                 self.service.name, reply.value
             );
             RpcError::new(ErrorCode::CRASH, text)
         })
     }
 
-    /// The value under a key, or `default` if the key is missing.
+    /// Reads the value of a key, or returns `default` if the key is missing.
     ///
     /// # Errors
     /// Like [`read`](Self::read), except that a missing key is not an error.
@@ -116,7 +117,7 @@ impl KeyValue {
         }
     }
 
-    /// Writes a value under a key, replacing any existing value.
+    /// Writes the value of a key, replacing any existing value.
     ///
     /// # Errors
     /// Any RPC error.
@@ -124,7 +125,7 @@ impl KeyValue {
         self.service.rpc(Write { key: raw(&key)?, value: raw(&value)? }).await.map(|WriteOk {}| ())
     }
 
-    /// Replaces the value `from` by `to`.
+    /// Compare-and-set: replaces the key's value with `to` if it equals `from`.
     ///
     /// # Errors
     /// [`ErrorCode::PRECONDITION_FAILED`] if the value is not `from`,
@@ -138,8 +139,8 @@ impl KeyValue {
         self.compare_and_set(raw(&key)?, raw(&from)?, raw(&to)?, false).await
     }
 
-    /// Replaces the value `from` by `to`, or writes `to` if the key is missing. `lww-kv` does not
-    /// support this.
+    /// Like [`cas`](Self::cas), but writes `to` if the key is missing. `lww-kv` does not support
+    /// this.
     ///
     /// # Errors
     /// [`ErrorCode::PRECONDITION_FAILED`] if the value is not `from`, or any RPC error.
@@ -163,14 +164,14 @@ impl KeyValue {
     }
 }
 
-/// A client of `lin-tso`.
+/// A client for `lin-tso`.
 #[derive(Debug, Clone)]
 pub struct TimestampOracle {
     service: Service,
 }
 
 impl TimestampOracle {
-    /// How long each attempt waits for its reply; one second by default.
+    /// Sets how long each attempt waits for its reply. The default is one second.
     #[must_use]
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.service.timeout = timeout;
@@ -184,7 +185,7 @@ impl TimestampOracle {
         self
     }
 
-    /// A timestamp greater than all that were issued before this call.
+    /// Returns a timestamp greater than all that were issued before this call.
     ///
     /// # Errors
     /// Any RPC error.
@@ -220,20 +221,20 @@ fn raw(value: &impl Serialize) -> Result<Box<RawValue>, RpcError> {
 
 messages! {
     #[doc(hidden)]
-    /// Asks for the value under a key.
+    /// Reads the value of a key.
     "read" pub struct Read {
         /// Any JSON.
         pub key: Box<RawValue>,
     } =>
     #[doc(hidden)]
-    /// Answers [`Read`].
+    /// The reply to [`Read`].
     "read_ok" pub struct ReadOk {
-        /// The value under the key.
+        /// The key's value.
         pub value: Box<RawValue>,
     };
 
     #[doc(hidden)]
-    /// Puts a value under a key.
+    /// Writes the value of a key.
     "write" pub struct Write {
         /// Any JSON.
         pub key: Box<RawValue>,
@@ -241,11 +242,11 @@ messages! {
         pub value: Box<RawValue>,
     } =>
     #[doc(hidden)]
-    /// Answers [`Write`].
+    /// The reply to [`Write`].
     "write_ok" pub struct WriteOk {};
 
     #[doc(hidden)]
-    /// Replaces one value under a key by another.
+    /// Replaces the value of a key if it equals the expected value.
     "cas" pub struct Cas {
         /// Any JSON.
         pub key: Box<RawValue>,
@@ -258,16 +259,16 @@ messages! {
         pub create_if_not_exists: bool,
     } =>
     #[doc(hidden)]
-    /// Answers [`Cas`].
+    /// The reply to [`Cas`].
     "cas_ok" pub struct CasOk {};
 
     #[doc(hidden)]
-    /// Asks for a timestamp.
+    /// Requests a timestamp.
     "ts" pub struct Ts {} =>
     #[doc(hidden)]
-    /// Answers [`Ts`].
+    /// The reply to [`Ts`].
     "ts_ok" pub struct TsOk {
-        /// The timestamp, from 0.
+        /// The timestamp. The first is 0.
         pub ts: u64,
     };
 }

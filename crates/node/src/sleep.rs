@@ -11,13 +11,13 @@ use crate::timers::TimerKey;
 use crate::{Node, Time};
 
 impl Node {
-    /// Waits for `duration`. Time is virtual in a simulation. On stdin and stdout it is real, with
-    /// millisecond precision.
+    /// Waits for `duration`. In a simulation, time is virtual. Under [`run`](crate::run), it
+    /// follows the system's clock with millisecond precision.
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.sleep_until(self.now() + duration)
     }
 
-    /// Waits until `due`. Completes at once if `due` has passed.
+    /// Waits until `due`. Completes immediately if `due` has passed.
     pub fn sleep_until(&self, due: Time) -> Sleep {
         Sleep { node: self.clone(), due, armed: None }
     }
@@ -38,7 +38,7 @@ impl Node {
     /// ```
     ///
     /// # Errors
-    /// [`Elapsed`], when the time is up first. A future that is ready at that very moment wins.
+    /// [`Elapsed`] if the timeout expires first. A future that is ready at the same instant wins.
     pub async fn timeout<F: Future>(
         &self,
         duration: Duration,
@@ -50,7 +50,7 @@ impl Node {
     /// Runs a future until `end` at the latest, and then drops it.
     ///
     /// # Errors
-    /// [`Elapsed`], when the moment comes first. A future that is ready at that very moment wins.
+    /// [`Elapsed`] if `end` is reached first. A future that is ready at the same instant wins.
     pub async fn timeout_at<F: Future>(&self, end: Time, future: F) -> Result<F::Output, Elapsed> {
         let (mut future, mut sleep) = (pin!(future), self.sleep_until(end));
         std::future::poll_fn(|context| {
@@ -63,10 +63,10 @@ impl Node {
     }
 }
 
-/// The time ran out: see [`Node::timeout`]. A handler that fails with it answers with code 0, since
-/// what it waited for may still happen.
+/// A timeout expired: see [`Node::timeout`]. A handler that returns this error replies with code 0,
+/// since the operation may still take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-#[error("the time ran out")]
+#[error("timed out")]
 pub struct Elapsed;
 
 impl From<Elapsed> for RpcError {
@@ -75,7 +75,7 @@ impl From<Elapsed> for RpcError {
     }
 }
 
-/// Waits until a moment: see [`Node::sleep`]. Dropping it disarms its timer.
+/// The future of [`Node::sleep`]. Dropping it cancels its timer.
 #[derive(Debug)]
 #[must_use = "a sleep does nothing unless it is awaited"]
 pub struct Sleep {
@@ -85,7 +85,7 @@ pub struct Sleep {
 }
 
 impl Sleep {
-    /// The moment it waits for.
+    /// The time at which the sleep ends.
     pub fn due(&self) -> Time {
         self.due
     }

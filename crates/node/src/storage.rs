@@ -19,9 +19,10 @@ use thiserror::Error;
 
 use crate::Random;
 
-/// Named files that survive a kill of the node. Cheap to clone; all clones are the same files.
+/// Named files that survive a kill of the node. Cloning is cheap, and all clones refer to the same
+/// files.
 ///
-/// A write can be read back at once, but only [`sync`](Self::sync) makes it durable. A machine
+/// A write can be read back immediately, but only [`sync`](Self::sync) makes it durable. A machine
 /// failure, or a simulated kill with [`CrashLoss::Unsynced`], loses unsynced writes. So write, then
 /// sync, and only then send messages that rely on the write.
 ///
@@ -38,8 +39,8 @@ use crate::Random;
 /// # Ok::<(), glomers_node::StorageError>(())
 /// ```
 ///
-/// A write costs a system call, and a sync takes as long as the disk needs: some milliseconds. Both
-/// block the node. In memory both are free.
+/// A write costs a system call, and a sync typically takes a few milliseconds. Both block the node.
+/// With in-memory storage, both are free.
 #[derive(Clone)]
 pub struct Storage {
     files: Rc<RefCell<dyn Files>>,
@@ -48,7 +49,7 @@ pub struct Storage {
 /// A storage backend: a directory or memory.
 trait Files {
     /// The location of the files, for debug output.
-    fn place(&self) -> String;
+    fn location(&self) -> String;
 
     fn read(&mut self, name: &str) -> io::Result<Option<Vec<u8>>>;
     fn append(&mut self, name: &str, bytes: &[u8]) -> io::Result<()>;
@@ -95,17 +96,17 @@ impl StorageError {
 }
 
 impl Storage {
-    /// Files in memory, which last as long as a clone of this value does.
+    /// Creates in-memory storage, which lasts until the last clone of this value is dropped.
     pub fn in_memory() -> Self {
         Self { files: Rc::new(RefCell::new(Memory::default())) }
     }
 
-    /// Files in a directory, which is created on first use.
+    /// Creates storage in a directory. The directory is created on first use.
     pub fn in_directory(path: impl Into<PathBuf>) -> Self {
         Self { files: Rc::new(RefCell::new(Directory::new(path.into()))) }
     }
 
-    /// A file's contents, synced or not; `None` if there is no such file.
+    /// Reads a file, including its unsynced writes. Returns `None` if the file does not exist.
     ///
     /// # Errors
     /// An I/O error, or an invalid name. A name consists of ASCII letters, digits, `-`, `_` and
@@ -133,8 +134,8 @@ impl Storage {
         self.on(name, "replace", |files| files.replace(name, bytes))
     }
 
-    /// The records that [`append_lines`](Self::append_lines) has written to a file, in order. Empty
-    /// if there is no such file.
+    /// Reads the records that [`append_lines`](Self::append_lines) has written to a file, in order.
+    /// A missing file has no records.
     ///
     /// Syncs first, so that a restarted node may rely on every record. A partial last line left by
     /// a crash is removed: it was never synced, so nothing depends on it.
@@ -166,22 +167,21 @@ impl Storage {
         let lines = bytes[..whole].split_inclusive(|byte| *byte == b'\n').enumerate();
         let parse = |(index, line)| {
             serde_json::from_slice(line).map_err(|error| {
-                let problem = format!("line {} is damaged: {error}", index + 1);
+                let problem = format!("line {} is corrupt: {error}", index + 1);
                 StorageError::new("read", name, io::Error::new(io::ErrorKind::InvalidData, problem))
             })
         };
         lines.map(parse).collect()
     }
 
-    /// Writes records at the end of a file, each as a line of JSON. None of them is durable before
-    /// the next [`sync`](Self::sync).
+    /// Appends records to a file, one line of JSON each. They become durable at the next
+    /// [`sync`](Self::sync).
     ///
     /// # Errors
-    /// As [`append`](Self::append).
+    /// The same as for [`append`](Self::append).
     ///
     /// # Panics
-    /// When a record can't be written as JSON: a map with non-string keys, or a custom `Serialize`
-    /// that fails.
+    /// If a record can't be serialized as JSON, such as a map with non-string keys.
     pub fn append_lines<T: Serialize>(
         &self,
         name: &str,
@@ -193,10 +193,10 @@ impl Storage {
     /// Replaces all records of a file atomically, like [`replace`](Self::replace).
     ///
     /// # Errors
-    /// As [`replace`](Self::replace).
+    /// The same as for [`replace`](Self::replace).
     ///
     /// # Panics
-    /// As [`append_lines`](Self::append_lines).
+    /// In the same cases as [`append_lines`](Self::append_lines).
     pub fn replace_lines<T: Serialize>(
         &self,
         name: &str,
@@ -208,8 +208,8 @@ impl Storage {
     /// Makes all earlier writes durable.
     ///
     /// # Errors
-    /// An I/O error. Writes since the last sync may then be lost, even if a later sync succeeds, so
-    /// start again from the files' contents.
+    /// An I/O error. Writes since the last sync may then be lost even if a later sync succeeds, so
+    /// reload the state from the files.
     pub fn sync(&self) -> Result<(), StorageError> {
         self.files.borrow_mut().sync()
     }
@@ -257,7 +257,7 @@ fn json_lines<T: Serialize>(records: &[T]) -> Vec<u8> {
 
 impl fmt::Debug for Storage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "Storage in {}", self.files.borrow().place())
+        write!(formatter, "Storage in {}", self.files.borrow().location())
     }
 }
 

@@ -1,8 +1,9 @@
-//! Two ways to test a node without the workbench.
+//! Two ways to test a node in an ordinary unit test.
 //!
-//! - [`Harness`] feeds one node by hand: send it a line, look at the lines it sends, let time pass.
-//! - [`Cluster`] runs a few nodes on a network in memory, in virtual time: call them, cut links,
-//!   heal them.
+//! - [`Harness`] drives a single node: send it a line, inspect the lines it sends, and advance
+//!   time.
+//! - [`Cluster`] runs several nodes on an in-memory network under virtual time: send requests, cut
+//!   links and heal them.
 
 mod cluster;
 mod harness;

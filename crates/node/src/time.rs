@@ -1,10 +1,11 @@
-//! The only clock that a node's core knows.
+//! A node's notion of time.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 use std::time::Duration;
 
-/// A moment, in nanoseconds since the run began. The driver of the core says what time it is.
+/// A point in time, in nanoseconds since the start of the run. The core's driver supplies the
+/// current time.
 ///
 /// ```
 /// use std::time::Duration;
@@ -20,17 +21,17 @@ pub struct Time {
 }
 
 impl Time {
-    /// The beginning of the run.
+    /// The start of the run.
     pub const ZERO: Self = Self { ns: 0 };
-    /// A moment that never comes: 584 years after the beginning.
+    /// The latest possible time, 584 years after the start. Use it for "never".
     pub const MAX: Self = Self { ns: u64::MAX };
 
-    /// The moment `ns` nanoseconds after the beginning.
+    /// The time `ns` nanoseconds after the start.
     pub const fn from_ns(ns: u64) -> Self {
         Self { ns }
     }
 
-    /// Nanoseconds since the beginning.
+    /// Nanoseconds since the start.
     pub const fn as_ns(self) -> u64 {
         self.ns
     }
@@ -66,7 +67,7 @@ impl Sub for Time {
     }
 }
 
-/// Seconds with all nine decimals.
+/// Formats the time in seconds, with nine decimal places.
 impl fmt::Display for Time {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}.{:09} s", self.ns / 1_000_000_000, self.ns % 1_000_000_000)
@@ -80,7 +81,7 @@ mod tests {
     use super::Time;
 
     #[test]
-    fn the_end_of_time_is_not_passed() {
+    fn time_saturates_at_its_maximum() {
         assert_eq!(Time::from_ns(5) + Duration::MAX, Time::MAX);
         assert_eq!(Time::ZERO - Time::MAX, Duration::ZERO);
         assert_eq!(Time::from_ns(1_500_000_000).to_string(), "1.500000000 s");

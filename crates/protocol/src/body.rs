@@ -17,11 +17,11 @@ use thiserror::Error;
 use crate::header::RESERVED_KEYS;
 use crate::{MsgId, json_text};
 
-/// A typed payload: the fields of a body other than the reserved keys.
+/// A typed payload: all fields of a body except the reserved keys.
 ///
-/// The Rust type is a struct with serde's derives. It never sees the reserved keys, neither when it
-/// is read (so `deny_unknown_fields` and `flatten` work) nor when it is written. Keep a value that
-/// is only passed on in a `Box<RawValue>`: nothing of it is lost, and its depth does not matter.
+/// Implement it for a struct that derives serde's traits. The struct never sees the reserved keys,
+/// so `deny_unknown_fields` and `flatten` work. Use `Box<RawValue>` for a value that is only passed
+/// through: it is preserved exactly, at any nesting depth.
 ///
 /// ```
 /// use glomers_protocol::Body;
@@ -33,7 +33,7 @@ use crate::{MsgId, json_text};
 /// impl Body for Gossip { const TYPE: &'static str = "gossip"; }
 /// ```
 pub trait Body: Serialize + DeserializeOwned + 'static {
-    /// The value of the key `type`.
+    /// The body's `type`.
     const TYPE: &'static str;
 
     /// A copy for a receiver in the same process, which then parses no JSON. `None` if the payload
@@ -45,9 +45,9 @@ pub trait Body: Serialize + DeserializeOwned + 'static {
     }
 }
 
-/// A payload that asks for an answer, and names the answer's type.
+/// A payload that expects a reply.
 pub trait Request: Body {
-    /// The payload of a successful answer.
+    /// The payload of a successful reply.
     type Reply: Body;
 }
 
@@ -56,8 +56,8 @@ pub trait Request: Body {
 /// The payload must serialize as an object; a unit struct counts as an empty one.
 ///
 /// # Errors
-/// When the payload does not serialize as an object, uses a reserved key, or fails to serialize.
-/// `out` is then unchanged.
+/// If the payload does not serialize as an object, has a reserved key, or fails to serialize. `out`
+/// is then unchanged.
 pub fn write_body(
     out: &mut Vec<u8>,
     kind: &str,
@@ -77,7 +77,7 @@ pub(crate) fn write_type(out: &mut Vec<u8>, kind: &str) {
     json_text::write_string(out, kind);
 }
 
-/// Appends the two reserved keys that belong to one hop.
+/// Appends `msg_id` and `in_reply_to`.
 pub(crate) fn write_ids(out: &mut Vec<u8>, msg_id: Option<u64>, in_reply_to: Option<&MsgId>) {
     if let Some(msg_id) = msg_id {
         out.extend_from_slice(b",\"msg_id\":");
@@ -116,7 +116,7 @@ pub(crate) fn write_payload(
 /// Reads the payload of a body, skipping the reserved keys. The body's `type` is not checked.
 ///
 /// # Errors
-/// When the payload does not fit the type; the error names the type and says what was expected
+/// If the payload does not match `B`. The error includes the message type, what was expected, and
 /// where.
 pub fn decode_body<B: Body>(body: &RawValue) -> Result<B, DecodeError> {
     decode_text(body.get())
@@ -130,7 +130,7 @@ pub fn decode_text<B: Body>(body: &str) -> Result<B, DecodeError> {
         .map_err(|source| DecodeError { kind: B::TYPE, source })
 }
 
-/// Why a payload cannot be written. Each is a fault of the payload's Rust type.
+/// Why a payload cannot be serialized. Each variant is a bug in the payload's Rust type.
 #[derive(Debug, Error)]
 pub enum BodyError {
     /// The payload serializes as something other than an object.
@@ -142,7 +142,7 @@ pub enum BodyError {
         /// The body's type.
         kind: String,
     },
-    /// The payload has a key that belongs to the protocol.
+    /// The payload has a key that the protocol reserves.
     #[error("the payload of `{kind}` has the key `{key}`, which the protocol reserves: rename it")]
     ReservedKey {
         /// The body's type.
@@ -151,7 +151,7 @@ pub enum BodyError {
         key: &'static str,
     },
     /// The payload's own serialization failed.
-    #[error("the payload of `{kind}` cannot be written as JSON: {source}")]
+    #[error("the payload of `{kind}` cannot be serialized as JSON: {source}")]
     Unserializable {
         /// The body's type.
         kind: String,
@@ -160,7 +160,7 @@ pub enum BodyError {
     },
 }
 
-/// Why a payload cannot be read.
+/// Why a payload cannot be deserialized.
 #[derive(Debug, Error)]
 #[error("malformed `{kind}`: {source}")]
 pub struct DecodeError {
@@ -174,8 +174,8 @@ struct Progress {
     reserved_key: Cell<Option<&'static str>>,
 }
 
-/// Writes a payload's keys into the object that the reserved keys have opened, and watches for
-/// reserved ones among them.
+/// Writes a payload's keys into the object that the reserved keys have opened, and detects reserved
+/// keys among them.
 struct PayloadFormatter<'a> {
     progress: &'a Progress,
     depth: u32,
@@ -221,7 +221,7 @@ impl Formatter for PayloadFormatter<'_> {
         Ok(())
     }
 
-    // Most integers are small, and an answer may list thousands of them.
+    // Most integers are small, and a reply may list thousands of them.
     #[inline]
     fn write_u64<W: ?Sized + Write>(&mut self, writer: &mut W, value: u64) -> io::Result<()> {
         // Each arm copies a fixed length, which needs no call.
@@ -233,7 +233,7 @@ impl Formatter for PayloadFormatter<'_> {
         }
     }
 
-    // A reserved key holds no escape, so it arrives as one fragment.
+    // A reserved key contains no escapes, so it arrives as one fragment.
     fn write_string_fragment<W: ?Sized + Write>(
         &mut self,
         writer: &mut W,
@@ -361,7 +361,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for SkipReserved<A> {
     }
 }
 
-/// A key, which is borrowed unless it holds an escape.
+/// A key, which is borrowed unless it contains an escape.
 #[derive(Deserialize)]
 struct Key<'a>(#[serde(borrow)] Cow<'a, str>);
 

@@ -8,12 +8,12 @@ use thiserror::Error;
 
 use crate::json_text;
 
-/// A message, borrowed from the line it came on.
+/// A message that borrows from its line.
 ///
 /// Parsing checks that the line is JSON, that `src` and `dest` are strings and that `body` is an
-/// object; it does not look further into the body. Other keys of the envelope, such as the `id`
-/// that Maelstrom adds, are left in [`line`](Self::line). Costs one pass over the line, and
-/// allocates only when a name holds an escape.
+/// object, but does not interpret the body. Other keys of the envelope, such as the `id` that
+/// Maelstrom adds, remain in [`line`](Self::line). Costs one pass over the line, and allocates only
+/// if a name contains an escape.
 #[derive(Debug, Clone)]
 pub struct Envelope<'a> {
     /// The sender.
@@ -27,10 +27,10 @@ pub struct Envelope<'a> {
 }
 
 impl<'a> Envelope<'a> {
-    /// Reads a line, with or without its newline.
+    /// Parses a line, with or without its newline.
     ///
     /// # Errors
-    /// When the line is not an envelope. The error says what was expected and what was found.
+    /// If the line is not an envelope. The error says what was expected and what was found.
     pub fn parse(line: &'a str) -> Result<Self, EnvelopeError> {
         match serde_json::from_str::<Parts<'a>>(line) {
             Ok(parts) if json_text::is_object(parts.body) => {
@@ -50,9 +50,9 @@ impl<'a> Envelope<'a> {
 #[derive(Debug, Error)]
 pub enum EnvelopeError {
     /// The line is not one JSON value. `column` counts bytes from 1.
-    #[error("not JSON at column {column}: {reason}; expected one JSON object a line")]
+    #[error("not JSON at column {column}: {reason}; expected one JSON object per line")]
     NotJson {
-        /// Where the text stops being JSON, in bytes from 1.
+        /// The position of the syntax error, in bytes, starting at 1.
         column: usize,
         /// The JSON parser's message.
         reason: String,
@@ -71,7 +71,7 @@ pub enum EnvelopeError {
         /// The missing key.
         key: &'static str,
     },
-    /// One of the three keys holds a value of another type.
+    /// One of the three keys has a value of the wrong type.
     #[error("expected `{key}` to be {expected}, found {found}")]
     WrongType {
         /// The key.
@@ -81,7 +81,7 @@ pub enum EnvelopeError {
         /// The kind of value that was found.
         found: &'static str,
     },
-    /// The object breaks another rule, such as naming a key twice.
+    /// The object is malformed in another way, such as having a duplicate key.
     #[error("expected the keys `src`, `dest` and `body` once each: {reason}")]
     Malformed {
         /// The JSON parser's message.
@@ -122,9 +122,9 @@ impl EnvelopeError {
     }
 }
 
-/// Appends one line, with its newline: an envelope around the text of `body`, which must be a JSON
-/// object without line breaks, as [`write_body`](crate::write_body) produces it. `id` numbers the
-/// message for people who read the journal; nodes write none.
+/// Appends an envelope around `body`, as one line with its newline. `body` must be a JSON object
+/// without line breaks, as [`write_body`](crate::write_body) produces. `id` is the message's number
+/// in the journal; nodes don't write one.
 pub fn write_envelope(out: &mut Vec<u8>, id: Option<u64>, src: &str, dest: &str, body: &[u8]) {
     out.reserve(body.len() + src.len() + dest.len() + 40);
     out.push(b'{');
@@ -174,8 +174,8 @@ mod tests {
 
     #[test]
     fn errors_say_what_was_expected() {
-        refuses("hello", "not JSON at column 1: expected value; expected one JSON object a line");
-        refuses("", "expected one JSON object a line");
+        refuses("hello", "not JSON at column 1: expected value; expected one JSON object per line");
+        refuses("", "expected one JSON object per line");
         refuses(r#"{"src":"n1","#, "not JSON at column 12");
         refuses("[1]", "found an array");
         refuses(r#"{"src":"n1","body":{}}"#, "`dest` is missing");
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn a_written_envelope_is_parsed_back() {
         let mut out = Vec::new();
         write_envelope(&mut out, Some(u64::MAX), "n\n1", "c1", br#"{"type":"x"}"#);
         let line = String::from_utf8(out).unwrap();

@@ -1,4 +1,4 @@
-//! Errors on the wire: their codes, and the body that carries them.
+//! Error codes, and the body of an error reply.
 
 use std::fmt;
 
@@ -9,9 +9,9 @@ use serde_json::value::RawValue;
 
 use crate::Body;
 
-/// The number that says what kind of error a reply of type `error` reports.
+/// The `code` of an error reply.
 ///
-/// Codes from 1000 up are free for a node's own use. Like all unknown codes, they are indefinite.
+/// Codes from 1000 up are available for custom errors. Like all unknown codes, they are indefinite.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ErrorCode(pub u64);
@@ -21,13 +21,13 @@ impl ErrorCode {
     pub const TIMEOUT: Self = Self(0);
     /// The receiver does not exist.
     pub const NODE_NOT_FOUND: Self = Self(1);
-    /// The receiver does not know this type of request.
+    /// The receiver does not support this type of request.
     pub const NOT_SUPPORTED: Self = Self(10);
-    /// The receiver cannot do this now; trying later may help.
+    /// The receiver cannot handle the request now, but a retry may succeed.
     pub const TEMPORARILY_UNAVAILABLE: Self = Self(11);
-    /// The receiver could not read the request.
+    /// The receiver could not parse the request.
     pub const MALFORMED_REQUEST: Self = Self(12);
-    /// The receiver failed while it handled the request, which may have taken effect.
+    /// The receiver failed while handling the request, which may have taken effect.
     pub const CRASH: Self = Self(13);
     /// The receiver aborted the request, which had no effect.
     pub const ABORT: Self = Self(14);
@@ -89,7 +89,8 @@ impl ErrorCode {
         self.info().map(|info| info.name)
     }
 
-    /// Whether the request certainly had no effect and never will. Unknown codes are indefinite.
+    /// Whether this code guarantees that the request had no effect and never will. Unknown codes
+    /// are indefinite.
     pub fn is_definite(self) -> bool {
         self.info().is_some_and(|info| info.is_definite)
     }
@@ -102,7 +103,7 @@ pub struct ErrorCodeInfo {
     pub code: ErrorCode,
     /// The name in documentation and results.
     pub name: &'static str,
-    /// Whether the request certainly had no effect and never will.
+    /// Whether this code guarantees that the request had no effect and never will.
     pub is_definite: bool,
 }
 
@@ -135,7 +136,7 @@ impl fmt::Debug for ErrorCode {
 /// ```
 #[derive(Debug, Clone)]
 pub struct RpcError {
-    /// What kind of error.
+    /// The kind of error.
     pub code: ErrorCode,
     /// A human-readable explanation; empty if the sender gave none.
     pub text: String,
@@ -144,7 +145,7 @@ pub struct RpcError {
 }
 
 impl RpcError {
-    /// An error without extra keys.
+    /// Creates an error without extra keys.
     pub fn new(code: ErrorCode, text: impl Into<String>) -> Self {
         Self { code, text: text.into(), extra: Vec::new() }
     }

@@ -8,28 +8,28 @@ use thiserror::Error;
 
 use crate::{MsgId, json_text};
 
-/// The keys of a body that belong to the protocol, so that no payload may use them.
+/// The keys that the protocol reserves in a body. A payload must not use them.
 pub const RESERVED_KEYS: [&str; 3] = ["type", "msg_id", "in_reply_to"];
 
 /// The reserved keys of a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Header<'a> {
-    /// The key `type`: what kind of message this is.
+    /// The message's `type`.
     pub kind: Cow<'a, str>,
     /// The id for the reply's `in_reply_to`; absent (or null) if the sender wants no reply.
     pub msg_id: Option<MsgId>,
-    /// The `msg_id` of the request that this answers; absent (or null) in a request.
+    /// The `msg_id` of the request that this message replies to; absent (or null) in a request.
     pub in_reply_to: Option<MsgId>,
 }
 
 impl<'a> Header<'a> {
     /// Reads the reserved keys and skips all others.
     ///
-    /// Takes one pass and allocates only where `type` holds an escape. A body with unusual ids
+    /// Takes one pass, and allocates only if `type` contains an escape. A body with unusual ids
     /// takes a second pass.
     ///
     /// # Errors
-    /// When the body is not an object, has no `type`, or a reserved key holds a value of another
+    /// If the body is not an object, has no `type`, or has a reserved key with a value of the wrong
     /// type.
     pub fn parse(body: &'a RawValue) -> Result<Self, HeaderError> {
         match serde_json::from_str::<Keys<'a>>(body.get()) {
@@ -41,7 +41,7 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// Reads a body whose ids are not plain numbers, or says what is wrong with it.
+    /// Parses a body whose ids are not plain numbers, or determines what is wrong with it.
     fn parse_unusual(body: &'a RawValue, error: &serde_json::Error) -> Result<Self, HeaderError> {
         if !json_text::is_object(body) {
             return Err(HeaderError::NotAnObject { found: json_text::describe(body) });
@@ -80,12 +80,12 @@ pub enum HeaderError {
         found: &'static str,
     },
     /// The body has no `type`.
-    #[error("`type` is missing: every body names its type as a string")]
+    #[error("`type` is missing: every body needs a string `type`")]
     MissingType {
         /// The body's id, so that an error reply can carry it.
         msg_id: Option<MsgId>,
     },
-    /// A reserved key holds a value of another type.
+    /// A reserved key has a value of the wrong type.
     #[error("expected `{key}` to be {expected}, found {found}")]
     WrongType {
         /// The key.
@@ -97,7 +97,7 @@ pub enum HeaderError {
         /// The body's id, so that an error reply can carry it.
         msg_id: Option<MsgId>,
     },
-    /// The object breaks another rule, such as naming a key twice.
+    /// The object is malformed in another way, such as having a duplicate key.
     #[error("expected each reserved key once: {reason}")]
     Malformed {
         /// The JSON parser's message.
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn reserved_keys_are_read_wherever_they_stand() {
+    fn reserved_keys_are_read_in_any_position() {
         let header =
             parse(r#"{"a":[{}],"in_reply_to":18446744073709551615,"type":"x_ok","msg_id":null}"#)
                 .unwrap();
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_what_was_expected_and_whom_to_tell() {
+    fn errors_say_what_was_expected_and_keep_the_msg_id() {
         let refuses = |body: &str, expected: &str, msg_id: Option<&str>| {
             let error = parse(body).expect_err("the header is faulty");
             assert!(error.to_string().contains(expected), "{error} does not say {expected:?}");

@@ -1,19 +1,19 @@
-//! The first message to every node, with its own name and the names of all nodes.
+//! The first message that every node receives.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Body, NodeId, Request};
 
-/// Tells a node its own name and the names of all nodes. Sent once, before any other message.
+/// Gives a node its own id and the ids of all nodes. Sent once, before any client request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Init {
-    /// The receiver's name.
+    /// The receiver's id.
     pub node_id: NodeId,
     /// All nodes, including the receiver, in the same order for every node.
     pub node_ids: Vec<NodeId>,
 }
 
-/// Answers [`Init`]: the node is ready.
+/// The reply to [`Init`]: the node is ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InitOk {}
 

@@ -22,11 +22,11 @@ const MAX_DEPTH: usize = 128;
 ///
 /// Equality follows Clojure's `=`:
 ///
-/// - the order of an object's members, white space and escapes do not matter;
-/// - if a member is named twice, the last value counts;
+/// - the order of an object's members, whitespace and escapes do not matter;
+/// - if a key is duplicated, the last value wins;
 /// - `1` is not `1.0`;
-/// - integers are exact, however long; all other numbers are compared as 64-bit floats, and those
-///   too large for one are equal.
+/// - integers of any length are compared exactly; all other numbers are compared as 64-bit floats,
+///   and overflow to infinity.
 ///
 /// Values are ordered ([`Ord`]) by their [canonical](Self::canonical) texts, so that they can be
 /// map keys. The order is not numeric: `10` comes before `9`. Hashing is consistent with equality.
@@ -46,7 +46,7 @@ const MAX_DEPTH: usize = 128;
 #[derive(Clone)]
 pub struct Json {
     text: Rc<RawValue>,
-    /// The canonical text; `None` where `text` is canonical already.
+    /// The canonical text, or `None` if `text` is already canonical.
     canonical: Option<Rc<str>>,
 }
 
@@ -61,12 +61,12 @@ impl Json {
         Self { text: text.into(), canonical }
     }
 
-    /// The text as it was written.
+    /// The original text.
     pub fn to_raw(&self) -> Box<RawValue> {
         (*self.text).to_owned()
     }
 
-    /// The canonical JSON text: two values are equal exactly if their canonical texts are.
+    /// The canonical JSON text. Two values are equal if and only if their canonical texts are.
     pub fn canonical(&self) -> &str {
         self.canonical.as_deref().unwrap_or(self.text.get())
     }
@@ -130,8 +130,8 @@ fn canonical(text: &str) -> Cow<'_, str> {
         Some(b'{' | b'[') if depth(text) > MAX_DEPTH => Cow::Borrowed(text),
         Some(b'{' | b'[') => {
             let mut out = String::with_capacity(text.len());
-            // A member's name may hold half of a surrogate pair, which JSON allows and Rust's
-            // strings do not. Such an object is compared as text.
+            // A key may contain an unpaired surrogate, which JSON allows but Rust's strings do not.
+            // Such an object is compared as text.
             match write_canonical(text, &mut out) {
                 Some(()) => Cow::Owned(out),
                 None => Cow::Borrowed(text),
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_differently_may_say_the_same() {
+    fn different_texts_may_be_equal() {
         check_equal(r#"{"a":1,"b":[2, 3]}"#, r#"{ "b" : [2,3], "\u0061" : 1 }"#, true);
         check_equal(r#""\u00e9""#, r#""é""#, true);
         check_equal("1.0", "1.00", true);
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_looks_alike_may_differ() {
+    fn similar_texts_may_differ() {
         check_equal("1", "1.0", false);
         check_equal("1", "\"1\"", false);
         check_equal("null", "false", false);
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_no_one_should_send_is_compared_as_it_is_written() {
+    fn pathological_values_are_compared_as_text() {
         let deep = |depth: usize| format!("{}{}", "[".repeat(depth), "]".repeat(depth));
         check_equal(&deep(100_000), &deep(100_000), true);
         check_equal(&deep(100_000), &deep(99_999), false);
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_given_back_as_it_was_written() {
+    fn a_value_keeps_its_original_text() {
         for text in [r#"{"b" : 1.00, "a":[]}"#, "1e400", "-123456789012345678901234567890"] {
             assert_eq!(json(text).to_raw().get(), text);
         }

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use serde_json::value::RawValue;
 
-/// Names the kind of a JSON value, from its first character: `RawValue` holds no leading blanks.
+/// Describes the kind of a JSON value, from its first character. A `RawValue` has no leading
+/// whitespace.
 pub(crate) fn describe(value: &RawValue) -> &'static str {
     match value.get().as_bytes().first() {
         Some(b'{') => "an object",
@@ -50,7 +51,7 @@ pub(crate) fn on_one_line(text: &str) -> Cow<'_, str> {
 
 /// Appends `text` as a JSON string.
 pub(crate) fn write_string(out: &mut Vec<u8>, text: &str) {
-    // Names and types are plain almost always; only the others need serde_json's escaping.
+    // Names and types rarely need escaping, so serde_json is used only when they do.
     if text.bytes().all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\') {
         out.push(b'"');
         out.extend_from_slice(text.as_bytes());

@@ -1,15 +1,15 @@
-//! The wire contract of the Maelstrom protocol: what one line between a node and its network means.
+//! The wire format of the Maelstrom protocol.
 //!
 //! A message is one line of JSON: an *envelope* with a sender, a receiver and a *body*. A body has
-//! three reserved keys (`type`, `msg_id`, `in_reply_to`); the rest is its *payload*, which is a
-//! Rust type.
+//! three reserved keys (`type`, `msg_id`, `in_reply_to`). Its other keys are the *payload*, which
+//! maps to a Rust type.
 //!
 //! The modules, in reading order:
 //!
 //! - `node_id`: [`NodeId`], the name of a node, a client or a service.
 //! - `envelope`: [`Envelope`], borrowed from one line, and [`write_envelope`]. Routing never looks
 //!   inside a body.
-//! - `msg_id`: [`MsgId`], the id that a request carries and its reply repeats.
+//! - `msg_id`: [`MsgId`], the id that matches a reply to its request.
 //! - `header`: [`Header`], the reserved keys of a body.
 //! - `body`: [`Body`] and [`Request`], the traits of typed payloads, with [`write_body`] and
 //!   [`decode_body`].
@@ -21,9 +21,9 @@
 //! - [`members`]: nodes that join and leave.
 //! - [`text`]: untrusted text, escaped and shortened for display.
 //!
-//! Unknown keys, the order of keys and integers of any length survive, because a body stays text
-//! until its receiver asks for a type. Nothing recurses over untrusted text without a limit, so a
-//! deeply nested body cannot overflow the stack.
+//! Unknown keys, key order and integers of any length are preserved, because a body stays text
+//! until its receiver decodes it. All recursion over untrusted text is bounded, so a deeply nested
+//! body cannot overflow the stack.
 //!
 //! ```
 //! use glomers_protocol::{Envelope, Header};

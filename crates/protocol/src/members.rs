@@ -1,8 +1,8 @@
 //! Cluster membership changes: the messages of `--nemesis membership`.
 //!
-//! A joining node is started first. Its [`Init`](crate::init::Init) names the current members,
+//! A joining node is started first. Its [`Init`](crate::init::Init) lists the current members,
 //! which don't include it. A leaving node is asked to remove itself, and is stopped once it has
-//! agreed.
+//! confirmed.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,24 +11,24 @@ use crate::{Body, NodeId, Request};
 /// Asks a member to add another node to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddMember {
-    /// The node to add. It is running, and has answered init.
+    /// The node to add. It is running, and has replied to `init`.
     pub node_id: NodeId,
 }
 
-/// Answers [`AddMember`]: the node is a member, no failure can undo that, and clients may send it
-/// requests.
+/// The reply to [`AddMember`]: the node is durably a member, and clients may send it requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddMemberOk {}
 
-/// Asks a member to remove a node from the cluster. The request goes to that node, unless it can no
-/// longer be asked.
+/// Asks a member to remove a node from the cluster. The request goes to the leaving node itself, if
+/// possible.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemoveMember {
-    /// The node that leaves. Its name is never used again.
+    /// The leaving node. Its id is never reused.
     pub node_id: NodeId,
 }
 
-/// Answers [`RemoveMember`]: the others no longer need the node, which may be stopped for good.
+/// The reply to [`RemoveMember`]: the others no longer need the node, so it may be stopped
+/// permanently.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemoveMemberOk {}
 

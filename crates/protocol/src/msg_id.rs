@@ -1,4 +1,4 @@
-//! The ids that requests carry and replies repeat.
+//! The ids that match replies to requests.
 
 use std::fmt;
 
@@ -6,11 +6,11 @@ use serde_json::value::RawValue;
 
 use crate::json_text;
 
-/// The value of `msg_id`, and of the `in_reply_to` that repeats it, exactly as it was sent.
+/// The value of `msg_id` or `in_reply_to`, exactly as it was sent.
 ///
-/// The protocol allows any integer, and programs in the wild also send strings. A reply must repeat
-/// the id digit for digit, so an id that does not fit into 64 bits is kept as text. The usual ids,
-/// integers from 0 to 2^64 - 1, are kept as a number and need no allocation.
+/// The protocol allows any integer, and some programs also send strings. A reply must echo the id
+/// exactly, so an id that does not fit in 64 bits is kept as text. The usual ids, integers from 0
+/// to 2^64 - 1, are kept as numbers and need no allocation.
 ///
 /// ```
 /// use glomers_protocol::{Header, MsgId};

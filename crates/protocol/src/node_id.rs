@@ -41,7 +41,7 @@ impl NodeId {
         (name.trim_end_matches(|last: char| last.is_ascii_digit()), name.len(), name)
     }
 
-    /// Whether this is a client of the workbench: a `c` followed by digits alone.
+    /// Whether this is a client's name: a `c` followed only by digits.
     pub fn is_client(&self) -> bool {
         match self.0.strip_prefix('c') {
             Some(digits) => !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()),

@@ -10,8 +10,7 @@ use serde_json::value::RawValue;
 use crate::body::{write_ids, write_payload, write_type};
 use crate::{Body, BodyError, DecodeError, Header, HeaderError, MsgId, decode_text, json_text};
 
-/// A body of any type, without the two reserved keys that belong to one hop (`msg_id` and
-/// `in_reply_to`).
+/// A body of any type, without `msg_id` and `in_reply_to`, which are specific to one hop.
 ///
 /// A proxy takes a request as a `RawBody`, forwards it with its own `msg_id`, and passes the reply
 /// back. All other keys keep their order and the text of their values.
@@ -40,7 +39,7 @@ impl RawBody {
     /// Copies a body that came over the network. Costs two passes over its text.
     ///
     /// # Errors
-    /// When the reserved keys cannot be read.
+    /// If the reserved keys cannot be parsed.
     pub fn new(body: &RawValue) -> Result<Self, HeaderError> {
         let header = Header::parse(body)?;
         let malformed =
@@ -68,7 +67,7 @@ impl RawBody {
     /// The body of a typed payload.
     ///
     /// # Errors
-    /// When the payload cannot be written: see [`write_body`](crate::write_body).
+    /// If the payload cannot be serialized: see [`write_body`](crate::write_body).
     pub fn of<B: Body>(payload: &B) -> Result<Self, BodyError> {
         Self::with_kind(B::TYPE, payload)
     }
@@ -76,7 +75,7 @@ impl RawBody {
     /// The body of a payload whose type is only known at run time.
     ///
     /// # Errors
-    /// When the payload cannot be written: see [`write_body`](crate::write_body).
+    /// If the payload cannot be serialized: see [`write_body`](crate::write_body).
     pub fn with_kind(kind: &str, payload: &impl Serialize) -> Result<Self, BodyError> {
         const USUAL_BYTES: usize = 128;
         let mut text = Vec::with_capacity(USUAL_BYTES);
@@ -87,7 +86,7 @@ impl RawBody {
         Ok(Self { kind: kind.into(), text, header_end })
     }
 
-    /// The value of the key `type`.
+    /// The body's `type`.
     pub fn kind(&self) -> &str {
         &self.kind
     }
@@ -100,12 +99,12 @@ impl RawBody {
     /// Decodes the payload as `B`. Ignores the body's `type`.
     ///
     /// # Errors
-    /// When the payload does not fit the type.
+    /// If the payload does not match `B`.
     pub fn decode<B: Body>(&self) -> Result<B, DecodeError> {
         decode_text(&self.text)
     }
 
-    /// Appends the body with the keys of its next hop.
+    /// Appends the body with the ids for its next hop.
     pub fn write(&self, out: &mut Vec<u8>, msg_id: Option<u64>, in_reply_to: Option<&MsgId>) {
         let (head, tail) = self.text.as_bytes().split_at(self.header_end);
         out.extend_from_slice(head);

@@ -14,15 +14,15 @@
 
 use std::borrow::Cow;
 
-/// How much of a text is quoted in a sentence, in characters.
+/// The maximum length of a text that is quoted in a message, in characters.
 pub const EXCERPT_CHARS: usize = 120;
 
 /// Escapes every unprintable character: control characters (C0, DEL and C1), marks that reorder
 /// text (UAX #9), line separators, and zero-width characters, including the byte order mark.
 ///
-/// They are written as in Rust, `\n` or `\u{202e}`. A backslash stays as it is: this is for
-/// reading, not for parsing. Borrows where there is nothing to escape; costs one pass over the
-/// text.
+/// They are written as in Rust, such as `\n` or `\u{202e}`. Backslashes are not escaped, so the
+/// result is for display, not for parsing. Borrows if there is nothing to escape, and costs one
+/// pass over the text.
 pub fn escape(text: &str) -> Cow<'_, str> {
     rewrite(text, is_unprintable, |character, escaped| match character {
         '\n' | '\r' | '\t' => escaped.extend(character.escape_default()),
@@ -134,8 +134,8 @@ pub fn count(number: u64, noun: &str) -> String {
     }
 }
 
-/// At most `limit` items as an English list, then the number of the rest: `a`, `a, b and c`,
-/// `a, b, c and 22 more`.
+/// Formats at most `limit` items as an English list, followed by a count of the rest: `a`, `a, b
+/// and c`, `a, b, c and 22 more`.
 pub fn list(items: impl IntoIterator<Item = impl ToString>, limit: usize) -> String {
     let mut items = items.into_iter();
     let mut shown: Vec<String> = items.by_ref().take(limit).map(|item| item.to_string()).collect();
@@ -147,7 +147,7 @@ pub fn list(items: impl IntoIterator<Item = impl ToString>, limit: usize) -> Str
     }
 }
 
-/// A number with its digits in groups of three: `9,134`.
+/// Formats a number with thousands separators: `9,134`.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut grouped = String::with_capacity(digits.len() * 4 / 3);
@@ -167,7 +167,7 @@ mod tests {
     use super::{count, escape, excerpt, grouped, is_unprintable, list, shorten};
 
     #[test]
-    fn what_does_not_show_as_itself_is_escaped() {
+    fn unprintable_characters_are_escaped() {
         let table = [
             ("plain text, naïve, 日本語, 🦀", "plain text, naïve, 日本語, 🦀"),
             ("\0\u{7}\u{1b}[2J\u{7f}", r"\u{0}\u{7}\u{1b}[2J\u{7f}"),
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_is_cut_and_measured() {
+    fn long_text_is_truncated_and_its_size_appended() {
         let table = [
             ("", 0, ""),
             ("abc", 3, "abc"),
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_replaced() {
+    fn invalid_utf8_is_replaced() {
         assert_eq!(excerpt(b"\xff\xfe", 10), "\u{fffd}\u{fffd}");
         assert_eq!(excerpt(b"ok\xc3", 10), "ok\u{fffd}");
     }

@@ -1,4 +1,4 @@
-//! Whatever goes through the protocol comes out as it went in.
+//! Property tests: encoding and then decoding a message preserves it.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use glomers_protocol::{
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 
-/// Any JSON value, as text that no parser of numbers has touched.
+/// Any JSON value, as text, so that no number is rounded by a parser.
 fn json() -> impl Strategy<Value = String> {
     let leaf = prop_oneof![
         Just("null".to_owned()),
@@ -100,7 +100,7 @@ proptest! {
     }
 
     #[test]
-    fn a_raw_body_keeps_all_but_the_numbers_of_the_hop(
+    fn a_raw_body_keeps_everything_but_its_ids(
         entries in entries(),
         position: prop::sample::Index,
         kind: String,

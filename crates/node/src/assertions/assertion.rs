@@ -6,7 +6,7 @@ use glomers_protocol::RawValue;
 use glomers_protocol::text::excerpt;
 use serde::{Deserialize, Serialize};
 
-/// A report that declares an assertion, or gives the value of its condition.
+/// A report that declares an assertion, or records the value of its condition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Assertion {
     /// Whether the program has reached the assertion. Each assertion is first declared once with
@@ -15,12 +15,12 @@ pub struct Assertion {
     /// Whether at least one run must reach it.
     #[serde(default)]
     pub must_hit: bool,
-    /// What must hold for the condition.
+    /// The kind of assertion.
     pub assert_type: AssertType,
-    /// The macro's or function's name, as reports show it.
+    /// The name of the macro or function, for display.
     #[serde(default)]
     pub display_type: String,
-    /// What is asserted, in words. Assertions with the same message are one property.
+    /// A description of the property. Assertions with the same message count as one.
     pub message: String,
     /// The value of the condition. False if `hit` is false.
     #[serde(default)]
@@ -36,15 +36,15 @@ pub struct Assertion {
     pub details: Box<RawValue>,
 }
 
-/// When an assertion holds.
+/// The kind of an assertion, which determines when it holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AssertType {
-    /// The condition is true each time.
+    /// The condition must be true every time.
     Always,
-    /// The condition is true at least once.
+    /// The condition must be true at least once.
     Sometimes,
-    /// The location is reached at least once; or never, if `must_hit` is false.
+    /// The location must be reached at least once, or never if `must_hit` is false.
     Reachability,
 }
 
@@ -58,15 +58,15 @@ pub struct Location {
     pub function: String,
     /// The file's path, as it was passed to the compiler.
     pub file: String,
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub begin_line: u32,
-    /// The column, from 1; 0 if the language does not provide it.
+    /// The column, starting at 1, or 0 if the language does not provide it.
     pub begin_column: u32,
 }
 
 impl Assertion {
     /// Whether this report alone makes a run invalid: a condition that must always hold was false,
-    /// or an unreachable place was reached.
+    /// or unreachable code was reached.
     pub fn is_violated(&self) -> bool {
         self.hit
             && match self.assert_type {
@@ -82,7 +82,7 @@ impl Assertion {
     }
 }
 
-/// The most characters shown of each of the message, the location and the details.
+/// The maximum displayed length of the message, the location and the details, in characters.
 const SHOWN_CHARS: usize = 400;
 
 /// `"terms only grow" was false at src/raft.rs:12, with {"term":3}`. All text is escaped and

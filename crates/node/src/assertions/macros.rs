@@ -1,6 +1,6 @@
-//! The macros, which put each assertion into the catalogue and evaluate it.
+//! The macros, which put each assertion into the catalog and evaluate it.
 
-/// Asserts that a condition is true each time, and that it is evaluated in at least one run.
+/// Asserts that a condition is true every time, and that at least one run evaluates it.
 ///
 /// Takes the condition, a message that describes it, and optional details: a reference to any
 /// serializable value. See [`assertions`](mod@crate::assertions).
@@ -38,7 +38,7 @@ macro_rules! assert_sometimes {
     };
 }
 
-/// Asserts that at least one of many runs reaches this place. Takes a message and details like
+/// Asserts that at least one of many runs reaches this code. Takes a message and details like
 /// [`assert_always!`](crate::assert_always).
 #[doc(hidden)]
 #[macro_export]
@@ -48,7 +48,7 @@ macro_rules! assert_reachable {
     };
 }
 
-/// Asserts that no run reaches this place. The program continues if one does. Takes a message and
+/// Asserts that no run reaches this code. If one does, the program continues. Takes a message and
 /// details like [`assert_always!`](crate::assert_always).
 #[doc(hidden)]
 #[macro_export]
@@ -79,7 +79,7 @@ macro_rules! __assertion {
             line: ::std::line!(),
             column: ::std::column!(),
         };
-        $crate::__catalogue!(SITE);
+        $crate::__catalog!(SITE);
         let condition: bool = $condition;
         if SITE.is_new(condition) {
             SITE.report(condition, &($($details)?));

@@ -54,7 +54,7 @@ fn look(core: &mut NodeCore, value: u64) -> Vec<String> {
 }
 
 #[test]
-fn a_node_lists_its_assertions_and_tells_each_value_of_a_condition_once() {
+fn a_node_declares_its_assertions_and_reports_each_value_once() {
     let mut core = watcher();
     let listed = step(&mut core, INIT);
     let find = |message| {
@@ -88,7 +88,7 @@ fn only_the_assertions_of_the_servers_crate_are_listed() {
     let listed = |server: &str| {
         let mut reports = Reports::default();
         reports.swap();
-        report_catalogue_of(server);
+        report_catalog_of(server);
         reports.swap();
         reports.take().len()
     };

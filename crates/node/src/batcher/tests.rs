@@ -55,7 +55,7 @@ fn reply(number: u64) -> String {
 }
 
 #[test]
-fn what_comes_during_a_batch_is_in_the_next() {
+fn requests_during_a_batch_join_the_next() {
     let (mut harness, batches) = server(Duration::ZERO);
     (1..=3).for_each(|number| send(&mut harness, number));
     assert_eq!(harness.advance(Duration::from_millis(10)), [reply(1)]);
@@ -66,7 +66,7 @@ fn what_comes_during_a_batch_is_in_the_next() {
 }
 
 #[test]
-fn a_batch_that_lingers_is_joined() {
+fn requests_join_a_lingering_batch() {
     let (mut harness, batches) = server(Duration::from_millis(3));
     (1..=2).for_each(|number| send(&mut harness, number));
     assert_eq!(harness.advance(Duration::from_millis(13)), [reply(1), reply(2)]);

@@ -25,7 +25,8 @@ impl AssertionFile {
         let written = lines(assertions).and_then(|lines| file.write_all(&lines));
         if let Err(error) = written {
             tracing::warn!(
-                "{VARIABLE} can't be written, so some reports of assertions are lost: {error}"
+                "cannot write to the file in {VARIABLE}, so some assertion reports are lost: \
+                 {error}"
             );
         }
     }
@@ -36,7 +37,7 @@ fn open() -> Option<File> {
     let opened = File::create(&path);
     opened
         .inspect_err(|error| {
-            tracing::warn!("{VARIABLE} names {}, which can't be opened: {error}", path.display());
+            tracing::warn!("cannot open {}, the file in {VARIABLE}: {error}", path.display());
         })
         .ok()
 }

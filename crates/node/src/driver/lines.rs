@@ -5,7 +5,7 @@ use std::io::{self, Read};
 /// The size of one read. The buffer grows for a longer line, and shrinks again afterwards.
 const READ_BYTES: usize = 64 * 1024;
 
-/// The bytes that were read and not yet handed out as lines.
+/// The bytes that have been read but not yet returned as lines.
 #[derive(Default)]
 pub(super) struct LineBuffer {
     bytes: Vec<u8>,
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_of_any_length_passes_and_its_memory_is_given_back() {
+    fn a_line_of_any_length_is_read_and_its_memory_is_released() {
         let long = vec![b'x'; 5_000_000];
         let input = [&long[..], b"\nshort\nlast"].concat();
         let (lines, mut buffer) = split(&input, &[10_000_000]);

@@ -17,10 +17,10 @@ struct CountOk {
     count: u64,
 }
 #[derive(Clone, Serialize, Deserialize)]
-struct Nobody {}
+struct Unanswered {}
 messages! {
     "count" Count => "count_ok" CountOk;
-    "nobody" Nobody => CountOk;
+    "unanswered" Unanswered => CountOk;
 }
 
 /// Counts its requests, and answers each after a pause. Its spawned task never ends.
@@ -49,7 +49,7 @@ impl Counter {
         Ok(CountOk { count })
     }
 
-    async fn nobody(&self, _request: Nobody) -> Result<CountOk, RpcError> {
+    async fn unanswered(&self, _request: Unanswered) -> Result<CountOk, RpcError> {
         self.node.rpc("n9", Count { pause_ms: 0 }).timeout(Duration::from_millis(5)).await
     }
 }
@@ -60,7 +60,7 @@ const INIT_OK: &str = r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_re
 fn drive(input: std::io::PipeReader, output: std::io::PipeWriter) -> Result<(), DriveError> {
     let options = CoreOptions::new(Random::derive(0, "test"));
     let core = NodeCore::new(options, |node| {
-        Router::new(Counter::new(node)).on(Counter::count).on(Counter::nobody)
+        Router::new(Counter::new(node)).on(Counter::count).on(Counter::unanswered)
     });
     Driver::new(core, input, output).run()
 }
@@ -97,9 +97,11 @@ fn handlers_finish_after_the_end_of_input_and_the_last_line_needs_no_newline() {
 }
 
 #[test]
-fn a_timeout_ends_a_handler_whose_answer_cannot_come() {
-    let input =
-        format!("{INIT}\n{}\n", r#"{"src":"c1","dest":"n1","body":{"type":"nobody","msg_id":1}}"#);
+fn a_timeout_ends_a_handler_whose_reply_cannot_arrive() {
+    let input = format!(
+        "{INIT}\n{}\n",
+        r#"{"src":"c1","dest":"n1","body":{"type":"unanswered","msg_id":1}}"#
+    );
     let output = output_of(&input);
     assert!(output[1].contains(r#""dest":"n9""#), "{output:?}");
     assert!(
@@ -109,7 +111,7 @@ fn a_timeout_ends_a_handler_whose_answer_cannot_come() {
 }
 
 #[test]
-fn lines_that_are_no_messages_are_skipped() {
+fn lines_that_are_not_messages_are_skipped() {
     let input = format!("hello\n\n{INIT}\n[\n{{\"src\":\"c1\"}}\n{}\n", count(1, 0));
     assert_eq!(output_of(&input), [INIT_OK.to_owned(), count_ok(1, 1)]);
 }
@@ -122,7 +124,7 @@ fn before_init_a_node_answers_under_the_name_it_was_addressed_by() {
 }
 
 #[test]
-fn what_comes_before_init_is_answered_after_it() {
+fn requests_before_init_are_answered_after_it() {
     assert_eq!(
         output_of(&format!("{}\n{INIT}\n", count(3, 0))),
         [INIT_OK.to_owned(), count_ok(3, 1)]

@@ -1,3 +1,5 @@
+mod aborted_tasks;
+
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
@@ -127,17 +129,17 @@ fn check(body: &str, expected: &[&str]) {
 }
 
 #[test]
-fn a_type_that_no_handler_takes_is_not_supported() {
+fn a_type_without_a_handler_is_not_supported() {
     check(
         r#"{"type":"fly","msg_id":1}"#,
         &[
-            r#"{"type":"error","in_reply_to":1,"code":10,"text":"n1 does not know `fly`; it knows init, fail, faulty, gossip, note, txn, who"}"#,
+            r#"{"type":"error","in_reply_to":1,"code":10,"text":"n1 has no handler for `fly`; it handles init, fail, faulty, gossip, note, txn, who"}"#,
         ],
     );
 }
 
 #[test]
-fn a_body_that_does_not_fit_is_malformed() {
+fn a_body_that_fails_to_decode_is_malformed() {
     check(
         r#"{"type":"note","msg_id":1,"text":5}"#,
         &[
@@ -147,13 +149,13 @@ fn a_body_that_does_not_fit_is_malformed() {
     check(
         r#"{"msg_id":1}"#,
         &[
-            r#"{"type":"error","in_reply_to":1,"code":12,"text":"`type` is missing: every body names its type as a string"}"#,
+            r#"{"type":"error","in_reply_to":1,"code":12,"text":"`type` is missing: every body needs a string `type`"}"#,
         ],
     );
 }
 
 #[test]
-fn failures_are_answered_with_their_code_or_with_thirteen() {
+fn failures_are_answered_with_their_code_or_as_a_crash() {
     check(
         r#"{"type":"fail","msg_id":1,"how":"rpc"}"#,
         &[r#"{"type":"error","in_reply_to":1,"code":30,"text":"lost the race"}"#],
@@ -204,7 +206,7 @@ fn init_is_answered_once() {
 }
 
 #[test]
-fn what_comes_before_init_is_handled_after_it_in_order() {
+fn messages_before_init_are_handled_after_it_in_order() {
     let notes = Notes::default();
     let shared = Rc::clone(&notes);
     let mut harness = Harness::before_init("n1", move |node| {
@@ -233,7 +235,7 @@ fn what_comes_before_init_is_handled_after_it_in_order() {
 }
 
 #[test]
-fn what_is_held_before_init_has_a_bound() {
+fn the_messages_held_before_init_are_bounded() {
     let mut harness = Harness::before_init("n1", |_node| Router::new(()));
     let half = format!(
         r#"{{"type":"who","msg_id":1,"padding":"{}"}}"#,
@@ -260,7 +262,7 @@ fn a_faulty_init_changes_nothing() {
 }
 
 #[test]
-fn every_request_is_answered_under_the_id_that_it_came_with() {
+fn every_reply_echoes_the_id_of_its_request() {
     for id in ["-7", "123456789012345678901234567890", "\"a-1\""] {
         check(
             &format!(r#"{{"type":"who","msg_id":{id}}}"#),
@@ -288,7 +290,7 @@ fn every_request_is_answered_under_the_id_that_it_came_with() {
 }
 
 #[test]
-fn a_reply_to_an_id_that_no_request_had_is_counted() {
+fn a_reply_to_an_unknown_id_is_counted() {
     let (mut harness, _) = server();
     send(&mut harness, r#"{"type":"txn","msg_id":4}"#);
     for in_reply_to in ["\"1\"", "-1", "99", "18446744073709551617"] {
@@ -300,53 +302,7 @@ fn a_reply_to_an_id_that_no_request_had_is_counted() {
 }
 
 #[test]
-fn a_busy_loop_is_ended_and_explained() {
-    let mut harness = Harness::new("n1", &["n1"], |_node| {
-        Router::new(()).on(async |(): &(), _request: Who| -> Result<WhoOk, RpcError> {
-            loop {
-                crate::alarm::yield_now().await;
-            }
-        })
-    });
-    let replies = send(&mut harness, r#"{"type":"who","msg_id":1}"#);
-    assert!(
-        replies[0]
-            .contains(r#""code":13,"text":"the handler panicked: a task went on 100000 times"#),
-        "{replies:?}"
-    );
-    assert!(harness.core().is_idle());
-}
-
-/// Sends a value from another thread, as other async runtimes do. Their futures don't work inside a
-/// node.
-#[test]
-fn a_wake_up_from_another_thread_is_refused_and_explained() {
-    let (sender, receiver) = futures::channel::oneshot::channel::<NodeId>();
-    let receiver = RefCell::new(Some(receiver));
-    let mut harness = Harness::new("n1", &["n1"], |_node| {
-        Router::new(receiver).on(async |receiver: &RefCell<Option<_>>, _request: Who| {
-            let receiver: futures::channel::oneshot::Receiver<NodeId> =
-                receiver.take().expect("asked once");
-            let src = receiver.await.expect("the thread sends");
-            Ok::<_, RpcError>(WhoOk { src })
-        })
-    });
-    assert!(send(&mut harness, r#"{"type":"who","msg_id":1}"#).is_empty());
-    let panic =
-        std::thread::spawn(move || sender.send("c1".into())).join().expect_err("the thread panics");
-    let text = crate::panics::panic_text(panic.as_ref());
-    assert!(
-        text.contains("woken from another thread") && text.contains("await only node.rpc"),
-        "{text}"
-    );
-    let replies = bodies(&harness.advance(Duration::ZERO));
-    assert!(replies[0].contains(
-        r#""code":13,"text":"the handler panicked: a task was woken from another thread"#
-    ));
-}
-
-#[test]
-fn a_constructor_that_panics_is_told_to_everybody_who_asks() {
+fn a_panic_in_the_constructor_is_reported_for_every_request() {
     fn start(_node: Node) -> Router<()> {
         panic!("no disk")
     }
@@ -384,7 +340,7 @@ fn a_notice_is_handled_and_not_answered() {
 }
 
 #[test]
-fn a_raw_body_passes_through_whole() {
+fn a_raw_body_passes_through_unchanged() {
     let (mut harness, _) = server();
     let sent = send(&mut harness, r#"{"x":1.50,"type":"txn","msg_id":4,"y":99999999999999999999}"#);
     assert_eq!(sent, [r#"{"x":1.50,"type":"txn","msg_id":1,"y":99999999999999999999}"#]);
@@ -393,7 +349,7 @@ fn a_raw_body_passes_through_whole() {
 }
 
 #[test]
-fn otherwise_takes_what_no_handler_takes() {
+fn otherwise_receives_unhandled_types() {
     async fn mirror(_server: &(), _src: NodeId, body: RawBody) -> Result<RawBody, RpcError> {
         Ok(body)
     }
@@ -403,7 +359,7 @@ fn otherwise_takes_what_no_handler_takes() {
 }
 
 #[test]
-fn the_random_numbers_of_two_nodes_differ_and_those_of_one_do_not() {
+fn random_numbers_are_deterministic_and_differ_between_nodes() {
     let draw = |id: &str| {
         let mut harness = Harness::new(id, &["n1", "n2"], |_node| Router::new(()));
         let node = harness.core().node().clone();
@@ -479,7 +435,7 @@ fn time_does_not_run_backwards() {
 }
 
 #[test]
-fn a_client_shows_what_answers_none_of_its_requests_and_answers_nothing_itself() {
+fn a_client_reports_unexpected_messages_and_never_replies() {
     let shown = Rc::new(RefCell::new(Vec::new()));
     let log = Rc::clone(&shown);
     let options = CoreOptions::new(Random::derive(1, "c0"));

@@ -17,7 +17,7 @@ fn node() -> (Harness, Node) {
 }
 
 #[test]
-fn tasks_go_on_in_the_order_in_which_they_began_to_wait() {
+fn tasks_resume_in_the_order_in_which_they_started_waiting() {
     let (mut harness, node) = node();
     let (notify, level, woken) =
         (Rc::new(Notify::new()), Rc::new(Cell::new(0)), Rc::new(RefCell::new(Vec::new())));
@@ -39,7 +39,7 @@ fn tasks_go_on_in_the_order_in_which_they_began_to_wait() {
 }
 
 #[test]
-fn who_gives_up_leaves_nothing_behind() {
+fn a_canceled_wait_leaves_nothing_behind() {
     let (mut harness, node) = node();
     let (notify, outcome) = (Rc::new(Notify::new()), Rc::new(Cell::new(None)));
     let (waiting, slot, waiter) = (Rc::clone(&notify), Rc::clone(&outcome), node.clone());
@@ -54,7 +54,7 @@ fn who_gives_up_leaves_nothing_behind() {
 }
 
 #[test]
-fn what_is_ready_when_the_time_is_up_wins() {
+fn a_future_that_is_ready_at_its_timeout_wins() {
     let (mut harness, node) = node();
     let outcome = Rc::new(Cell::new(None));
     let (slot, waiter) = (Rc::clone(&outcome), node.clone());

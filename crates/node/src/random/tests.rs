@@ -20,7 +20,7 @@ fn the_stream_of_a_seed_and_a_name_is_fixed() {
 }
 
 #[test]
-fn what_is_drawn_from_a_stream_is_fixed() {
+fn the_values_of_a_stream_are_fixed() {
     let mut dice = random();
     let throws: Vec<u64> = (0..10).map(|_| dice.below(6)).collect();
     assert_eq!(throws, [5, 2, 0, 2, 0, 3, 4, 3, 1, 3]);
@@ -34,7 +34,7 @@ fn what_is_drawn_from_a_stream_is_fixed() {
 }
 
 #[test]
-fn a_copy_goes_on_like_its_original() {
+fn a_clone_continues_like_its_original() {
     let mut random = random();
     random.chance(0.5);
     let mut copy = random.clone();
@@ -48,8 +48,8 @@ fn chance_is_never_at_zero_and_always_at_one() {
 }
 
 #[test]
-#[should_panic(expected = "no number below 0")]
-fn there_is_no_number_below_zero() {
+#[should_panic(expected = "greater than 0")]
+fn a_bound_of_zero_panics() {
     random().below(0);
 }
 

@@ -58,7 +58,7 @@ fn an_answer_is_typed_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn errors_and_answers_that_do_not_fit_are_errors() {
+fn error_replies_and_malformed_replies_are_errors() {
     for (answer, expected) in [
         (r#""type":"error","code":20,"text":"none""#, "key-does-not-exist (20): none"),
         (
@@ -67,12 +67,12 @@ fn errors_and_answers_that_do_not_fit_are_errors() {
         ),
         (
             r#""type":"put_ok""#,
-            "crash (13): the reply of n2 does not fit its request: expected `get_ok`, found \
+            "crash (13): unexpected reply from n2: expected `get_ok`, found \
              `put_ok`",
         ),
         (
             r#""type":"get_ok""#,
-            "crash (13): the reply of n2 does not fit its request: malformed `get_ok`: missing \
+            "crash (13): unexpected reply from n2: malformed `get_ok`: missing \
              field",
         ),
     ] {
@@ -108,7 +108,7 @@ fn a_dropped_request_is_forgotten() {
     let (mut harness, _outcomes) = node_with(|node, _outcomes| async move {
         let rpc = node.rpc("n2", Get { key: 1 });
         match select(rpc, node.sleep(ms(10))).await {
-            Either::Left(_) => panic!("nobody answers"),
+            Either::Left(_) => panic!("no reply was sent"),
             Either::Right(((), rpc)) => drop(rpc),
         }
         assert!(node.shared().replies.borrow().is_empty());
@@ -145,7 +145,7 @@ fn a_late_answer_to_an_earlier_attempt_counts() {
 }
 
 #[test]
-fn only_what_may_pass_is_tried_again() {
+fn only_transient_errors_are_retried() {
     let (mut harness, outcomes) = node_with(|node, outcomes| async move {
         let outcome = node.rpc("n2", Get { key: 1 }).retry(Retry::forever()).await;
         outcomes.borrow_mut().push(outcome);
@@ -182,12 +182,12 @@ fn error_of_attempts(answers: &[(u64, u64, u64)], is_read_only: bool) -> RpcErro
 
 #[test]
 fn an_error_after_an_attempt_without_a_reply_is_indefinite() {
-    // The first attempt is not answered, the second is refused.
+    // The first attempt is not answered, and the second is rejected.
     let error = error_of_attempts(&[(160, 2, 22)], false);
     let text = "an attempt may have taken effect (n2 did not answer `get` within 100ms, 2 times), \
         and a later one failed: precondition-failed (22): no";
     assert_eq!(error, RpcError::new(ErrorCode::TIMEOUT, text));
-    // The first is refused late, while the second is under way.
+    // The first attempt is rejected late, while the second is in flight.
     assert_eq!(error_of_attempts(&[(160, 1, 22)], false).code, ErrorCode::TIMEOUT);
     // The reply to the first attempt is itself an indefinite error.
     assert_eq!(error_of_attempts(&[(50, 1, 0), (150, 2, 22)], false).code, ErrorCode::TIMEOUT);
@@ -202,7 +202,7 @@ fn an_error_is_definite_where_no_attempt_can_have_had_an_effect() {
         error_of_attempts(&[(10, 1, 11), (70, 2, 22)], false).code,
         ErrorCode::PRECONDITION_FAILED
     );
-    // The first attempt times out, but its refusal still arrives before that of the second.
+    // The first attempt times out, but its rejection still arrives before that of the second.
     assert_eq!(
         error_of_attempts(&[(155, 1, 11), (156, 2, 22)], false).code,
         ErrorCode::PRECONDITION_FAILED
@@ -232,7 +232,7 @@ fn a_retry_outlasts_a_cut_link() {
 }
 
 #[test]
-fn an_answer_to_a_former_life_answers_nothing_in_the_next() {
+fn a_reply_from_before_a_restart_matches_no_new_request() {
     struct Echo;
     impl Echo {
         async fn get(&self, request: Get) -> Result<GetOk, RpcError> {

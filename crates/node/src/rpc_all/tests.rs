@@ -10,7 +10,8 @@ messages! { "get" struct Get {} => #[derive(PartialEq)] "get_ok" struct GetOk { 
 
 type Outcome = Result<Vec<(NodeId, GetOk)>, QuorumError>;
 
-/// A node that asks four peers and wants two replies, and the outcome of that request.
+/// A node that sends a request to four peers and needs two replies, and the outcome of that
+/// request.
 fn asking() -> (Harness, Rc<RefCell<Option<Outcome>>>) {
     let outcome = Rc::new(RefCell::new(None));
     let slot = Rc::clone(&outcome);
@@ -23,11 +24,11 @@ fn asking() -> (Harness, Rc<RefCell<Option<Outcome>>>) {
         Router::new(())
     };
     let mut harness = Harness::new("n1", &["n1", "n2", "n3", "n4", "n5"], start);
-    assert_eq!(harness.advance(Duration::ZERO).len(), 4, "everybody is asked at once");
+    assert_eq!(harness.advance(Duration::ZERO).len(), 4, "all requests are sent concurrently");
     (harness, outcome)
 }
 
-/// The peer `n2` is asked with the id 1, and so on.
+/// The request to `n2` has id 1, the one to `n3` has id 2, and so on.
 fn reply(harness: &mut Harness, peer: u64, rest: &str) {
     let msg_id = peer - 1;
     harness.send_line(&format!(
@@ -48,7 +49,7 @@ fn a_quorum_is_reached_with_the_first_replies_and_forgets_the_others() {
 }
 
 #[test]
-fn a_quorum_that_cannot_be_reached_fails_at_once_and_says_who_failed() {
+fn an_unreachable_quorum_fails_immediately_and_lists_the_failures() {
     let (mut harness, outcome) = asking();
     for peer in [2, 3, 5] {
         reply(&mut harness, peer, r#""type":"error","code":11,"text":"busy""#);
@@ -57,7 +58,7 @@ fn a_quorum_that_cannot_be_reached_fails_at_once_and_says_who_failed() {
     let busy = "temporarily-unavailable (11): busy";
     assert_eq!(
         error.to_string(),
-        format!("0 of the 2 replies needed came; n2: {busy}; n3: {busy}; n5: {busy}")
+        format!("received 0 of 2 required replies; n2: {busy}; n3: {busy}; n5: {busy}")
     );
     assert_eq!(RpcError::from(error).code, ErrorCode::TEMPORARILY_UNAVAILABLE);
 }

@@ -111,11 +111,11 @@ fn a_missing_key_is_an_error_or_the_default() {
 }
 
 #[test]
-fn answers_that_do_not_fit_are_told_apart_from_errors() {
+fn malformed_replies_are_distinguished_from_errors() {
     let (_, outcome) =
         exchange("read", "seq-kv", r#"{"type":"read_ok","in_reply_to":1,"value":"x"}"#);
     assert!(
-        outcome.starts_with(r#""code":13,"text":"seq-kv holds \"x\" under that key"#),
+        outcome.starts_with(r#""code":13,"text":"seq-kv returned \"x\", which does not match"#),
         "{outcome}"
     );
     let (_, outcome) = exchange("read", "seq-kv", r#"{"type":"write_ok","in_reply_to":1}"#);

@@ -15,7 +15,7 @@ pub(super) struct Directory {
     open: BTreeMap<String, File>,
     /// The open files that were appended to since the last sync.
     unsynced: BTreeSet<String>,
-    /// Whether a file was made or renamed since the last sync.
+    /// Whether a file was created or renamed since the last sync.
     is_changed: bool,
 }
 
@@ -40,7 +40,7 @@ impl Directory {
 }
 
 impl Files for Directory {
-    fn place(&self) -> String {
+    fn location(&self) -> String {
         self.path.display().to_string()
     }
 

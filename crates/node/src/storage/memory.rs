@@ -25,7 +25,7 @@ enum Write {
 }
 
 impl Files for Memory {
-    fn place(&self) -> String {
+    fn location(&self) -> String {
         "memory".to_owned()
     }
 

@@ -11,7 +11,7 @@ fn text(storage: &Storage, name: &str) -> Option<String> {
 }
 
 #[test]
-fn memory_and_directory_do_the_same() {
+fn memory_and_directory_behave_the_same() {
     let (memory, files, _directory) = both();
     for storage in [&memory, &files] {
         assert_eq!(text(storage, "log"), None);
@@ -40,7 +40,7 @@ fn files_of_a_directory_outlive_the_value() {
 }
 
 #[test]
-fn names_that_lead_elsewhere_are_refused() {
+fn names_that_escape_the_directory_are_rejected() {
     let (memory, files, _directory) = both();
     for storage in [&memory, &files] {
         for name in ["", ".", "..", ".hidden", "a/b", "a b", "ä", "a\0b"] {
@@ -55,15 +55,15 @@ fn names_that_lead_elsewhere_are_refused() {
 }
 
 #[test]
-fn an_error_names_the_file_and_what_the_system_says() {
+fn an_error_includes_the_file_and_the_system_error() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
     std::fs::write(directory.path().join("file"), "").expect("writable");
     let storage = Storage::in_directory(directory.path().join("file/data"));
-    let error = storage.append("log", b"x").expect_err("a file is no directory").to_string();
+    let error = storage.append("log", b"x").expect_err("a file is not a directory").to_string();
     assert!(error.starts_with("storage: can't append to \"log\": "), "{error}");
 }
 
-/// A storage with "one" synced and "two", "three" and a new file not.
+/// A storage in which "one" is synced, but "two", "three" and a new file are not.
 fn half_synced() -> Storage {
     let storage = Storage::in_memory();
     storage.append("log", b"one ").expect("it can be written");
@@ -77,7 +77,7 @@ fn half_synced() -> Storage {
 }
 
 #[test]
-fn a_crash_takes_what_its_kind_says() {
+fn each_kind_of_crash_loses_the_expected_data() {
     let mut random = Random::derive(1, "crash");
     let after = |loss, random: &mut Random| {
         let storage = half_synced();
@@ -124,17 +124,17 @@ fn a_disk_in_memory_can_fail() {
 }
 
 #[test]
-fn a_damaged_line_is_named_and_nothing_is_lost() {
+fn a_corrupt_line_is_reported_and_nothing_is_lost() {
     let (memory, files, _directory) = both();
     for storage in [&memory, &files] {
         storage.append("log", b"1\n2 3\n4\n5").expect("it can be written");
-        let error = storage.read_lines::<u64>("log").expect_err("the second line is no number");
+        let error = storage.read_lines::<u64>("log").expect_err("the second line is not a number");
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
-        assert!(error.to_string().contains("line 2 is damaged"), "{error}");
+        assert!(error.to_string().contains("line 2 is corrupt"), "{error}");
         assert_eq!(
             text(storage, "log").as_deref(),
             Some("1\n2 3\n4\n"),
-            "only the unfinished line goes"
+            "only the unfinished line is removed"
         );
     }
 }

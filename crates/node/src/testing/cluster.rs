@@ -1,4 +1,4 @@
-//! A few nodes on a network in memory, in virtual time.
+//! Several nodes on an in-memory network, under virtual time.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,11 +12,11 @@ use glomers_protocol::{NodeId, RawValue, Request, RpcError};
 use crate::assertions::expect_no_violation;
 use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time};
 
-/// A few nodes on an in-memory network, in virtual time. A test that waits an hour takes no real
-/// time, and every run is identical.
+/// Several nodes on an in-memory network, under virtual time. A test that waits an hour takes no
+/// real time, and every run is identical.
 ///
-/// Messages between nodes arrive one millisecond after they were sent, unless
-/// [`latency`](Self::latency) says otherwise; links with the test's own client have no latency.
+/// Messages between nodes take one millisecond, unless you set another [`latency`](Self::latency).
+/// Messages to and from the test's own client have no latency.
 ///
 /// ```
 /// use glomers_node::testing::Cluster;
@@ -52,7 +52,7 @@ use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time};
 /// ```
 pub struct Cluster {
     hosts: BTreeMap<NodeId, NodeCore>,
-    /// The hosts that init names.
+    /// The nodes listed in `init`.
     node_ids: Vec<NodeId>,
     /// The number of restarts so far.
     restart_count: u64,
@@ -75,23 +75,23 @@ struct InFlight {
 /// The name of the test's own client.
 const CLIENT: &str = "c1";
 
-/// How long a call waits for its answer, in virtual time: as long as a client of the workbench.
+/// How long a call waits for its reply, in virtual time. Equal to the default timeout of a client.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
-    /// Starts one node for each name, and sends each its init message. If the nodes use a service
-    /// as soon as they start, begin with [`empty`](Self::empty) instead.
+    /// Starts one node per id, and sends each its `init` message. If the nodes use a service as
+    /// soon as they start, begin with [`empty`](Self::empty) instead.
     ///
     /// # Panics
-    /// When a node does not answer init.
+    /// If a node does not reply to `init`.
     pub fn new<S: 'static>(node_ids: &[&str], start: impl Fn(Node) -> Router<S> + 'static) -> Self {
         let mut cluster = Self::empty();
         cluster.start(node_ids, start);
         cluster
     }
 
-    /// A cluster without nodes, to [`add`](Self::add) services to before the nodes
-    /// [`start`](Self::start).
+    /// Creates a cluster without nodes, so that you can [`add`](Self::add) services before you
+    /// [`start`](Self::start) the nodes.
     pub fn empty() -> Self {
         let mut cluster = Self {
             hosts: BTreeMap::new(),
@@ -108,10 +108,10 @@ impl Cluster {
         cluster
     }
 
-    /// Starts one node for each name, and sends each its init message, which names them all.
+    /// Starts one node per id, and sends each an `init` message that lists them all.
     ///
     /// # Panics
-    /// When a node does not answer init.
+    /// If a node does not reply to `init`.
     pub fn start<S: 'static>(
         &mut self,
         node_ids: &[&str],
@@ -129,7 +129,7 @@ impl Cluster {
     }
 
     /// Kills a node and restarts it. The node keeps only its [`Storage`](crate::Storage), gets a
-    /// new random stream, and is sent init. Messages in flight to and from it still arrive.
+    /// new random stream, and receives `init`. Messages in flight to and from it still arrive.
     ///
     /// ```
     /// use std::cell::Cell;
@@ -166,13 +166,16 @@ impl Cluster {
     /// ```
     ///
     /// # Panics
-    /// When there is no such node, or it does not answer init.
+    /// If the node does not exist, or does not reply to `init`.
     pub fn restart<S: 'static>(
         &mut self,
         id: &str,
         start: impl FnOnce(Node) -> Router<S> + 'static,
     ) {
-        assert!(self.node_ids.contains(&NodeId::from(id)), "there is no node {id} to be killed");
+        assert!(
+            self.node_ids.contains(&NodeId::from(id)),
+            "cannot restart {id}: the cluster has no such node"
+        );
         self.restart_count += 1;
         let stream = format!("{id}, restart {}", self.restart_count);
         self.launch(id, &stream, start);
@@ -183,18 +186,18 @@ impl Cluster {
     /// client.
     ///
     /// # Panics
-    /// When the name is taken.
+    /// If the name is already in use.
     pub fn add<S: 'static>(&mut self, name: &str, start: impl FnOnce(Node) -> Router<S>) {
         self.add_core(name, NodeCore::started(options(name), name.into(), Vec::new(), start));
     }
 
-    /// Adds an existing core as a host, such as one of the workbench's own services.
+    /// Adds an existing core as a host, such as one of the built-in services.
     ///
     /// # Panics
-    /// When the name is taken.
+    /// If the name is already in use.
     pub fn add_core(&mut self, name: &str, core: NodeCore) {
         let former = self.hosts.insert(name.into(), core);
-        assert!(former.is_none(), "the cluster has two hosts called {name}");
+        assert!(former.is_none(), "the cluster already has a host named {name}");
     }
 
     /// Sets the latency of future messages between nodes.
@@ -202,13 +205,13 @@ impl Cluster {
         self.latency = latency;
     }
 
-    /// Sends a request from the test's client, and runs the cluster until its answer comes.
+    /// Sends a request from the test's client, and runs the cluster until the reply arrives.
     ///
     /// # Errors
     /// The node's error reply, or a timeout (code 0) after five seconds of virtual time.
     ///
     /// # Panics
-    /// When a node sends to a host that does not exist, or breaks one of its own
+    /// If a node sends to a host that does not exist, or violates one of its
     /// [assertions](mod@crate::assertions).
     pub fn call<R: Request + 'static>(
         &mut self,
@@ -235,10 +238,10 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass.
+    /// Advances virtual time, delivering messages and firing timers.
     ///
     /// # Panics
-    /// When a node sends to a host that does not exist, or breaks one of its own
+    /// If a node sends to a host that does not exist, or violates one of its
     /// [assertions](mod@crate::assertions).
     pub fn advance(&mut self, duration: Duration) {
         let end = self.now + duration;
@@ -257,7 +260,7 @@ impl Cluster {
         self.cut.clear();
     }
 
-    /// The virtual time.
+    /// The current virtual time.
     pub fn now(&self) -> Time {
         self.now
     }
@@ -284,7 +287,7 @@ impl Cluster {
 
     fn send_init(&mut self, id: &str) {
         let init = Init { node_id: id.into(), node_ids: self.node_ids.clone() };
-        self.call(id, init).unwrap_or_else(|error| panic!("{id} does not start: {error}"));
+        self.call(id, init).unwrap_or_else(|error| panic!("{id} failed to start: {error}"));
     }
 
     /// Handles the next arrival or timer up to `end`; arrivals win a tie. Returns `false` if there
@@ -328,7 +331,7 @@ impl Cluster {
     fn send(&mut self, src: &NodeId, dest: &NodeId, body: &str) {
         assert!(
             self.hosts.contains_key(dest),
-            "{src} sends {body} to {dest}, but the cluster has only {:?}",
+            "{src} sent {body} to {dest}, which does not exist; the cluster's hosts are {:?}",
             self.hosts.keys()
         );
         self.sent_count += 1;

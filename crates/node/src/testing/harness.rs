@@ -1,4 +1,4 @@
-//! One node, fed by hand.
+//! Drives a single node in a test.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::assertions::expect_no_violation;
 use crate::incoming::{Incoming, Reply};
 use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time, rpc};
 
-/// One node, fed by hand. Time stands still unless a test lets it pass.
+/// Drives a single node in a test. Time passes only when the test calls [`advance`](Self::advance).
 ///
 /// ```
 /// use std::time::Duration;
@@ -50,11 +50,11 @@ pub struct Harness {
 }
 
 impl Harness {
-    /// A node that has received and answered its init message. Any other lines that it sent at
-    /// startup are returned by the next call.
+    /// Creates a node and sends it `init`. The next call returns any lines other than `init_ok`
+    /// that the node sent at startup.
     ///
     /// # Panics
-    /// When the node does not answer with `init_ok`.
+    /// If the node does not reply with `init_ok`.
     pub fn new<S: 'static>(
         id: &str,
         node_ids: &[&str],
@@ -70,13 +70,13 @@ impl Harness {
             format!(r#"{{"src":"{id}","dest":"c0","body":{{"type":"init_ok","in_reply_to":0}}}}"#);
         let position = lines.iter().position(|line| *line == init_ok);
         lines.remove(position.unwrap_or_else(|| {
-            panic!("{id} does not answer init with init_ok but with {lines:?}")
+            panic!("expected {id} to reply to init with init_ok, but it sent {lines:?}")
         }));
         harness.unseen = lines;
         harness
     }
 
-    /// A node that has received no message yet. `name` is the name that it will be addressed by.
+    /// Creates a node that has not received any message. Messages are addressed to `name`.
     pub fn before_init<S: 'static>(
         name: &str,
         start: impl FnOnce(Node) -> Router<S> + 'static,
@@ -92,10 +92,10 @@ impl Harness {
         }
     }
 
-    /// Hands the node one line, and returns the lines it sends before it waits.
+    /// Sends the node one line, and returns the lines that it sends before it waits.
     ///
     /// # Panics
-    /// When the line is not a message, or the node breaks one of its own
+    /// If the line is not a message, or the node violates one of its
     /// [assertions](mod@crate::assertions).
     #[track_caller]
     pub fn send_line(&mut self, line: &str) -> Vec<String> {
@@ -106,10 +106,10 @@ impl Harness {
         self.take_lines()
     }
 
-    /// Sends a request from a client, and returns the node's answer.
+    /// Sends a request from a client, and returns the node's reply.
     ///
     /// # Panics
-    /// When the node does not answer at once. Use a [`Cluster`](super::Cluster) if it needs other
+    /// If the node does not reply immediately. Use a [`Cluster`](super::Cluster) if it needs other
     /// nodes or timers.
     ///
     /// # Errors
@@ -129,13 +129,13 @@ impl Harness {
                 return rpc::read_reply::<R>(Reply::new(&header, Incoming::Json(body)), &self.name);
             }
         }
-        panic!("{} does not answer `{}` at once; it sends {lines:?}", self.name, R::TYPE)
+        panic!("{} did not reply to `{}` immediately; it sent {lines:?}", self.name, R::TYPE)
     }
 
-    /// Lets time pass, timer by timer, and returns the lines that the node sends meanwhile.
+    /// Advances time, firing timers in order, and returns the lines that the node sends meanwhile.
     ///
     /// # Panics
-    /// When the node breaks one of its own [assertions](mod@crate::assertions).
+    /// If the node violates one of its [assertions](mod@crate::assertions).
     #[track_caller]
     pub fn advance(&mut self, duration: Duration) -> Vec<String> {
         let end = self.now + duration;

@@ -83,7 +83,7 @@ fn a_unit_struct_and_an_empty_map_are_payloads_without_keys() {
 }
 
 #[test]
-fn a_payload_that_is_no_object_or_takes_a_reserved_key_is_refused() {
+fn a_payload_that_is_not_an_object_or_has_a_reserved_key_is_rejected() {
     assert!(matches!(write(&7), Err(BodyError::NotAnObject { .. })));
     assert!(matches!(write(&[1, 2]), Err(BodyError::NotAnObject { .. })));
     assert!(matches!(

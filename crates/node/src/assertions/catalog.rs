@@ -5,15 +5,15 @@ pub use linkme;
 
 use super::Site;
 
-/// Made by the linker from the entries of all crates.
+/// Assembled by the linker from the entries of all crates.
 #[linkme::distributed_slice]
-pub static CATALOGUE: [&'static Site];
+pub static CATALOG: [&'static Site];
 
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __catalogue {
+macro_rules! __catalog {
     ($site:ident) => {
-        #[$crate::assertions::linkme::distributed_slice($crate::assertions::CATALOGUE)]
+        #[$crate::assertions::linkme::distributed_slice($crate::assertions::CATALOG)]
         #[linkme(crate = $crate::assertions::linkme)]
         static ENTRY: &$crate::assertions::Site = &$site;
     };

@@ -1,0 +1,13 @@
+//! A stub catalog for WebAssembly, whose linker can't build one. Assertions that no run reaches
+//! are unknown there.
+
+use super::Site;
+
+/// Always empty.
+pub static CATALOG: [&Site; 0] = [];
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __catalog {
+    ($site:ident) => {};
+}
