@@ -129,7 +129,7 @@ pub(crate) fn report_catalog_of(server: &str) {
         .collect();
     let is_of_server =
         |site: &&&Site| crates.contains(site.module.split("::").next().unwrap_or_default());
-    let listed = CATALOG.iter().filter(is_of_server);
+    let listed = CATALOGUE.iter().filter(is_of_server);
     let listed: Vec<Assertion> =
         listed.map(|site| site.assertion(false, false, Box::<RawValue>::default())).collect();
     REPORTS.with_borrow_mut(|reports| reports.new.extend(listed));

@@ -7,13 +7,13 @@ use super::Site;
 
 /// Assembled by the linker from the entries of all crates.
 #[linkme::distributed_slice]
-pub static CATALOG: [&'static Site];
+pub static CATALOGUE: [&'static Site];
 
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __catalog {
+macro_rules! __catalogue {
     ($site:ident) => {
-        #[$crate::assertions::linkme::distributed_slice($crate::assertions::CATALOG)]
+        #[$crate::assertions::linkme::distributed_slice($crate::assertions::CATALOGUE)]
         #[linkme(crate = $crate::assertions::linkme)]
         static ENTRY: &$crate::assertions::Site = &$site;
     };

@@ -79,7 +79,7 @@ macro_rules! __assertion {
             line: ::std::line!(),
             column: ::std::column!(),
         };
-        $crate::__catalog!(SITE);
+        $crate::__catalogue!(SITE);
         let condition: bool = $condition;
         if SITE.is_new(condition) {
             SITE.report(condition, &($($details)?));

@@ -4,10 +4,10 @@
 use super::Site;
 
 /// Always empty.
-pub static CATALOG: [&Site; 0] = [];
+pub static CATALOGUE: [&Site; 0] = [];
 
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __catalog {
+macro_rules! __catalogue {
     ($site:ident) => {};
 }
