@@ -26,6 +26,8 @@ pub(crate) struct Program {
     pub(crate) engine: Engine,
     pub(crate) input: InputBuffer,
     pub(crate) printed: Printed,
+    /// It is not stepped before this time.
+    pub(crate) starts_at: Time,
     /// When to step it next. `None` for a process.
     pub(crate) deadline: Option<Time>,
     /// Bytes of input left unread after the last step. 0 for a process, whose pipe bounds them.
@@ -90,6 +92,7 @@ impl Program {
             engine,
             input,
             printed: Printed::new(limits.line_bytes),
+            starts_at: Time::ZERO,
             deadline: None,
             unread_input_bytes: 0,
             is_overflowing: false,

@@ -61,6 +61,8 @@
 //!   node's breach of the protocol; `note`: [`Note`], legal but unusual behaviour; `properties`:
 //!   [`Properties`], the results of assertions; `message_event`: [`MessageEvent`], for a log of the
 //!   network.
+//! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
+//!   `world::storm`: ends the storm.
 //! - `wake`: [`WakeHandle`], to end a wait from outside.
 
 #![cfg_attr(
@@ -87,6 +89,7 @@ mod records;
 mod released;
 mod schedule;
 pub mod services;
+mod traffic;
 mod violation;
 #[cfg(unix)]
 mod wake;
@@ -98,20 +101,22 @@ pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
 pub use message_event::{MessageEnd, MessageEvent};
 pub use network::{
-    DeliveryOrder, DropReason, Duplication, Flakiness, Latency, LatencyDistribution, LinkDelay,
-    LinkOrder, Links, Loss, MessageCounts, NetworkStatistics, Packet, Partition, Patience,
+    DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Latency, LatencyDistribution,
+    LinkDelay, LinkOrder, Links, Loss, MessageCounts, NetworkStatistics, Packet, Partition,
     Reordering, Rule, RuleId, Scheduler, Slowness, Verdict, Waiting,
 };
 pub use node_files::{VirtualLog, open_node_log};
 pub use note::{Note, NoteKind};
-pub use options::{Limits, WorldOptions};
+pub use options::{Limits, Startup, WorldOptions};
 pub use process::{LoneEvent, LoneProcess};
 pub use program::{
-    ExitReport, ExitStatus, ProcessSpec, Rest, SpawnError, SteppedProgram, node_seed,
+    ExitReport, ExitStatus, LoggedError, ProcessSpec, SpawnError, StepOutcome, SteppedProgram,
+    node_seed,
 };
 pub use properties::{Properties, Property, PropertyViolation};
 #[doc(hidden)]
-pub use released::{Complaint, Complaints, Fault, Passage, PassageEnd};
+pub use released::{Complaint, Complaints, Fault, Passage, PassageEnd, Patience, Rest};
+pub use traffic::{MessageStorm, Traffic};
 pub use violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 #[cfg(unix)]
 pub use wake::WakeHandle;

@@ -12,7 +12,8 @@ use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, Virtu
 use crate::note::NoteKind;
 use crate::options::Limits;
 use crate::preparation::{DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, prepare};
-use crate::program::{ExitStatus, ProcessSpec, Rest, SpawnError, SteppedProgram};
+use crate::program::{ExitStatus, ProcessSpec, SpawnError, StepOutcome, SteppedProgram};
+use crate::violation::ViolationKind;
 
 /// Variables that nodes don't inherit. They describe where and how this program was started, and
 /// would make runs from different directories or shells differ.
@@ -39,18 +40,21 @@ struct Lockstep {
     /// What its files lose when it is killed.
     kill_loss: CrashLoss,
     started_at: Time,
+    /// The process's own virtual time at `started_at`.
+    start_ns: u64,
+    cpu_limit: Duration,
     log: VirtualLog,
     output: Output,
     /// How many of its notices have been taken.
     taken_notices: usize,
-    quiet: Quiet,
+    idle: IdleMeter,
 }
 
 /// Counts how often a program wakes up while idle.
 #[derive(Debug, Default)]
-struct Quiet {
+struct IdleMeter {
     /// When it was last given input, and when it was last stepped.
-    spoken_to: Time,
+    last_input: Time,
     stepped: Time,
     /// Its total number of wake-ups at the last step.
     wakeups: u64,
@@ -59,13 +63,13 @@ struct Quiet {
     wakeups_in_it: u64,
 }
 
-impl Quiet {
+impl IdleMeter {
     /// Records a step. Returns the wake-ups per second if they exceed the limit.
     fn observe(&mut self, now: Time, has_input: bool, wakeups: u64) -> Option<u64> {
         if has_input {
-            self.spoken_to = now;
-        } else if now.since(self.spoken_to) > HANDLED_AFTER {
-            self.lasted += now.since(self.stepped.max(self.spoken_to + HANDLED_AFTER));
+            self.last_input = now;
+        } else if now.since(self.last_input) > HANDLED_AFTER {
+            self.lasted += now.since(self.stepped.max(self.last_input + HANDLED_AFTER));
             self.wakeups_in_it += wakeups - self.wakeups;
         }
         (self.stepped, self.wakeups) = (now, wakeups);
@@ -78,27 +82,44 @@ impl Quiet {
     }
 }
 
-/// Loads a program. It begins to run with its first step. `seed` decides its schedule and
-/// randomness; `node_seed` is the value of `GLOMERS_NODE_SEED`.
+/// How a program is started.
+pub(crate) struct Launch {
+    /// Determines its thread schedule and its random numbers.
+    pub(crate) seed: u64,
+    /// The value of `GLOMERS_NODE_SEED`.
+    pub(crate) node_seed: u64,
+    pub(crate) kill_loss: CrashLoss,
+    /// The time of its first step.
+    pub(crate) starts_at: Time,
+    /// How far all its clocks are ahead of the world's. With `None`, its time of day follows the
+    /// world's clock, and its other clocks count from its own start.
+    pub(crate) clock_offset_ns: Option<u64>,
+    pub(crate) limits: Limits,
+    pub(crate) interrupt: Option<&'static AtomicUsize>,
+}
+
+/// Loads a program. It starts running with its first step.
 pub(crate) fn start_in_lockstep(
     node: &NodeId,
     spec: &ProcessSpec,
-    [seed, node_seed]: [u64; 2],
-    kill_loss: CrashLoss,
-    now: Time,
-    limits: Limits,
-    interrupt: Option<&'static AtomicUsize>,
+    launch: &Launch,
 ) -> Result<Box<dyn SteppedProgram>, SpawnError> {
+    let Launch { seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt } =
+        *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
     let defaults = Program::new(&path);
-    let clock_start_ns = defaults.unix_start_ns() + now.as_ns();
+    let (unix_time_ns, start_ns) = match clock_offset_ns {
+        Some(offset_ns) => (defaults.unix_start_ns(), offset_ns + starts_at.as_ns()),
+        None => (defaults.unix_start_ns() + starts_at.as_ns(), 0),
+    };
     let mut program = defaults
         .arguments(&spec.arguments)
         .directory(&spec.directory)
         .clear_environment()
         .share_cpu()
         .seed(seed)
-        .unix_time_ns(clock_start_ns)
+        .unix_time_ns(unix_time_ns)
+        .budget(limits.cpu_time)
         .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)
         .variable("PWD", &spec.directory)
         // Not the absolute path, which may differ between runs.
@@ -128,11 +149,13 @@ pub(crate) fn start_in_lockstep(
         process,
         assertions,
         kill_loss,
-        started_at: now,
+        started_at: starts_at,
+        start_ns,
+        cpu_limit: limits.cpu_time,
         log: VirtualLog::of(log, spec.log_file.clone()),
         output: Output::default(),
         taken_notices: 0,
-        quiet: Quiet { spoken_to: now, stepped: now, ..Quiet::default() },
+        idle: IdleMeter { last_input: starts_at, stepped: starts_at, ..IdleMeter::default() },
     }))
 }
 
@@ -144,34 +167,40 @@ impl Lockstep {
         let mut notes: Vec<NoteKind> =
             new.map(|notice| NoteKind::Lockstep { notice: notice.to_string() }).collect();
         self.taken_notices = notices.len();
-        let per_s = self.quiet.observe(now, has_input, self.process.counters().wakeups);
+        let per_s = self.idle.observe(now, has_input, self.process.counters().wakeups);
         notes.extend(per_s.map(|per_s| NoteKind::BusyTimer { per_s }));
         notes
     }
 }
 
 impl SteppedProgram for Lockstep {
-    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> Rest {
+    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
         std::mem::swap(&mut self.output.stdout, stdout);
         let result = self.process.step(
-            now.since(self.started_at).as_nanos() as u64,
+            self.start_ns + now.since(self.started_at).as_nanos() as u64,
             input,
             &mut self.output,
         );
         std::mem::swap(&mut self.output.stdout, stdout);
         let log_end = self.log.write(now, &self.output.stderr);
         self.output.clear();
-        Rest {
+        let (restless, exceeded) = match result {
+            // An interrupted program continues at the next step, if there is one.
+            Ok(()) | Err(StepError::Interrupted) => (None, None),
+            Err(StepError::OverBudget { .. }) => {
+                (None, Some(ViolationKind::CpuLimit { limit: self.cpu_limit }))
+            }
+            Err(StepError::Restless { .. }) => (None, Some(ViolationKind::Overloaded)),
+            Err(error) => (Some(error.to_string()), None),
+        };
+        StepOutcome {
             deadline: self
                 .process
                 .deadline_ns()
-                .map(|ns| self.started_at + Duration::from_nanos(ns)),
+                .map(|ns| self.started_at + Duration::from_nanos(ns.saturating_sub(self.start_ns))),
             exit: self.process.exit_status().map(ExitStatus::from),
-            restless: match result {
-                // An interrupted program continues at the next step, if there is one.
-                Ok(()) | Err(StepError::Interrupted) => None,
-                Err(error) => Some(error.to_string()),
-            },
+            restless,
+            exceeded,
             unread_input_bytes: self.process.unread_input_bytes(),
             is_stdin_closed: self.process.is_stdin_closed(),
             is_stdout_closed: self.process.is_stdout_closed(),
@@ -215,7 +244,7 @@ mod tests {
     /// The reported wake-up rate of a program that wakes every `pause_us` for three seconds and
     /// gets input every `input_ms`.
     fn noticed(pause_us: u64, input_ms: u64) -> Option<u64> {
-        let mut quiet = Quiet::default();
+        let mut quiet = IdleMeter::default();
         (1..3_000_000 / pause_us).find_map(|wakeups| {
             let now = Time::ZERO + Duration::from_micros(wakeups * pause_us);
             let has_input = (wakeups * pause_us) % (input_ms * 1_000) < pause_us;

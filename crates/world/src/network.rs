@@ -10,6 +10,7 @@
 //!   messages under way.
 //! - `held`: messages that have arrived and wait, because their host is paused or has not answered
 //!   init; `readiness`: when a host counts as ready.
+//! - `restart`: which messages reach a restarted node.
 //! - `link_order`: whether messages between two nodes keep their order; `connections`: how they
 //!   keep it.
 //! - `order`: the policy that decides how long a message takes, and so the order of arrivals.
@@ -26,6 +27,7 @@ mod link_order;
 mod message;
 mod order;
 mod readiness;
+mod restart;
 mod rules;
 mod statistics;
 
@@ -44,8 +46,8 @@ use in_flight::{InFlight, InFlightStore};
 pub use latency::{Latency, LatencyDistribution};
 pub use link_order::LinkOrder;
 pub(crate) use message::{Addressee, Arrival, Message, Outgoing, Sent, Trace};
-use order::OrderOfArrival;
-pub use order::{DeliveryOrder, LinkDelay, Patience, Scheduler, Waiting};
+use order::ActiveOrder;
+pub use order::{DelayBounds, DeliveryOrder, LinkDelay, Scheduler, Waiting};
 use rules::Rules;
 pub use rules::{
     Duplication, Flakiness, Links, Loss, Packet, Partition, Reordering, Rule, RuleId, Slowness,
@@ -54,6 +56,7 @@ pub use rules::{
 pub use statistics::{MessageCounts, NetworkStatistics};
 
 use crate::ids::{HostIndex, HostRole};
+use crate::options::Startup;
 use crate::schedule::{Due, PlanningOrder, Schedule};
 
 /// The hosts' names and the messages between them.
@@ -63,7 +66,7 @@ pub(crate) struct Network {
     endpoints: Endpoints,
     /// The slots of the messages under way, ordered by when each is due.
     arrivals: Schedule<u32>,
-    order: OrderOfArrival,
+    order: ActiveOrder,
     in_flight: InFlightStore,
     connections: Connections,
     rules: Rules,
@@ -85,6 +88,7 @@ pub(crate) struct NetworkOptions {
     /// Whether a message without delay arrives as it is sent. Otherwise every arrival is a separate
     /// event.
     pub(crate) arrives_at_once: bool,
+    pub(crate) startup: Startup,
     /// When more than this is under way to one host, further messages to it are dropped.
     pub(crate) in_flight_limit_bytes: usize,
 }
@@ -94,7 +98,7 @@ impl Network {
         Self {
             endpoints: Endpoints::default(),
             arrivals: Schedule::new(order),
-            order: OrderOfArrival::default(),
+            order: ActiveOrder::default(),
             in_flight: InFlightStore::default(),
             connections: Connections::default(),
             rules: Rules::default(),
@@ -159,6 +163,10 @@ impl Network {
         self.rules.reseed(seed);
     }
 
+    pub(crate) fn exempt_from_faults(&mut self, message: u64) {
+        self.rules.exempt(message);
+    }
+
     /// Removes a rule, and returns whether it existed.
     pub(crate) fn remove_rule(&mut self, rule: RuleId) -> bool {
         self.rules.remove(rule)
@@ -171,10 +179,10 @@ impl Network {
         outgoing: Outgoing<'_>,
         trace: &mut impl Trace,
     ) -> Sent {
-        let Outgoing { src, claimed_src, dest: dest_name, body, sent } = outgoing;
+        let Outgoing { src, claimed_src, dest: dest_name, requester, body, sent } = outgoing;
         let number = self.next_message;
         self.next_message += 1;
-        let found = self.endpoints.find(dest_name);
+        let found = self.endpoints.find(dest_name).map(|dest| self.reply_target(dest, requester));
         let src_endpoint = self.endpoints.get(src);
         let addressee = match found {
             Some(dest) => Addressee::Host(self.endpoints.get(dest)),
@@ -200,25 +208,25 @@ impl Network {
         let connection = self.connect(now, src, dest, trace);
         let (claimed_src, sent) = (claimed_src.map(Rc::from), sent.cloned());
         let arrival = Arrival { number, src, claimed_src, dest, connection, sent };
-        let under_way = self.under_way(now, src, dest);
+        let transit = self.transit(now, src, dest);
         let mut delay = Duration::ZERO;
         if !self.rules.is_empty() {
-            let mut judgement = self.rules.on_send(&packet(&self.endpoints, &arrival, body, now));
+            let mut decision = self.rules.on_send(&packet(&self.endpoints, &arrival, body, now));
             if connection.is_some() {
-                judgement = judgement.by_connection();
+                decision = decision.by_connection();
             }
-            if let Some(reason) = judgement.dropped {
+            if let Some(reason) = decision.dropped {
                 self.lose(now, &arrival, &reason, trace);
                 return Sent::Accepted;
             }
-            delay = judgement.delay;
-            for later in judgement.copies {
-                self.plan(now, delay + under_way.latency() + later, arrival.clone(), body, trace);
+            delay = decision.delay;
+            for later in decision.copies {
+                self.plan(now, delay + transit.latency() + later, arrival.clone(), body, trace);
             }
         }
         // On a connection, an immediate arrival might overtake another message that is due now.
         if delay.is_zero()
-            && under_way.latency().is_zero()
+            && transit.latency().is_zero()
             && connection.is_none()
             && self.can_arrive_at_once(src, dest)
         {
@@ -226,7 +234,7 @@ impl Network {
                 .judge_arrival(now, arrival, body, trace)
                 .map_or(Sent::Accepted, Sent::Arrived);
         }
-        self.start(now, under_way, delay, arrival, body, trace);
+        self.start(now, transit, delay, arrival, body, trace);
         Sent::Accepted
     }
 
@@ -256,7 +264,7 @@ impl Network {
             trace.dropped(now, arrival.number, &DropReason::Disconnected);
             None
         } else {
-            let dest = self.endpoints.current_host_named(arrival.dest);
+            let dest = self.current_receiver(&arrival);
             self.judge_arrival(now, Arrival { dest, ..arrival }, &body, trace)
         };
         let Some(arrival) = arrived else {
@@ -317,26 +325,26 @@ impl Network {
         // Fault rules do not apply to the network's own notices.
         if !self.rules.is_empty() && !self.is_announcer(arrival.src) {
             let packet = packet(&self.endpoints, &arrival, body, now);
-            let mut judgement = self.rules.on_deliver(&packet);
+            let mut decision = self.rules.on_deliver(&packet);
             if arrival.connection.is_some() {
                 // A connection needs both directions: the receiver's acknowledgements travel the
                 // other way.
                 let (src, src_role, dest, dest_role) =
                     (packet.dest, packet.dest_role, packet.src, packet.src_role);
                 let confirmation = Packet { src, src_role, dest, dest_role, ..packet };
-                judgement = judgement.by_connection();
-                judgement.dropped =
-                    judgement.dropped.or(self.rules.on_deliver(&confirmation).dropped);
+                decision = decision.by_connection();
+                decision.dropped =
+                    decision.dropped.or(self.rules.on_deliver(&confirmation).dropped);
             }
-            if let Some(reason) = judgement.dropped {
+            if let Some(reason) = decision.dropped {
                 self.lose(now, &arrival, &reason, trace);
                 return None;
             }
-            for later in judgement.copies {
-                self.plan(now, judgement.delay + later, arrival.clone(), body, trace);
+            for later in decision.copies {
+                self.plan(now, decision.delay + later, arrival.clone(), body, trace);
             }
-            if !judgement.delay.is_zero() {
-                let due = now + judgement.delay + self.draw_scheduling_delay(arrival.dest);
+            if !decision.delay.is_zero() {
+                let due = now + decision.delay + self.random_scheduling_delay(arrival.dest);
                 self.hold_up(&arrival, due);
                 self.plan_for(now, due, arrival, body, trace);
                 return None;
@@ -367,7 +375,9 @@ impl Network {
     /// stepped from within another's step, or the two could call each other without end.
     fn can_arrive_at_once(&self, src: HostIndex, dest: HostIndex) -> bool {
         let (src, dest) = (self.endpoints.get(src), self.endpoints.get(dest));
-        let may_wait = dest.may_hold() || (!dest.is_ready && src.role == HostRole::Node);
+        let may_wait = dest.may_hold()
+            || dest.is_reserved_against(src)
+            || (!dest.is_ready && src.role == HostRole::Node);
         self.options.arrives_at_once && !(src.is_local() && dest.is_local()) && !may_wait
     }
 
@@ -380,7 +390,7 @@ impl Network {
         body: &str,
         trace: &mut impl Trace,
     ) {
-        let due = now + delay + self.draw_scheduling_delay(arrival.dest);
+        let due = now + delay + self.random_scheduling_delay(arrival.dest);
         let due = self.keep_order(&arrival, due);
         self.plan_for(now, due, arrival, body, trace);
     }
@@ -422,7 +432,7 @@ impl Network {
     }
 
     /// How long a local host takes to notice a message.
-    fn draw_scheduling_delay(&mut self, dest: HostIndex) -> Duration {
+    fn random_scheduling_delay(&mut self, dest: HostIndex) -> Duration {
         let max_ns =
             u64::try_from(self.options.max_scheduling_delay.as_nanos()).unwrap_or(u64::MAX);
         if max_ns == 0 || !self.endpoints.get(dest).is_local() {

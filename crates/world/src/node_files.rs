@@ -12,5 +12,5 @@ mod virtual_log;
 
 pub(crate) use assertion_file::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile};
 pub use node_log::open_node_log;
-pub(crate) use node_log::{LogOrders, last_error_of_log, last_lines_of_log, prepare_log};
+pub(crate) use node_log::{LogTarget, last_error_of_log, last_lines_of_log, prepare_log};
 pub use virtual_log::VirtualLog;

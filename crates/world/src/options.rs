@@ -22,11 +22,26 @@ pub struct WorldOptions {
     /// Whether local hosts pass payloads to each other directly, instead of parsing them from JSON.
     /// The run is the same, unless a payload doesn't survive a round trip through JSON.
     pub passes_payloads: bool,
-    /// Limits on the memory that a node can make the world use.
+    /// How nodes start and restart.
+    pub startup: Startup,
+    /// Limits on the resources that nodes can use.
     pub limits: Limits,
 }
 
-/// Limits on the memory and disk space that a node can make the world use.
+/// How nodes start and restart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Startup {
+    /// A program starts at the instant at which it is added, and its monotonic clock always starts
+    /// at the same reading. Messages in flight to a killed node reach its successor.
+    Simultaneous,
+    /// As on a real machine. Programs under virtual time start 1 to 2 ms apart, and share clocks
+    /// whose readings depend on the seed, so generators that are seeded from a clock differ. Of the
+    /// messages in flight to a killed node, only those from its peers reach its successor.
+    Staggered,
+}
+
+/// Limits on the memory, disk space, messages and CPU time that nodes can use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The longest line. A longer one is discarded and reported as a violation.
@@ -37,6 +52,12 @@ pub struct Limits {
     /// The most bytes of stderr kept for a node, over all its starts. The rest is discarded, and a
     /// violation is reported.
     pub log_bytes: u64,
+    /// Under virtual time, how many messages that involve no client may be sent per second, besides
+    /// an allowance for each client request. More are a [`MessageStorm`](crate::MessageStorm).
+    /// `None` scales the limit with the cluster: 5,000 plus 400 per link.
+    pub messages_per_s: Option<u64>,
+    /// Under virtual time, how much CPU time a program may use per second before it is killed.
+    pub cpu_time: Duration,
 }
 
 impl WorldOptions {
@@ -49,6 +70,7 @@ impl WorldOptions {
             links: LinkOrder::Unordered,
             max_scheduling_delay: Duration::from_micros(100),
             passes_payloads: false,
+            startup: Startup::Simultaneous,
             limits: Limits::default(),
         }
     }
@@ -56,6 +78,12 @@ impl WorldOptions {
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { line_bytes: 16 << 20, input_bytes: 16 << 20, log_bytes: 64 << 20 }
+        Self {
+            line_bytes: 16 << 20,
+            input_bytes: 16 << 20,
+            log_bytes: 64 << 20,
+            messages_per_s: Some(300_000),
+            cpu_time: Duration::from_secs(10),
+        }
     }
 }

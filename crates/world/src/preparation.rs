@@ -13,7 +13,7 @@ use explanation::is_out_of_files;
 use glomers_node::NodeId;
 use glomers_protocol::text::excerpt;
 
-use crate::node_files::{AssertionFile, LogOrders, prepare_log};
+use crate::node_files::{AssertionFile, LogTarget, prepare_log};
 use crate::options::Limits;
 use crate::program::{ProcessSpec, SpawnError};
 
@@ -26,7 +26,7 @@ pub(crate) const DATA_VARIABLE: &str = "GLOMERS_DATA_DIR";
 pub(crate) struct Prepared {
     /// An absolute path.
     pub(crate) program: PathBuf,
-    pub(crate) log: LogOrders,
+    pub(crate) log: LogTarget,
     pub(crate) assertions: AssertionFile,
 }
 

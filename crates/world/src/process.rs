@@ -24,5 +24,5 @@ mod sys;
 
 pub(crate) use deadline::Deadline;
 pub use lone_process::{LoneEvent, LoneProcess};
-pub(crate) use process_guard::KILL_PATIENCE;
+pub(crate) use process_guard::KILL_TIMEOUT;
 pub(crate) use real_process::RealProcess;

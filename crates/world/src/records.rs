@@ -11,6 +11,7 @@ use crate::message_event::{MessageEnd, MessageEvent, Watcher};
 use crate::network::{Addressee, DropReason, Endpoint, Message, Trace};
 use crate::note::{Note, NoteKind};
 use crate::properties::Properties;
+use crate::traffic::TrafficMeter;
 use crate::violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 
 pub(crate) struct Records {
@@ -18,6 +19,7 @@ pub(crate) struct Records {
     pub(crate) violations: ProtocolViolations,
     pub(crate) notes: Vec<Note>,
     pub(crate) properties: Properties,
+    pub(crate) traffic: TrafficMeter,
     pub(crate) watchers: Vec<Watcher>,
     /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
@@ -52,7 +54,7 @@ impl Records {
             Some((number, line)) => ProtocolViolation::of_line(host.id.clone(), number, line, kind),
         };
         let violation = self.violations.keep(violation);
-        let text = violation.to_string();
+        let text = format!("{violation:#}");
         self.host_entry(now, host, |host| WireEntry::ProtocolViolation { host, text: &text });
     }
 
@@ -82,7 +84,7 @@ impl Records {
         }
     }
 
-    fn show(&mut self, end: MessageEnd, time: Time, message: &Message<'_>) {
+    fn notify_watchers(&mut self, end: MessageEnd, time: Time, message: &Message<'_>) {
         if self.watchers.is_empty() {
             return;
         }
@@ -115,18 +117,22 @@ impl Trace for Records {
             },
         };
         self.journal.append(now, entry);
+        if let Addressee::Host(dest) = dest {
+            self.traffic.count_sent(now, src, dest, body);
+        }
         if let Some(claimed_src) = claimed_src {
             self.note(now, src, NoteKind::foreign_source(claimed_src));
         }
-        self.show(MessageEnd::Sent, now, message);
+        self.notify_watchers(MessageEnd::Sent, now, message);
     }
 
     fn delivered(&mut self, now: Time, message: &Message<'_>) {
         self.journal.append(now, WireEntry::Delivered { message: message.number });
-        self.show(MessageEnd::Delivered, now, message);
+        self.notify_watchers(MessageEnd::Delivered, now, message);
     }
 
     fn dropped(&mut self, now: Time, number: u64, reason: &DropReason) {
+        self.traffic.count_dropped(reason);
         if *reason == DropReason::Overflow {
             self.violations.count_dropped();
         }

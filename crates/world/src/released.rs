@@ -1,10 +1,12 @@
 //! Old names from earlier versions, so that programs written for them still compile.
 
 pub use crate::message_event::{MessageEnd as PassageEnd, MessageEvent as Passage};
+pub use crate::network::DelayBounds as Patience;
+pub use crate::program::StepOutcome as Rest;
 pub use crate::violation::{
     ProtocolViolation as Complaint, ProtocolViolations as Complaints, ViolationKind as Fault,
 };
-use crate::{DropReason, World};
+use crate::{DropReason, ProtocolViolation, World};
 
 impl World {
     /// The old name of [`append_user_record`](Self::append_user_record).
@@ -25,4 +27,12 @@ impl DropReason {
     #[doc(hidden)]
     #[expect(non_upper_case_globals, reason = "it was a variant")]
     pub const DepartedHost: Self = Self::RemovedHost;
+}
+
+impl ProtocolViolation {
+    /// The old form of [`hint`](Self::hint).
+    #[doc(hidden)]
+    pub fn usual_cause(&self) -> &'static str {
+        self.hint().unwrap_or("unknown")
+    }
 }

@@ -1,11 +1,11 @@
 //! The world: its hosts, and the operations on them.
 
 mod delivery;
-mod endless;
 mod output;
 mod programs;
 #[cfg_attr(not(unix), path = "world/no_real_time.rs")]
 mod real_time;
+mod storm;
 mod turn;
 
 use std::fmt;
@@ -15,7 +15,6 @@ use glomers_node::assertions::Assertion;
 use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Outputs, Random, Router, Time};
 use glomers_protocol::text;
 
-use self::endless::PresentSecond;
 use self::programs::Programs;
 use self::real_time::RealTime;
 use self::turn::Timer;
@@ -32,10 +31,11 @@ use crate::network::{
 use crate::note::Note;
 use crate::options::WorldOptions;
 use crate::process::RealProcess;
-use crate::program::ExitReport;
+use crate::program::{ExitReport, LoggedError};
 use crate::properties::Properties;
 use crate::records::Records;
 use crate::schedule::{PlanningOrder, Schedule};
+use crate::traffic::{MessageStorm, TrafficMeter};
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
 
 /// The sender of notifications about broken connections, if they are enabled.
@@ -59,8 +59,10 @@ pub struct World {
     pub(crate) programs: Programs,
     pub(crate) real_time: RealTime,
     pub(crate) records: Records,
-    /// Detects endless exchanges of messages under virtual time.
-    present_second: PresentSecond,
+    /// The latest message storm.
+    storm: Option<MessageStorm>,
+    /// Whether the nodes of that storm are still running.
+    is_storm_active: bool,
     /// A buffer for the messages sent in a local host's step; empty between steps.
     pub(crate) outputs: Outputs,
 }
@@ -87,7 +89,7 @@ pub struct Finished {
 impl World {
     /// An empty world at time zero.
     pub fn new(options: WorldOptions, journal: Journal) -> Self {
-        let tells_of_breaks = options.links == LinkOrder::OrderedNotify;
+        let notifies_of_breaks = options.links == LinkOrder::OrderedNotify;
         let is_real = options.clock == ClockKind::Real;
         let order = PlanningOrder::default();
         let network = NetworkOptions {
@@ -100,6 +102,7 @@ impl World {
                 options.max_scheduling_delay
             },
             arrives_at_once: is_real,
+            startup: options.startup,
             in_flight_limit_bytes: options.limits.input_bytes,
         };
         let mut world = Self {
@@ -115,10 +118,12 @@ impl World {
                 violations: ProtocolViolations::default(),
                 notes: Vec::new(),
                 properties: Properties::default(),
+                traffic: TrafficMeter::new(options.limits.messages_per_s),
                 watchers: Vec::new(),
                 in_flight_limit_bytes: options.limits.input_bytes,
             },
-            present_second: PresentSecond::default(),
+            storm: None,
+            is_storm_active: false,
             outputs: if options.passes_payloads || options.clock == ClockKind::Virtual {
                 Outputs::with_bodies()
             } else {
@@ -126,7 +131,7 @@ impl World {
             },
             options,
         };
-        if tells_of_breaks {
+        if notifies_of_breaks {
             // It replies to any request with an error.
             let core = NodeCore::started(
                 CoreOptions::new(world.random(NETWORK)),
@@ -236,6 +241,11 @@ impl World {
         self.hosts[host.slot()].program().map(Program::last_error).unwrap_or_default()
     }
 
+    /// Like [`last_error`](Self::last_error), with the line that names the error.
+    pub fn logged_error(&self, host: HostIndex) -> Option<LoggedError> {
+        LoggedError::last_in(self.last_error(host).join("\n").as_bytes())
+    }
+
     /// Whether a process is stopped by a signal such as SIGSTOP, from any sender. `false` if the
     /// system does not say.
     pub fn is_stopped(&mut self, host: HostIndex) -> bool {
@@ -287,7 +297,25 @@ impl World {
         }
     }
 
-    /// Begins a network fault.
+    /// Holds back messages to a node from all clients but one, until
+    /// [`end_reservation`](Self::end_reservation). This lets that client initialize a restarted
+    /// node while others are already sending requests.
+    pub fn reserve(&mut self, node: HostIndex, client: HostIndex) {
+        self.network.reserve(node, client);
+    }
+
+    /// Delivers the messages that [`reserve`](Self::reserve) held back.
+    pub fn end_reservation(&mut self, node: HostIndex) {
+        self.network.end_reservation(self.clock.now(), node);
+    }
+
+    /// Keeps rules from dropping the message with this number, which may not have been sent yet.
+    /// The rules still see the message, so their random streams are unaffected.
+    pub fn exempt_from_faults(&mut self, message: u64) {
+        self.network.exempt_from_faults(message);
+    }
+
+    /// Starts a network fault.
     pub fn install_rule(&mut self, rule: impl Rule + 'static) -> RuleId {
         let description = rule.description();
         let id = self.network.install_rule(Box::new(rule));
@@ -378,6 +406,7 @@ impl World {
         self.hosts.push(host);
         self.armed.push(None);
         let endpoint = self.network.endpoint(index);
+        self.records.traffic.add_host(endpoint);
         self.records
             .host_entry(self.clock.now(), endpoint, |host| WireEntry::HostAdded { host, role });
         index
@@ -394,7 +423,7 @@ impl World {
             return;
         }
         self.end_program(host);
-        self.hear(host);
+        self.collect_assertions(host);
         let now = self.clock.now();
         self.records.host_entry(now, self.network.endpoint(host), entry);
         self.abandon_input(host, &DropReason::Unread);
@@ -404,15 +433,15 @@ impl World {
 
     /// Records the assertions that a core or process has reported. A stepped program returns its
     /// own with each step.
-    pub(crate) fn hear(&mut self, host: HostIndex) {
+    pub(crate) fn collect_assertions(&mut self, host: HostIndex) {
         let assertions = match &mut self.hosts[host.slot()] {
             Host::Local(core) => core.take_assertions(),
             host => host.process_mut().map(RealProcess::take_assertions).unwrap_or_default(),
         };
-        self.take_in(host, assertions);
+        self.record_assertions(host, assertions);
     }
 
-    pub(crate) fn take_in(&mut self, host: HostIndex, assertions: Vec<Assertion>) {
+    pub(crate) fn record_assertions(&mut self, host: HostIndex, assertions: Vec<Assertion>) {
         for assertion in assertions {
             self.records.assertion(self.clock.now(), self.network.endpoint(host), &assertion);
         }

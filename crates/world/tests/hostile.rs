@@ -7,7 +7,9 @@ use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Router};
 use glomers_world::journal::{Entry, Record};
 use glomers_world::{DropReason, HostRole, Journal, Latency, Limits, ViolationKind, WorldOptions};
 
-use crate::cluster::{Cluster, Echo, Tell, Word, add_client, real, simulated, with_programs};
+use crate::cluster::{
+    Cluster, Echo, Tell, Word, add_client, in_lockstep, real, simulated, with_programs,
+};
 
 fn with_program(script: &str) -> Cluster {
     with_program_under(real(), script)
@@ -28,27 +30,23 @@ fn violations_of(script: &str, count: usize) -> Vec<String> {
 }
 
 #[test]
-fn every_bad_line_is_named_with_its_number_rule_and_cause() {
+fn every_bad_line_is_named_with_its_number_rule_and_hint() {
     let script = r#"
         printf 'Server started\n'
         printf '{"src":"n0","body":{}}\n'
         printf '{"src":"n0","dest":"c0","body":[]}\n'
-        printf '{"src":"n0","dest":"c77","body":{"type":"x"}}\n'
+        printf '{"src":"n0","dest":"n77","body":{"type":"x"}}\n'
         printf '\377\376\n'
         printf '{"src":"n0","dest":"c0","body":{}}{"src":"n0","dest":"c0","body":{}}\n'
         exec sleep 60"#;
     let violations = violations_of(script, 6);
     let expected = [
         ("not JSON at column 1", "Line 1", "log to stderr"),
-        ("`dest` is missing", "Line 2", "another name or type"),
-        ("expected `body` to be an object", "Line 3", "another name or type"),
-        (
-            "a message to \"c77\", but nobody in this cluster has that name",
-            "Line 4",
-            "reply to init",
-        ),
-        ("not UTF-8", "Line 5", "another encoding"),
-        ("not JSON at column", "Line 6", "missing newline"),
+        ("`dest` is missing", "Line 2", "has the form"),
+        ("expected `body` to be an object", "Line 3", "has the form"),
+        ("a message to \"n77\", but no node or client has that name", "Line 4", "node_ids"),
+        ("not valid UTF-8", "Line 5", "UTF-8"),
+        ("not JSON at column", "Line 6", "print a newline"),
     ];
     for (violation, (rule, line, cause)) in violations.iter().zip(expected) {
         for part in [rule, line, cause] {
@@ -102,11 +100,7 @@ fn what_a_node_does_not_read_is_dropped_beyond_the_limit() {
     }
     let violations = cluster.world.protocol_violations().kept();
     assert!(!violations.is_empty());
-    assert!(
-        violations[0].to_string().contains("does not read its stdin, or too slowly"),
-        "{}",
-        violations[0]
-    );
+    assert!(violations[0].to_string().contains("reads its stdin too slowly"), "{}", violations[0]);
     assert_eq!(violations.len(), 1, "an overflow is said once");
     assert!(cluster.world.protocol_violations().dropped_count() > 1000);
     let (_, records) = cluster.finish();
@@ -169,9 +163,11 @@ fn an_exit_is_noticed_with_its_status_and_last_words() {
         cluster.exits.extend(turn.exits);
     }
     let report = cluster.exits[0].to_string();
-    for part in ["Node n0 exited with status 3", "last words", "\"hello\"", "    end"] {
+    for part in ["Node n0 exited with status 3", "after logging: last words", "    end"] {
         assert!(report.contains(part), "{report:?} does not say {part:?}");
     }
+    assert!(!report.contains("hello"), "a valid message is not quoted: {report}");
+    assert!(cluster.exits[0].stdout_tail[0].contains("hello"));
     assert_eq!(
         cluster.world.network_statistics().all.recv_count,
         1,
@@ -262,10 +258,7 @@ fn a_message_without_its_newline_is_named_once() {
         format!("echo '{message}'; printf '%s' '{message}{message}'; exec sleep 60"),
     ] {
         let violations = violations_of(&script, 1);
-        assert!(
-            violations[0].contains("a whole message without a newline after it, and then nothing"),
-            "{violations:?}"
-        );
+        assert!(violations[0].contains("a complete message without a newline"), "{violations:?}");
         assert!(violations[0].contains("hello"), "{violations:?}");
     }
     // Half a message is no violation while the node lives, and a message whose newline comes late
@@ -285,8 +278,7 @@ fn half_a_last_line_is_reported_unless_the_node_was_killed() {
     first_exit(&mut cluster);
     let violation = cluster.world.protocol_violations().kept()[0].to_string();
     assert!(
-        violation.contains("ended in the middle of a line")
-            && violation.contains("{\"src\":\"n0\","),
+        violation.contains("in the middle of a line") && violation.contains("{\"src\":\"n0\","),
         "{violation}"
     );
     let mut cluster = with_program(r#"printf '{"src":"n0",'; exec sleep 60"#);
@@ -387,7 +379,9 @@ impl Gossip {
 /// Real time limits how much such nodes can say. Virtual time would stand still.
 #[test]
 fn nodes_that_answer_each_other_without_end_are_named_under_virtual_time() {
-    let mut cluster = Cluster::without_nodes(simulated(1), Journal::hash_only());
+    let limits = Limits { messages_per_s: None, ..Limits::default() };
+    let options = WorldOptions { limits, ..simulated(1) };
+    let mut cluster = Cluster::without_nodes(options, Journal::hash_only());
     let ids = ["n0", "n1", "n2"].map(NodeId::from);
     for id in &ids {
         let options = CoreOptions::new(cluster.world.random(id.as_str()));
@@ -399,15 +393,30 @@ fn nodes_that_answer_each_other_without_end_are_named_under_virtual_time() {
     let client = cluster.world.node(cluster.client).expect("the client lives").clone();
     cluster.world.spawn(cluster.client, async move { client.send("n0", &Word { word: 1 }) });
     cluster.settle(Duration::from_secs(20));
-    let violations = cluster.world.protocol_violations().kept();
-    let found =
-        violations.iter().find(|found| matches!(found.kind, ViolationKind::EndlessExchange { .. }));
-    let sentence = found.expect("the nodes never stop").to_string();
-    assert!(
-        sentence.starts_with("The nodes answer each other without end: they sent 30"),
-        "{sentence}"
-    );
+    let storm = cluster.world.message_storm().expect("the nodes never stop");
+    let message_count = storm.message_count;
+    assert!((storm.limit..storm.limit + 10).contains(&message_count), "{storm:?}");
+    assert_eq!(storm.traffic.types, [("word".to_owned(), message_count)]);
+    assert_eq!(storm.traffic.senders.iter().map(|(_, count)| count).sum::<u64>(), message_count);
+    assert_eq!(cluster.world.traffic(), storm.traffic);
+    let [violation] = cluster.world.protocol_violations().kept() else { panic!("one is kept") };
+    assert_eq!(violation.kind, ViolationKind::EndlessExchange { message_count });
+    assert_eq!(violation.node, storm.traffic.senders[0].0);
     assert!(cluster.nodes.iter().all(|node| !cluster.world.is_alive(*node)));
+}
+
+#[test]
+fn a_program_that_exceeds_its_cpu_limit_is_killed() {
+    in_lockstep(|| {
+        let limit = Duration::from_millis(200);
+        let limits = Limits { cpu_time: limit, ..Limits::default() };
+        let options = WorldOptions { limits, ..simulated(1) };
+        let mut cluster = with_program_under(options, "while :; do :; done");
+        let node = cluster.nodes[0];
+        cluster.turn_until(|world| !world.is_alive(node));
+        let violations = cluster.world.protocol_violations().kept();
+        assert_eq!(violations[0].kind, ViolationKind::CpuLimit { limit });
+    });
 }
 
 /// Nodes may forward a request under its client's name, as Maelstrom's Raft demo does: the reply

@@ -8,6 +8,7 @@
 //! - `hostile`: processes that break the protocol.
 //! - `lifetime`: no process outlives its world.
 //! - `services`: what nodes may ask of the services.
+//! - `start_times`: the clocks that programs read when they start.
 //! - `stepped`: programs inside this process.
 
 mod cluster;
@@ -17,6 +18,7 @@ mod determinism;
 mod hostile;
 mod lifetime;
 mod services;
+mod start_times;
 mod stepped;
 
 #[expect(dead_code, reason = "each crate uses a part of it")]

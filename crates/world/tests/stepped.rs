@@ -5,7 +5,7 @@ use std::{fmt, io};
 
 use glomers_node::protocol::{Envelope, write_envelope};
 use glomers_node::{Input, NodeCore, NodeId, Outputs, Time};
-use glomers_world::{ExitStatus, Journal, Rest, SteppedProgram, ViolationKind};
+use glomers_world::{ExitStatus, Journal, StepOutcome, SteppedProgram, ViolationKind};
 
 use crate::cluster::{Cluster, milliseconds, simulated};
 
@@ -30,7 +30,7 @@ impl CoreBehindPipes {
 }
 
 impl SteppedProgram for CoreBehindPipes {
-    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> Rest {
+    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
         self.core.step(now, Input::Tick, &mut self.outputs);
         for line in input.split_inclusive(|byte| *byte == b'\n') {
             let text = std::str::from_utf8(line).expect("the world writes text");
@@ -39,7 +39,7 @@ impl SteppedProgram for CoreBehindPipes {
             self.core.step(now, Input::Message { src: &src, dest: &dest, body }, &mut self.outputs);
         }
         self.print(stdout);
-        Rest { deadline: self.core.deadline(), ..Rest::default() }
+        StepOutcome { deadline: self.core.deadline(), ..StepOutcome::default() }
     }
 
     fn kill(&mut self) -> io::Result<()> {
@@ -60,13 +60,17 @@ struct Crash {
 }
 
 impl SteppedProgram for Crash {
-    fn step(&mut self, now: Time, _input: &[u8], stdout: &mut Vec<u8>) -> Rest {
+    fn step(&mut self, now: Time, _input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
         if now < milliseconds(1) {
-            return Rest { deadline: Some(milliseconds(1)), ..Rest::default() };
+            return StepOutcome { deadline: Some(milliseconds(1)), ..StepOutcome::default() };
         }
         stdout.extend_from_slice(b"{\"src\":");
         let restless = self.spins.then(|| "it has been computing for 10 s".into());
-        Rest { exit: (!self.spins).then_some(ExitStatus::Exited(3)), restless, ..Rest::default() }
+        StepOutcome {
+            exit: (!self.spins).then_some(ExitStatus::Exited(3)),
+            restless,
+            ..StepOutcome::default()
+        }
     }
 
     fn kill(&mut self) -> io::Result<()> {

@@ -24,7 +24,7 @@ const SAID: &[(&str, i32, &[&str])] = &[
     // As in Maelstrom.
     ("foreign-source", 0, &[]),
     ("fork", 0, &[]),
-    ("half-a-line-and-exit", 1, &["n0", "ended in the middle of a line"]),
+    ("half-a-line-and-exit", 1, &["n0", "in the middle of a line"]),
     ("ignore-init", 1, &["n0", "init", "10 s"]),
     (
         "in-reply-to-another",
@@ -39,7 +39,7 @@ const SAID: &[(&str, i32, &[&str])] = &[
         1,
         &[
             "did not answer its init message within 10 s",
-            "a whole message without a newline",
+            "a complete message without a newline",
             "init_ok",
         ],
     ),

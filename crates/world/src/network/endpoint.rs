@@ -14,13 +14,15 @@ pub(crate) struct Endpoint {
     pub(crate) host: HostIndex,
     pub(crate) id: NodeId,
     /// The first host with this name. It identifies a node across restarts.
-    pub(super) first: HostIndex,
+    pub(crate) first: HostIndex,
     pub(crate) role: HostRole,
     pub(crate) kind: EndpointKind,
     pub(crate) presence: Presence,
     pub(crate) is_paused: bool,
     /// Whether it has answered init, or needs none.
     pub(super) is_ready: bool,
+    /// While this is set, messages from all other clients are held back.
+    pub(super) reserved_for: Option<HostIndex>,
     /// Bytes of the messages in flight to this host, including those held back.
     pub(super) in_flight_bytes: usize,
     /// The slots of messages that have arrived and must wait, in order.
@@ -56,6 +58,11 @@ impl Endpoint {
     /// Whether all arriving messages must wait now, regardless of the sender.
     pub(super) fn may_hold(&self) -> bool {
         self.is_paused || self.released_count > 0
+    }
+
+    /// Whether a message from `src` must wait because this host is reserved for another client.
+    pub(super) fn is_reserved_against(&self, src: &Self) -> bool {
+        src.role == HostRole::Client && self.reserved_for.is_some_and(|client| client != src.host)
     }
 
     /// Whether it is alive and stepped by the world itself.
@@ -94,6 +101,7 @@ impl Endpoints {
             presence: Presence::Alive,
             is_paused: false,
             is_ready,
+            reserved_for: None,
             in_flight_bytes: 0,
             held: VecDeque::new(),
             released_count: 0,
@@ -119,8 +127,7 @@ impl Endpoints {
         self.list.iter().filter(|endpoint| endpoint.id == *id).count()
     }
 
-    /// Resolves a receiver by name, as a real network does: a message sent before a node was killed
-    /// reaches the restarted node.
+    /// The host itself if it is alive, otherwise the newest host with its name.
     pub(super) fn current_host_named(&self, dest: HostIndex) -> HostIndex {
         let endpoint = self.get(dest);
         if endpoint.is_alive() { dest } else { self.find(endpoint.id.as_str()).unwrap_or(dest) }

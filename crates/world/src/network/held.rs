@@ -23,6 +23,16 @@ impl Network {
         true
     }
 
+    pub(crate) fn reserve(&mut self, node: HostIndex, client: HostIndex) {
+        self.endpoints.get_mut(node).reserved_for = Some(client);
+    }
+
+    pub(crate) fn end_reservation(&mut self, now: Time, node: HostIndex) {
+        if self.endpoints.get_mut(node).reserved_for.take().is_some() {
+            self.release(now, node);
+        }
+    }
+
     /// Marks a host as dead or removed, and drops its held messages.
     pub(crate) fn end(
         &mut self,
@@ -60,7 +70,9 @@ impl Network {
         let (src, dest) = (self.endpoints.get(arrival.src), self.endpoints.get(arrival.dest));
         let is_from_peer =
             (src.role == HostRole::Node && src.id != dest.id) || self.is_announcer(src.host);
-        dest.is_paused || (!dest.is_ready && is_from_peer && !readiness::is_reply(body))
+        dest.is_paused
+            || dest.is_reserved_against(src)
+            || (!dest.is_ready && is_from_peer && !readiness::is_reply(body))
     }
 
     /// Holds back an arrived message, or drops it if too much is held already. That overflow is not

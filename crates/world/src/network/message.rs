@@ -48,6 +48,8 @@ pub(crate) struct Outgoing<'a> {
     /// only this name; links and rules use the real sender.
     pub(crate) claimed_src: Option<&'a str>,
     pub(crate) dest: &'a str,
+    /// For a service's reply, the host that sent the request.
+    pub(crate) requester: Option<HostIndex>,
     pub(crate) body: &'a str,
     /// What the sender knows of the body, for a receiver inside this process.
     pub(crate) sent: Option<&'a SentBody>,

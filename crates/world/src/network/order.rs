@@ -43,12 +43,12 @@ pub enum DeliveryOrder {
     /// it was sent. Without such an entry the delay is minimal.
     Given(Vec<LinkDelay>),
     /// A scheduler, which may hold back a message within these bounds.
-    Scheduled(Box<dyn Scheduler>, Patience),
+    Scheduled(Box<dyn Scheduler>, DelayBounds),
 }
 
 /// The bounds of a delay that a scheduler chooses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Patience {
+pub struct DelayBounds {
     /// The delay of a message that is picked at once.
     pub least: Duration,
     /// The delay after which a message arrives even if it was not picked.
@@ -91,7 +91,7 @@ impl DeliveryOrder {
     ///
     /// A message takes up to twice the mean latency.
     pub fn pct(seed: u64, latency: Latency) -> Self {
-        Self::Scheduled(Box::new(Pct::new(Random::derive(seed, "pct"))), Patience::of(latency))
+        Self::Scheduled(Box::new(Pct::new(Random::derive(seed, "pct"))), DelayBounds::of(latency))
     }
 
     /// Each message has a priority of its own, which is drawn again when another message overtakes
@@ -100,11 +100,11 @@ impl DeliveryOrder {
     ///
     /// A message takes up to twice the mean latency.
     pub fn pos(seed: u64, latency: Latency) -> Self {
-        Self::Scheduled(Box::new(Pos::new(Random::derive(seed, "pos"))), Patience::of(latency))
+        Self::Scheduled(Box::new(Pos::new(Random::derive(seed, "pos"))), DelayBounds::of(latency))
     }
 }
 
-impl Patience {
+impl DelayBounds {
     /// The bounds of a uniform latency with this mean. Even without latency, hosts notice messages
     /// at different times.
     fn of(latency: Latency) -> Self {
@@ -117,7 +117,7 @@ impl Patience {
 
 /// The active delivery order, and the delays that it has produced.
 #[derive(Debug, Default)]
-pub(super) struct OrderOfArrival {
+pub(super) struct ActiveOrder {
     kind: Kind,
     began: Time,
     /// The delays of messages, in the order in which they were sent.
@@ -136,7 +136,7 @@ enum Kind {
 
 /// A message's delay, as far as it is decided at sending. Rules may add to it.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum UnderWay {
+pub(super) enum Transit {
     /// This long, plus the time that the receiver takes to notice it.
     For(Duration),
     /// For exactly this long.
@@ -145,7 +145,7 @@ pub(super) enum UnderWay {
     Open,
 }
 
-impl UnderWay {
+impl Transit {
     pub(super) fn latency(self) -> Duration {
         match self {
             Self::For(latency) | Self::Exactly(latency) => latency,
@@ -165,7 +165,7 @@ impl Network {
                 Kind::Open(OpenOrder::new(scheduler, patience, self.arrivals.order()))
             }
         };
-        self.order = OrderOfArrival { kind, began: now, ..OrderOfArrival::default() };
+        self.order = ActiveOrder { kind, began: now, ..ActiveOrder::default() };
     }
 
     /// The delay of each message between servers since the order was set; `None` if there were too
@@ -206,22 +206,22 @@ impl Network {
     }
 
     /// The delay of a message sent now.
-    pub(super) fn under_way(&mut self, now: Time, src: HostIndex, dest: HostIndex) -> UnderWay {
+    pub(super) fn transit(&mut self, now: Time, src: HostIndex, dest: HostIndex) -> Transit {
         let is_between_servers = self.is_between_servers(src, dest);
         match &mut self.order.kind {
-            Kind::Open(order) if is_between_servers || order.includes_clients() => UnderWay::Open,
+            Kind::Open(order) if is_between_servers || order.includes_clients() => Transit::Open,
             Kind::Given(delays) => {
                 let (src, dest) = (&self.endpoints.get(src).id, &self.endpoints.get(dest).id);
                 match delays.next(now.since(self.order.began), src, dest) {
-                    Some(delay) => UnderWay::Exactly(delay),
-                    None if is_between_servers => UnderWay::Exactly(STEP),
-                    None => UnderWay::For(Duration::ZERO),
+                    Some(delay) => Transit::Exactly(delay),
+                    None if is_between_servers => Transit::Exactly(STEP),
+                    None => Transit::For(Duration::ZERO),
                 }
             }
             Kind::Drawn if is_between_servers => {
-                UnderWay::For(self.options.latency.draw(&mut self.latency_random))
+                Transit::For(self.options.latency.draw(&mut self.latency_random))
             }
-            Kind::Drawn | Kind::Open(_) => UnderWay::For(Duration::ZERO),
+            Kind::Drawn | Kind::Open(_) => Transit::For(Duration::ZERO),
         }
     }
 
@@ -229,7 +229,7 @@ impl Network {
     pub(super) fn start(
         &mut self,
         now: Time,
-        under_way: UnderWay,
+        transit: Transit,
         held_up: Duration,
         arrival: Arrival,
         body: &str,
@@ -237,17 +237,17 @@ impl Network {
     ) {
         // Always drawn, so that this message's delay doesn't change when other messages are
         // noticed.
-        let noticed_after = self.draw_scheduling_delay(arrival.dest);
+        let noticed_after = self.random_scheduling_delay(arrival.dest);
         let (src, dest) = (arrival.src, arrival.dest);
-        let delay = match (under_way, &self.order.kind) {
-            (UnderWay::Open, Kind::Open(_)) if held_up.is_zero() => {
+        let delay = match (transit, &self.order.kind) {
+            (Transit::Open, Kind::Open(_)) if held_up.is_zero() => {
                 return self.leave_open(now, arrival, body, trace);
             }
             // It must not overtake earlier messages on its connection.
-            (UnderWay::Open, Kind::Open(order)) if arrival.connection.is_some() => order.longest(),
-            (UnderWay::Open, _) => Duration::ZERO,
-            (UnderWay::For(latency), _) => latency + noticed_after,
-            (UnderWay::Exactly(latency), _) => latency,
+            (Transit::Open, Kind::Open(order)) if arrival.connection.is_some() => order.longest(),
+            (Transit::Open, _) => Duration::ZERO,
+            (Transit::For(latency), _) => latency + noticed_after,
+            (Transit::Exactly(latency), _) => latency,
         };
         let earliest = now + held_up + delay;
         let due = self.keep_order(&arrival, earliest);

@@ -33,7 +33,7 @@ pub trait Rule {
     /// own, numbered within the name.
     fn name(&self) -> &'static str;
 
-    /// What the rule does, for the journal and the report: `messages from n0, n1 to n2 are lost`.
+    /// What the rule does, for the journal and the report: `n1 is cut off from n0 and n2`.
     fn description(&self) -> String;
 
     /// Looks at a message as it is sent.
@@ -95,7 +95,7 @@ pub struct RuleId(pub(crate) u64);
 
 /// The combined verdicts of all rules on a packet.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Judgement {
+pub(crate) struct Decision {
     /// The reason given by the first rule that drops it.
     pub(crate) dropped: Option<DropReason>,
     /// How much later it arrives.
@@ -104,8 +104,8 @@ pub(crate) struct Judgement {
     pub(crate) copies: Vec<Duration>,
 }
 
-impl Judgement {
-    /// Adapts the judgement to a connection, which breaks instead of delivering duplicates.
+impl Decision {
+    /// Adapts the decision to a connection, which breaks instead of delivering duplicates.
     pub(crate) fn by_connection(mut self) -> Self {
         if !std::mem::take(&mut self.copies).is_empty() {
             self.dropped.get_or_insert(DropReason::Disconnected);
@@ -119,6 +119,8 @@ impl Judgement {
 pub(crate) struct Rules {
     installed: Vec<Installed>,
     next_id: u64,
+    /// The numbers of the messages that no rule may drop.
+    exempt: Vec<u64>,
     /// How many rules of each name there have been: the next one's stream is numbered within its
     /// name.
     count_by_name: BTreeMap<&'static str, u64>,
@@ -154,32 +156,53 @@ impl Rules {
         self.installed.len() < count_before
     }
 
+    pub(crate) fn exempt(&mut self, message: u64) {
+        self.exempt.push(message);
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.installed.is_empty()
     }
 
-    pub(crate) fn on_send(&mut self, packet: &Packet<'_>) -> Judgement {
-        self.judge(|rule, random| rule.on_send(packet, random))
+    pub(crate) fn on_send(&mut self, packet: &Packet<'_>) -> Decision {
+        self.judge(packet, |rule, random| rule.on_send(packet, random))
     }
 
-    pub(crate) fn on_deliver(&mut self, packet: &Packet<'_>) -> Judgement {
-        self.judge(|rule, random| rule.on_deliver(packet, random))
+    pub(crate) fn on_deliver(&mut self, packet: &Packet<'_>) -> Decision {
+        self.judge(packet, |rule, random| rule.on_deliver(packet, random))
     }
 
     /// Asks every rule, even after one has dropped the packet, so that the draws of a rule don't
     /// depend on the verdicts of others.
-    fn judge(&mut self, mut ask: impl FnMut(&mut dyn Rule, &mut Random) -> Verdict) -> Judgement {
-        let mut judgement = Judgement::default();
+    fn judge(
+        &mut self,
+        packet: &Packet<'_>,
+        mut ask: impl FnMut(&mut dyn Rule, &mut Random) -> Verdict,
+    ) -> Decision {
+        let mut decision = Decision::default();
         for installed in &mut self.installed {
             match ask(installed.rule.as_mut(), &mut installed.random) {
                 Verdict::Pass => {}
-                Verdict::Drop(reason) => drop(judgement.dropped.get_or_insert(reason)),
-                Verdict::Delay(longer) => judgement.delay = judgement.delay.saturating_add(longer),
-                Verdict::Duplicate(later) => judgement.copies.push(later),
+                Verdict::Drop(reason) => drop(decision.dropped.get_or_insert(reason)),
+                Verdict::Delay(longer) => decision.delay = decision.delay.saturating_add(longer),
+                Verdict::Duplicate(later) => decision.copies.push(later),
             }
         }
-        judgement
+        if self.exempt.contains(&packet.message) {
+            decision.dropped = None;
+        }
+        decision
     }
+}
+
+/// A probability as a percentage: `20%`.
+fn percent(probability: f64) -> String {
+    format!("{}%", (probability * 1e8).round() / 1e6)
+}
+
+/// A duration in milliseconds: `200 ms`.
+fn milliseconds(duration: Duration) -> String {
+    format!("{} ms", duration.as_nanos() as f64 / 1e6)
 }
 
 impl fmt::Debug for Rules {

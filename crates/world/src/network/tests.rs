@@ -6,6 +6,7 @@ use std::fmt::{self, Write as _};
 use super::*;
 
 mod connections;
+mod restarts;
 
 /// A network whose trace is text, driven by hand.
 struct Driver {
@@ -68,6 +69,7 @@ impl Driver {
             links: LinkOrder::Unordered,
             max_scheduling_delay: Duration::ZERO,
             arrives_at_once: false,
+            startup: Startup::Simultaneous,
             in_flight_limit_bytes: 1000,
         };
         let mut network = Network::new(options, PlanningOrder::default());
@@ -88,7 +90,7 @@ impl Driver {
 
     fn send(&mut self, src: &str, dest: &str, body: &str) -> Sent {
         let src = self.host(src);
-        let outgoing = Outgoing { src, claimed_src: None, dest, body, sent: None };
+        let outgoing = Outgoing { src, claimed_src: None, dest, requester: None, body, sent: None };
         self.network.send(self.now, outgoing, &mut self.trace)
     }
 
@@ -209,7 +211,7 @@ fn a_message_finds_its_receiver_by_name() {
 }
 
 #[test]
-fn what_is_under_way_to_one_host_is_bounded() {
+fn what_is_transit_to_one_host_is_bounded() {
     let mut driver = Driver::new();
     for _ in 0..3 {
         driver.send("n0", "n1", &"x".repeat(350));
@@ -437,8 +439,14 @@ fn a_message_under_another_name_travels_the_link_of_its_sender() {
     driver.network.install_rule(Box::new(Partition::directed([("n1".into(), "n0".into())])));
     let mut send_as = |src: &str, claimed: &str| {
         let src = driver.host(src);
-        let outgoing =
-            Outgoing { src, claimed_src: Some(claimed), dest: "n0", body: "{}", sent: None };
+        let outgoing = Outgoing {
+            src,
+            claimed_src: Some(claimed),
+            dest: "n0",
+            requester: None,
+            body: "{}",
+            sent: None,
+        };
         driver.network.send(driver.now, outgoing, &mut driver.trace);
     };
     send_as("n1", "c0");

@@ -9,11 +9,14 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use super::regular::open_regular;
-use crate::program::{TAIL_BYTES, last_error, last_lines};
+use crate::program::{LoggedError, stderr_tail};
+
+/// How much of the end of a log is searched for an error.
+const SEARCHED_BYTES: u64 = 1 << 20;
 
 /// The log of a node that is about to start, and how much may be written to it.
 #[derive(Debug)]
-pub(crate) struct LogOrders {
+pub(crate) struct LogTarget {
     pub(crate) file: File,
     /// The maximum size of the log, including the output of earlier starts of the node.
     pub(crate) limit_bytes: u64,
@@ -34,7 +37,7 @@ pub fn open_node_log(path: &Path) -> io::Result<File> {
 
 /// Opens the log of a node that is about to start, and computes how much may be written to it.
 /// Appends to an existing log, since a restarted node writes to the same file.
-pub(crate) fn prepare_log(path: &Path, limit_bytes: u64) -> io::Result<LogOrders> {
+pub(crate) fn prepare_log(path: &Path, limit_bytes: u64) -> io::Result<LogTarget> {
     let file = open_regular(path, OpenOptions::new().create(true).append(true))?;
     let length = file.metadata()?.len();
     let notice = format!(
@@ -42,26 +45,33 @@ pub(crate) fn prepare_log(path: &Path, limit_bytes: u64) -> io::Result<LogOrders
          is discarded]\n",
         limit_bytes >> 20
     );
-    Ok(LogOrders { file, limit_bytes, budget_bytes: limit_bytes.saturating_sub(length), notice })
+    Ok(LogTarget { file, limit_bytes, budget_bytes: limit_bytes.saturating_sub(length), notice })
 }
 
 /// The last lines of a log; empty if it cannot be read.
 pub(crate) fn last_lines_of_log(path: &Path) -> Vec<String> {
-    read_end(path, TAIL_BYTES as u64).map(|end| last_lines(&end)).unwrap_or_default()
+    read_end(path).map(|end| stderr_tail(&end)).unwrap_or_default()
 }
 
 /// The last error in a log, unless much was written after it.
 pub(crate) fn last_error_of_log(path: &Path) -> Vec<String> {
-    const SEARCHED_BYTES: u64 = 1 << 20;
-    read_end(path, SEARCHED_BYTES).map(|end| last_error(&end)).unwrap_or_default()
+    LoggedError::last_in_file(path).map(|error| error.lines).unwrap_or_default()
 }
 
-fn read_end(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
+impl LoggedError {
+    /// The [last error](Self::last_in) in the last mebibyte of a log file. `None` also if the file
+    /// can't be read, or is not a regular file.
+    pub fn last_in_file(path: &Path) -> Option<Self> {
+        Self::last_in(&read_end(path).ok()?)
+    }
+}
+
+fn read_end(path: &Path) -> io::Result<Vec<u8>> {
     let mut file = open_node_log(path)?;
     let length = file.seek(SeekFrom::End(0))?;
-    file.seek(SeekFrom::Start(length.saturating_sub(limit_bytes)))?;
+    file.seek(SeekFrom::Start(length.saturating_sub(SEARCHED_BYTES)))?;
     let mut end = Vec::new();
-    file.take(limit_bytes).read_to_end(&mut end)?;
+    file.take(SEARCHED_BYTES).read_to_end(&mut end)?;
     Ok(end)
 }
 

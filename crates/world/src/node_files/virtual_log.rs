@@ -5,14 +5,14 @@ use std::path::PathBuf;
 
 use glomers_node::Time;
 
-use super::node_log::{LogOrders, last_error_of_log, last_lines_of_log, prepare_log};
+use super::node_log::{LogTarget, last_error_of_log, last_lines_of_log, prepare_log};
 use crate::options::Limits;
 use crate::violation::ViolationKind;
 
 /// A node's log under virtual time: each line begins with the time of the run.
 #[derive(Debug)]
 pub struct VirtualLog {
-    orders: Option<LogOrders>,
+    orders: Option<LogTarget>,
     path: PathBuf,
     is_line_begun: bool,
 }
@@ -26,7 +26,7 @@ impl VirtualLog {
         Ok(Self::of(prepare_log(&path, limits.log_bytes)?, path))
     }
 
-    pub(crate) fn of(orders: LogOrders, path: PathBuf) -> Self {
+    pub(crate) fn of(orders: LogTarget, path: PathBuf) -> Self {
         Self { orders: Some(orders), path, is_line_begun: false }
     }
 

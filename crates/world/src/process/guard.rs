@@ -77,7 +77,7 @@ impl Report {
 
 /// The descriptors and limits that a guard is given.
 #[derive(Debug)]
-pub(super) struct Assignment {
+pub(super) struct GuardSetup {
     /// The guard's end of the control socket. If the other end closes, the workbench is gone.
     pub(super) control: UnixStream,
     /// What the node writes to stderr. Reading it must not block.
@@ -92,12 +92,12 @@ pub(super) struct Assignment {
 
 /// Makes the command start its program under a guard. The child that the command returns is the
 /// guard.
-pub(super) fn guard(command: &mut Command, assignment: Assignment) {
-    sys::before_exec(command, move || become_guard_or_node(&assignment));
+pub(super) fn guard(command: &mut Command, setup: GuardSetup) {
+    sys::before_exec(command, move || become_guard_or_node(&setup));
 }
 
 /// Returns only in the node, which then executes its program.
-fn become_guard_or_node(assignment: &Assignment) -> io::Result<()> {
+fn become_guard_or_node(setup: &GuardSetup) -> io::Result<()> {
     let guard = getpid();
     // Block signals: one sent to all processes with the workbench's name or terminal is not meant
     // for the guard.
@@ -107,7 +107,7 @@ fn become_guard_or_node(assignment: &Assignment) -> io::Result<()> {
     // Before the fork: a program that can't be run ends at once.
     sys::wake_for_children();
     if let Some(node) = sys::fork_again()? {
-        Guard::new(node, assignment).watch();
+        Guard::new(node, setup).watch();
     }
     // A session of its own: no controlling terminal to write to or to be stopped by.
     setsid()?;
@@ -142,10 +142,10 @@ impl<'a> Guard<'a> {
 
     /// Sets up the guard: keeps its three descriptors, closes all others, and reports the node's
     /// PID.
-    fn new(node: Pid, assignment: &'a Assignment) -> Self {
-        let _ = dup2_stdin(&assignment.control);
-        let _ = dup2_stdout(&assignment.log);
-        let _ = dup2_stderr(&assignment.stderr);
+    fn new(node: Pid, setup: &'a GuardSetup) -> Self {
+        let _ = dup2_stdin(&setup.control);
+        let _ = dup2_stdout(&setup.log);
+        let _ = dup2_stderr(&setup.stderr);
         sys::close_from(3);
         #[cfg(target_os = "linux")]
         let _ = prctl::set_name(c"glomers-guard");
@@ -157,8 +157,8 @@ impl<'a> Guard<'a> {
             is_stderr_open: true,
             is_stderr_resting: false,
             is_log_open: true,
-            log_budget_bytes: assignment.log_budget_bytes,
-            log_notice: &assignment.log_notice,
+            log_budget_bytes: setup.log_budget_bytes,
+            log_notice: &setup.log_notice,
         }
     }
 

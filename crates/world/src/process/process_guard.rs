@@ -15,14 +15,14 @@ use nix::unistd::Pid;
 
 use super::deadline::Deadline;
 use super::descendants;
-use super::guard::{self, Assignment, KILL, REPORT_BYTES, Report};
-use crate::node_files::LogOrders;
+use super::guard::{self, GuardSetup, KILL, REPORT_BYTES, Report};
+use crate::node_files::LogTarget;
 use crate::violation::ViolationKind;
 
 /// How long the workbench waits for a node and all its descendants to die. That takes milliseconds,
 /// unless a process waits for an unresponsive device. Then the guard keeps trying, and the
 /// workbench continues without it.
-pub(crate) const KILL_PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A guard, and the socket to it.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub(crate) struct ProcessGuard {
 impl ProcessGuard {
     /// Starts a program as a node under a guard. Its stderr goes to the log; stdin and stdout are
     /// the command's own.
-    pub(crate) fn spawn(command: &mut Command, log: LogOrders) -> io::Result<Self> {
+    pub(crate) fn spawn(command: &mut Command, log: LogTarget) -> io::Result<Self> {
         let (control, guards_end) = UnixStream::pair()?;
         control.set_nonblocking(true)?;
         guards_end.set_nonblocking(true)?;
@@ -48,7 +48,7 @@ impl ProcessGuard {
         command.stderr(writer).process_group(0);
         guard::guard(
             command,
-            Assignment {
+            GuardSetup {
                 control: guards_end,
                 stderr: reader,
                 log: log.file,
@@ -179,7 +179,7 @@ impl Drop for ProcessGuard {
     fn drop(&mut self) {
         if self.end.is_none() {
             self.request_kill();
-            self.await_end(&Deadline::after(KILL_PATIENCE));
+            self.await_end(&Deadline::after(KILL_TIMEOUT));
         }
     }
 }

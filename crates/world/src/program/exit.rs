@@ -3,16 +3,20 @@
 use std::fmt;
 
 use glomers_node::{NodeId, Time};
+use glomers_protocol::Envelope;
 use glomers_protocol::text::excerpt;
 
+use super::logged_error::{ELLIPSIS, LoggedError};
 use crate::ids::HostIndex;
 
-/// How many lines of each stream a report shows.
+/// How many lines of each stream are kept.
 const TAIL_LINES: usize = 32;
 /// How much of each stream is kept to find them.
-pub(crate) const TAIL_BYTES: usize = 32 << 10;
+const TAIL_BYTES: usize = 32 << 10;
 /// How much of each line is shown, in characters.
 const TAIL_LINE_CHARS: usize = 1000;
+/// How many lines of a stream a report quotes if they contain no error.
+const QUOTED_LINES: usize = 5;
 
 /// How a program ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,7 +82,8 @@ pub struct ExitReport {
     pub status: ExitStatus,
     /// The last lines that it printed.
     pub stdout_tail: Vec<String>,
-    /// The last lines that it logged.
+    /// The last lines of its stderr. If the error that ended it comes before these lines, they are
+    /// preceded by that error and `…`.
     pub stderr_tail: Vec<String>,
 }
 
@@ -87,44 +92,75 @@ impl ExitReport {
     pub fn status_in_words(&self) -> String {
         self.status.to_string()
     }
-}
 
-impl fmt::Display for ExitReport {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write(formatter, &self.node)
+    /// The line of its log that names the fatal error: the summary of a final stack trace, or else
+    /// the last line before a nonzero exit that doesn't just log a message.
+    pub fn fatal_line(&self) -> Option<String> {
+        self.fatal_error().map(|error| error.summary)
     }
-}
 
-impl ExitReport {
-    /// Writes the report with `node` in place of the node's name, so that a web page can make it a
-    /// link.
+    /// A likely cause, if the log points to one.
+    pub fn hint(&self) -> Option<&'static str> {
+        // Maelstrom's Go library exits with this error on a message that has no handler.
+        let is_stray_reply =
+            |line: &String| line.contains("No handler for") && line.contains("\"in_reply_to\":0");
+        if self.stderr_tail.iter().any(is_stray_reply) {
+            Some(
+                "`in_reply_to` is 0, so another node replied to a message that had no `msg_id`. \
+                 Don't reply to messages sent with `Send`, or send them with `RPC`.",
+            )
+        } else if self.misses_file() {
+            Some(
+                "each node runs in its own empty directory, so relative paths to your files don't \
+                 work. In a shell script, use \"$(dirname \"$0\")/FILE\".",
+            )
+        } else {
+            None
+        }
+    }
+
+    /// Like [`Display`](fmt::Display), with `node` as the node's name, so that a web page can make
+    /// it a link.
     pub fn write(
         &self,
         formatter: &mut fmt::Formatter<'_>,
         node: &dyn fmt::Display,
     ) -> fmt::Result {
         let at_s = self.time.as_ns() as f64 / 1e9;
-        write!(formatter, "Node {node} {}, unexpectedly, {at_s:.3} s into the run.", self.status)?;
-        // The log first: it usually has the cause.
-        for (stream, lines) in [("stderr", &self.stderr_tail), ("stdout", &self.stdout_tail)] {
-            if lines.is_empty() {
-                write!(formatter, "\nIt wrote no text to {stream}.")?;
-                continue;
+        write!(formatter, "Node {node} {} at {at_s:.3} s", self.status)?;
+        match self.fatal_error() {
+            Some(LoggedError { summary, lines }) => {
+                write!(formatter, ", after logging: {summary}")?;
+                if lines.len() > 1 {
+                    quote(formatter, "From its stderr", &lines)?;
+                }
             }
-            write!(formatter, "\nThe end of its {stream}:")?;
-            for line in lines {
-                write!(formatter, "\n    {line}")?;
+            None if self.stderr_tail.is_empty() => {
+                formatter.write_str(", before the end of the run. Its stderr is empty.")?;
+            }
+            None => {
+                formatter.write_str(", before the end of the run.")?;
+                quote(formatter, "The end of its stderr", last_few(&self.stderr_tail))?;
             }
         }
-        if self.misses_file() {
-            write!(
-                formatter,
-                "\n\
-                 Nodes run in directories of their own, so a relative path leads nowhere. In a \
-                 shell script, \"$(dirname \"$0\")/FILE\" is a file beside the script."
-            )?;
+        // A shortened line can't be parsed. If it was invalid, a protocol violation quotes it.
+        let is_stray =
+            |line: &&String| line.len() < TAIL_LINE_CHARS && Envelope::parse(line).is_err();
+        let stray: Vec<String> = self.stdout_tail.iter().filter(is_stray).cloned().collect();
+        if !stray.is_empty() {
+            quote(formatter, "Lines on its stdout that are not messages", last_few(&stray))?;
         }
-        Ok(())
+        match self.hint().filter(|_| !formatter.alternate()) {
+            Some(hint) => write!(formatter, "\nhint: {hint}"),
+            None => Ok(()),
+        }
+    }
+
+    fn fatal_error(&self) -> Option<LoggedError> {
+        let log: Vec<&str> = self.stderr_tail.iter().map(String::as_str).collect();
+        let has_failed = self.status.code().is_some_and(|code| code != 0);
+        LoggedError::final_trace(&log)
+            .or_else(|| LoggedError::final_line(&log).filter(|_| has_failed))
     }
 
     /// Whether the program ended without printing anything, because it couldn't find one of its own
@@ -148,16 +184,38 @@ impl ExitReport {
     }
 }
 
+/// A sentence with the fatal line, the relevant output, and the [hint](ExitReport::hint) if there
+/// is one. The alternate form, `{:#}`, omits the hint.
+impl fmt::Display for ExitReport {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(formatter, &self.node)
+    }
+}
+
+fn quote(formatter: &mut fmt::Formatter<'_>, title: &str, lines: &[String]) -> fmt::Result {
+    write!(formatter, "\n{title}:")?;
+    lines.iter().try_for_each(|line| write!(formatter, "\n    {line}"))
+}
+
+fn last_few(lines: &[String]) -> &[String] {
+    &lines[lines.len().saturating_sub(QUOTED_LINES)..]
+}
+
 /// The end of a stream.
 #[derive(Debug, Default)]
 pub(crate) struct Tail {
     bytes: Vec<u8>,
+    /// How many bytes the stream has had.
+    total_bytes: u64,
 }
 
 impl Tail {
     pub(crate) fn push(&mut self, chunk: &[u8]) {
+        self.total_bytes += chunk.len() as u64;
         let end = &chunk[chunk.len().saturating_sub(TAIL_BYTES)..];
-        if self.bytes.len() + end.len() > 2 * TAIL_BYTES {
+        if end.len() < chunk.len() {
+            self.bytes.clear();
+        } else if self.bytes.len() + end.len() > 2 * TAIL_BYTES {
             let kept = TAIL_BYTES.saturating_sub(end.len()).min(self.bytes.len());
             self.bytes.drain(..self.bytes.len() - kept);
         }
@@ -165,11 +223,26 @@ impl Tail {
     }
 
     pub(crate) fn lines(&self) -> Vec<String> {
-        last_lines(&self.bytes)
+        // If the stream was cut, its first line is incomplete.
+        let is_cut = self.total_bytes > self.bytes.len() as u64;
+        let start = memchr::memchr(b'\n', &self.bytes).filter(|_| is_cut).map_or(0, |end| end + 1);
+        last_lines(&self.bytes[start..])
     }
 }
 
-pub(crate) fn last_lines(bytes: &[u8]) -> Vec<String> {
+/// The value of [`ExitReport::stderr_tail`] for a log.
+pub(crate) fn stderr_tail(log: &[u8]) -> Vec<String> {
+    let tail = last_lines(log);
+    let text = String::from_utf8_lossy(log);
+    let in_log = LoggedError::final_trace(&text.lines().collect::<Vec<_>>());
+    let in_tail = LoggedError::final_trace(&tail.iter().map(String::as_str).collect::<Vec<_>>());
+    match (in_log, in_tail) {
+        (Some(error), None) => [error.lines, vec![ELLIPSIS.to_owned()], tail].concat(),
+        _ => tail,
+    }
+}
+
+fn last_lines(bytes: &[u8]) -> Vec<String> {
     let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
     if text.is_empty() {
         return Vec::new();
@@ -177,37 +250,70 @@ pub(crate) fn last_lines(bytes: &[u8]) -> Vec<String> {
     let mut lines: Vec<String> = text
         .rsplit(|byte| *byte == b'\n')
         .take(TAIL_LINES)
-        .map(|line| excerpt(line, TAIL_LINE_CHARS))
+        .map(|line| excerpt(&expand_tabs(line), TAIL_LINE_CHARS))
         .collect();
     lines.reverse();
     lines
+}
+
+/// Stack traces are indented with tabs, which would otherwise be escaped.
+fn expand_tabs(line: &[u8]) -> Vec<u8> {
+    line.split(|byte| *byte == b'\t').collect::<Vec<_>>().join(&b"    "[..])
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const MESSAGE: &str = r#"{"src":"n0","dest":"c1","body":{"type":"echo_ok"}}"#;
+
+    fn report(status: ExitStatus, stdout: &[&str], stderr: &str) -> ExitReport {
+        ExitReport {
+            node: NodeId::from("n0"),
+            host: HostIndex(0),
+            time: Time::ZERO,
+            status,
+            stdout_tail: stdout.iter().map(|&line| line.to_owned()).collect(),
+            stderr_tail: stderr_tail(stderr.as_bytes()),
+        }
+    }
+
     #[test]
-    fn a_file_that_was_not_found_leads_to_the_directory_of_the_node() {
-        let said = |stdout: &[&str], stderr: &str| {
-            ExitReport {
-                node: NodeId::from("n0"),
-                host: HostIndex(0),
-                time: Time::ZERO,
-                status: ExitStatus::Exited(1),
-                stdout_tail: stdout.iter().map(|&line| line.to_owned()).collect(),
-                stderr_tail: vec![stderr.to_owned()],
-            }
-            .to_string()
-            .contains("directories of their own")
+    fn a_missing_file_gets_a_hint_about_the_working_directory() {
+        let has_hint = |stdout: &[&str], stderr: &str| {
+            report(ExitStatus::Exited(1), stdout, stderr).hint().is_some()
         };
-        assert!(said(
+        assert!(has_hint(
             &[],
             "python3: can't open file '/tmp/n0-0/node.py': [Errno 2] No such file or directory"
         ));
-        assert!(said(&[], "Error: Could not find or load main class Echo"));
-        assert!(!said(&[], "/usr/bin/env: 'python4': No such file or directory"));
-        assert!(!said(&["{}"], "cat: data.txt: No such file or directory"));
+        assert!(has_hint(&[], "Error: Could not find or load main class Echo"));
+        assert!(!has_hint(&[], "/usr/bin/env: 'python4': No such file or directory"));
+        assert!(!has_hint(&["{}"], "cat: data.txt: No such file or directory"));
+    }
+
+    #[test]
+    fn the_first_sentence_has_the_fatal_line_and_valid_messages_are_omitted() {
+        let fatal = r#"No handler for {"body":{"in_reply_to":0,"type":"gossip_ok"}}"#;
+        let log = format!("2026/01/01 00:00:00 {fatal}\n2026/01/01 00:00:00 Sent {MESSAGE}\n");
+        let exit = report(ExitStatus::Exited(1), &[MESSAGE], &log);
+        assert_eq!(exit.fatal_line().as_deref(), Some(fatal));
+        assert_eq!(
+            format!("{exit:#}"),
+            format!("Node n0 exited with status 1 at 0.000 s, after logging: {fatal}")
+        );
+        assert!(exit.hint().is_some_and(|hint| hint.contains("`Send`")));
+        let text = report(ExitStatus::Exited(1), &[MESSAGE, "usage: node"], "").to_string();
+        assert!(text.contains("usage: node") && !text.contains(MESSAGE), "{text}");
+    }
+
+    #[test]
+    fn an_ordinary_line_is_fatal_only_before_a_nonzero_exit() {
+        for status in [ExitStatus::Exited(0), ExitStatus::Killed { signal: 11, name: None }] {
+            let exit = report(status, &[], "listening\n");
+            assert_eq!(exit.fatal_line(), None);
+            assert!(exit.to_string().ends_with("\n    listening"), "{exit}");
+        }
     }
 
     #[test]

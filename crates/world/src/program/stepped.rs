@@ -17,7 +17,7 @@ use crate::violation::ViolationKind;
 pub trait SteppedProgram: fmt::Debug {
     /// Gives the program more input, runs it until it waits, and appends what it prints to
     /// `stdout`. Time stands still meanwhile.
-    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> Rest;
+    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome;
 
     /// Whether data has arrived for the program over the machine's own network since its last step.
     /// `None` if it does not use that network.
@@ -47,7 +47,7 @@ pub trait SteppedProgram: fmt::Debug {
 
 /// The state of a program after a step, and its effects other than printing.
 #[derive(Debug, Default)]
-pub struct Rest {
+pub struct StepOutcome {
     /// When to step it next, even if no input comes.
     pub deadline: Option<Time>,
     /// How it ended, if it has.
@@ -55,6 +55,8 @@ pub struct Rest {
     /// If it never became idle: what it was doing, as a sentence without a full stop. The world
     /// then kills it.
     pub restless: Option<String>,
+    /// If it exceeded a limit: the violation. The world then kills it.
+    pub exceeded: Option<ViolationKind>,
     /// How many bytes of its input it has not read.
     pub unread_input_bytes: usize,
     /// Whether its stdin is closed.

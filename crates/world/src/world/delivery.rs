@@ -47,12 +47,13 @@ impl World {
         src: HostIndex,
         claimed_src: Option<&str>,
         dest: &str,
+        requester: Option<HostIndex>,
         body: BodyText<'_>,
         sent: Option<&SentBody>,
     ) -> Result<(), UnknownDestination> {
         let header = sent.filter(|_| !self.options.passes_payloads).map(SentBody::without_payload);
         let sent = header.as_ref().or(sent);
-        let outgoing = Outgoing { src, claimed_src, dest, body: body.as_str(), sent };
+        let outgoing = Outgoing { src, claimed_src, dest, requester, body: body.as_str(), sent };
         match self.network.send(self.clock.now(), outgoing, &mut self.records) {
             Sent::UnknownDestination => Err(UnknownDestination),
             Sent::Accepted => Ok(()),
@@ -86,7 +87,7 @@ impl World {
     pub(crate) fn wake(&mut self, host: HostIndex) {
         match &self.hosts[host.slot()] {
             Host::Local(_) => self.tick(host),
-            Host::Program(_) => self.list(host),
+            Host::Program(_) => self.mark_ready(host),
             Host::Gone => {}
         }
     }
@@ -169,12 +170,11 @@ impl World {
             // The parsed header has the stand-in id, so the receiver must read a restored id from
             // the text.
             let known = output.sent.filter(|_| matches!(body, Cow::Borrowed(_)));
-            let sent =
-                self.send(request.dest, None, output.dest.as_str(), BodyText::Text(&body), known);
+            let (dest, body) = (output.dest.as_str(), BodyText::Text(&body));
+            let sent = self.send(request.dest, None, dest, Some(request.src), body, known);
             if let Err(UnknownDestination) = sent {
                 let service = self.id(request.dest).to_string();
-                let reason =
-                    format!("nobody has the name \"{}\" under which it was sent", output.dest);
+                let reason = format!("its `src` is \"{}\", and no host has that name", output.dest);
                 self.violation(request.src, ViolationKind::unanswerable_request(&service, &reason));
             }
         }
@@ -185,7 +185,7 @@ impl World {
 
     /// Sends the outputs of a local host's step.
     fn send_outputs(&mut self, host: HostIndex) {
-        self.hear(host);
+        self.collect_assertions(host);
         self.arm(host);
         if self.outputs.is_empty() {
             return;
@@ -193,7 +193,7 @@ impl World {
         let mut outputs = std::mem::take(&mut self.outputs);
         for output in outputs.iter() {
             let body = BodyText::Text(output.body);
-            let sent = self.send(host, None, output.dest.as_str(), body, output.sent);
+            let sent = self.send(host, None, output.dest.as_str(), None, body, output.sent);
             if let Err(UnknownDestination) = sent {
                 self.violation(host, ViolationKind::unknown_destination(output.dest.as_str()));
             }

@@ -103,7 +103,7 @@ impl World {
         if let Some(claimed_src) = claimed_src.filter(|name| name.len() > MAX_NAME_BYTES) {
             return Err(ViolationKind::name_too_long(claimed_src.len(), MAX_NAME_BYTES));
         }
-        self.send(host, claimed_src, &envelope.dest, BodyText::Parsed(envelope.body), None)
+        self.send(host, claimed_src, &envelope.dest, None, BodyText::Parsed(envelope.body), None)
             .map_err(|UnknownDestination| ViolationKind::unknown_destination(&envelope.dest))
     }
 

@@ -3,15 +3,16 @@
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use glomers_node::{CrashLoss, NodeId};
+use glomers_node::{CrashLoss, NodeId, Time};
 
 use crate::clock::ClockKind;
 use crate::host::{Engine, Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::WireEntry;
-use crate::lockstep::start_in_lockstep;
+use crate::lockstep::{Launch, start_in_lockstep};
 use crate::network::{Arrival, DropReason, EndpointKind, Presence, Trace};
 use crate::note::NoteKind;
+use crate::options::Startup;
 use crate::process::RealProcess;
 use crate::program::{
     ExitReport, ExitStatus, Overflow, ProcessSpec, SpawnError, SteppedProgram, node_seed,
@@ -26,6 +27,11 @@ const CLOSED_STREAM_GRACE: Duration = Duration::from_millis(200);
 /// How long programs under virtual time take to notice data sent over the machine's own network,
 /// bypassing the world's.
 const LOCAL_NETWORK_LATENCY: Duration = Duration::from_micros(50);
+/// With [`Startup::Staggered`], programs start at least this far apart, so that their start times
+/// differ even in milliseconds. Each waits up to this much longer, at random.
+const START_GAP_NS: u64 = 1_000_000;
+/// With [`Startup::Staggered`], the clocks of all programs are ahead by up to this much, at random.
+const MAX_CLOCK_OFFSET_NS: u64 = 3_600_000_000_000;
 
 /// The state that a world keeps about all its programs.
 #[derive(Debug, Default)]
@@ -39,6 +45,8 @@ pub(crate) struct Programs {
     /// Whether a program that uses the machine's own network has been stepped, or killed, since the
     /// others were last asked for news.
     has_used_network: bool,
+    /// The earliest time at which the next program may start.
+    next_start: Time,
     /// When nonzero, ends the steps of programs early.
     interrupt: Option<&'static AtomicUsize>,
 }
@@ -58,7 +66,7 @@ impl World {
     }
 
     /// Starts a program and adds it as a node that runs in lock step with the virtual clock. It
-    /// begins to run in the next turn.
+    /// starts running in the next turn, or a little later with [`Startup::Staggered`].
     ///
     /// `kill_loss` says what the files in its directory lose on a kill. If they lose everything,
     /// the caller restarts the node in another directory.
@@ -75,11 +83,35 @@ impl World {
         self.check_start(&id, ClockKind::Virtual)?;
         let starts = self.network.count_named(&id);
         let seed = self.random(&format!("lockstep {id}, start {starts}")).next_u64();
-        let seeds = [seed, self.seed_of_process(&id)];
-        let (now, limits, interrupt) =
-            (self.clock.now(), self.options.limits, self.programs.interrupt);
-        let program = start_in_lockstep(&id, spec, seeds, kill_loss, now, limits, interrupt)?;
-        self.add_stepped(id, program)
+        let (starts_at, clock_offset_ns) = match self.options.startup {
+            Startup::Simultaneous => (self.clock.now(), None),
+            Startup::Staggered => (
+                self.staggered_start(&id, starts),
+                Some(self.random("clock offset").below(MAX_CLOCK_OFFSET_NS)),
+            ),
+        };
+        let launch = Launch {
+            seed,
+            node_seed: self.seed_of_process(&id),
+            kill_loss,
+            starts_at,
+            clock_offset_ns,
+            limits: self.options.limits,
+            interrupt: self.programs.interrupt,
+        };
+        let host = self.add_stepped(id.clone(), start_in_lockstep(&id, spec, &launch)?)?;
+        if let Some(program) = self.hosts[host.slot()].program_mut() {
+            program.starts_at = starts_at;
+        }
+        Ok(host)
+    }
+
+    fn staggered_start(&mut self, id: &NodeId, earlier_starts: usize) -> Time {
+        let mut random = self.random(&format!("start time {id}, start {earlier_starts}"));
+        let jitter = Duration::from_nanos(random.below(START_GAP_NS));
+        let start = self.clock.now().max(self.programs.next_start) + jitter;
+        self.programs.next_start = start + Duration::from_nanos(START_GAP_NS);
+        start
     }
 
     /// Makes a turn end soon once `interrupt` is nonzero, even if a lock-step program is computing.
@@ -101,7 +133,7 @@ impl World {
     ) -> Result<HostIndex, SpawnError> {
         self.check_start(&id, ClockKind::Virtual)?;
         let host = self.add_program(id, Engine::Stepped(program));
-        self.list(host);
+        self.mark_ready(host);
         Ok(host)
     }
 
@@ -143,7 +175,7 @@ impl World {
         let was_overflowing = std::mem::replace(&mut program.is_overflowing, pushed.is_err());
         match pushed {
             Ok(()) => {
-                self.list(host);
+                self.mark_ready(host);
                 self.write_early(host);
             }
             Err(Overflow) => {
@@ -157,7 +189,7 @@ impl World {
     }
 
     /// Adds a program to the list of those with pending work.
-    pub(crate) fn list(&mut self, host: HostIndex) {
+    pub(crate) fn mark_ready(&mut self, host: HostIndex) {
         if let Some(program) = self.hosts[host.slot()].program_mut()
             && !std::mem::replace(&mut program.is_listed, true)
         {
@@ -180,7 +212,7 @@ impl World {
     }
 
     /// Schedules a step of each program that has received data over the machine's own network.
-    pub(crate) fn spread_network_news(&mut self) {
+    pub(crate) fn wake_socket_readers(&mut self) {
         if !std::mem::take(&mut self.programs.has_used_network) {
             return;
         }
@@ -204,6 +236,10 @@ impl World {
         let (now, is_paused) = (self.clock.now(), self.network.endpoint(host).is_paused);
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };
         program.is_listed = false;
+        if now < program.starts_at {
+            program.deadline = Some(program.starts_at);
+            return self.arm(host);
+        }
         let Engine::Stepped(stepped) = &mut program.engine else { return };
         if is_paused {
             // Resuming lists it again.
@@ -214,36 +250,38 @@ impl World {
             self.network.delivered(now, arrival, body, &mut self.records);
         });
         debug_assert!(written.is_ok(), "memory takes whatever is written");
-        let rest = stepped.step(now, &input, &mut output);
+        let outcome = stepped.step(now, &input, &mut output);
         self.programs.has_used_network |= stepped.has_network_news().is_some();
-        program.input.forget_read(rest.unread_input_bytes);
-        (program.deadline, program.unread_input_bytes) = (rest.deadline, rest.unread_input_bytes);
-        let is_restless = rest.restless.is_some();
-        if let Some(reason) = rest.restless {
+        program.input.forget_read(outcome.unread_input_bytes);
+        (program.deadline, program.unread_input_bytes) =
+            (outcome.deadline, outcome.unread_input_bytes);
+        let fatal =
+            outcome.exceeded.or(outcome.restless.map(|reason| ViolationKind::Restless { reason }));
+        let must_kill = fatal.is_some();
+        if let Some(kind) = fatal {
             // Report this before routing its output, which may cause more violations than are kept.
-            self.violation(host, ViolationKind::Restless { reason });
+            self.violation(host, kind);
         }
-        self.take_in(host, rest.assertions);
+        self.record_assertions(host, outcome.assertions);
         if !output.is_empty() {
             self.route_chunk(host, &output);
         }
         output.clear();
         output.shrink_to(KEPT_BYTES);
         self.programs.output = output;
-        rest.violations.into_iter().for_each(|violation| self.violation(host, violation));
-        rest.notes.into_iter().for_each(|note| self.add_note(host, note));
-        if is_restless {
-            // It never becomes idle, so the run continues without it.
+        outcome.violations.into_iter().for_each(|violation| self.violation(host, violation));
+        outcome.notes.into_iter().for_each(|note| self.add_note(host, note));
+        if must_kill {
             return self.kill(host);
         }
-        if let Some(status) = rest.exit {
+        if let Some(status) = outcome.exit {
             self.finish_lines(host);
-            return self.bury(host, status);
+            return self.record_exit(host, status);
         }
-        if rest.is_stdin_closed {
+        if outcome.is_stdin_closed {
             self.end_input(host);
         }
-        if rest.is_stdout_closed {
+        if outcome.is_stdout_closed {
             self.end_output(host);
         }
         self.arm(host);
@@ -304,8 +342,8 @@ impl World {
     }
 
     /// Removes a program that has ended by itself, and reports its exit.
-    pub(crate) fn bury(&mut self, host: HostIndex, status: ExitStatus) {
-        self.hear(host);
+    pub(crate) fn record_exit(&mut self, host: HostIndex, status: ExitStatus) {
+        self.collect_assertions(host);
         let now = self.clock.now();
         let status_words = status.to_string();
         self.records.host_entry(now, self.network.endpoint(host), |host| {

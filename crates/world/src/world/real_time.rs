@@ -12,7 +12,7 @@ use nix::poll::{PollFd, PollFlags};
 use crate::clock::ClockKind;
 use crate::host::{Engine, Host};
 use crate::ids::HostIndex;
-use crate::process::{Deadline, KILL_PATIENCE};
+use crate::process::{Deadline, KILL_TIMEOUT};
 use crate::wake::{WakeHandle, WakePipe};
 use crate::world::World;
 use crate::world::turn::TurnOutcome;
@@ -83,7 +83,7 @@ impl World {
     /// process ends.
     pub fn read_assertions(&mut self) {
         for host in self.real_time.processes.clone() {
-            self.hear(host);
+            self.collect_assertions(host);
         }
     }
 
@@ -260,7 +260,7 @@ impl World {
             // Its remaining output comes first.
             self.drain_output(host);
             self.real_time.processes.retain(|process| *process != host);
-            self.bury(host, status);
+            self.record_exit(host, status);
         }
     }
 
@@ -270,7 +270,7 @@ impl World {
         let Engine::Process(process) = &mut program.engine else { return };
         program.printed.is_killed = true;
         process.request_kill();
-        process.await_end(&Deadline::after(KILL_PATIENCE));
+        process.await_end(&Deadline::after(KILL_TIMEOUT));
         let violation = process.take_violation();
         self.drain_output(host);
         if let Some(violation) = violation {
@@ -289,12 +289,12 @@ impl World {
                 process.request_kill();
             }
         }
-        let deadline = Deadline::after(KILL_PATIENCE);
+        let deadline = Deadline::after(KILL_TIMEOUT);
         for host in ending {
             if let Some(process) = self.hosts[host.slot()].process_mut() {
                 process.await_end(&deadline);
             }
-            self.hear(host);
+            self.collect_assertions(host);
             self.hosts[host.slot()] = Host::Gone;
         }
     }

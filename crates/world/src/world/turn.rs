@@ -64,15 +64,16 @@ impl World {
     }
 
     fn turn_virtual(&mut self, until: Time) -> TurnOutcome {
+        self.end_storm();
         // Programs are stepped after all messages of an instant have arrived, so that they get
         // these in one step.
         let now = self.clock.now();
         let has_acted = self.handle_next(now) || self.step_programs() || {
-            self.spread_network_news();
+            self.wake_socket_readers();
             self.handle_next(until)
         };
         if has_acted {
-            self.end_endless_exchange();
+            self.detect_storm();
             return TurnOutcome::Handled;
         }
         self.clock.advance(until);

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use glomers_node::Time;
 
-use super::{Patience, Scheduler, Waiting};
+use super::{DelayBounds, Scheduler, Waiting};
 use crate::schedule::{Due, PlanningOrder};
 
 /// The messages whose delay a scheduler decides.
 #[derive(Debug)]
 pub(super) struct OpenOrder {
     scheduler: Box<dyn Scheduler>,
-    patience: Patience,
+    patience: DelayBounds,
     /// In sending order. `open` holds the network's data for each.
     waiting: Vec<Waiting>,
     open: Vec<Open>,
@@ -35,7 +35,7 @@ pub(super) struct Open {
 impl OpenOrder {
     pub(super) fn new(
         scheduler: Box<dyn Scheduler>,
-        patience: Patience,
+        patience: DelayBounds,
         order: PlanningOrder,
     ) -> Self {
         Self { scheduler, patience, waiting: Vec::new(), open: Vec::new(), next: None, order }

@@ -23,6 +23,7 @@ fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, 
         links,
         max_scheduling_delay: Duration::from_micros(100),
         arrives_at_once: false,
+        startup: crate::Startup::Simultaneous,
         in_flight_limit_bytes: 1 << 20,
     };
     let mut network = Network::new(options, PlanningOrder::default());
@@ -36,7 +37,14 @@ fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, 
     let mut random = Random::derive(seed, "what is sent");
     let mut send = |network: &mut Network, now: Time, src: HostIndex| {
         let dest = format!("n{}", random.below(4));
-        let outgoing = Outgoing { src, claimed_src: None, dest: &dest, body: "{}", sent: None };
+        let outgoing = Outgoing {
+            src,
+            claimed_src: None,
+            dest: &dest,
+            requester: None,
+            body: "{}",
+            sent: None,
+        };
         assert!(matches!(network.send(now, outgoing, &mut Deaf), Sent::Accepted));
     };
     let mut arrivals = Vec::new();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use glomers_node::Random;
 
-use super::{Packet, Rule, Verdict};
+use super::{Packet, Rule, Verdict, milliseconds, percent};
 
 /// Delivers messages between nodes twice, at random.
 #[derive(Debug, Clone, Copy)]
@@ -21,10 +21,10 @@ impl Rule for Duplication {
     }
 
     fn description(&self) -> String {
-        let lag_ms = self.lag.as_secs_f64() * 1e3;
         format!(
-            "each message between nodes arrives twice with probability {}, up to {lag_ms} ms apart",
-            self.probability
+            "{} of messages between nodes arrive twice, up to {} apart",
+            percent(self.probability),
+            milliseconds(self.lag)
         )
     }
 

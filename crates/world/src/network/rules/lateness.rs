@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use glomers_node::Random;
 
-use super::{Links, Packet, Rule, Verdict};
+use super::{Links, Packet, Rule, Verdict, milliseconds, percent};
 
 /// Delays some messages between nodes, so that later ones overtake them.
 #[derive(Debug, Clone, Copy)]
@@ -21,10 +21,10 @@ impl Rule for Reordering {
     }
 
     fn description(&self) -> String {
-        let delay_ms = self.delay.as_secs_f64() * 1e3;
         format!(
-            "each message between nodes is held up with probability {}, by up to {delay_ms} ms",
-            self.probability
+            "{} of messages between nodes are delayed by up to {}",
+            percent(self.probability),
+            milliseconds(self.delay)
         )
     }
 
@@ -52,8 +52,7 @@ impl Rule for Slowness {
     }
 
     fn description(&self) -> String {
-        let delay_ms = self.delay.as_secs_f64() * 1e3;
-        format!("messages are {delay_ms} ms late {}", self.links)
+        format!("messages are delayed by {} {}", milliseconds(self.delay), self.links)
     }
 
     fn on_send(&mut self, packet: &Packet<'_>, _random: &mut Random) -> Verdict {

@@ -2,7 +2,7 @@
 
 use glomers_node::Random;
 
-use super::{Links, Packet, Rule, Verdict};
+use super::{Links, Packet, Rule, Verdict, percent};
 use crate::network::DropReason;
 
 /// Loses messages between nodes at random.
@@ -18,11 +18,11 @@ impl Rule for Loss {
     }
 
     fn description(&self) -> String {
-        format!("each message between nodes is lost with probability {}", self.probability)
+        format!("{} of messages between nodes are lost", percent(self.probability))
     }
 
     fn on_send(&mut self, packet: &Packet<'_>, random: &mut Random) -> Verdict {
-        draw_loss(packet.is_between_nodes(), self.probability, random)
+        random_loss(packet.is_between_nodes(), self.probability, random)
     }
 }
 
@@ -41,16 +41,16 @@ impl Rule for Flakiness {
     }
 
     fn description(&self) -> String {
-        format!("each message is lost with probability {} {}", self.probability, self.links)
+        format!("{} of messages are lost {}", percent(self.probability), self.links)
     }
 
     fn on_send(&mut self, packet: &Packet<'_>, random: &mut Random) -> Verdict {
-        draw_loss(self.links.contain(packet), self.probability, random)
+        random_loss(self.links.contain(packet), self.probability, random)
     }
 }
 
-fn draw_loss(is_struck: bool, probability: f64, random: &mut Random) -> Verdict {
-    if is_struck && random.chance(probability) {
+fn random_loss(is_affected: bool, probability: f64, random: &mut Random) -> Verdict {
+    if is_affected && random.chance(probability) {
         Verdict::Drop(DropReason::Loss)
     } else {
         Verdict::Pass

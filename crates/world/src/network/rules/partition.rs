@@ -29,7 +29,7 @@ impl Rule for Partition {
     }
 
     fn description(&self) -> String {
-        format!("messages are lost {}", self.links)
+        self.links.describe_cut()
     }
 
     fn on_deliver(&mut self, packet: &Packet<'_>, _random: &mut Random) -> Verdict {

@@ -94,22 +94,81 @@ fn a_probability_is_how_often_it_happens() {
 }
 
 #[test]
-fn links_are_described_by_what_they_connect() {
-    let partition = Partition::between(&[nodes(&["n1"]), nodes(&["n0", "n2"])]);
-    assert_eq!(partition.description(), "messages are lost between n0, n2 and n1");
-    let partition = Partition::between(&[nodes(&["n0", "n3"]), nodes(&["n1"]), nodes(&["n2"])]);
+fn a_partition_is_described_by_its_groups() {
+    let between = |groups: &[Vec<NodeId>]| Partition::between(groups).description();
+    let range = |numbers: std::ops::Range<u32>| -> Vec<NodeId> {
+        numbers.map(|number| NodeId::from(format!("n{number}"))).collect()
+    };
+    for (groups, expected) in [
+        (vec![nodes(&["n0", "n2", "n3"]), nodes(&["n1"])], "n1 is cut off from n0, n2 and n3"),
+        (vec![range(9..11), range(0..3)], "n9 and n10 are cut off from n0, n1 and n2"),
+        (vec![range(0..24), range(24..25)], "n24 is cut off from 24 other nodes"),
+        (
+            vec![range(0..12), range(12..25)],
+            "n0, n1, n2 and 9 more are cut off from 13 other nodes",
+        ),
+        (vec![range(0..1), range(1..2), range(2..3)], "the links n0–n1, n0–n2 and n1–n2 are cut"),
+        (vec![range(0..5), range(5..10), range(10..25)], "175 links among 25 nodes are cut"),
+        (vec![], "no link is cut"),
+    ] {
+        assert_eq!(between(&groups), expected);
+    }
+}
+
+#[test]
+fn one_way_links_are_described_with_their_direction() {
+    let cut = |links: &[(&str, &str)]| {
+        let pairs = links.iter().map(|(src, dest)| (NodeId::from(*src), NodeId::from(*dest)));
+        Partition::directed(pairs).description()
+    };
+    assert_eq!(cut(&[("n0", "n2"), ("n1", "n2")]), "n0 and n1 cannot send to n2");
+    assert_eq!(cut(&[("n0", "n1"), ("n1", "n2")]), "the links n0→n1 and n1→n2 are cut");
     assert_eq!(
-        partition.description(),
-        "messages are lost between n0, n3 and n1; between n0, n3 and n2; between n1 and n2"
+        cut(&[("n0", "n1"), ("n1", "n0"), ("n2", "n1")]),
+        "the links n0–n1 and n2→n1 are cut"
     );
-    let links = [("n0", "n1"), ("n1", "n0"), ("n0", "n2"), ("n2", "n1"), ("n2", "n3")];
-    let partition =
-        Partition::directed(links.map(|(src, dest)| (NodeId::from(src), NodeId::from(dest))));
-    assert_eq!(
-        partition.description(),
-        "messages are lost between n0 and n1; from n0 to n2; from n2 to n1, n3"
-    );
-    assert_eq!(Partition::default().description(), "messages are lost from no node to another");
+}
+
+#[test]
+fn other_rules_are_described_with_their_strength() {
+    let delay = Duration::from_millis(200);
+    let around = Links::around(&nodes(&["n1", "n2"]), &nodes(&["n0", "n1", "n2"]));
+    let rules: [(&dyn Rule, &str); 5] = [
+        (&Loss { probability: 0.07 }, "7% of messages between nodes are lost"),
+        (
+            &Flakiness { links: one_way(), probability: 0.7 },
+            "70% of messages are lost from n0 to n1",
+        ),
+        (
+            &Slowness { links: around, delay },
+            "messages are delayed by 200 ms to and from n1 and n2",
+        ),
+        (
+            &Duplication { probability: 0.2, lag: delay },
+            "20% of messages between nodes arrive twice, up to 200 ms apart",
+        ),
+        (
+            &Reordering { probability: 0.2, delay },
+            "20% of messages between nodes are delayed by up to 200 ms",
+        ),
+    ];
+    for (rule, expected) in rules {
+        assert_eq!(rule.description(), expected);
+    }
+}
+
+#[test]
+fn an_exempt_message_passes_and_other_messages_keep_their_fate() {
+    let (left, right) = (NodeId::from("n0"), NodeId::from("n1"));
+    let lost = |exempt: Option<u64>| -> Vec<u64> {
+        let mut rules = Rules::default();
+        rules.install(Box::new(Loss { probability: 0.5 }), 3);
+        exempt.into_iter().for_each(|message| rules.exempt(message));
+        let packet = |message| Packet { message, ..packet(&left, &right, HostRole::Node) };
+        (0..64).filter(|message| rules.on_send(&packet(*message)).dropped.is_some()).collect()
+    };
+    let all = lost(None);
+    assert_eq!(lost(Some(all[0])), all[1..]);
 }
 
 #[test]
@@ -140,7 +199,7 @@ fn verdicts_add_up_and_a_loss_outweighs_all() {
         rules.install(Box::new(Slowness { links: one_way(), delay }), 0);
     }
     rules.install(Box::new(Duplication { probability: 1.0, lag: Duration::ZERO }), 0);
-    let expected = Judgement { dropped: None, delay: 2 * delay, copies: vec![Duration::ZERO] };
+    let expected = Decision { dropped: None, delay: 2 * delay, copies: vec![Duration::ZERO] };
     assert_eq!(rules.on_send(&packet), expected);
     rules.install(Box::new(Loss { probability: 1.0 }), 0);
     assert_eq!(rules.on_send(&packet).dropped, Some(DropReason::Loss));

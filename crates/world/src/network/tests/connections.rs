@@ -215,6 +215,7 @@ fn run_into_trouble(seed: u64) -> Witness {
                     src: host,
                     claimed_src: None,
                     dest: peer.as_str(),
+                    requester: None,
                     body: &body,
                     sent: None,
                 };

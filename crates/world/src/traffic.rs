@@ -1,0 +1,271 @@
+//! Counts the messages between nodes by type and sender, and detects message storms.
+//!
+//! In real time, the machine's speed limits nodes that reply to each other forever, and the run
+//! still ends. Virtual time advances only after every due message has been handled, so it needs a
+//! limit. The limit for one virtual second has three parts:
+//!
+//! - a fixed part, for heartbeats and periodic gossip, which grows with the number of links;
+//! - a part for each client request in that second, for operations that take many round trips;
+//! - a reserve that each request adds to and that doesn't expire, for the backlog after a fault.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::time::Duration;
+
+use glomers_node::{NodeId, Time};
+use glomers_protocol::text::{excerpt, grouped, list};
+use serde::Deserialize;
+
+use crate::ids::HostRole;
+use crate::network::{DropReason, Endpoint};
+
+/// The default fixed part is `BASE_PER_S + PER_LINK_PER_S * links`. Gossip with acknowledgments
+/// between all nodes every 10 ms takes 200 messages per link.
+const BASE_PER_S: u64 = 5_000;
+const PER_LINK_PER_S: u64 = 400;
+/// Keeps the default within memory in very large clusters.
+const MAX_DEFAULT_PER_S: u64 = 1_000_000;
+const PER_REQUEST: u64 = 1_000;
+/// Flooding one value to all nodes, with acknowledgments, takes 2 messages per link.
+const RESERVE_PER_REQUEST_AND_LINK: u64 = 4;
+
+/// Messages of further types are counted together.
+const MAX_TYPES: usize = 32;
+const TYPE_CHARS: usize = 40;
+const OTHER_TYPES: &str = "(other)";
+const NO_TYPE: &str = "(no type)";
+
+/// The messages that involve no client, counted exactly. The highest counts come first.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Traffic {
+    /// The count for each message type. The types are shortened, and escaped for a terminal.
+    pub types: Vec<(String, u64)>,
+    /// The count for each sending node. Replies of services are not included.
+    pub senders: Vec<(NodeId, u64)>,
+}
+
+/// Under virtual time, the nodes exceeded the limit on messages per second.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MessageStorm {
+    /// How many messages that involve no client were sent in that second.
+    pub message_count: u64,
+    /// The limit for that second, including the allowance for client requests.
+    pub limit: u64,
+    /// The types and senders of those messages.
+    pub traffic: Traffic,
+}
+
+impl MessageStorm {
+    /// What to look for, and how to raise the limit.
+    pub fn hint(&self) -> &'static str {
+        "look for a node that forwards values it has already seen, replies to a reply, or retries \
+         without a delay. If this traffic is intended, raise --message-limit."
+    }
+}
+
+impl fmt::Display for MessageStorm {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Traffic { types, senders } = &self.traffic;
+        let types = types.iter().map(|(name, count)| format!("{} `{name}`", grouped(*count)));
+        write!(
+            formatter,
+            "A message storm stopped the run: {} sent {} messages within one virtual second ({}); \
+             the limit was {}.",
+            list(senders.iter().map(|(node, _)| node), 4),
+            grouped(self.message_count),
+            list(types, 3),
+            grouped(self.limit),
+        )
+    }
+}
+
+/// Counts the traffic of a world.
+#[derive(Debug, Default)]
+pub(crate) struct TrafficMeter {
+    /// The fixed part of the limit; `None` for the default.
+    messages_per_s: Option<u64>,
+    /// Every node so far. A restarted node keeps its entry.
+    nodes: Vec<(NodeId, Count)>,
+    /// For each node's first host, its index in `nodes`.
+    node_of_host: Vec<usize>,
+    types: Vec<(String, Count)>,
+    second: Second,
+    reserve: u64,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Count {
+    total: u64,
+    in_second: u64,
+}
+
+/// The counts of the current second.
+#[derive(Debug, Default)]
+struct Second {
+    start: Time,
+    sent: u64,
+    dropped: u64,
+    requests: u64,
+}
+
+impl TrafficMeter {
+    pub(crate) fn new(messages_per_s: Option<u64>) -> Self {
+        Self { messages_per_s, ..Self::default() }
+    }
+
+    pub(crate) fn add_host(&mut self, host: &Endpoint) {
+        if host.role == HostRole::Node && host.first == host.host {
+            self.node_of_host.resize(host.host.slot() + 1, self.nodes.len());
+            self.nodes.push((host.id.clone(), Count::default()));
+        }
+    }
+
+    pub(crate) fn count_sent(&mut self, now: Time, src: &Endpoint, dest: &Endpoint, body: &str) {
+        if now.since(self.second.start) >= Duration::from_secs(1) {
+            self.start_second(now);
+        }
+        if src.role == HostRole::Client {
+            self.second.requests += 1;
+            self.reserve += RESERVE_PER_REQUEST_AND_LINK * self.link_count();
+        } else if dest.role != HostRole::Client {
+            self.second.sent += 1;
+            self.count_of_type(&message_type(body)).increment();
+            if src.role == HostRole::Node {
+                self.nodes[self.node_of_host[src.first.slot()]].1.increment();
+            }
+        }
+    }
+
+    pub(crate) fn count_dropped(&mut self, reason: &DropReason) {
+        // An overflow is a consequence of a storm.
+        self.second.dropped += u64::from(*reason != DropReason::Overflow);
+    }
+
+    /// The traffic of the whole run.
+    pub(crate) fn total(&self) -> Traffic {
+        self.traffic(|count| count.total)
+    }
+
+    /// Returns the storm if the current second has exceeded its limit, and starts a new second.
+    pub(crate) fn take_storm(&mut self, now: Time) -> Option<MessageStorm> {
+        let limit = self.allowance().saturating_add(self.reserve);
+        if self.usage() <= limit {
+            return None;
+        }
+        let traffic = self.traffic(|count| count.in_second);
+        let storm = MessageStorm { message_count: self.second.sent, limit, traffic };
+        self.start_second(now);
+        Some(storm)
+    }
+
+    /// A dropped message counts one tenth: it causes no work, and correct nodes retry many
+    /// messages during a partition.
+    fn usage(&self) -> u64 {
+        self.second.sent.saturating_sub(self.second.dropped * 9 / 10)
+    }
+
+    /// The limit of the current second, without the reserve.
+    fn allowance(&self) -> u64 {
+        let default = (BASE_PER_S + PER_LINK_PER_S * self.link_count()).min(MAX_DEFAULT_PER_S);
+        self.messages_per_s.unwrap_or(default).saturating_add(PER_REQUEST * self.second.requests)
+    }
+
+    /// Each direction counts as a link.
+    fn link_count(&self) -> u64 {
+        let node_count = self.nodes.len() as u64;
+        node_count * node_count.saturating_sub(1)
+    }
+
+    fn start_second(&mut self, now: Time) {
+        self.reserve = self.reserve.saturating_sub(self.usage().saturating_sub(self.allowance()));
+        self.second = Second { start: now, ..Second::default() };
+        self.nodes.iter_mut().for_each(|(_, count)| count.in_second = 0);
+        self.types.iter_mut().for_each(|(_, count)| count.in_second = 0);
+    }
+
+    fn count_of_type(&mut self, name: &str) -> &mut Count {
+        let index = match self.types.iter().position(|(known, _)| known == name) {
+            Some(index) => index,
+            None if self.types.len() > MAX_TYPES => MAX_TYPES,
+            None => {
+                let name = if self.types.len() == MAX_TYPES { OTHER_TYPES } else { name };
+                self.types.push((name.to_owned(), Count::default()));
+                self.types.len() - 1
+            }
+        };
+        &mut self.types[index].1
+    }
+
+    fn traffic(&self, select: fn(Count) -> u64) -> Traffic {
+        let mut traffic = Traffic::default();
+        for (name, count) in &self.types {
+            insert_ranked(&mut traffic.types, excerpt(name.as_bytes(), TYPE_CHARS), select(*count));
+        }
+        for (node, count) in &self.nodes {
+            insert_ranked(&mut traffic.senders, node.clone(), select(*count));
+        }
+        traffic
+    }
+}
+
+impl Count {
+    fn increment(&mut self) {
+        self.total += 1;
+        self.in_second += 1;
+    }
+}
+
+/// Inserts a nonzero count into a list in descending order.
+fn insert_ranked<T>(ranking: &mut Vec<(T, u64)>, item: T, count: u64) {
+    if count > 0 {
+        let index = ranking.iter().take_while(|(_, other)| *other >= count).count();
+        ranking.insert(index, (item, count));
+    }
+}
+
+fn message_type(body: &str) -> Cow<'_, str> {
+    #[derive(Deserialize)]
+    struct Peek<'a> {
+        #[serde(borrow, rename = "type")]
+        kind: Cow<'a, str>,
+    }
+    // Most libraries write the type first, which saves parsing the body.
+    if let Some(rest) = body.strip_prefix(r#"{"type":""#)
+        && let Some(end) = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\'))
+        && rest.as_bytes()[end] == b'"'
+    {
+        return Cow::Borrowed(&rest[..end]);
+    }
+    serde_json::from_str::<Peek<'_>>(body).map_or(Cow::Borrowed(NO_TYPE), |peek| peek.kind)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_type_is_found_anywhere_in_the_body() {
+        for (body, expected) in [
+            (r#"{"type":"gossip","values":[1]}"#, "gossip"),
+            (r#"{"entry":{"type":"inner"}, "type": "append"}"#, "append"),
+            (r#"{"type":"a\"b"}"#, "a\"b"),
+            (r#"{"type":7}"#, NO_TYPE),
+            ("{}", NO_TYPE),
+        ] {
+            assert_eq!(message_type(body), expected, "{body}");
+        }
+    }
+
+    #[test]
+    fn the_number_of_types_is_bounded_and_their_names_are_escaped() {
+        let mut meter = TrafficMeter::default();
+        for number in 0..1000 {
+            meter.count_of_type(&format!("\u{1b}{number}")).increment();
+        }
+        let types = meter.total().types;
+        assert_eq!(types.len(), MAX_TYPES + 1);
+        assert_eq!(types[..2], [(OTHER_TYPES.to_owned(), 968), ("\\u{1b}0".to_owned(), 1)]);
+    }
+}
