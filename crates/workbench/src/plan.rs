@@ -22,7 +22,7 @@ use std::time::Duration;
 use glomers_check::AvailabilityGoal;
 use glomers_node::CrashLoss;
 use glomers_protocol::NodeId;
-use glomers_world::{ClockKind, DeliveryOrder, Latency, LinkOrder, WorldOptions};
+use glomers_world::{ClockKind, DeliveryOrder, Latency, Limits, LinkOrder, Startup, WorldOptions};
 use serde::{Deserialize, Serialize};
 
 use self::expectation::Expectation;
@@ -104,12 +104,27 @@ pub struct Plan {
     pub seed: u64,
     /// When the network switches to another seed; see [`crate::search::inevitable`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fresh_chance: Option<FreshChance>,
+    pub fresh_chance: Option<Reseed>,
+    /// Under virtual time, how many messages the nodes may send each other per second, besides an
+    /// allowance for each client request. By default, the limit scales with the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message_limit: Option<u64>,
+    /// Under virtual time, how much CPU time a node's program may use per second. The default is
+    /// 10 s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu_limit: Option<Duration>,
+    /// The revision of the simulation's rules; see [`Plan::REVISION`]. A stored plan keeps its
+    /// revision, so that it replays exactly.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub revision: u32,
 }
+
+#[doc(hidden)]
+pub use self::Reseed as FreshChance;
 
 /// A new seed for the network, used after a given moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FreshChance {
+pub struct Reseed {
     /// The moment, counted from when the first operation could start. Events at that moment still
     /// use the old seed.
     pub after: Duration,
@@ -118,6 +133,14 @@ pub struct FreshChance {
 }
 
 impl Plan {
+    /// The revision of new plans.
+    ///
+    /// - 0: nodes start [simultaneously](Startup::Simultaneous), and the default message limit is
+    ///   300,000.
+    /// - 1: starts are [staggered](Startup::Staggered), client requests to a restarted node wait
+    ///   until it is initialized, and the default message limit scales with the cluster.
+    pub const REVISION: u32 = 1;
+
     /// The plan that `glomers test -w <workload>` follows without any option: five nodes, one
     /// client each, five operations a second for a minute.
     pub fn new(workload: &str, seed: u64) -> Self {
@@ -146,12 +169,26 @@ impl Plan {
             settings: Settings::default(),
             seed,
             fresh_chance: None,
+            message_limit: None,
+            cpu_limit: None,
+            revision: Self::REVISION,
         }
     }
 
     /// The options of the world that runs this plan.
     pub fn world_options(&self, clock: ClockKind) -> WorldOptions {
+        let defaults = Limits::default();
+        let (startup, default_message_limit) = match self.revision {
+            0 => (Startup::Simultaneous, defaults.messages_per_s),
+            _ => (Startup::Staggered, None),
+        };
         WorldOptions {
+            startup,
+            limits: Limits {
+                messages_per_s: self.message_limit.or(default_message_limit),
+                cpu_time: self.cpu_limit.unwrap_or(defaults.cpu_time),
+                ..defaults
+            },
             latency: self.latency,
             links: self.links,
             passes_payloads: clock == ClockKind::Virtual

@@ -7,6 +7,7 @@
 //! - [`cluster`]: starts, kills and pauses the nodes;
 //! - [`nemeses`]: the faults that act on the cluster;
 //! - [`Runner`]: invokes the operations under real or virtual time, and reports each [`event`];
+//! - [`Ending`]: how the run ended;
 //! - [`operation_record`]: how an operation is stored in the journal;
 //! - [`replay`]: a run as an editable list of its choices.
 
@@ -14,6 +15,7 @@ pub(crate) mod cancel;
 mod checked_plan;
 mod clients;
 pub mod cluster;
+mod ending;
 pub mod event;
 mod lateness;
 pub mod nemeses;
@@ -24,6 +26,7 @@ pub mod replay;
 mod runner;
 
 pub use self::checked_plan::{CheckedPlan, MAX_CLIENTS, MAX_NODES, PlanError};
+pub use self::ending::{Ended, Ending, RunError};
 pub use self::event::{Event, Observer};
 pub use self::lateness::Lateness;
-pub use self::runner::{Ended, Ending, RunError, Runner};
+pub use self::runner::Runner;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use glomers_check::{Operation, Process, Validity, Value};
 use glomers_node::{Node, NodeId, RawValue, Router, RpcError, Time, messages};
-use glomers_workbench::run::nemeses;
+use glomers_workbench::plan::{FaultScript, Plan, numbered_nodes};
+use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_workbench::{Outcome, Simulation};
 use glomers_world::DropReason;
 use glomers_world::journal::{Entry, JournalReader};
@@ -184,6 +185,40 @@ fn killed_nodes_are_started_again() {
 }
 
 #[test]
+fn a_restarted_node_gets_one_init_and_gets_it_before_any_request() {
+    let script = "at 10ms for 1ms kill n0; at 11001us for 1us kill n0";
+    for seed in 0..20 {
+        let outcome = simulation(&[], seed)
+            .rate_hz(50_000.0)
+            .time_limit(Duration::from_millis(12))
+            .concurrency(500)
+            .nemesis_script(script)
+            .run(Gossip::router);
+        let mut is_init = BTreeMap::new();
+        // For each start of n0, whether each message that it received was init.
+        let mut starts: Vec<Vec<bool>> = Vec::new();
+        for record in JournalReader::new(outcome.journal.as_slice()) {
+            match record.expect("the journal is complete").entry {
+                Entry::HostAdded { host, .. } if host.as_str() == "n0" => starts.push(Vec::new()),
+                Entry::Sent { message, dest, body, .. } if dest.as_str() == "n0" => {
+                    is_init.insert(message, body.contains(r#""type":"init""#));
+                }
+                Entry::Delivered { message } => {
+                    starts.last_mut().expect("n0 starts first").extend(is_init.get(&message));
+                }
+                _ => {}
+            }
+        }
+        assert_eq!(starts.len(), 3);
+        assert!(starts[2].len() > 1, "seed {seed}");
+        for received in starts {
+            let is_init_first = |(index, is_init): (usize, &bool)| *is_init == (index == 0);
+            assert!(received.iter().enumerate().all(is_init_first), "seed {seed}: {received:?}");
+        }
+    }
+}
+
+#[test]
 fn paused_nodes_go_on() {
     let outcome = run(&["pause"], 2);
     outcome.assert_valid();
@@ -302,6 +337,53 @@ fn the_faults_of_a_random_run_are_repeated_by_the_script_that_it_writes() {
     }
 }
 
+#[test]
+fn the_faults_of_a_run_are_recovered_from_any_prefix_of_its_history() {
+    let script = "at 100ms for 2s cut n0 from n1\nat 200ms for 300ms cut n2 to n3\nat 400ms kill \
+        n4\nat 500ms for 1s lose 30%\nwhen n1 sends rumour 9 times for 1s delay n0 to n1 by 5ms";
+    for seed in 0..4 {
+        let simulation = simulation(&nemeses::names().collect::<Vec<_>>(), seed)
+            .time_limit(Duration::from_secs(4))
+            .setting("nemesis-slow-delay", "70")
+            .nemesis_script(script);
+        let plan = CheckedPlan::new(Plan {
+            nodes: numbered_nodes(5),
+            nemesis: vec!["slow".to_owned()],
+            nemesis_script: Some(FaultScript::new(script)),
+            settings: serde_json::from_str(r#"{"nemesis-slow-delay":"70"}"#).expect("it is a map"),
+            ..Plan::new("echo", seed)
+        });
+        let plan = plan.expect("the plan is valid");
+        let outcome = simulation.run(Gossip::router);
+        let recovered = |history| nemeses::script::of_history(&plan, history);
+        assert_eq!(recovered(&outcome.history).text(), outcome.faults, "seed {seed}");
+
+        let half = &outcome.history[..outcome.history.len() / 2];
+        let starts = |script: &str| -> Vec<String> {
+            script.lines().filter_map(|line| Some(line.split(' ').nth(1)?.to_owned())).collect()
+        };
+        let early = starts(recovered(half).text());
+        assert!(early.len() > 10 && starts(&outcome.faults).starts_with(&early), "seed {seed}");
+    }
+}
+
+#[test]
+fn the_start_of_a_partition_and_the_end_of_every_network_fault_are_described() {
+    let described = |outcome: &Outcome| -> Vec<String> {
+        outcome.history.iter().filter_map(nemeses::describe).collect()
+    };
+    let scripted = simulation(&[], 1).nemesis_script("at 1s for 1s cut n1 from others");
+    assert_eq!(
+        described(&scripted.run(Gossip::router)),
+        ["n1 is cut off from n0, n2, n3 and n4", "the partition heals"]
+    );
+    let outcome = run(&nemeses::all(), 1);
+    for pair in steps(&outcome).chunks(2).filter(|pair| pair[0].f.as_str().starts_with("stop-")) {
+        assert_eq!(nemeses::describe(pair[0]), None);
+        assert!(nemeses::describe(pair[1]).is_some(), "{}", pair[1]);
+    }
+}
+
 /// The function and the result of each action of the nemesis.
 fn actions(script: &str) -> Vec<String> {
     let outcome = simulation(&[], 1).nemesis_script(script).run(Gossip::router);
@@ -327,8 +409,7 @@ fn a_script_acts_at_its_times_and_heals_what_it_says() {
             r#"4000 ms start-slow [:slowed #{"n3"}]"#.to_owned(),
             format!("6000 ms start {all_run}"),
             "6000 ms stop-slow :network-healed".to_owned(),
-            r#"8000 ms start-loss "each message between nodes is lost with probability 0.5""#
-                .to_owned(),
+            r#"8000 ms start-loss "50% of messages between nodes are lost""#.to_owned(),
             // The limit ends what the script did not.
             "10000 ms stop-loss :network-healed".to_owned(),
         ]

@@ -189,10 +189,21 @@ impl Figure {
                 ["ok-fraction"] => Ok(()),
                 _ => Err("availability has the figure availability.ok-fraction".to_owned()),
             },
-            ["workload", _, ..] => Ok(()),
+            ["workload", _, ..] | ["warnings", _] => Ok(()),
+            ["warnings", ..] => {
+                Err("warnings has metrics such as warnings.no-replication".to_owned())
+            }
             [first, ..] => one_of(
                 first,
-                &["availability", "latency", "net", "stable-latency", "stats", "workload"],
+                &[
+                    "availability",
+                    "latency",
+                    "net",
+                    "stable-latency",
+                    "stats",
+                    "warnings",
+                    "workload",
+                ],
             ),
         }
     }

@@ -108,7 +108,7 @@ impl Setting {
         let (fits, expected) = match self.kind {
             SettingKind::Count => (
                 value.parse::<u32>().is_ok_and(|count| count > 0),
-                "a whole number above 0".to_owned(),
+                "an integer from 1 to 4294967295".to_owned(),
             ),
             SettingKind::Fraction => (is_number(0.0..=1.0), "a number from 0 to 1".to_owned()),
             SettingKind::Milliseconds => {

@@ -92,7 +92,7 @@ impl CheckedPlan {
     /// The first problem found.
     pub fn new(plan: Plan) -> Result<Self, PlanError> {
         let definition = workloads::of(&plan)?;
-        check_figures(&plan)?;
+        check_values(&plan)?;
         let script = plan.nemesis_script.as_ref();
         let faults = script.map(|script| script::statements(script, &plan.nodes)).transpose()?;
         for (name, value) in plan.settings.entries() {
@@ -177,7 +177,7 @@ impl fmt::Debug for CheckedPlan {
 }
 
 /// Checks the names and numbers in a plan.
-fn check_figures(plan: &Plan) -> Result<(), PlanError> {
+fn check_values(plan: &Plan) -> Result<(), PlanError> {
     if let Some(name) = plan.nemesis.iter().find(|name| nemeses::find(name).is_none()) {
         let known = nemeses::names().collect::<Vec<_>>().join(", ");
         return Err(PlanError::UnknownFault { name: name.clone(), known });
@@ -197,12 +197,23 @@ fn check_figures(plan: &Plan) -> Result<(), PlanError> {
         &plan.concurrency,
         1..=MAX_CLIENTS,
     )?;
-    check_range("the rate in operations a second", "must be 0 or more", &plan.rate_hz, 0.0..=1e9)?;
+    check_range(
+        "the rate in operations per second",
+        "must be from 0 to 1000000000",
+        &plan.rate_hz,
+        0.0..=1e9,
+    )?;
     check_range(
         "the mean latency in milliseconds",
         "must be from 0 to a day",
         &plan.latency.mean_ms,
         0.0..=86.4e6,
+    )?;
+    check_range(
+        "the revision of the plan",
+        "must be one that this version of Glomers supports",
+        &plan.revision,
+        0..=Plan::REVISION,
     )?;
     // Without a pause, faults would begin and end without any time passing.
     let intervals = Span(Duration::from_nanos(1))..=Span(Duration::from_secs(366 * 24 * 3600));
@@ -266,7 +277,7 @@ mod tests {
     #[test]
     fn what_cannot_be_carried_out_is_refused_with_the_reason() {
         type Spoil = fn(&mut Plan);
-        let wrong: [(&str, Spoil); 13] = [
+        let wrong: [(&str, Spoil); 14] = [
             ("no workload \"meteor\"", |plan| plan.workload = "meteor".to_owned()),
             ("called \"../echo\", but its file describes \"a-test\"", |plan| {
                 let text = "name = \"a-test\"\nchecker = \"stats\"\noperations.poke = { \
@@ -281,6 +292,7 @@ mod tests {
             ("number of clients", |plan| plan.concurrency = 0),
             ("rate", |plan| plan.rate_hz = f64::NAN),
             ("rate", |plan| plan.rate_hz = -1.0),
+            ("revision", |plan| plan.revision += 1),
             ("latency", |plan| plan.latency.mean_ms = -1.0),
             ("interval", |plan| {
                 plan.nemesis = vec!["kill".to_owned()];

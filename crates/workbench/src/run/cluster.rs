@@ -12,7 +12,7 @@ use glomers_node::{CoreOptions, CrashLoss, Node, NodeCore, Random, RawReply, Rou
 use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, NodeId, RawBody, Request};
 use glomers_world::{
-    HostIndex, HostRole, ProcessSpec, SpawnError, SteppedProgram, World, node_seed,
+    HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
 };
 
 use self::membership::{Changes, Standing};
@@ -201,6 +201,10 @@ impl Cluster {
         let init = Init { node_id: id.clone(), node_ids: self.changes.members() };
         let server = &mut self.servers[node];
         server.initiator = Some(host);
+        // A restarted node, like a new one, gets init and the set-up before any other request.
+        if let (Some(node_host), Startup::Staggered) = (server.host, world.options().startup) {
+            world.reserve(node_host, host);
+        }
         let (start, answers) = (server.starts, Rc::clone(&self.answers));
         let joining = Some(self.changes.clone()).filter(|_| server.standing == Standing::Joining);
         // At the start of a run, the set-up is sent only after all nodes have answered init.
@@ -238,12 +242,13 @@ impl Cluster {
 
     /// The next answer to init or to a set-up, if one has arrived. Ignores answers from before the
     /// node was killed.
-    pub(crate) fn preparation(&mut self) -> Option<(NodeId, Preparation)> {
+    pub(crate) fn preparation(&mut self, world: &mut World) -> Option<(NodeId, Preparation)> {
         loop {
             let (id, start, preparation) = self.answers.borrow_mut().pop_front()?;
             let Some(place) = self.place(&id) else { continue };
             let server = &mut self.servers[place];
-            if server.starts == start && server.host.is_some() {
+            if let Some(host) = server.host.filter(|_| server.starts == start) {
+                world.end_reservation(host);
                 server.is_ready = matches!(preparation, Preparation::Ready);
                 return Some((id, preparation));
             }

@@ -7,10 +7,12 @@
 //! them.
 
 mod asymmetric;
+mod description;
 mod duplication;
 mod fault;
 mod flaky;
 mod kill;
+mod links;
 mod loss;
 mod membership;
 mod one_way;
@@ -28,6 +30,7 @@ use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::World;
 
+pub use self::description::describe;
 use self::fault::{Fault, Injection};
 use self::script::{Request, ScriptRun, Start, Statement};
 use super::cluster::Cluster;
@@ -247,15 +250,7 @@ impl Nemesis {
 
     /// The faults so far as a script that repeats them.
     pub(crate) fn script(&self) -> FaultScript {
-        let statement = |recorded: &Recorded| Statement {
-            start: Start::At(recorded.start.since(Time::ZERO)),
-            lasts: recorded
-                .end
-                .filter(|_| recorded.fault.changing_node().is_none())
-                .map(|end| end.since(recorded.start)),
-            fault: Some(recorded.fault.clone()),
-        };
-        script::write(&self.record.iter().map(statement).collect::<Vec<_>>())
+        script_of(&self.record)
     }
 
     /// An active membership change that has finished, if any.
@@ -321,6 +316,18 @@ impl Nemesis {
         let others: Vec<&Injection> = self.active.iter().map(|(_, other)| other).collect();
         Some(injection.end(&others, context))
     }
+}
+
+fn script_of(record: &[Recorded]) -> FaultScript {
+    let statement = |recorded: &Recorded| Statement {
+        start: Start::At(recorded.start.since(Time::ZERO)),
+        lasts: recorded
+            .end
+            .filter(|_| recorded.fault.changing_node().is_none())
+            .map(|end| end.since(recorded.start)),
+        fault: Some(recorded.fault.clone()),
+    };
+    script::write(&record.iter().map(statement).collect::<Vec<_>>())
 }
 
 #[cfg(test)]

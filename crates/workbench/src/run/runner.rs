@@ -11,84 +11,22 @@ use std::time::Duration;
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::{ClockKind, DeliveryOrder, ExitReport, JournalError, SpawnError, World};
+use glomers_world::{ClockKind, DeliveryOrder, ExitReport, ViolationKind, World};
 
 use super::cancel::Cancel;
 use super::clients::Clients;
 use super::cluster::{Cluster, Hosting, INIT_TIMEOUT};
+use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{Nemesis, Step};
 use super::preparation::why_not_ready;
-use super::{CheckedPlan, PlanError, operation_record};
-use crate::plan::{FaultScript, Plan};
+use super::{CheckedPlan, operation_record};
+use crate::plan::Plan;
 use crate::workloads::Workload;
-use crate::workloads::clients::ReplyLog;
 use crate::workloads::generator::{
     Generator, Idle, Next, OperationRequest, Scripted, Stagger, TimeLimit,
 };
-
-/// How a run ended.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ending {
-    /// All operations were invoked and completed.
-    Complete,
-    /// A signal interrupted the run.
-    Interrupted {
-        /// The signal's number.
-        signal: u8,
-    },
-    /// A node did not get as far as the first operation.
-    NotStarted {
-        /// The node.
-        node: NodeId,
-        /// How it failed.
-        reason: String,
-    },
-    /// A checker saw a violation, and the plan says to stop there.
-    FailedFast,
-}
-
-impl Ending {
-    /// Whether the run was cut short, so that the remaining operations might have supplied what is
-    /// missing at the end.
-    pub fn is_early(&self) -> bool {
-        matches!(self, Self::Interrupted { .. } | Self::FailedFast)
-    }
-}
-
-/// A run that has ended.
-pub struct Ended {
-    /// How the run ended.
-    pub ending: Ending,
-    /// The outcomes of the clients' requests.
-    pub replies: ReplyLog,
-    /// How late the workbench itself woke up.
-    pub lateness: Lateness,
-    /// Failures of nodes after the first operation, other than towards clients: to get ready, or to
-    /// take part in a membership change.
-    pub failures: Vec<(NodeId, String)>,
-    /// The nodes that ended by themselves.
-    pub exits: Vec<ExitReport>,
-    /// The faults that were injected, as a script that repeats them.
-    pub faults: FaultScript,
-    /// The world, with its counters and complaints.
-    pub world: World,
-}
-
-/// Why a run could not be carried out.
-#[derive(Debug, thiserror::Error)]
-pub enum RunError {
-    /// The plan can't be carried out.
-    #[error(transparent)]
-    Plan(#[from] PlanError),
-    /// A process could not be started.
-    #[error(transparent)]
-    Spawn(#[from] SpawnError),
-    /// The journal can't be written, such as on a full disk.
-    #[error(transparent)]
-    Journal(#[from] JournalError),
-}
 
 /// A run under way.
 pub struct Runner<'a> {
@@ -117,6 +55,8 @@ pub struct Runner<'a> {
     lateness: Lateness,
     exits: Vec<ExitReport>,
     failures: Vec<(NodeId, String)>,
+    /// The ending, once a node has exceeded a limit.
+    exceeded: Option<Ending>,
     /// How many protocol violations the observer has received.
     reported_violations: usize,
     /// How many violated assertions it has received.
@@ -192,6 +132,7 @@ impl<'a> Runner<'a> {
             lateness: Lateness::default(),
             exits: Vec::new(),
             failures: Vec::new(),
+            exceeded: None,
             reported_violations: 0,
             reported_assertions: 0,
         }
@@ -213,7 +154,7 @@ impl<'a> Runner<'a> {
     /// [`RunError`], when the workbench itself can't continue. A node's failure is an [`Ending`] or
     /// a protocol violation.
     pub fn run(mut self) -> Result<Ended, RunError> {
-        let ending = match self.carry_out() {
+        let ending = match self.run_phases() {
             Ok(()) => Ending::Complete,
             Err(Stop::Early(ending)) => ending,
             Err(Stop::Failed(error)) => return Err(error),
@@ -236,7 +177,7 @@ impl<'a> Runner<'a> {
         })
     }
 
-    fn carry_out(&mut self) -> Result<(), Stop> {
+    fn run_phases(&mut self) -> Result<(), Stop> {
         self.start_nodes()?;
         self.set_up_nodes()?;
         let mut generator = self.generator();
@@ -281,7 +222,7 @@ impl<'a> Runner<'a> {
     /// Runs the generator's operations and the nemesis until the generator is done.
     fn operate(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
         loop {
-            self.take_in(generator)?;
+            self.process_completions(generator)?;
             let now = self.elapsed();
             while let Some(step) = self.nemesis.act(now, &mut self.world, &mut self.cluster) {
                 self.record_step(step)?;
@@ -311,7 +252,7 @@ impl<'a> Runner<'a> {
             if !self.clients.have_completed() {
                 self.turn(Time::MAX)?;
             }
-            self.take_in(generator)?;
+            self.process_completions(generator)?;
             self.clients.follow_members(&mut self.cluster, &mut self.world);
         }
         Ok(())
@@ -324,7 +265,7 @@ impl<'a> Runner<'a> {
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
         let end = self.elapsed() + self.plan.recovery;
         while self.elapsed() < end {
-            self.take_in(&mut generator)?;
+            self.process_completions(&mut generator)?;
             self.turn(self.in_world(end))?;
         }
         self.observer.event(&Event::Finishing);
@@ -350,10 +291,10 @@ impl<'a> Runner<'a> {
         let not_started = |node, reason| Stop::Early(Ending::NotStarted { node, reason });
         let mut ready = 0;
         loop {
-            if let Some(ending) = self.interruption() {
+            if let Some(ending) = self.early_ending() {
                 return Err(Stop::Early(ending));
             }
-            while let Some((node, preparation)) = self.cluster.preparation() {
+            while let Some((node, preparation)) = self.cluster.preparation(&mut self.world) {
                 match why_not_ready(&node, &preparation, &self.cluster, &mut self.world) {
                     Some(reason) => return Err(not_started(node, reason)),
                     None => ready += 1,
@@ -372,9 +313,9 @@ impl<'a> Runner<'a> {
     }
 
     /// Processes the results of the last turn, unless the run must end early.
-    fn take_in(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
+    fn process_completions(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
         let has_failed = self.plan.fail_fast && self.observer.has_failed();
-        if let Some(ending) = self.interruption().or(has_failed.then_some(Ending::FailedFast)) {
+        if let Some(ending) = self.early_ending().or(has_failed.then_some(Ending::FailedFast)) {
             self.heal()?;
             return Err(Stop::Early(ending));
         }
@@ -390,14 +331,14 @@ impl<'a> Runner<'a> {
             self.clients.free.give_back(thread);
         }
         self.observer.turn(&self.world, self.elapsed());
-        self.note_preparations();
+        self.process_preparations();
         Ok(())
     }
 
     /// Records the nodes that were started and did not get ready, and continues with those that
     /// join or leave.
-    fn note_preparations(&mut self) {
-        while let Some((node, preparation)) = self.cluster.preparation() {
+    fn process_preparations(&mut self) {
+        while let Some((node, preparation)) = self.cluster.preparation(&mut self.world) {
             if let Some(reason) = why_not_ready(&node, &preparation, &self.cluster, &mut self.world)
             {
                 self.failures.push((node, format!("{reason} It had been started during the run.")));
@@ -433,18 +374,31 @@ impl<'a> Runner<'a> {
             self.observer.event(&Event::NodeExited { exit: &exit });
             self.exits.push(exit);
         }
+        self.report_violations();
+        self.report_assertions();
+        Ok(())
+    }
+
+    fn report_violations(&mut self) {
         let violations = self.world.protocol_violations().kept();
-        for (place, violation) in violations.iter().enumerate().skip(self.reported_violations) {
+        for (index, violation) in violations.iter().enumerate().skip(self.reported_violations) {
             // Only the first violation of each kind is an event. The journal and the verdict's
             // count cover the others.
             let kind = mem::discriminant(&violation.kind);
-            if !violations[..place].iter().any(|earlier| mem::discriminant(&earlier.kind) == kind) {
-                self.observer.event(&Event::ProtocolViolation { text: &violation.to_string() });
+            let is_new =
+                !violations[..index].iter().any(|earlier| mem::discriminant(&earlier.kind) == kind);
+            if is_new && !violation.kind.is_warning() {
+                self.observer.event(&Event::ProtocolViolation { text: &format!("{violation:#}") });
             }
+            let node = violation.node.clone();
+            let ending = match violation.kind {
+                ViolationKind::CpuLimit { limit } => Some(Ending::CpuLimit { node, limit }),
+                ViolationKind::Overloaded => Some(Ending::Overloaded { node }),
+                _ => None,
+            };
+            self.exceeded = self.exceeded.take().or(ending);
         }
         self.reported_violations = violations.len();
-        self.report_assertions();
-        Ok(())
     }
 
     fn report_assertions(&mut self) {
@@ -506,10 +460,13 @@ impl<'a> Runner<'a> {
         self.origin + elapsed.since(Time::ZERO)
     }
 
-    fn interruption(&self) -> Option<Ending> {
-        match self.signal.load(Ordering::Relaxed) {
-            0 if !self.cancel.is_some_and(Cancel::is_canceled) => None,
-            signal => Some(Ending::Interrupted { signal: u8::try_from(signal).unwrap_or(u8::MAX) }),
+    /// The ending, if a signal, a cancellation or an exceeded limit has stopped the run.
+    fn early_ending(&mut self) -> Option<Ending> {
+        let signal = self.signal.load(Ordering::Relaxed);
+        if signal != 0 || self.cancel.is_some_and(Cancel::is_canceled) {
+            return Some(Ending::Interrupted { signal: u8::try_from(signal).unwrap_or(u8::MAX) });
         }
+        let storm = self.world.message_storm().cloned();
+        self.exceeded.take().or(storm.map(|storm| Ending::MessageStorm(Box::new(storm))))
     }
 }

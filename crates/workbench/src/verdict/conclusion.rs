@@ -76,7 +76,7 @@ impl Conclusion {
         let ended_at = world.now();
         let (not_ready, not_started) = match &ending {
             Ending::NotStarted { node, reason } => (Some(node), Some(reason.as_str())),
-            Ending::Complete | Ending::Interrupted { .. } | Ending::FailedFast => (None, None),
+            _ => (None, None),
         };
         analysis.end_with(&ending, last_errors::find(&world, &replies, not_ready));
         let finished = world.finish()?;

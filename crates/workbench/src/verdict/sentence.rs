@@ -68,7 +68,7 @@ pub(super) fn verdict(
                 verdict.strip_prefix("No ").map_or(verdict.clone(), |rest| format!("no {rest}"));
             format!("The run was interrupted. Until then: {verdict}")
         }
-        Ending::Complete | Ending::NotStarted { .. } | Ending::FailedFast => verdict,
+        _ => verdict,
     }
 }
 

@@ -1,7 +1,6 @@
 //! Concrete faults and their injection. A random fault draws a concrete fault, and a script lists
 //! them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_check::{Name, Value};
@@ -10,6 +9,7 @@ use glomers_world::{
     Duplication, Flakiness, Links, Loss, Partition, Reordering, Rule, RuleId, Slowness, World,
 };
 
+use super::links::BadLinks;
 use super::{FaultContext, Step};
 
 /// A fault with its targets and parameters. Equal faults have the same effect.
@@ -96,7 +96,7 @@ impl Fault {
                 (Some(context.world.install_rule(rule)), links.to_value("flaky"))
             }
             Self::Slow { nodes, delay } => {
-                let links = BadLinks::between(nodes, &context.nodes()).to_links();
+                let links = Links::around(nodes, &context.nodes());
                 let rule = Slowness { links, delay: *delay };
                 let slow = nodes.iter().map(|node| Value::from(node.as_str())).collect();
                 let done = Value::Vector(vec![Value::keyword("slowed"), Value::Set(slow)]);
@@ -228,103 +228,4 @@ fn resume(context: &mut FaultContext<'_>, place: usize) -> &'static str {
     }
     context.cluster.resume(context.world, place);
     "resumed"
-}
-
-/// Faulty directed links, as the set of senders for each receiver.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct BadLinks {
-    sources: BTreeMap<NodeId, BTreeSet<NodeId>>,
-}
-
-impl BadLinks {
-    pub(super) fn add(&mut self, src: &NodeId, dest: &NodeId) {
-        self.sources.entry(dest.clone()).or_default().insert(src.clone());
-    }
-
-    /// Adds every link from a node in `sources` to one in `dests`.
-    pub(super) fn add_all(&mut self, sources: &[NodeId], dests: &[NodeId]) {
-        for dest in dests {
-            sources.iter().filter(|src| *src != dest).for_each(|src| self.add(src, dest));
-        }
-    }
-
-    /// Every link between the two groups, in both directions.
-    pub(super) fn between(one: &[NodeId], other: &[NodeId]) -> Self {
-        let mut links = Self::default();
-        links.add_all(one, other);
-        links.add_all(other, one);
-        links
-    }
-
-    /// Removes all links of a node.
-    fn leave_out(&mut self, node: &NodeId) {
-        self.sources.remove(node);
-        for sources in self.sources.values_mut() {
-            sources.remove(node);
-        }
-        self.sources.retain(|_, sources| !sources.is_empty());
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.sources.is_empty()
-    }
-
-    /// The pairs of sender and receiver.
-    pub(super) fn pairs(&self) -> impl Iterator<Item = (NodeId, NodeId)> {
-        self.sources
-            .iter()
-            .flat_map(|(dest, sources)| sources.iter().map(|src| (src.clone(), dest.clone())))
-    }
-
-    pub(super) fn to_links(&self) -> Links {
-        Links::directed(self.pairs())
-    }
-
-    /// The links as a value for the history: a vector of `word` and a map from each receiver to the
-    /// set of its senders.
-    pub(super) fn to_value(&self, word: &'static str) -> Value {
-        let entry = |(dest, sources): (&NodeId, &BTreeSet<NodeId>)| {
-            let sources = sources.iter().map(|src| Value::from(src.as_str())).collect();
-            (Value::from(dest.as_str()), Value::Set(sources))
-        };
-        Value::Vector(vec![
-            Value::keyword(word),
-            Value::Map(self.sources.iter().map(entry).collect()),
-        ])
-    }
-
-    /// Groups the senders that have the same receivers. Returns each group with its receivers.
-    pub(super) fn by_sender(&self) -> Vec<(Vec<NodeId>, Vec<NodeId>)> {
-        let mut dests_by_src: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
-        for (src, dest) in self.pairs() {
-            dests_by_src.entry(src).or_default().push(dest);
-        }
-        let mut groups: Vec<(Vec<NodeId>, Vec<NodeId>)> = Vec::new();
-        for (src, dests) in dests_by_src {
-            match groups.iter_mut().find(|(_, shared)| *shared == dests) {
-                Some((sources, _)) => sources.push(src),
-                None => groups.push((vec![src], dests)),
-            }
-        }
-        groups
-    }
-
-    /// The two groups that are cut off from each other, if these links are all the links between
-    /// two groups.
-    pub(super) fn groups(&self) -> Option<(Vec<NodeId>, Vec<NodeId>)> {
-        match &self.by_sender()[..] {
-            [(one, from_one), (other, from_other)] if one == from_other && other == from_one => {
-                let (few, many) =
-                    if one.len() <= other.len() { (one, other) } else { (other, one) };
-                Some((few.clone(), many.clone()))
-            }
-            _ => None,
-        }
-    }
-}
-
-/// Every link between two nodes, each direction separately.
-pub(super) fn all_links(nodes: &[NodeId]) -> Vec<(NodeId, NodeId)> {
-    let pairs = nodes.iter().flat_map(|src| nodes.iter().map(move |dest| (src, dest)));
-    pairs.filter(|(src, dest)| src != dest).map(|(src, dest)| (src.clone(), dest.clone())).collect()
 }

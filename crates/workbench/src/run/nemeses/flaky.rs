@@ -4,7 +4,8 @@ use glomers_check::Value;
 use glomers_node::Random;
 use glomers_protocol::NodeId;
 
-use super::fault::{BadLinks, Fault, all_links};
+use super::fault::Fault;
+use super::links::{BadLinks, all_links};
 use super::{Definition, Drawn};
 use crate::plan::settings::{Setting, SettingKind};
 

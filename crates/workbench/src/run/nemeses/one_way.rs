@@ -5,7 +5,8 @@ use glomers_check::Value;
 use glomers_node::Random;
 use glomers_protocol::NodeId;
 
-use super::fault::{BadLinks, Fault};
+use super::fault::Fault;
+use super::links::BadLinks;
 use super::targets::Target;
 use super::{Definition, Drawn};
 use crate::plan::settings::{Setting, SettingKind};

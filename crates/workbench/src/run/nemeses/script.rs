@@ -11,6 +11,7 @@
 //! A run with random faults records them in this format, so that they can be repeated, edited and
 //! shrunk.
 
+mod history;
 mod parse;
 mod run;
 
@@ -19,9 +20,11 @@ use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use glomers_world::MessageEnd;
+pub use history::of_history;
 pub(super) use run::{Request, ScriptRun};
 
-use super::fault::{BadLinks, Fault};
+use super::fault::Fault;
+use super::links::BadLinks;
 use crate::plan::FaultScript;
 use crate::plan::span::Span;
 

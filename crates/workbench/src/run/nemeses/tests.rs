@@ -30,7 +30,7 @@ impl Bench {
     fn settle(&mut self) {
         let end = self.world.now() + Duration::from_secs(1);
         while self.world.turn(end).expect("nothing is written").outcome != TurnOutcome::Reached {}
-        while self.cluster.preparation().is_some() {}
+        while self.cluster.preparation(&mut self.world).is_some() {}
     }
 
     fn context(&mut self) -> FaultContext<'_> {

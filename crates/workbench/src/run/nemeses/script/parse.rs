@@ -5,7 +5,8 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use glomers_world::MessageEnd;
 
-use super::super::fault::{BadLinks, Fault};
+use super::super::fault::Fault;
+use super::super::links::BadLinks;
 use super::{Occasion, ScriptError, Start, Statement};
 use crate::plan::problem_of_name;
 use crate::plan::span::Span;

@@ -1,0 +1,88 @@
+//! The result of a run: how it ended, or why it could not be executed.
+
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+use glomers_world::{ExitReport, JournalError, MessageStorm, SpawnError, World};
+
+use super::PlanError;
+use super::lateness::Lateness;
+use crate::plan::FaultScript;
+use crate::workloads::clients::ReplyLog;
+
+/// How a run ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ending {
+    /// All operations were invoked and completed.
+    Complete,
+    /// A signal interrupted the run.
+    Interrupted {
+        /// The signal's number.
+        signal: u8,
+    },
+    /// A node did not get as far as the first operation.
+    NotStarted {
+        /// The node.
+        node: NodeId,
+        /// How it failed.
+        reason: String,
+    },
+    /// A checker saw a violation, and the plan says to stop there.
+    FailedFast,
+    /// Under virtual time, the nodes exceeded the plan's message limit.
+    MessageStorm(Box<MessageStorm>),
+    /// Under virtual time, a node exceeded the plan's CPU limit, and was killed.
+    CpuLimit {
+        /// The node.
+        node: NodeId,
+        /// The limit per second of virtual time.
+        limit: Duration,
+    },
+    /// Under virtual time, a node got too little CPU time to finish a step. The machine is at
+    /// fault, not the node.
+    Overloaded {
+        /// The node.
+        node: NodeId,
+    },
+}
+
+impl Ending {
+    /// Whether the run was cut short, so that the remaining operations might have supplied what is
+    /// missing at the end.
+    pub fn is_early(&self) -> bool {
+        !matches!(self, Self::Complete | Self::NotStarted { .. })
+    }
+}
+
+/// A run that has ended.
+pub struct Ended {
+    /// How the run ended.
+    pub ending: Ending,
+    /// The outcomes of the clients' requests.
+    pub replies: ReplyLog,
+    /// How late the workbench itself woke up.
+    pub lateness: Lateness,
+    /// Failures of nodes after the first operation, other than towards clients: to get ready, or to
+    /// take part in a membership change.
+    pub failures: Vec<(NodeId, String)>,
+    /// The nodes that ended by themselves.
+    pub exits: Vec<ExitReport>,
+    /// The faults that were injected, as a script that repeats them.
+    pub faults: FaultScript,
+    /// The world, with its counters and complaints.
+    pub world: World,
+}
+
+/// Why a run could not be carried out.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    /// The plan can't be carried out.
+    #[error(transparent)]
+    Plan(#[from] PlanError),
+    /// A process could not be started.
+    #[error(transparent)]
+    Spawn(#[from] SpawnError),
+    /// The journal can't be written, such as on a full disk.
+    #[error(transparent)]
+    Journal(#[from] JournalError),
+}

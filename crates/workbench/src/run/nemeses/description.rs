@@ -1,0 +1,29 @@
+//! Describes the start and end of network faults for reports.
+
+use glomers_check::{Operation, Process};
+use glomers_world::{Partition, Rule};
+
+use super::links::BadLinks;
+
+/// Describes the result entry of a nemesis action that cuts links or ends a network fault: `n1 is
+/// cut off from n0 and n2`, `the partition heals`. `None` for any other operation; for the start of
+/// other network faults, use the description in the journal.
+pub fn describe(operation: &Operation) -> Option<String> {
+    if operation.process != Process::Nemesis || operation.value.is_nil() {
+        return None;
+    }
+    let text = match operation.f.as_str() {
+        "start-partition" | "start-one-way" | "start-asymmetric" => {
+            let links = BadLinks::from_value(&operation.value)?;
+            return Some(Partition::directed(links.pairs()).description());
+        }
+        "stop-partition" | "stop-one-way" | "stop-asymmetric" => "the partition heals",
+        "stop-loss" => "message loss ends",
+        "stop-flaky" => "the flaky links recover",
+        "stop-slow" => "the slow links recover",
+        "stop-duplication" => "message duplication ends",
+        "stop-reordering" => "message reordering ends",
+        _ => return None,
+    };
+    Some(text.to_owned())
+}

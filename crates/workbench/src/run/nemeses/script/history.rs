@@ -1,0 +1,106 @@
+//! Reconstructs the faults of a run from its history.
+
+use glomers_check::{Operation, Process, Value};
+use glomers_node::{Random, Time};
+use glomers_protocol::NodeId;
+
+use super::super::fault::Fault;
+use super::super::links::{BadLinks, node_ids};
+use super::super::{Recorded, find, script_of};
+use crate::plan::FaultScript;
+use crate::run::CheckedPlan;
+
+/// The faults in a history as a script that replays them, for a run that was killed before it could
+/// write its own. Faults that are active at the end of the history last until the time limit.
+pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
+    let entries: Vec<&Operation> =
+        history.iter().filter(|operation| operation.process == Process::Nemesis).collect();
+    let mut record: Vec<Recorded> = Vec::new();
+    let mut active: Vec<Active<'_>> = Vec::new();
+    // Each action has two entries: the request and the result.
+    for [request, result] in entries.as_chunks().0 {
+        let now = Time::from_ns(request.time_ns);
+        match Action::named(request.f.as_str()) {
+            Action::Start(name) => {
+                let text = request.value.as_str();
+                let mut statements = text.iter().flat_map(|_| plan.faults());
+                let statement = statements.find(|statement| Some(&*statement.to_string()) == text);
+                let fault = match statement {
+                    Some(statement) => statement.fault.clone(),
+                    None => random_fault(plan, name, &request.value, &result.value),
+                };
+                let Some(fault) = fault else { continue };
+                let due = statement.and_then(|statement| Some(now + statement.lasts?));
+                active.push(Active { name, index: record.len(), is_random: text.is_none(), due });
+                record.push(Recorded { fault, start: now, end: None });
+            }
+            Action::End(name) => {
+                if let Some(index) = ending(&active, name, now) {
+                    record[active.remove(index).index].end = Some(now);
+                }
+            }
+        }
+    }
+    script_of(&record)
+}
+
+/// An action of the nemesis, with the name of its fault.
+enum Action<'a> {
+    Start(&'a str),
+    End(&'a str),
+}
+
+impl<'a> Action<'a> {
+    /// `f` is the function of its entries in the history.
+    fn named(f: &'a str) -> Self {
+        match (f, f.strip_prefix("stop-")) {
+            ("start", _) => Self::End("kill"),
+            ("resume", _) => Self::End("pause"),
+            (_, Some(name)) => Self::End(name),
+            (_, None) => Self::Start(f.strip_prefix("start-").unwrap_or(f)),
+        }
+    }
+}
+
+struct Active<'a> {
+    name: &'a str,
+    /// Its index in the record.
+    index: usize,
+    is_random: bool,
+    /// When the script ends it.
+    due: Option<Time>,
+}
+
+/// The index of the active fault that ends now. The history has only its name, which several may
+/// share. If it is neither due nor random, `heal` is ending them all, so any will do.
+fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
+    let first = |matches: &dyn Fn(&Active<'_>) -> bool| {
+        active.iter().position(|fault| fault.name == name && matches(fault))
+    };
+    first(&|fault| fault.due.is_some_and(|due| due <= now))
+        .or_else(|| first(&|fault| fault.is_random))
+        .or_else(|| first(&|_| true))
+}
+
+/// A random fault, with its strength from the plan and its targets from the history.
+fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value) -> Option<Fault> {
+    let mut generate = (find(name)?.build)(&plan.settings);
+    let mut fault = generate(&plan.nodes, &mut Random::derive(0, name)).fault;
+    match &mut fault {
+        Fault::Cut(links) | Fault::Flaky { links, .. } | Fault::Delay { links, .. } => {
+            *links = BadLinks::from_value(result)?;
+        }
+        Fault::Slow { nodes, .. } => *nodes = node_ids(result.as_sequence()?.get(1)?)?,
+        Fault::Kill(nodes) | Fault::Pause(nodes) => {
+            let names = result.as_map()?.iter().map(|(node, _)| node.as_str().map(NodeId::from));
+            *nodes = names.collect::<Option<_>>()?;
+        }
+        Fault::Join(_) | Fault::Leave(_) => {
+            let [change, node] = request.as_sequence()? else { return None };
+            let change = if change.as_keyword()? == "join" { Fault::Join } else { Fault::Leave };
+            return Some(change(NodeId::from(node.as_str()?)));
+        }
+        Fault::Lose { .. } | Fault::Duplicate { .. } | Fault::Reorder { .. } => {}
+    }
+    Some(fault)
+}
