@@ -1,4 +1,4 @@
-/** The texts and frames of the course, as `glomers` has them. */
+/** The texts and skeletons of the course, as `glomers` has them. */
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,11 +28,11 @@ export async function readCourse(glomers: Glomers): Promise<Challenge[]> {
     const entries = JSON.parse(await glomers(["challenge", "--format", "json"], directory)) as Entry[];
     const challenges: Challenge[] = [];
     for (const { number, title, task, hints, further, runs } of entries) {
-      const frames: Challenge["frames"] = {};
+      const skeletons: Challenge["skeletons"] = {};
       for (const language of Object.keys(LANGUAGES) as Language[]) {
         const name = `${language}-${number}`;
         await glomers(["new", name, "--language", language, "--challenge", number, "--unsolved"], directory);
-        frames[language] = programOf(join(project, name));
+        skeletons[language] = programOf(join(project, name));
       }
       challenges.push({
         number,
@@ -43,7 +43,7 @@ export async function readCourse(glomers: Glomers): Promise<Challenge[]> {
         commands: runs.map(({ options, targets }) =>
           ["test", options, ...targets.map(({ expect }) => `--expect '${expect}'`)].join(" "),
         ),
-        frames,
+        skeletons,
       });
     }
     return challenges;

@@ -81,7 +81,7 @@ function page(name: string, values: Record<string, string>): void {
 }
 
 const course = await readCourse(glomersOf(resolve(module)));
-const frame = course[0]?.frames.javascript?.["node.js"] ?? "";
+const frame = course[0]?.skeletons.javascript?.["node.js"] ?? "";
 const start = { "broadcast.js": readFileSync(join(here, "src/start/broadcast.js"), "utf8"), "node.js": frame };
 
 rmSync(directory, { recursive: true, force: true });

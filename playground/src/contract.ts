@@ -1,9 +1,9 @@
 /**
- * What the page and its Worker say to each other. The Worker runs command lines of `glomers` in a file system in memory. To stop a
- * run, the page ends the Worker and starts another one with the same compiled modules.
+ * The protocol between the page and its Worker. The Worker runs `glomers` command lines on an in-memory file system. To
+ * stop a run, the page terminates the Worker and starts a new one with the same compiled modules.
  *
- * The Worker lives in a frame of an origin of its own, without network and storage, so that no program reaches the page, its address
- * or what the browser keeps for it. So it can't fetch: the page gives it what it needs.
+ * The Worker lives in a sandboxed frame without network or storage, so that no program can access the page, its URL or
+ * its stored data. It can't fetch, so the page sends it the files that it needs.
  */
 
 /** Text files by path below the project's directory. */
@@ -12,11 +12,11 @@ export type Files = Record<string, string>;
 export type Request =
   /** The first message: the compiled workbench and the compiled interpreter of JavaScript. */
   | { kind: "start"; glomers: WebAssembly.Module; quickjs: WebAssembly.Module }
-  /** Runs `glomers` with these words. The files are written first, and others in the project are deleted, but for the store. */
+  /** Runs `glomers` with these arguments. `files` first replace the project's files, except for the store. */
   | { kind: "run"; id: number; words: string[]; files: Files }
   /** Asks for a file, such as `store/latest/report.html`. */
   | { kind: "read"; id: number; path: string }
-  /** A file of the site that the Worker wanted, unpacked if it was packed; `null` if it can't be had, such as without a network. */
+  /** A file that the Worker requested, unpacked; `null` if it is unavailable, for example offline. */
   | { kind: "asset"; name: string; bytes: ArrayBuffer | null };
 
 export type Reply =

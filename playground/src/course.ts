@@ -8,15 +8,15 @@ export type Challenge = {
   /** Such as `3c`. */
   number: string;
   title: string;
-  /** HTML, as are the hints and what to try after it. */
+  /** HTML, like `hints` and `further`. */
   task: string;
   hints: string[];
   further: string;
   /** The official commands, without the program. The challenge is solved when each has passed. */
   commands: string[];
-  /** The files of a node without a solution. The first one is the program that runs. */
-  frames: Partial<Record<Language, Files>>;
+  /** The files of the skeleton. The first one is the entry point. */
+  skeletons: Partial<Record<Language, Files>>;
 };
 
-/** The languages that the Worker runs, with their names for people. The first one is there for every challenge. */
+/** The languages that the Worker runs, with their display names. Every challenge has the first one. */
 export const LANGUAGES: Partial<Record<Language, string>> = { javascript: "JavaScript", python: "Python" };

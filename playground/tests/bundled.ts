@@ -1,4 +1,6 @@
-/** The bundled nodes, which run inside the workbench in a page and natively, with the words for a short test of each. */
+/**
+ * The bundled nodes, which run inside Glomers both in a page and natively, with the options for a short test of each.
+ */
 
 const WORDS: Record<string, string> = {
   echo: "-w echo",
@@ -15,7 +17,7 @@ const WORDS: Record<string, string> = {
 
 export const BUNDLED = Object.keys(WORDS);
 
-/** The words after `glomers` that test a bundled node, where `program` is the workbench itself. */
+/** The arguments that test a bundled node. `program` is the path of `glomers`. */
 export function commandFor(node: string, program: string): string[] {
   const options = ["--virtual", "--time-limit", "5", "--seed", "7", "--bin", program];
   return ["test", ...(WORDS[node] ?? "").split(" "), ...options, "--", "node", node];

@@ -1,16 +1,16 @@
 /**
- * The frame in which the Worker lives. The page gives it no origin, and its policy no network: what runs here reaches neither the page
- * nor its storage. It compiles the modules once, starts a Worker, and passes messages on.
+ * The frame that hosts the Worker. It has an opaque origin and no network, so code in it can access neither the page
+ * nor its storage. It compiles the modules once, starts a Worker, and forwards messages.
  */
 
 import { XzReadableStream } from "xz-decompress";
 import type { Reply, Request } from "../contract.ts";
 
-/** What only the page and this frame say to each other. */
+/** Messages from the page that this frame handles itself. */
 export type Order =
   /** The Worker's script and the two modules, each packed by xz. */
   | { kind: "open"; worker: ArrayBuffer; glomers: ArrayBuffer; quickjs: ArrayBuffer }
-  /** Ends the Worker with whatever it is doing, and starts another one. */
+  /** Terminates the Worker, and starts a new one. */
   | { kind: "restart" };
 
 type Compiled = { address: string; glomers: WebAssembly.Module; quickjs: WebAssembly.Module };
@@ -19,8 +19,8 @@ const page = window.parent;
 let compiled: Compiled | undefined;
 let worker: Worker | undefined;
 
-function tell(reply: Reply): void {
-  page.postMessage(reply, "*");
+function reply(message: Reply): void {
+  page.postMessage(message, "*");
 }
 
 async function open(packed: Extract<Order, { kind: "open" }>): Promise<void> {
@@ -34,8 +34,8 @@ async function open(packed: Extract<Order, { kind: "open" }>): Promise<void> {
   start();
 }
 
-/** Hands a file of the site to the Worker, unpacked. */
-async function give(asset: Extract<Request, { kind: "asset" }>): Promise<void> {
+/** Unpacks a file of the site, and sends it to the Worker. */
+async function forwardAsset(asset: Extract<Request, { kind: "asset" }>): Promise<void> {
   const { name, bytes } = asset;
   const isPacked = bytes !== null && name.endsWith(".bin");
   const unpacked = isPacked ? await unpack(bytes).catch(() => null) : bytes;
@@ -53,18 +53,19 @@ function start(): void {
   const next = new Worker(address);
   worker = next;
   next.addEventListener("message", ({ data }: MessageEvent<Reply>) => {
-    // What an ended Worker had sent may still arrive.
-    if (worker === next) tell(data);
+    // Ignore late messages from a terminated Worker.
+    if (worker === next) reply(data);
   });
-  next.addEventListener("error", ({ message }) => tell({ kind: "broken", reason: message || "its script failed" }));
+  next.addEventListener("error", ({ message }) => reply({ kind: "broken", reason: message || "its script failed" }));
   next.postMessage({ kind: "start", glomers, quickjs } satisfies Request);
 }
 
 window.addEventListener("message", ({ source, data }: MessageEvent<Order | Request>) => {
   if (source !== page) return;
-  if (window.origin !== "null") return tell({ kind: "broken", reason: "this browser does not confine programs" });
-  if (data.kind === "open") open(data).catch((error) => tell({ kind: "broken", reason: String(error) }));
+  if (window.origin !== "null")
+    return reply({ kind: "broken", reason: "this browser does not support sandboxed frames" });
+  if (data.kind === "open") open(data).catch((error) => reply({ kind: "broken", reason: String(error) }));
   else if (data.kind === "restart") start();
-  else if (data.kind === "asset") void give(data);
+  else if (data.kind === "asset") void forwardAsset(data);
   else worker?.postMessage(data);
 });

@@ -1,6 +1,6 @@
 /**
- * Unpacks the page's script and starts it. The script is packed, since many servers send files as they are. This one stands in index.html, so
- * it costs no request.
+ * Unpacks the page's script and starts it. The script is packed because many servers don't compress files. This loader
+ * is inlined in index.html to save a request.
  */
 
 /** The name of the packed script. The build fills it in. */

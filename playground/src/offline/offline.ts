@@ -1,6 +1,6 @@
 /**
- * The service worker: after the first visit the site works without a network. Each version of the site has a cache of its own, which is
- * filled before the version is used. A new version waits until the reader wants it, or until no page of the old one is open.
+ * The service worker, which makes the site work offline after the first visit. Each version has its own cache, which is
+ * filled before the version is used. A new version waits until the user accepts it, or until no tab uses the old one.
  */
 
 /** The site's files with their hashes, and the name of this version. The build script fills them in. */
@@ -16,7 +16,7 @@ const CACHE = PREFIX + VERSION;
 async function install(): Promise<void> {
   const cache = await caches.open(CACHE);
   const load = async ([name, integrity]: [string, string]) => {
-    // The names of most files change with their content. The others are asked for again, and a hash tells whether they belong to this version.
+    // Most file names change with their content. The other files are refetched, and their hashes verify the version.
     const answer = await fetch(name, { integrity, cache: name.endsWith(".html") ? "no-cache" : "default" });
     if (!answer.ok) throw new Error(`${name}: ${answer.status}`);
     await cache.put(name, answer);
@@ -33,7 +33,7 @@ async function answer(request: Request): Promise<Response> {
   const name = new URL(request.url).pathname.replace(/.*\//, "") || "index.html";
   const cache = await caches.open(CACHE);
   const found = (await cache.match(name)) ?? (await fetch(request));
-  // Python comes only when somebody chooses it. From then on it is there without a network, too.
+  // Python is downloaded on demand, and is then available offline too.
   if (found.ok && name.startsWith("python")) await cache.put(name, found.clone());
   if (!CONFINED.includes(name)) return found;
   const headers = new Headers(found.headers);

@@ -1,21 +1,21 @@
-/** A program as a project for the installed `glomers`. */
+/** Exports a program as a project for an installed `glomers`. */
 
 import { strToU8, type Zippable, zipSync } from "fflate";
 import type { Draft } from "./exercise.ts";
 import { commandsIn } from "./words.ts";
 
-/** A ZIP file with the program, and a README that says how to repeat the run. */
+/** A ZIP file with the program, and a README that explains how to reproduce the run. */
 export function archive(title: string, { files, commands }: Draft): Uint8Array<ArrayBuffer> {
   const names = Object.keys(files);
-  // Otherwise each start of Python orders its sets in another way.
+  // Without this, Python orders its sets differently in every process.
   const setting = names.some((name) => name.endsWith(".py")) ? "PYTHONHASHSEED=0 " : "";
-  // In the page, time is always simulated. Elsewhere that is an option.
+  // The page always uses virtual time; elsewhere it is an option.
   const native = commandsIn(commands).map(
     (command) => `    ${setting}glomers ${command.replace(/^test\b(?! --virtual)/, "test --virtual")}`,
   );
   const readme = `# ${title}
 
-These commands repeat the run of the playground, event by event. They need x86-64 Linux.
+These commands reproduce the run from the playground. They require x86-64 Linux.
 
 ${native.join("\n")}
 

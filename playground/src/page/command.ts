@@ -17,7 +17,7 @@ export class CommandField {
   readonly #view: EditorView;
   readonly #extensions: Extension[];
 
-  /** `changed` is called after each edit of the reader. */
+  /** `changed` is called after each edit by the user. */
   constructor(parent: HTMLElement, changed: () => void) {
     this.#extensions = [
       EditorView.cspNonce.of(STYLE_NONCE),

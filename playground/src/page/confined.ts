@@ -1,10 +1,11 @@
-/** Frames with an origin of their own, which reach neither this page nor its storage. */
+/** Sandboxed frames, which can access neither this page nor its storage. */
 
 import { make } from "./elements.ts";
 
 /**
- * A frame for `cell.html` or `report.html`. Browsers ask no service worker for a frame with `sandbox`, so it would be missing without a
- * network. Where there is a service worker, that one confines the page by a header. Both pages refuse to work where neither was done.
+ * A frame for `cell.html` or `report.html`. Frames with `sandbox` bypass the service worker and would fail offline, so
+ * if there is a service worker, it sandboxes the frame with a header instead. Both pages refuse to run without a
+ * sandbox.
  */
 export function confined(src: string, title: string): HTMLIFrameElement {
   const frame = make("iframe", { title });

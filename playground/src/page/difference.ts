@@ -1,13 +1,13 @@
 /** Compares what the clients saw in two runs of the same operations. */
 
-/** An operation as `history.edn` has it: its invocation, and how it ended. */
+/** An operation from `history.edn`: its invocation and its outcome. */
 type Operation = { time: number; process: string; f: string; value: string; outcome: string };
 
-/** How many operations are named, and how much of a value. */
-const MOST = 3;
-const LONGEST = 70;
+/** The maximum number of operations that are listed, and the maximum length of a value. */
+const MAX = 3;
+const MAX_LENGTH = 70;
 
-/** Endings other than `ok`. */
+/** Outcomes other than `ok`. */
 const OUTCOMES: Record<string, string> = { fail: "failed", info: "unknown" };
 
 const ENTRY = /^\{:index \d+, :time (\d+), :type :(\w+), :process (\d+), :f :([\w-]+), :value (.*)\}$/;
@@ -19,21 +19,21 @@ function operationsOf(history: string): Map<string, Operation> {
     const [, time, type, process, f, value] = line.match(ENTRY) ?? [];
     if (!time || !process || !f || value === undefined) continue;
     if (type === "invoke") {
-      const operation = { time: Number(time), process, f, value, outcome: "no answer" };
+      const operation = { time: Number(time), process, f, value, outcome: "no reply" };
       open.set(process, operation);
-      // The same seed draws the same operations at the same times.
+      // The same seed generates the same operations at the same times.
       operations.set(`${time} ${f} ${value}`, operation);
     } else {
       const operation = open.get(process);
       const error = value.match(/:error \[?:?([\w-]+)/)?.[1];
       if (operation)
-        operation.outcome = type === "ok" ? value : `${OUTCOMES[type ?? ""]} (${error ?? "no reason given"})`;
+        operation.outcome = type === "ok" ? value : `${OUTCOMES[type ?? ""]} (${error ?? "no error code"})`;
     }
   }
   return operations;
 }
 
-/** The first sentence sums it up; each of the others is about an operation. */
+/** A summary, followed by one sentence per changed operation. */
 export function differences(before: string, after: string): string[] {
   const [old, now] = [operationsOf(before), operationsOf(after)];
   const changed = [...now].flatMap(([key, operation]) => {
@@ -41,11 +41,11 @@ export function differences(before: string, after: string): string[] {
     return was && was.outcome !== operation.outcome ? [{ ...operation, was: was.outcome }] : [];
   });
   const first = changed[0];
-  if (!first) return [`No client noticed it: all ${now.size} operations ended as before.`];
+  if (!first) return [`The clients saw no difference: all ${now.size} operations ended as before.`];
   const count = changed.length === 1 ? "1 operation" : `${changed.length} operations`;
   return [
     `${count} of ${now.size} ended differently, the first at ${seconds(first.time)}.`,
-    ...changed.slice(0, MOST).map(({ time, process, f, was, outcome }) => {
+    ...changed.slice(0, MAX).map(({ time, process, f, was, outcome }) => {
       const [left, right] = around(was, outcome);
       return `${seconds(time)}, ${f} by client ${process}: ${left} became ${right}`;
     }),
@@ -54,14 +54,14 @@ export function differences(before: string, after: string): string[] {
 
 const seconds = (time: number): string => `${(time / 1e9).toFixed(3)} s`;
 
-/** Two values, cut to where they begin to differ. */
+/** Excerpts of two values around their first difference. */
 function around(left: string, right: string): [string, string] {
   let same = 0;
   while (same < left.length && left[same] === right[same]) same++;
-  const from = same > LONGEST / 2 ? left.lastIndexOf(" ", same - LONGEST / 4) + 1 : 0;
+  const from = same > MAX_LENGTH / 2 ? left.lastIndexOf(" ", same - MAX_LENGTH / 4) + 1 : 0;
   const cut = (text: string) => {
-    const part = text.slice(from, from + LONGEST);
-    return `${from > 0 ? "…" : ""}${part}${from + LONGEST < text.length ? "…" : ""}`;
+    const part = text.slice(from, from + MAX_LENGTH);
+    return `${from > 0 ? "…" : ""}${part}${from + MAX_LENGTH < text.length ? "…" : ""}`;
   };
   return [cut(left), cut(right)];
 }

@@ -1,4 +1,4 @@
-/** The editor: the files of a program, one at a time, each with a history of its own for undo. */
+/** The editor. It shows one file of a program at a time, and keeps an undo history per file. */
 
 import { indentWithTab, redo, undo } from "@codemirror/commands";
 import { javascript } from "@codemirror/lang-javascript";
@@ -12,13 +12,13 @@ import { basicSetup } from "codemirror";
 import type { Files } from "../contract.ts";
 import { wrapping } from "./wrapping.ts";
 
-/** Something that is wrong at a line of a file; lines count from 1. */
+/** An error at a line of a file; lines count from 1. */
 export type Mistake = { file: string; line: number; message: string };
 
-/** The policy of index.html lets the editor add its styles by this word. */
+/** The nonce with which the content security policy of index.html allows the editor's styles. */
 export const STYLE_NONCE = "editor";
 
-const colours = HighlightStyle.define([
+const colors = HighlightStyle.define([
   { tag: [tags.keyword, tags.operatorKeyword], color: "var(--cause)" },
   { tag: [tags.string, tags.special(tags.string), tags.regexp], color: "var(--valid)" },
   { tag: [tags.number, tags.bool, tags.null], color: "var(--fault)" },
@@ -60,15 +60,18 @@ export class Editor {
       wrapping(4),
       keymap.of([indentWithTab]),
       EditorView.cspNonce.of(STYLE_NONCE),
-      EditorView.contentAttributes.of({ "aria-label": "The program. Escape, then Tab, leaves it", tabindex: "0" }),
+      EditorView.contentAttributes.of({
+        "aria-label": "Code editor. Press Escape, then Tab, to leave it",
+        tabindex: "0",
+      }),
       EditorView.updateListener.of(({ docChanged }) => {
         if (docChanged) changed();
       }),
       lintGutter(),
-      syntaxHighlighting(colours),
+      syntaxHighlighting(colors),
       look,
     ];
-    // Without a state it would add styles before it knows the word for them.
+    // Without an initial state, the view would add styles before it has the nonce.
     this.#view = new EditorView({ parent, state: EditorState.create({ extensions: this.#extensions }) });
   }
 
@@ -99,7 +102,8 @@ export class Editor {
     this.#keep();
     this.#shown = name;
     this.#view.setState(this.#states.get(name) ?? state);
-    // Otherwise the view stays where it was in the file before. `EditorView.scrollIntoView` would scroll the page, too.
+    // Otherwise the view keeps the previous file's scroll position. `EditorView.scrollIntoView` would also scroll the
+    // page.
     const view = this.#view;
     view.requestMeasure({
       read: () => view.lineBlockAt(view.state.selection.main.head).top - 0.6 * view.scrollDOM.clientHeight,
@@ -110,7 +114,7 @@ export class Editor {
     this.#moved();
   }
 
-  /** Replaces all files. Where a file stays, its change can be undone. */
+  /** Replaces all files. Changes to a file that already exists can be undone. */
   replace(files: Files): void {
     this.#keep();
     const states = [...this.#states].filter(([name]) => Object.hasOwn(files, name));
@@ -127,7 +131,7 @@ export class Editor {
     this.show(shown ?? "");
   }
 
-  /** Marks lines, in place of those that were marked before. */
+  /** Marks lines, replacing the previous marks. */
   mark(mistakes: Mistake[]): void {
     this.#keep();
     for (const [name, state] of this.#states) {
@@ -159,8 +163,8 @@ export class Editor {
   }
 
   #create(name: string, doc: string): EditorState {
-    // Where a learner begins to write.
-    const anchor = doc.lastIndexOf("\n", doc.indexOf("write the handler of")) + 1;
+    // Put the cursor on the first handler that the learner must write.
+    const anchor = doc.lastIndexOf("\n", doc.indexOf("write the handler")) + 1;
     return EditorState.create({ doc, selection: { anchor }, extensions: [this.#extensions, languageOf(name)] });
   }
 

@@ -1,6 +1,6 @@
-/** Short ways to the page's elements. */
+/** DOM helpers. */
 
-/** The element with an id that index.html has. */
+/** An element of index.html, by its id. */
 export function part<T extends HTMLElement = HTMLElement>(id: string): T {
   const element = document.getElementById(id);
   if (!element) throw new Error(`index.html has no #${id}`);
@@ -18,7 +18,7 @@ export function make<K extends keyof HTMLElementTagNameMap>(
   return element;
 }
 
-/** Text that the build script has made of the project's own Markdown. */
+/** Parses HTML that the build script generated from the project's own Markdown. */
 export function markup(html: string): DocumentFragment {
   return document.createRange().createContextualFragment(html);
 }

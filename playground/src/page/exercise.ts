@@ -1,4 +1,4 @@
-/** What is open in the editor: the first program, a challenge, or a program from a link. */
+/** The open exercise: the sample program, a challenge, or a program from a link. */
 
 import type { Files } from "../contract.ts";
 import type { Challenge, Language } from "../course.ts";
@@ -10,27 +10,27 @@ declare const COURSE: Challenge[];
 declare const START: Files;
 
 export const course = COURSE;
-/** What a first visit shows: a program with a mistake. */
+/** The sample program of a first visit, which has a bug. */
 export const firstProgram = START;
 
-/** A program and the commands that run it, one a line. */
+/** A program and the commands that run it, one per line. */
 export type Draft = { files: Files; commands: string };
 
 export type Exercise = {
-  /** Under this name its draft is kept. */
+  /** The storage key of its draft. */
   name: string;
   challenge?: Challenge;
   language: Language;
   /** The number of the earlier challenge whose program is the first draft here. */
   from?: string;
-  /** What "Start over" brings back. */
+  /** The draft that "Start over" restores. */
   original: Draft;
   draft: Draft;
 };
 
 const LINK = "link";
 
-/** The exercise that the fragment of the page's address names: nothing, `3c`, or `link` for the last program that came by a link. */
+/** The exercise for a URL fragment: empty, `3c`, or `link` for the last program that was opened from a link. */
 export function exerciseAt(fragment: string): Exercise {
   const challenge = course.find(({ number }) => number === fragment);
   if (challenge) return ofChallenge(challenge, recall<Language>("language") ?? "javascript");
@@ -42,8 +42,8 @@ export function exerciseAt(fragment: string): Exercise {
 }
 
 export function ofChallenge(challenge: Challenge, wanted: Language): Exercise {
-  const language = challenge.frames[wanted] ? wanted : "javascript";
-  const files = challenge.frames[language] ?? {};
+  const language = challenge.skeletons[wanted] ? wanted : "javascript";
+  const files = challenge.skeletons[language] ?? {};
   const program = Object.keys(files)[0];
   const commands = challenge.commands.map((command) => `${command} --bin ./${program} --seed 1`).join("\n");
   const exercise = { ...opened(`${challenge.number}.${language}`, { files, commands }), challenge, language };
@@ -51,24 +51,24 @@ export function ofChallenge(challenge: Challenge, wanted: Language): Exercise {
   return isNew ? { ...exercise, ...continued(challenge, language, exercise.original) } : exercise;
 }
 
-/** Begins with what was written for an earlier challenge with the same messages, since each one asks more of the same program. */
+/** Starts from the user's program for an earlier challenge of the same workload, since each builds on the last. */
 function continued(challenge: Challenge, language: Language, original: Draft): Partial<Exercise> {
-  const [name = "", frame = ""] = Object.entries(original.files)[0] ?? [];
-  for (const { number, frames } of course.slice(0, course.indexOf(challenge)).reverse()) {
-    const earlier = frames[language]?.[name];
+  const [name = "", skeleton = ""] = Object.entries(original.files)[0] ?? [];
+  for (const { number, skeletons } of course.slice(0, course.indexOf(challenge)).reverse()) {
+    const earlier = skeletons[language]?.[name];
     const text = recall<Draft>(`draft.${number}.${language}`)?.files[name];
     if (earlier === undefined || text === undefined || text === earlier) continue;
-    // Its first lines have the task of that challenge.
-    const program = text.replace(headOf(earlier), () => headOf(frame));
+    // Replace the header comment, which describes the earlier challenge.
+    const program = text.replace(headOf(earlier), () => headOf(skeleton));
     return { from: number, draft: { ...original, files: { ...original.files, [name]: program } } };
   }
   return {};
 }
 
-/** What a program says before its first line of code. */
+/** The comments before a program's first import. */
 const headOf = (program: string): string => program.slice(0, Math.max(0, program.search(/^(import|from) /m)));
 
-/** Keeps a program that came by a link, as an exercise of its own: it replaces nothing that was written here. */
+/** Saves a program from a link as a separate exercise, so that it overwrites no challenge. */
 export function keepLinked(draft: Draft): string {
   keep(`original.${LINK}`, draft);
   keep(`draft.${LINK}`, draft);
@@ -79,7 +79,7 @@ export function keepDraft({ name, draft }: Exercise): void {
   keep(`draft.${name}`, draft);
 }
 
-/** The draft of this exercise, if that is what is kept under a name. Two tabs may have different programs from links. */
+/** The stored draft, if `name` is this exercise's key. Linked programs are not synchronized between tabs. */
 export function draftKept(exercise: Exercise, name: string): Draft | null {
   return name === `draft.${exercise.name}` && exercise.name !== LINK ? recall<Draft>(name) : null;
 }
@@ -93,10 +93,10 @@ export function solved(): string[] {
   return recall<string[]>("solved") ?? [];
 }
 
-/** Options that don't change what a test asks for, with the number of words that each has. */
+/** Options that don't affect what a test requires, each with its number of words. */
 const FREE: Record<string, number> = { "--bin": 2, "--seed": 2, "--virtual": 1, "--report": 1 };
 
-/** Whether these lines have all official commands of a challenge. The seed and the program are the reader's choice. */
+/** Whether these lines include all official commands of a challenge, with any seed and any program. */
 export function isOfficial({ commands }: Pick<Challenge, "commands">, lines: string[]): boolean {
   const essence = (line: string) => {
     const kept: string[] = [];
@@ -111,7 +111,7 @@ export function isOfficial({ commands }: Pick<Challenge, "commands">, lines: str
   return commands.every((command) => given.includes(essence(command)));
 }
 
-/** Returns whether it was not solved before. */
+/** Returns true if the challenge was not solved before. */
 export function markSolved({ number }: Challenge): boolean {
   const before = solved();
   if (!before.includes(number)) keep("solved", [...before, number]);

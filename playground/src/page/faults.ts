@@ -1,15 +1,15 @@
-/** Faults by hand, as statements of a script for `--nemesis-script`. */
+/** Manual faults, as statements of a script for `--nemesis-script`. */
 
 import { join, split } from "./words.ts";
 
 /** The file with the faults, beside the program. */
 export const SCRIPT = "faults.txt";
 
-/** What the report says of the moment that is chosen on its time axis. Times are nanoseconds from the first operation. */
+/** The selection on the report's time axis. Times are nanoseconds since the first operation. */
 export type Chosen = { time: number; message: Message | null };
 export type Message = { type: string; from: string; to: string; sent: number };
 
-/** What can go wrong for a node. */
+/** The faults that can be applied to a node. */
 export const KINDS = {
   cut: "Cut off",
   kill: "Kill",
@@ -41,11 +41,11 @@ export function delay({ from, to, sent }: Message): string {
 
 const moment = (time: number): string => `${Math.max(0, Math.round(time))}ns`;
 
-/** A script with one more statement. The statements stand in the order of their times. */
+/** Adds a statement to a script, keeping the statements in time order. */
 export function withFault(script: string, fault: string): string {
   const lines = [...script.split("\n").filter((line) => line.trim() !== ""), fault];
   const timeOf = (line: string) => Number(line.match(/^\s*at (\d+)ns/)?.[1] ?? Number.NaN);
-  // What the reader has written in other units stays where it is.
+  // Don't reorder a script in which the user has written times in other units.
   if (lines.every((line) => !Number.isNaN(timeOf(line)))) lines.sort((left, right) => timeOf(left) - timeOf(right));
   return `${lines.join("\n")}\n`;
 }

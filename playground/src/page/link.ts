@@ -1,31 +1,31 @@
-/** A program with its commands as a part of an address. It stands in the fragment, which browsers send to no server. */
+/** Encodes a program and its commands in a URL fragment, which browsers never send to a server. */
 
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
 import type { Draft } from "./exercise.ts";
 
-/** What a fragment with a program begins with. */
+/** The prefix of a fragment that holds a program. */
 const MARK = "program=";
 
-/** The longest fragment: some mail programs and chats cut or refuse longer addresses. */
-export const MOST_CHARACTERS = 16_000;
+/** The maximum length of a fragment: some mail and chat programs truncate or reject longer URLs. */
+export const MAX_CHARACTERS = 16_000;
 
-/** How large the unpacked text may be. */
-const MOST_BYTES = 1 << 20;
+/** The maximum size of the unpacked text. */
+const MAX_BYTES = 1 << 20;
 
 /** The fragment for a program, or null if it would be too long. */
 export function encode({ files, commands }: Draft): string | null {
   const packed = deflateSync(strToU8(JSON.stringify({ commands, files })), { level: 9 });
   const text = btoa(strFromU8(packed, true)).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
-  return text.length + MARK.length > MOST_CHARACTERS ? null : MARK + text;
+  return text.length + MARK.length > MAX_CHARACTERS ? null : MARK + text;
 }
 
 /** The program of a fragment, or null if it has none. Throws if the program is damaged. */
 export function decode(fragment: string): Draft | null {
   if (!fragment.startsWith(MARK)) return null;
   const packed = atob(fragment.slice(MARK.length).replace(/-/g, "+").replace(/_/g, "/"));
-  const bytes = inflateSync(strToU8(packed, true), { out: new Uint8Array(MOST_BYTES) });
+  const bytes = inflateSync(strToU8(packed, true), { out: new Uint8Array(MAX_BYTES) });
   const value: unknown = JSON.parse(strFromU8(bytes));
-  if (!isDraft(value)) throw new Error("it holds no program");
+  if (!isDraft(value)) throw new Error("it contains no program");
   return { files: value.files, commands: value.commands };
 }
 

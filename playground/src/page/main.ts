@@ -1,4 +1,4 @@
-/** The page: it connects the editor, the course, the workbench and the report. */
+/** The page: it connects the editor, the course, Glomers and the report. */
 
 import { LANGUAGES, type Language } from "../course.ts";
 import { CommandField } from "./command.ts";
@@ -19,7 +19,7 @@ import { SCRIPT, withFault, withScript } from "./faults.ts";
 import { decode } from "./link.ts";
 import { suggestionAfter } from "./next.ts";
 import { keep, listen } from "./notebook.ts";
-import { introduce, notify, say } from "./outcome.ts";
+import { introduce, notify, setStatus } from "./outcome.ts";
 import { listenForFaults, offerFaults } from "./play.ts";
 import { Runner } from "./runner.ts";
 import { download, share } from "./sharing.ts";
@@ -34,30 +34,30 @@ let exercise: Exercise;
 const editor = new Editor(part("editor"), changed, showFiles);
 const command = new CommandField(part("words"), changed);
 const workbench = new Workbench((loaded) => {
-  if (!runner.isRunning) say(`Loading the workbench: ${Math.round(loaded * 100)} %`);
+  if (!runner.isRunning) setStatus(`Loading Glomers: ${Math.round(loaded * 100)}%`);
 });
 const runner = new Runner(workbench, editor);
 workbench.ready.then(
   () => {
     if (!runner.isRunning) {
-      say("Ready");
-      // It is only for speed: if it fails or is stopped, the reader's run says why.
+      setStatus("Ready");
+      // This is only an optimization. A real run reports any error.
       warmUp(workbench).catch(() => {});
     }
-    // Not before: what the page has loaded, the browser need not load again.
-    keepOffline().catch((error) => console.warn("This page will need a network:", error));
+    // Register the service worker only now, so that it can use the files that the browser has cached.
+    keepOffline().catch((error) => console.warn("This page will not work offline:", error));
   },
-  (error: Error) => say(`The workbench can't be loaded: ${error.message}`),
+  (error: Error) => setStatus(`Glomers can't be loaded: ${error.message}`),
 );
 
-/** Opens what the address names. A program in it is kept first, so that a reload does not undo what the reader changes. */
+/** Opens the exercise in the URL. A linked program is saved first, so that a reload keeps the user's edits. */
 function open(): void {
   if (runner.isRunning) runner.stop();
   try {
     const linked = decode(location.hash.slice(1));
     if (linked) history.replaceState(null, "", `#${keepLinked(linked)}`);
   } catch (error) {
-    notify(`This link is damaged. Perhaps a part of it is missing (${(error as Error).message}).`);
+    notify(`This link is invalid, and may have been truncated (${(error as Error).message}).`);
   }
   exercise = exerciseAt(location.hash.slice(1));
   const { challenge } = exercise;
@@ -68,7 +68,7 @@ function open(): void {
   showTask(exercise);
   showCourse(exercise);
   introduce(...(exercise.name === "start" ? [courseList()] : []));
-  if (workbench.isReady) say("Ready");
+  if (workbench.isReady) setStatus("Ready");
   suggest("", null);
   offerFaults([]);
 }
@@ -78,7 +78,7 @@ function changed(): void {
   keepDraft(exercise);
 }
 
-/** Takes over what the reader has written in another tab. Otherwise the next edit here would undo it. */
+/** Applies edits from another tab, which the next edit here would otherwise overwrite. */
 function follow(name: string): void {
   const draft = draftKept(exercise, name);
   if (!draft) return;
@@ -98,8 +98,8 @@ function showFiles(): void {
 }
 
 function showLanguages(): void {
-  const frames = exercise.challenge?.frames ?? {};
-  const options = Object.keys(frames).map((language) =>
+  const skeletons = exercise.challenge?.skeletons ?? {};
+  const options = Object.keys(skeletons).map((language) =>
     make(
       "option",
       { value: language, selected: language === exercise.language },
@@ -113,7 +113,7 @@ function showLanguages(): void {
 async function run(compare = false): Promise<void> {
   const { challenge } = exercise;
   const { lines } = command;
-  if (lines.length === 0) return say("Write a command beside Run first. Start over brings the usual one back.");
+  if (lines.length === 0) return setStatus("Enter a command first, or press “Start over” to restore the default.");
   const status = await runner.run(lines, compare);
   suggest(lines.at(-1) ?? "", status);
   if (status !== 0 || !challenge || challenge !== exercise.challenge || !isOfficial(challenge, lines)) return;
@@ -122,10 +122,10 @@ async function run(compare = false): Promise<void> {
   showCourse(exercise);
   const next = course[course.indexOf(challenge) + 1];
   const link = next && make("a", { href: `#${next.number}` }, `Next: ${next.number}, ${next.title}`);
-  notify(`Challenge ${challenge.number} is solved. `, link ?? "It was the last one.");
+  notify(`Challenge ${challenge.number} is solved. `, link ?? "That was the last challenge.");
 }
 
-/** Offers the command that usually comes next. It runs once, and the field keeps its own. */
+/** Offers the usual next command as a button. It runs without changing the command field. */
 function suggest(line: string, status: number | null): void {
   const next = status === null ? null : suggestionAfter(line, status);
   const button = part("next");
@@ -137,7 +137,7 @@ function suggest(line: string, status: number | null): void {
   };
 }
 
-/** Runs everything again with one more fault, which the reader can then edit, share and download with the program. */
+/** Reruns with one more fault, which the user can then edit, share and download with the program. */
 function play(fault: string): void {
   if (runner.isRunning) return;
   const { files } = editor;
@@ -168,10 +168,10 @@ part("download").addEventListener("click", () => download(exercise));
 window.addEventListener("hashchange", () => {
   part("notice").hidden = true;
   open();
-  // On a narrow screen the report of the last run may have been in view.
+  // On a narrow screen, the page may have been scrolled to the last report.
   window.scrollTo(0, 0);
 });
-// Before the editor, for which these keys are a new line.
+// Capture these keys before the editor, which would insert a line.
 const onKey = (event: KeyboardEvent) => {
   if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
   event.preventDefault();
@@ -183,5 +183,5 @@ listenForFaults(play);
 letDividerMove();
 listen(follow);
 open();
-// Earlier, a click would submit the form, which the page's policy refuses.
+// Before this point, a click would submit the form, which the content security policy forbids.
 part<HTMLButtonElement>("run").disabled = false;

@@ -1,103 +1,118 @@
-/** Finds the lines of a program at which its errors arose, in what its nodes printed and in their error replies. */
+/** Locates a program's errors in its source, from the nodes' logs and error replies. */
 
 import type { Files } from "../contract.ts";
 import type { Mistake } from "./editor.ts";
 
-/** How many lines are marked at most: one mistake can print thousands. */
-const MOST = 20;
+/** The maximum number of marks: one bug can print thousands of errors. */
+const MAX = 20;
+
+/** The error of the starter libraries for a message type without a handler. */
+const NO_HANDLER = /\S+ has no handler for `(\w+)`/;
 
 /**
- * The mistakes in logs and in the texts of error replies. A line of a stack counts for the innermost place in the program's own files,
- * with the message above it. An error's text that the program quotes, such as `throw new Error("…")`, counts for the line that has it.
+ * The errors in logs and in error replies. A stack trace marks its innermost frame in the program's own files. An error
+ * text that appears in the source, as in `throw new Error("…")`, marks that line.
  */
 export function mistakesIn(logs: string[], errors: string[], files: Files): Mistake[] {
   const found = new Map<string, Mistake>();
   const add = (mistake: Mistake) => {
     const known = { ...mistake, ...requestIn(mistake.message, files) };
-    const place = `${known.file}:${known.line}`;
-    if (found.size < MOST && !found.has(place)) found.set(place, known);
+    const location = `${known.file}:${known.line}`;
+    if (found.size < MAX && !found.has(location)) found.set(location, known);
   };
   for (const timed of [...logs, ...errors]) {
     // Each line of a node's log begins with its time.
     const text = timed.replace(/^\[\d+\.\d+\] /gm, "");
     for (const mistake of [...stacksOfJavaScript(text, files), ...tracebacksOfPython(text, files)]) add(mistake);
+    const message = text.match(NO_HANDLER)?.[0] ?? "";
+    const request = requestIn(message, files);
+    if (request) add({ ...request, message });
   }
   for (const message of errors) {
-    const place = lineWith(files, (line) => quotes(line, message));
-    if (place) add({ ...place, message });
+    const location = lineWith(files, (line) => quotes(line, message));
+    if (location) add({ ...location, message });
   }
   return [...found.values()];
 }
 
-/** `TypeError: x is not a function`, then `    at handler (/project/echo.js:12:5)`. A syntax error has its place before the message. */
+/**
+ * `TypeError: x is not a function`, then `    at handler (/project/echo.js:12:5)`. For a syntax error, the location
+ * comes first.
+ */
 function* stacksOfJavaScript(text: string, files: Files): Generator<Mistake> {
   const lines = text.split("\n");
   let message: string | undefined;
   for (const [at, line] of lines.entries()) {
     const error = line.match(/\b(?:\w*Error|Uncaught|Unhandled\w*)\b.*/)?.[0];
     if (error && !/^\s+at /.test(line)) message = error;
-    const place = placeIn(line, /([\w.-]+\.[cm]?js):(\d+)/, files);
-    if (!place) continue;
+    const location = locationIn(line, /([\w.-]+\.[cm]?js):(\d+)/, files);
+    if (!location) continue;
     if (/^\s+at /.test(line)) {
-      if (message) yield { ...place, message };
+      if (message) yield { ...location, message };
       message = undefined;
     } else {
       const below = lines.slice(at, at + 6).find((other) => /^(?:\w*Error|Stopped)\b/.test(other));
-      yield { ...place, message: below ?? error ?? line.trim() };
+      yield { ...location, message: below ?? error ?? line.trim() };
       message = undefined;
     }
   }
 }
 
-/** `  File "/project/echo.py", line 12, in echo`, innermost last, and then the error. A warning has its place before it. */
+/**
+ * `  File "/project/echo.py", line 12, in echo`, innermost last, and then the error. For a warning, the location comes
+ * first.
+ */
 function* tracebacksOfPython(text: string, files: Files): Generator<Mistake> {
-  let place: Omit<Mistake, "message"> | undefined;
+  let location: Omit<Mistake, "message"> | undefined;
   for (const line of text.split("\n")) {
     const [, warning] = line.match(/\.py:\d+: (\w*Warning: .*)/) ?? [];
-    const warned = warning && placeIn(line, /([\w.-]+\.py):(\d+): /, files);
+    const warned = warning && locationIn(line, /([\w.-]+\.py):(\d+): /, files);
     if (warned) yield { ...warned, message: warning };
-    const next = placeIn(line, /File "(?:.*\/)?([\w.-]+\.py)", line (\d+)/, files);
-    if (next) place = next;
-    else if (place && /^\w[\w.]*(?:Error|Exception|Interrupt|Exit)\b/.test(line)) {
-      yield { ...place, message: line };
-      place = undefined;
+    const next = locationIn(line, /File "(?:.*\/)?([\w.-]+\.py)", line (\d+)/, files);
+    if (next) location = next;
+    else if (location && /^(?:\w[\w.]*(?:Error|Exception|Interrupt|Exit)|Stopped)\b/.test(line)) {
+      yield { ...location, message: line };
+      location = undefined;
     }
   }
 }
 
-/** The lines that print something other than a message, after a node did so. */
+/** The lines that may have printed something other than a message to stdout. */
 export function printsIn(files: Files): Mistake[] {
   const found: Mistake[] = [];
   for (const [file, source] of Object.entries(files)) {
+    // With a starter library, only the library prints messages. Other programs print their own, as JSON.
+    const usesLibrary = /['"]\.\/node\.js['"]|^(?:from|import) node\b/m.test(source);
     for (const [at, line] of source.split("\n").entries()) {
       const call = line.match(/\bconsole\.(?:log|info|debug)(?=\()|(?<![\w.])print(?=\()/)?.[0];
-      if (!call || isComment(line) || /JSON\.stringify|json\.dumps|\bfile=/.test(line)) continue;
+      if (!call || isComment(line) || /\bfile=/.test(line)) continue;
+      if (!usesLibrary && /JSON\.stringify|json\.dumps/.test(line)) continue;
       const other = call === "print" ? "print(…, file=sys.stderr)" : "console.error";
       found.push({
         file,
         line: at + 1,
-        message: `${call} writes to stdout, which is for messages alone. ${other} writes to the log, which is in the report.`,
+        message: `${call} writes to stdout, which is reserved for messages. Use ${other} to log.`,
       });
     }
   }
-  return found.slice(0, MOST);
+  return found.slice(0, MAX);
 }
 
-function placeIn(line: string, pattern: RegExp, files: Files): Omit<Mistake, "message"> | undefined {
+function locationIn(line: string, pattern: RegExp, files: Files): Omit<Mistake, "message"> | undefined {
   const [, file, number] = line.match(pattern) ?? [];
   return file && number && Object.hasOwn(files, file) ? { file, line: Number(number) } : undefined;
 }
 
-/** The line that sent a request without an answer: the error has arisen in the library, in a callback. */
+/** The line that sent a request which timed out or had no handler. Such errors are raised inside the library. */
 function requestIn(message: string, files: Files): Omit<Mistake, "message"> | undefined {
-  const [, type] = message.match(/ did not answer (\w+)/) ?? [];
+  const [, type] = message.match(/ did not answer (\w+)/) ?? message.match(NO_HANDLER) ?? [];
   return type ? lineWith(files, (line) => /\brpc\(/.test(line) && quotes(line, type)) : undefined;
 }
 
-/** The first line of code that fulfils a condition. */
-function lineWith(files: Files, fits: (line: string) => boolean): Omit<Mistake, "message"> | undefined {
+/** The first line of code that matches a predicate. */
+function lineWith(files: Files, matches: (line: string) => boolean): Omit<Mistake, "message"> | undefined {
   for (const [file, source] of Object.entries(files)) {
-    const line = source.split("\n").findIndex((line) => !isComment(line) && fits(line));
+    const line = source.split("\n").findIndex((line) => !isComment(line) && matches(line));
     if (line >= 0) return { file, line: line + 1 };
   }
   return undefined;
@@ -105,6 +120,6 @@ function lineWith(files: Files, fits: (line: string) => boolean): Omit<Mistake, 
 
 const isComment = (line: string): boolean => /^\s*(\/\/|#|\*)/.test(line);
 
-/** Whether a line has a text as a string. */
+/** Whether a line contains a text as a string literal. */
 const quotes = (line: string, text: string): boolean =>
   ["'", '"', "`"].some((mark) => line.includes(mark + text + mark));

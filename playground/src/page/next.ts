@@ -4,8 +4,8 @@ import { join, split } from "./words.ts";
 
 export type Suggestion = { label: string; line: string };
 
-/** How many runs a smaller one may take: a page has one thread. */
-const MOST_RUNS = 200;
+/** The limit for shrinking, which is low because a page has one thread. */
+const MAX_RUNS = 200;
 
 export function suggestionAfter(line: string, status: number): Suggestion | null {
   const [command, ...options] = split(line);
@@ -15,7 +15,7 @@ export function suggestionAfter(line: string, status: number): Suggestion | null
     return { label: "Try 20 other seeds", line: `sweep --seeds 0..20 ${join(options)}` };
   }
   if ((command === "test" || command === "sweep") && status === 1) {
-    return { label: "Find a smaller run", line: `shrink --max-runs ${MOST_RUNS}` };
+    return { label: "Find a smaller run", line: `shrink --max-runs ${MAX_RUNS}` };
   }
   return null;
 }

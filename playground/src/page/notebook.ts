@@ -1,8 +1,8 @@
-/** What the browser keeps between two visits: drafts, opened hints, solved challenges. Without storage they last as long as the page. */
+/** Persistent storage for drafts, opened hints and solved challenges. Falls back to memory. */
 
 const PREFIX = "glomers.";
 
-/** For browsers that refuse to store, as some do in private windows. */
+/** For browsers that deny storage, as some do in private windows. */
 const inMemory = new Map<string, string>();
 
 export function recall<T>(name: string): T | null {
@@ -24,7 +24,7 @@ export function keep(name: string, value: unknown): void {
   }
 }
 
-/** Calls back when another tab of this page keeps something under a name. */
+/** Calls back when another tab of this page saves a value. */
 export function listen(kept: (name: string) => void): void {
   window.addEventListener("storage", ({ key }) => {
     if (key?.startsWith(PREFIX)) kept(key.slice(PREFIX.length));

@@ -22,16 +22,16 @@ function show(shown: HTMLElement): void {
 
 export const showOutput = (): void => show(output);
 
-/** Says in a few words what is under way. */
-export function say(text: string): void {
+/** Shows a short status. */
+export function setStatus(text: string): void {
   part("status").textContent = text;
 }
 
-/** Says what is under way, and for how long. Ends by `clearInterval`. */
+/** Shows a status with the elapsed time. Stop it with `clearInterval`. */
 export function countSeconds(text: string): number {
   const start = performance.now();
   const seconds = make("span");
-  // A screen reader need not count.
+  // Screen readers should not announce every second.
   seconds.setAttribute("aria-hidden", "true");
   part("status").replaceChildren(text, seconds);
   return window.setInterval(() => {
@@ -46,16 +46,16 @@ export function notify(...content: (Node | string)[]): void {
   notice.replaceChildren(...content);
 }
 
-/** What stands there before the first run, and what else the reader may want then. */
+/** Shows the introduction that precedes the first run, followed by `more`. */
 export function introduce(...more: Node[]): void {
   clear();
   const text = [
-    "Run starts the nodes on a simulated network, sends them requests, and checks every answer. Time is simulated too, so twenty seconds take less than one.",
-    "If an answer is wrong, the report names it and follows it from message to message.",
+    "Pressing Run starts the nodes on a simulated network, sends them requests, and checks every reply. Time is virtual, so a 20-second test takes under a second.",
+    "If a reply is wrong, the report shows the messages that led to it.",
   ];
   const paragraphs = text.map((paragraph) => make("p", {}, paragraph));
   report.replaceChildren(
-    make("div", { className: "before" }, make("h2", {}, "Here you'll see what happened"), ...paragraphs, ...more),
+    make("div", { className: "before" }, make("h2", {}, "The report will appear here"), ...paragraphs, ...more),
   );
   show(report);
 }
@@ -67,37 +67,37 @@ export function clear(): void {
   summary.hidden = true;
 }
 
-/** How many characters of the output are kept: a program can print more than a page can show. */
-const MOST_PRINTED = 500_000;
+/** The maximum length of the output: a program can print more than a page can show. */
+const MAX_PRINTED = 500_000;
 let printed = 0;
 
 export function print(text: string, kind: "stdout" | "stderr" | "typed"): void {
   const isAtEnd = output.scrollTop + output.clientHeight > output.scrollHeight - 40;
-  output.append(make("span", { className: kind }, text.slice(-MOST_PRINTED)));
-  printed += Math.min(text.length, MOST_PRINTED);
-  while (printed > MOST_PRINTED && output.firstChild) {
+  output.append(make("span", { className: kind }, text.slice(-MAX_PRINTED)));
+  printed += Math.min(text.length, MAX_PRINTED);
+  while (printed > MAX_PRINTED && output.firstChild) {
     printed -= output.firstChild.textContent?.length ?? 0;
     output.firstChild.remove();
   }
   if (isAtEnd) output.scrollTop = output.scrollHeight;
 }
 
-/** Shows a run's report.html, in a frame without rights. */
+/** Shows a run's report.html in a sandboxed frame. */
 export function frameReport(html: string): void {
   const frame = confined("report.html", "Report of the run");
   frame.addEventListener("load", () => frame.contentWindow?.postMessage(html, "*"), { once: true });
   report.replaceChildren(frame);
   show(report);
-  // On a narrow screen it stands below the program.
+  // On a narrow screen the report is below the program.
   part("outcome").scrollIntoView({ block: "nearest" });
 }
 
-/** Where the messages of the report come from. */
+/** The report's window, to identify its messages. */
 export function reportWindow(): Window | null {
   return report.querySelector("iframe")?.contentWindow ?? null;
 }
 
-/** Says more about the run than its report: a sentence, and details. */
+/** Shows a sentence and a list of details above the report. */
 export function summarize([sentence = "", ...details]: string[]): void {
   const list = make("ul", {}, ...details.map((detail) => make("li", {}, detail)));
   summary.replaceChildren(make("p", {}, sentence), list);

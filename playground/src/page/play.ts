@@ -1,4 +1,4 @@
-/** Faults by hand: the reader chooses a moment or a message in the report, and what goes wrong there. */
+/** Manual faults: the user selects a moment or a message in the report, and a fault to inject there. */
 
 import { make, part } from "./elements.ts";
 import { type Chosen, delay, faultOf, KINDS, type Kind, loss } from "./faults.ts";
@@ -13,14 +13,14 @@ let chosen: Chosen = { time: 0, message: null };
 
 kind.replaceChildren(...Object.entries(KINDS).map(([value, name]) => make("option", { value }, name)));
 
-/** Offers faults for a run of these nodes; none hides the form. */
+/** Offers faults for these nodes. An empty list hides the form. */
 export function offerFaults(nodes: string[]): void {
   form.hidden = nodes.length === 0;
   node.replaceChildren(...nodes.map((name) => make("option", {}, name)));
   choose({ time: 0, message: null });
 }
 
-/** `play` gets the statement of a fault when the reader wants it. */
+/** Calls `play` with the statement of each fault that the user requests. */
 export function listenForFaults(play: (fault: string) => void): void {
   window.addEventListener("message", ({ source, data }: MessageEvent<Chosen>) => {
     if (source === reportWindow()) choose(data);

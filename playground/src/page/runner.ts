@@ -1,4 +1,4 @@
-/** Runs command lines, and shows what came of them. */
+/** Runs command lines, and shows their results. */
 
 import { differences } from "./difference.ts";
 import type { Editor, Mistake } from "./editor.ts";
@@ -9,12 +9,12 @@ import { offerFaults } from "./play.ts";
 import { split } from "./words.ts";
 import { Stopped, type Workbench } from "./workbench.ts";
 
-/** What the first exit statuses of commands that judge a program mean, and the last ones of all commands. */
+/** The meanings of exit statuses: 0 to 2 for commands that give a verdict, and the others for all commands. */
 const VERDICTS = ["Valid", "Invalid", "Unknown"];
-const JUDGES = ["test", "sweep", "shrink", "replay", "challenge", "diff"];
-const TROUBLES: Record<number, string> = { 0: "Done", 254: "Wrong arguments", 255: "Failed" };
+const VERDICT_COMMANDS = ["test", "sweep", "shrink", "replay", "challenge", "diff"];
+const OTHER_STATUSES: Record<number, string> = { 0: "Done", 254: "Invalid arguments", 255: "Failed" };
 
-/** `run.json`, as far as it is read here. */
+/** The parts of `run.json` that are used here. */
 type RunFile = {
   plan: { nodes: string[] };
   headline?: { kind: string; errors?: string[] };
@@ -42,8 +42,8 @@ export class Runner {
   }
 
   /**
-   * Runs the lines in turn, up to the first one that fails. Returns the last exit status, or null if
-   * it was stopped. With `compare`, it says what changed since the last run.
+   * Runs the lines in order until one fails. Returns the last exit status, or null if the user stopped it. With
+   * `compare`, also shows what changed since the previous run.
    */
   async run(lines: string[], compare = false): Promise<number | null> {
     this.#setRunning(true);
@@ -67,19 +67,21 @@ export class Runner {
         if (status !== 0) break;
       }
       clearInterval(clock);
-      const verdict = JUDGES.includes(command) ? VERDICTS[status] : undefined;
-      outcome.say(`${verdict ?? TROUBLES[status] ?? `Status ${status}`}, in ${(milliseconds / 1000).toFixed(2)} s`);
+      const verdict = VERDICT_COMMANDS.includes(command) ? VERDICTS[status] : undefined;
+      outcome.setStatus(
+        `${verdict ?? OTHER_STATUSES[status] ?? `Status ${status}`}, in ${(milliseconds / 1000).toFixed(2)} s`,
+      );
       if (!(await this.#report(status))) outcome.showOutput();
       else if (before !== null) await this.#compare(before);
-      // The report is about one run. What the others came to stands in the first line.
+      // The report shows only one run. The first line of the output summarizes all of them.
       else if (command !== "test") outcome.summarize([answer.trimStart().split("\n", 1)[0] ?? ""]);
-      // A fault by hand is added to the options of a test.
+      // Manual faults can only be added to `test`.
       if (command !== "test") offerFaults([]);
       return status;
     } catch (error) {
-      if (error instanceof Stopped) outcome.say("Stopped");
+      if (error instanceof Stopped) outcome.setStatus("Stopped");
       else {
-        outcome.say("The workbench has failed");
+        outcome.setStatus("Internal error");
         outcome.print(`\n${error}\n`, "stderr");
         outcome.showOutput();
       }
@@ -97,6 +99,7 @@ export class Runner {
     this.#latest = run;
     outcome.frameReport(page);
     const file = JSON.parse(run) as RunFile;
+    part("report").dataset.kind = file.headline?.kind ?? "";
     offerFaults(file.plan.nodes);
     if (status !== 0) this.#show(await this.#mistakes(file));
     return true;
@@ -140,8 +143,8 @@ export class Runner {
 }
 
 /**
- * The words after `glomers`. Tests write their report also when they are valid. Time is always virtual here; a report that says so repeats
- * the run on a terminal.
+ * The arguments of `glomers`. `--report` writes the page for valid runs too. `--virtual` is implied here, but makes the
+ * command in the report work on a terminal.
  */
 function wordsOf(line: string): string[] {
   const [command = "", ...options] = split(line);

@@ -3,14 +3,16 @@
 import { archive } from "./archive.ts";
 import { make } from "./elements.ts";
 import type { Exercise } from "./exercise.ts";
-import { encode, MOST_CHARACTERS } from "./link.ts";
+import { encode, MAX_CHARACTERS } from "./link.ts";
 import { notify } from "./outcome.ts";
 
-/** Shows a link to the program as it is, and copies it where the browser allows that. */
+/** Shows a link to the current program, and copies it if the browser allows that. */
 export async function share({ draft }: Exercise): Promise<void> {
   const fragment = encode(draft);
   if (!fragment) {
-    notify(`This program is too long for a link of ${MOST_CHARACTERS} characters. Send it as a file: press Download.`);
+    notify(
+      `This program is too long for a link of ${MAX_CHARACTERS} characters. Press Download to share it as a file.`,
+    );
     return;
   }
   const address = new URL(`#${fragment}`, location.href).href;
@@ -19,7 +21,7 @@ export async function share({ draft }: Exercise): Promise<void> {
     () => false,
   );
   const field = make("input", { value: address, readOnly: true, ariaLabel: "The link" });
-  notify(`${isCopied ? "The link is copied" : "Copy this link"}. It holds the program and its command. `, field);
+  notify(`${isCopied ? "Link copied" : "Copy this link"}. It contains the program and its command. `, field);
   field.select();
 }
 

@@ -5,7 +5,7 @@ import { course, type Exercise, solved } from "./exercise.ts";
 import { keep, recall } from "./notebook.ts";
 
 const nextHint = part("hint");
-/** What the page shows before this script runs: the first program's task. */
+/** The static content of the task pane, which introduces the sample program. */
 const welcome = [...part("task").childNodes];
 
 export function showTask(exercise: Exercise): void {
@@ -17,36 +17,40 @@ export function showTask(exercise: Exercise): void {
     const title = make("h1", {}, make("small", {}, challenge.number), ` ${challenge.title}`);
     const hints = make("div");
     task.replaceChildren(title, markup(challenge.task), hints);
-    if (from) title.after(make("p", { className: "from" }, `Continue with your program of ${from}, or start over.`));
+    if (from) title.after(make("p", { className: "from" }, `Continue with your program from ${from}, or start over.`));
     showHints(hints, challenge.number, challenge.hints);
-    if (solved().includes(challenge.number)) task.append(make("h2", {}, "Further"), markup(challenge.further));
+    if (solved().includes(challenge.number)) task.append(make("h2", {}, "Going further"), markup(challenge.further));
   } else if (name === "start") {
     task.replaceChildren(...welcome);
   } else {
     task.replaceChildren(
-      make("h1", {}, "A program that you were sent"),
-      make("p", {}, "Nothing has run yet. Read it, then press Run. Your own programs are as you left them."),
+      make("h1", {}, "A shared program"),
+      make(
+        "p",
+        {},
+        "This program has not run yet. Read it, then press Run. Your programs for the challenges are unchanged.",
+      ),
     );
   }
 }
 
-/** One hint after the other, from a nudge to nearly the solution. The button for the next one is below the task, where it is always seen. */
-function showHints(place: HTMLElement, number: string, hints: string[]): void {
+/** Reveals hints one at a time. The button is outside the scrolling task, so that it is always visible. */
+function showHints(container: HTMLElement, number: string, hints: string[]): void {
   const name = `hints.${number}`;
   const open = recall<number>(name) ?? 0;
-  place.replaceChildren(...hints.slice(0, open).map((hint) => make("div", { className: "hints" }, markup(hint))));
+  container.replaceChildren(...hints.slice(0, open).map((hint) => make("div", { className: "hints" }, markup(hint))));
   nextHint.hidden = open >= hints.length;
   nextHint.textContent = `Hint ${open + 1} of ${hints.length}`;
   nextHint.onclick = () => {
     keep(name, open + 1);
-    showHints(place, number, hints);
-    const latest = place.lastElementChild as HTMLElement;
+    showHints(container, number, hints);
+    const latest = container.lastElementChild as HTMLElement;
     latest.tabIndex = -1;
     latest.focus();
   };
 }
 
-/** All challenges with their titles, for a reader who has not chosen one. */
+/** The list of challenges, for a user who has not chosen one. */
 export function courseList(): HTMLElement {
   const done = solved();
   const items = course.map(({ number, title }) => {

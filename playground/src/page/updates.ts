@@ -1,11 +1,11 @@
-/** Makes the site work without a network, and offers a new version once it is there as a whole. */
+/** Makes the site work offline, and offers a new version once it is fully downloaded. */
 
 import { make } from "./elements.ts";
 import { notify } from "./outcome.ts";
 
 export async function keepOffline(): Promise<void> {
   const { serviceWorker } = navigator;
-  // Browsers have it only on secure addresses and on this machine.
+  // Service workers require HTTPS or localhost.
   if (!serviceWorker) return;
   const isFirst = serviceWorker.controller === null;
   const registration = await serviceWorker.register("offline.js");
@@ -13,13 +13,13 @@ export async function keepOffline(): Promise<void> {
   registration.addEventListener("updatefound", () => {
     registration.installing?.addEventListener("statechange", () => offer(registration));
   });
-  // All open pages take the new version at the same time. Their texts are kept.
+  // All open tabs switch to the new version together. Their drafts are already saved.
   if (!isFirst) serviceWorker.addEventListener("controllerchange", () => location.reload());
 }
 
 function offer({ waiting, active }: ServiceWorkerRegistration): void {
   if (!waiting || !active) return;
-  const use = make("button", { type: "button" }, "Use it");
+  const use = make("button", { type: "button" }, "Update");
   use.addEventListener("click", () => waiting.postMessage("use"));
-  notify("There is a new version of this page. ", use);
+  notify("A new version of this page is available. ", use);
 }

@@ -1,9 +1,9 @@
 /** Command lines, as a shell reads them. */
 
-/** What may stand before a command: a prompt, variables, and the program, also under the name of the one that has the same options. */
+/** An optional prefix of a command: a prompt, variable assignments, and `glomers` or `maelstrom`. */
 const BEFORE = /^(?:\$\s+)?(?:\w+=\S*\s+)*(?:(?:\S*\/)?(?:glomers|maelstrom)(?:\s+|$))?/;
 
-/** The commands of a text, without the program's name, as people copy them from a terminal or a page. */
+/** Extracts commands, without the program's name, from text that was copied from a terminal or a page. */
 export function commandsIn(text: string): string[] {
   const lines = text.replace(/\\[ \t]*\r?\n/g, " ").split("\n");
   const isCommand = (line: string) => line !== "" && !line.startsWith("#");

@@ -1,34 +1,34 @@
-/** The workbench as the page sees it: command lines that run, and files to read. */
+/** The page's interface to Glomers: running command lines and reading files. */
 
 import type { Order } from "../cell/cell.ts";
 import type { Files, Reply, Request } from "../contract.ts";
 import { confined } from "./confined.ts";
 
-/** The site's files that it needs, each with its size in bytes. The build script fills them in. */
+/** The files that Glomers needs, each with its size in bytes. The build script fills them in. */
 declare const PARTS: Record<"worker" | "glomers" | "quickjs", { name: string; bytes: number }>;
 
 export type Print = (text: string, stream: "stdout" | "stderr") => void;
 export type Ended = { status: number; milliseconds: number };
 
-/** Why a command did not end by itself. */
+/** The user stopped a command. */
 export class Stopped extends Error {}
 
 type Call = { print: Print; resolve: (reply: Reply) => void; reject: (error: Error) => void };
 
 export class Workbench {
-  /** Resolves when commands can run; rejects if the workbench can't be loaded. After a stop it is another promise. */
+  /** Resolves when commands can run, and rejects if loading fails. A stop replaces this promise. */
   ready: Promise<void>;
-  readonly #frame = confined("cell.html", "The workbench");
+  readonly #frame = confined("cell.html", "Glomers");
   readonly #calls = new Map<number, Call>();
   #lastId = 0;
   #isReady = false;
   #whenReady!: { resolve: () => void; reject: (error: Error) => void };
 
-  /** Starts to load it. `loaded` is called with a part from 0 to 1. */
+  /** Starts loading. `loaded` receives the progress, from 0 to 1. */
   constructor(loaded: (part: number) => void) {
     this.ready = this.#expectReady();
     window.addEventListener("message", (event: MessageEvent<Reply>) => {
-      if (event.source === this.#frame.contentWindow) this.#hear(event.data);
+      if (event.source === this.#frame.contentWindow) this.#receive(event.data);
     });
     this.#open(loaded).catch((error: Error) => this.#whenReady.reject(error));
   }
@@ -53,7 +53,7 @@ export class Workbench {
     return bytes && new TextDecoder().decode(bytes);
   }
 
-  /** Ends what is running. Files in memory are gone then. */
+  /** Stops the running command, and discards the files in memory. */
   stop(): void {
     this.#abandon(new Stopped("stopped"));
     // Before it is ready, nothing runs.
@@ -64,7 +64,7 @@ export class Workbench {
     const ready = new Promise<void>((resolve, reject) => {
       this.#whenReady = { resolve, reject };
     });
-    // Whoever waits for it sees the error too.
+    // Callers that await the promise still get the error.
     ready.catch(() => {});
     return ready;
   }
@@ -101,7 +101,7 @@ export class Workbench {
     this.#frame.contentWindow?.postMessage(message, "*", transfer);
   }
 
-  /** Sends a request once it can be answered, unless it is stopped before. */
+  /** Sends a request once the Worker is ready, unless it is stopped first. */
   #call(request: (id: number) => Request, print: Print = () => {}): Promise<Reply> {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
@@ -113,7 +113,7 @@ export class Workbench {
     });
   }
 
-  #hear(reply: Reply): void {
+  #receive(reply: Reply): void {
     switch (reply.kind) {
       case "ready":
         this.#isReady = true;
@@ -123,13 +123,13 @@ export class Workbench {
         this.#calls.get(reply.id)?.print(reply.text, reply.stream);
         break;
       case "wanted":
-        void this.#give(reply.name);
+        void this.#sendAsset(reply.name);
         break;
       case "broken": {
         const error = new Error(reply.reason);
         this.#whenReady.reject(error);
         this.#abandon(error);
-        // One that fails before it is ready would do so again.
+        // A Worker that failed to start would fail again.
         if (this.#isReady) this.#restart();
         break;
       }
@@ -145,8 +145,8 @@ export class Workbench {
     this.#calls.clear();
   }
 
-  /** Answers the Worker, which can't fetch. It gets files of this site and nothing else. */
-  async #give(name: string): Promise<void> {
+  /** Fetches a file for the Worker, which has no network. Only files of this site are allowed. */
+  async #sendAsset(name: string): Promise<void> {
     const bytes = /^[\w-][\w.-]*$/.test(name) ? await download(name, () => {}).catch(() => null) : null;
     this.#send({ kind: "asset", name, bytes }, bytes ? [bytes] : []);
   }

@@ -1,18 +1,18 @@
-/** How long lines continue: their later rows stand further to the right, so that each line is seen to begin. */
+/** Line wrapping with a hanging indent. */
 
 import { countColumn, type Extension, type Range } from "@codemirror/state";
 import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate } from "@codemirror/view";
 
-/** The deepest indentation of later rows, in characters: narrow screens have few. */
-const DEEPEST = 16;
+/** The maximum hanging indent in characters, for narrow screens. */
+const MAX_INDENT = 16;
 
 /** Words that fit into a row of a narrow screen. */
 const WORDS = /(?<!\S)\S{2,28}(?!\S)/g;
 const word = Decoration.mark({ class: "word" });
 
 /**
- * Wraps lines. Their later rows are indented by this many characters more than the first one. With `keepsWords`, a row ends only at a
- * blank, where browsers would also end it after each hyphen.
+ * Wraps lines, indenting continuation rows by `characters`. With `keepsWords`, rows break only at spaces, not after
+ * hyphens.
  */
 export function wrapping(characters: number, keepsWords = false): Extension {
   const decorate = (view: EditorView): DecorationSet => {
@@ -21,7 +21,7 @@ export function wrapping(characters: number, keepsWords = false): Extension {
       for (let at = from; at <= to; ) {
         const line = view.state.doc.lineAt(at);
         const indent = countColumn(line.text, view.state.tabSize, line.text.search(/\S|$/));
-        const style = `--indent: ${Math.min(DEEPEST, indent + characters)}ch`;
+        const style = `--indent: ${Math.min(MAX_INDENT, indent + characters)}ch`;
         found.push(Decoration.line({ attributes: { style } }).range(line.from));
         for (const { 0: text, index } of keepsWords ? line.text.matchAll(WORDS) : []) {
           found.push(word.range(line.from + index, line.from + index + text.length));

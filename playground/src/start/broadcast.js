@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-// Five nodes run this program. A client gives a value to one of them
+// Five nodes run this program. A client sends a value to one of them
 // (`broadcast`), and later asks any of them for all values (`read`).
-// So each node passes on what it is given.
+// So each node must share the values that it receives.
 import { node, on, rpc, run } from './node.js';
 
 const values = new Set();
@@ -11,7 +11,7 @@ on('broadcast', async ({ message }) => {
   for (const peer of node.peers) pass(peer, message);
 });
 
-// Sends a value to another node. If no answer comes within a second,
+// Sends a value to another node. If no reply arrives within a second,
 // the function in `catch` is called. It does nothing yet.
 function pass(peer, message) {
   rpc(peer, { type: 'share', message }).catch(() => {});

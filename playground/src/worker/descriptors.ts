@@ -29,7 +29,7 @@ const NUMBERS: Record<Reason, number> = {
   ENOTEMPTY: wasi.ERRNO_NOTEMPTY,
 };
 
-/** Does something that may fail, and returns WASI's number for how it went. */
+/** Runs an action, and returns its WASI error number. */
 export function attempt(act: () => void): number {
   try {
     act();
@@ -103,7 +103,7 @@ class OpenFile extends Fd {
 }
 
 class OpenDirectory extends Fd {
-  /** What was in it when the reading began. */
+  /** The entries at the start of the listing. */
   #listed: [string, AnyEntry][] = [];
 
   constructor(readonly directory: Directory) {
@@ -204,14 +204,14 @@ class OpenDirectory extends Fd {
   }
 }
 
-/** The root, under the name by which programs look for it. */
+/** The preopened root directory. */
 export class Root extends OpenDirectory {
   override fd_prestat_get() {
     return { ret: 0, prestat: wasi.Prestat.dir("/") };
   }
 }
 
-/** An output, which hands on what is printed as text. */
+/** An output stream that forwards decoded text. */
 export class Printer extends Fd {
   readonly #decoder = new TextDecoder();
 
@@ -220,7 +220,7 @@ export class Printer extends Fd {
   }
 
   override fd_fdstat_get() {
-    // Not that of a terminal: the page shows no colours.
+    // Don't identify as a terminal: the page shows no colors.
     return { ret: 0, fdstat: new wasi.Fdstat(wasi.FILETYPE_UNKNOWN, 0) };
   }
 
@@ -234,7 +234,7 @@ export class Printer extends Fd {
   }
 }
 
-/** An input that has ended. */
+/** An input stream at end of file. */
 export class NoInput extends Printer {
   constructor() {
     super(() => {});
@@ -265,7 +265,7 @@ function typeOf(entry: AnyEntry): number {
   return entry instanceof Link ? wasi.FILETYPE_SYMBOLIC_LINK : wasi.FILETYPE_REGULAR_FILE;
 }
 
-/** The library writes times where they overlap the size. */
+/** Works around the WASI library, which writes the times over the size field. */
 class Stat extends wasi.Filestat {
   override write_bytes(view: DataView, address: number): void {
     const numbers = [this.dev, this.ino, BigInt(this.filetype), this.nlink, this.size, this.atim, this.mtim, this.ctim];

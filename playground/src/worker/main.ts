@@ -1,4 +1,4 @@
-/** The Worker's end of the contract: each request becomes a call, one after the other. */
+/** The Worker's side of the protocol. Requests are handled one at a time. */
 
 import type { Reply, Request } from "../contract.ts";
 import { JavaScript } from "./javascript/interpreter.ts";
@@ -7,9 +7,9 @@ import { Python } from "./python/interpreter.ts";
 import { loadPython, type Parts as PythonParts } from "./python/load.ts";
 import { Workbench } from "./workbench.ts";
 
-/** What Node.js gives to programs, as one script for QuickJS; the build fills it in. */
+/** The Node.js API as one script for QuickJS; the build fills it in. */
 declare const LIBRARY: string;
-/** Likewise the parts of Python. */
+/** The parts of Python; the build fills them in. */
 declare const PYTHON: PythonParts;
 
 interface Parts {
@@ -21,7 +21,7 @@ interface Parts {
 
 let parts: Parts | undefined;
 let last: Promise<void> = Promise.resolve();
-/** Who waits for which file of the site. */
+/** The pending requests for files of the site. */
 const wanted = new Map<string, (bytes: ArrayBuffer | null) => void>();
 
 const reply = (message: Reply): void => postMessage(message);
@@ -76,6 +76,6 @@ async function startPython({ files }: Workbench): Promise<Python> {
 async function get(name: string): Promise<ArrayBuffer> {
   reply({ kind: "wanted", name });
   const bytes = await new Promise<ArrayBuffer | null>((give) => wanted.set(name, give));
-  if (!bytes) throw new Error(`${name} can't be loaded: is there a network?`);
+  if (!bytes) throw new Error(`${name} can't be loaded. Check your network connection.`);
   return bytes;
 }

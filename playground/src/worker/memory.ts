@@ -1,6 +1,6 @@
-/** A file system in memory, which the workbench and its nodes share. */
+/** A file system in memory, which Glomers and its nodes share. */
 
-/** Why something can't be done, in the words of Node.js. */
+/** Error codes, with the messages of Node.js. */
 export const REASONS = {
   EBADF: "bad file descriptor",
   EEXIST: "file already exists",
@@ -22,12 +22,12 @@ export class FileError extends Error {
 
 const ERRORS = Object.fromEntries(Object.keys(REASONS).map((reason) => [reason, new FileError(reason as Reason)]));
 
-/** Throws the error for a reason. It has been made before: the workbench looks for files that are not there all the time. */
+/** Throws the error for a code. Errors are preallocated, because Glomers often probes for missing files. */
 export function fail(reason: Reason): never {
   throw ERRORS[reason];
 }
 
-const MOST_LINKS = 40;
+const MAX_LINKS = 40;
 let entries = 0;
 
 abstract class Entry {
@@ -55,10 +55,10 @@ export class RegularFile extends Entry {
     this.changedMs = Date.now();
   }
 
-  /** Cuts the end off, or appends zeros. */
+  /** Truncates the file, or extends it with zeros. */
   resize(length: number): void {
     if (length > this.#room.length) {
-      // Twice as much as before: journals grow by a frame at a time.
+      // Double the capacity, since journals grow in many small writes.
       const room = new Uint8Array(Math.max(length, 2 * this.#room.length));
       room.set(this.bytes);
       this.#room = room;
@@ -94,7 +94,7 @@ export type AnyEntry = RegularFile | Directory | Link;
 
 /** The entry at a path, which is relative to `from` unless it begins with a slash. */
 export function find(from: Directory, path: string, followsLast = true, links = 0): AnyEntry {
-  if (links > MOST_LINKS) fail("ELOOP");
+  if (links > MAX_LINKS) fail("ELOOP");
   let at: AnyEntry = path.startsWith("/") ? rootOf(from) : from;
   const names = path.split("/");
   for (let index = 0; index < names.length; index++) {
@@ -109,7 +109,7 @@ export function find(from: Directory, path: string, followsLast = true, links = 
   return at;
 }
 
-/** The same, or nothing if it can't be had. */
+/** Like `find`, but returns undefined on failure. */
 export function lookFor(from: Directory, path: string): AnyEntry | undefined {
   try {
     return find(from, path);
@@ -143,7 +143,7 @@ export function open(from: Directory, path: string, { creates, isNew, empties }:
   }
   if (entry && isNew) fail("EEXIST");
   if (!entry) {
-    const { directory, name } = placeOf(from, path);
+    const { directory, name } = parentOf(from, path);
     const file = new RegularFile();
     directory.put(name, file);
     return file;
@@ -159,7 +159,7 @@ export function makeDirectory(from: Directory, path: string): Directory {
   return made;
 }
 
-/** The same with all that are missing above it. */
+/** Creates a directory and its missing ancestors. */
 export function makeDirectories(from: Directory, path: string): Directory {
   let at = path.startsWith("/") ? rootOf(from) : from;
   for (const name of path.split("/")) {
@@ -174,16 +174,16 @@ export function makeLink(from: Directory, path: string, target: string): void {
 
 /** Removes a file or a link. */
 export function removeFile(from: Directory, path: string): void {
-  const { directory, name } = placeOf(from, path);
+  const { directory, name } = parentOf(from, path);
   const entry = directory.entries.get(name);
   if (!entry) fail("ENOENT");
   if (entry instanceof Directory) fail("EISDIR");
   directory.entries.delete(name);
 }
 
-/** Removes a directory; one that is not empty only together with what is in it. */
+/** Removes a directory. A nonempty one can only be removed recursively. */
 export function removeDirectory(from: Directory, path: string, withEntries = false): void {
-  const { directory, name } = placeOf(from, path);
+  const { directory, name } = parentOf(from, path);
   const entry = directory.entries.get(name);
   if (!entry) fail("ENOENT");
   if (!(entry instanceof Directory)) fail("ENOTDIR");
@@ -191,9 +191,9 @@ export function removeDirectory(from: Directory, path: string, withEntries = fal
   directory.entries.delete(name);
 }
 
-/** Gives an entry another place, where it replaces what was there. */
+/** Moves an entry, replacing any entry at the destination. */
 export function rename(from: Directory, path: string, toFrom: Directory, toPath: string): void {
-  const [old, next] = [placeOf(from, path), placeOf(toFrom, toPath)];
+  const [old, next] = [parentOf(from, path), parentOf(toFrom, toPath)];
   const entry = old.directory.entries.get(old.name);
   if (!entry) fail("ENOENT");
   const replaced = next.directory.entries.get(next.name);
@@ -208,8 +208,8 @@ export function rename(from: Directory, path: string, toFrom: Directory, toPath:
   next.directory.put(next.name, entry);
 }
 
-/** The directory of a path, and its last name, which need not exist. */
-function placeOf(from: Directory, path: string): { directory: Directory; name: string } {
+/** The parent directory of a path and its last component, which need not exist. */
+function parentOf(from: Directory, path: string): { directory: Directory; name: string } {
   const names = path.replace(/\/+$/, "").split("/");
   const name = names.pop() ?? "";
   if (name === "" || name === "." || name === "..") fail("EINVAL");
@@ -218,7 +218,7 @@ function placeOf(from: Directory, path: string): { directory: Directory; name: s
 }
 
 function putNew(from: Directory, path: string, entry: AnyEntry): void {
-  const { directory, name } = placeOf(from, path);
+  const { directory, name } = parentOf(from, path);
   if (directory.entries.has(name)) fail("EEXIST");
   directory.put(name, entry);
 }

@@ -1,35 +1,35 @@
-/** What runs a node's program: an interpreter that goes on only while the workbench steps it. */
+/** The interface of an interpreter, which runs a node's program only while Glomers steps it. */
 
 /** How a program is started. */
 export interface Start {
-  /** Its own directory, which is also the current one. */
+  /** The node's data directory, which is also its working directory. */
   directory: string;
   path: string;
   words: string[];
   /** Its environment. */
   variables: Record<string, string>;
   seed: bigint;
-  /** What its clock of the day shows when it starts, in nanoseconds since 1970. */
+  /** The wall-clock time at the start, in nanoseconds since 1970. */
   unixStartNs: number;
 }
 
-/** How a step left a program. */
-export interface Rest {
-  /** When it wants to go on by itself, in nanoseconds since its start; negative if only input wakes it. */
+/** The state of a program after a step. */
+export interface StepResult {
+  /** When the program next wakes, in nanoseconds since its start; negative if only input wakes it. */
   deadlineNs: number;
   /** Its exit status; negative while it runs. */
   exit: number;
   stdout: Uint8Array;
   stderr: Uint8Array;
   /** Whether it was stopped because it computed for too long. */
-  isRestless: boolean;
-  /** Whether it is known to have changed no file, so that the workbench need not look into those that it reads. */
+  isInterrupted: boolean;
+  /** Whether the program certainly changed no file, so that Glomers need not check its files. */
   hasKeptFiles?: boolean;
 }
 
 export interface Program {
-  /** Gives it input, and runs it until it waits. Time stands still meanwhile. */
-  step(nowNs: number, input: Uint8Array): Rest;
+  /** Delivers input, and runs the program until it blocks. Virtual time does not advance meanwhile. */
+  step(nowNs: number, input: Uint8Array): StepResult;
   /** Kills it. */
   end(): void;
 }

@@ -1,16 +1,16 @@
-/** The programs of a run, for the module `glomers_programs`, which the workbench imports in place of processes. */
+/** Implements the module `glomers_programs`, which Glomers imports instead of starting processes. */
 
-import type { Interpreter, Program, Rest } from "./program.ts";
+import type { Interpreter, Program, StepResult } from "./program.ts";
 
-/** The size of what a step writes about how it left a program: a time, then four numbers. */
-const REST_BYTES = 24;
-const IS_RESTLESS = 1;
+/** The size of a step's result: a time, then four integers. */
+const RESULT_BYTES = 24;
+const IS_INTERRUPTED = 1;
 const KEPT_FILES = 2;
 
 export class Programs {
   memory: WebAssembly.Memory | undefined;
   readonly #interpreters: Interpreter[];
-  readonly #programs = new Map<number, { program: Program; rest?: Rest }>();
+  readonly #programs = new Map<number, { program: Program; result?: StepResult }>();
   #started = 0;
 
   constructor(interpreters: Interpreter[]) {
@@ -31,23 +31,23 @@ export class Programs {
       return this.#started;
     },
 
-    step: (number: number, nowNs: number, input: number, length: number, restAt: number): void => {
+    step: (number: number, nowNs: number, input: number, length: number, resultAt: number): void => {
       const entry = this.#entry(number);
-      const rest = entry.program.step(nowNs, this.#bytes(input, length));
-      entry.rest = rest;
-      const view = new DataView(this.#buffer, restAt, REST_BYTES);
-      view.setFloat64(0, rest.deadlineNs, true);
-      view.setInt32(8, rest.exit, true);
-      view.setInt32(12, rest.stdout.length, true);
-      view.setInt32(16, rest.stderr.length, true);
-      view.setInt32(20, (rest.isRestless ? IS_RESTLESS : 0) | (rest.hasKeptFiles ? KEPT_FILES : 0), true);
+      const result = entry.program.step(nowNs, this.#bytes(input, length));
+      entry.result = result;
+      const view = new DataView(this.#buffer, resultAt, RESULT_BYTES);
+      view.setFloat64(0, result.deadlineNs, true);
+      view.setInt32(8, result.exit, true);
+      view.setInt32(12, result.stdout.length, true);
+      view.setInt32(16, result.stderr.length, true);
+      view.setInt32(20, (result.isInterrupted ? IS_INTERRUPTED : 0) | (result.hasKeptFiles ? KEPT_FILES : 0), true);
     },
 
     take: (number: number, stdout: number, stderr: number): void => {
-      const { rest } = this.#entry(number);
-      if (!rest) return;
-      if (rest.stdout.length > 0) this.#bytes(stdout, rest.stdout.length).set(rest.stdout);
-      if (rest.stderr.length > 0) this.#bytes(stderr, rest.stderr.length).set(rest.stderr);
+      const { result } = this.#entry(number);
+      if (!result) return;
+      if (result.stdout.length > 0) this.#bytes(stdout, result.stdout.length).set(result.stdout);
+      if (result.stderr.length > 0) this.#bytes(stderr, result.stderr.length).set(result.stderr);
     },
 
     end: (number: number): void => {
@@ -56,7 +56,7 @@ export class Programs {
     },
   };
 
-  /** Ends those that the workbench has left behind. */
+  /** Ends the programs that Glomers has left running. */
   endAll(): void {
     for (const { program } of this.#programs.values()) program.end();
     this.#programs.clear();
@@ -69,7 +69,7 @@ export class Programs {
   }
 
   get #buffer(): ArrayBuffer {
-    if (!this.memory) throw new Error("the workbench has no memory yet");
+    if (!this.memory) throw new Error("Glomers has no memory yet");
     return this.memory.buffer as ArrayBuffer;
   }
 

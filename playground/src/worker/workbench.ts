@@ -8,9 +8,9 @@ import type { Interpreter } from "./program.ts";
 import { Programs } from "./programs.ts";
 
 const PROJECT = "/project";
-/** The directory of the project that belongs to the workbench. */
+/** The project's directory of stored runs. */
 const STORE = "store";
-/** The status of the workbench when it fails by itself. */
+/** The exit status for an internal error. */
 const INTERNAL_ERROR = 255;
 
 export type Print = (stream: "stdout" | "stderr", text: string) => void;
@@ -42,7 +42,7 @@ export class Workbench {
     try {
       return system.start(instance as Parameters<WASI["start"]>[0]);
     } catch (error) {
-      // It has said why, if it could.
+      // Glomers has already printed the reason, if it could.
       print("stderr", `${error instanceof Error ? error.stack : error}\n`);
       return INTERNAL_ERROR;
     } finally {
@@ -50,7 +50,7 @@ export class Workbench {
     }
   }
 
-  /** Makes these the files of the project. What the workbench stored there stays. */
+  /** Replaces the project's files, except for the store. */
   replaceProject(files: Files): void {
     const project = makeDirectories(this.files, PROJECT);
     for (const name of project.entries.keys()) if (name !== STORE) project.entries.delete(name);
@@ -71,12 +71,12 @@ export class Workbench {
   }
 }
 
-/** What the library for WASI lacks, or does wrong. */
+/** Additions to the WASI library, and fixes for it. */
 function additions(system: WASI): WebAssembly.ModuleImports {
   const memory = () => system.inst.exports.memory.buffer;
   const text = (address: number, length: number) => new TextDecoder().decode(new Uint8Array(memory(), address, length));
   return {
-    // The library counts characters here, and writes bytes later.
+    // The library counts characters here, but later writes bytes.
     args_sizes_get(count: number, size: number): number {
       const bytes = system.args.reduce((sum, word) => sum + new TextEncoder().encode(word).length + 1, 0);
       const view = new DataView(memory());

@@ -1,4 +1,4 @@
-/** Obstacles for people who use a screen reader, a phone or a slow network. */
+/** Accessibility with a screen reader, a phone or a slow network. */
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
@@ -18,7 +18,7 @@ after(() => site?.stop());
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core"), "utf8");
 
-async function obstacles(page: Page): Promise<string[]> {
+async function violationsOn(page: Page): Promise<string[]> {
   await page.evaluate(axe);
   return page.evaluate(async () => {
     const { violations } = await (window as unknown as { axe: typeof import("axe-core") }).axe.run({
@@ -33,16 +33,16 @@ for (const [colorScheme, width] of [
   ["light", 1280],
   ["dark", 390],
 ] as const) {
-  test(`nothing is in the way of a screen reader, ${colorScheme} and ${width} pixels wide`, { skip }, () =>
+  test(`the page is accessible, ${colorScheme} and ${width} pixels wide`, { skip }, () =>
     site.visit(
       async (page) => {
         await page.goto(`${site.address}#1`);
-        assert.deepEqual(await obstacles(page), []);
+        assert.deepEqual(await violationsOn(page), []);
         await run(page);
         await page.getByRole("button", { name: /^Hint 1/ }).click();
-        assert.deepEqual(await obstacles(page), []);
+        assert.deepEqual(await violationsOn(page), []);
         await page.getByRole("button", { name: "Output" }).click();
-        assert.deepEqual(await obstacles(page), []);
+        assert.deepEqual(await violationsOn(page), []);
         const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
         assert.ok(overflow <= 0, `it is ${overflow} pixels too wide`);
       },
@@ -52,7 +52,7 @@ for (const [colorScheme, width] of [
 }
 
 test("a first visit transfers less than 2.5 MB, also from a server that compresses nothing", { skip }, () => {
-  // Python comes when somebody chooses it, and nobody needs the licences to begin.
+  // Python and the licenses are loaded only on demand.
   const names = readdirSync(DIRECTORY).filter((name) => !/^(python|licences)/.test(name));
   const bytes = names.reduce((sum, name) => sum + statSync(join(DIRECTORY, name)).size, 0);
   assert.ok(bytes < 2_500_000, `${bytes} bytes`);

@@ -1,4 +1,4 @@
-/** Visitors of the playground, in each browser. */
+/** End-to-end tests of the playground, in each browser. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { encode } from "../../src/page/link.ts";
 import { BROWSERS, type BrowserName, commandField, missing, report, rewrite, run, Site, verdict } from "./site.ts";
 
-/** The editor has only the lines near the visible ones. */
+/** The editor renders only the lines near the viewport. */
 const tall = { viewport: { width: 1280, height: 1800 } };
 
 for (const browser of BROWSERS) describe(browser, { skip: missing(browser) }, () => visitorsOf(browser));
@@ -19,11 +19,11 @@ function visitorsOf(browser: BrowserName): void {
   });
   after(() => site.stop());
 
-  test("the first program has a mistake, the report explains it, and one line mends it", () =>
+  test("the first program has a bug, the report explains it, and one line fixes it", () =>
     site.visit(async (page) => {
       await page.goto(site.address);
       assert.equal(await run(page), "Invalid");
-      await report(page).getByText("never got").first().waitFor();
+      await report(page).locator(".cause").waitFor();
       await rewrite(
         page,
         ".catch(() => {});",
@@ -34,10 +34,10 @@ function visitorsOf(browser: BrowserName): void {
       assert.equal(await verdict(page), "Valid");
     }));
 
-  test("a learner solves the first challenge from its frame", () =>
+  test("a learner solves the first challenge from its skeleton", () =>
     site.visit(async (page) => {
       await page.goto(`${site.address}#1`);
-      // On a terminal the first line is needed.
+      // The shebang line is only needed on a terminal.
       await rewrite(page, "#!/usr/bin/env node", "// My first node");
       assert.equal(await run(page), "Invalid");
       // The mistake leads to its line.
@@ -56,13 +56,13 @@ function visitorsOf(browser: BrowserName): void {
   test("the next challenge continues with the program of the last one", () =>
     site.visit(async (page) => {
       await page.goto(`${site.address}#3a`);
-      await rewrite(page, "handler of `read`", "return { messages: [] };");
+      await rewrite(page, "handler for `read`", "return { messages: [] };");
       await page.goto(`${site.address}#3b`);
-      await page.getByText("Continue with your program of 3a").waitFor();
+      await page.getByText("Continue with your program from 3a").waitFor();
       await page.locator(".cm-line", { hasText: "return { messages: [] };" }).waitFor();
       await page.locator(".cm-line", { hasText: "// Challenge 3b: " }).waitFor();
       await page.getByRole("button", { name: "Start over" }).click();
-      await page.locator(".cm-line", { hasText: "handler of `read`" }).waitFor();
+      await page.locator(".cm-line", { hasText: "handler for `read`" }).waitFor();
     }, tall));
 
   test("a program in Python runs, and its mistake has a line", () =>
@@ -100,21 +100,24 @@ function visitorsOf(browser: BrowserName): void {
     site.visit(async (page) => {
       const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
       const library = read("../../../crates/glomers/projects/javascript/node.js");
-      const expected: Record<string, { command: string; says: string }> = JSON.parse(read("../programs/expected.json"));
-      for (const [number, { command, says }] of Object.entries(expected)) {
+      const expected: Record<string, { command: string; kind: string; says: string }> = JSON.parse(
+        read("../programs/expected.json"),
+      );
+      for (const [number, { command, kind, says }] of Object.entries(expected)) {
         const files = { "wrong.js": read(`../programs/${number}.js`), "node.js": library };
         await page.goto(`${site.address}#${encode({ files, commands: `${command} --bin ./wrong.js --seed 1` })}`);
         await page.locator("#output:empty").waitFor({ state: "attached" });
         assert.equal(await run(page), "Invalid", number);
-        assert.ok((await page.locator("#output").textContent())?.includes(says), `${number}: ${says}`);
+        assert.equal(await page.locator("#report").getAttribute("data-kind"), kind, number);
+        assert.ok((await report(page).locator("main").textContent())?.includes(says), `${number}: ${says}`);
       }
     }));
 
-  test("a fault by hand changes the run from there on", () =>
+  test("a manual fault changes the run from there on", () =>
     site.visit(async (page) => {
       await page.goto(site.address);
       await run(page);
-      const step = report(page).getByRole("row", { name: /n\d sends 0 \(share\)/ });
+      const step = report(page).locator(".trail tr", { hasText: "share" }).first();
       await step.getByRole("link").first().click();
       await page.getByRole("button", { name: /^Lose share, n\d → n\d$/ }).click();
       await page.getByText("Running…").waitFor();
@@ -124,7 +127,7 @@ function visitorsOf(browser: BrowserName): void {
       await page.locator(".cm-line", { hasText: /^at \d+ns for 2ns cut n\d to n\d$/ }).waitFor();
     }));
 
-  test("on a narrow screen a challenge begins with its task, and no option of its command is divided", () =>
+  test("on a narrow screen a challenge begins with its task, and no option of its command is split", () =>
     site.visit(
       async (page) => {
         await page.goto(site.address);
@@ -146,19 +149,19 @@ function visitorsOf(browser: BrowserName): void {
       await page.goto(site.address);
       await commandField(page);
       const bar = page.getByRole("separator", { name: "Width of the program" });
-      const place = async () => (await bar.boundingBox())?.x ?? 0;
-      const first = await place();
+      const position = async () => (await bar.boundingBox())?.x ?? 0;
+      const first = await position();
       await bar.press("ArrowLeft");
-      assert.ok((await place()) < first);
-      await page.mouse.move((await place()) + 0.5, 400);
+      assert.ok((await position()) < first);
+      await page.mouse.move((await position()) + 0.5, 400);
       await page.mouse.down();
       await page.mouse.move(800, 400, { steps: 3 });
       await page.mouse.up();
-      const last = await place();
+      const last = await position();
       assert.ok(Math.abs(last - 800) < 8, String(last));
       await page.reload();
       await commandField(page);
-      assert.equal(await place(), last);
+      assert.equal(await position(), last);
     }));
 
   test("two tabs with one challenge have one program", () =>
@@ -171,13 +174,13 @@ function visitorsOf(browser: BrowserName): void {
       await page.locator(".cm-line", { hasText: "return { echo: request.echo };" }).waitFor();
     }));
 
-  test("a long run can be stopped, and the next one begins anew", () =>
+  test("a long run can be stopped, and the next one starts fresh", () =>
     site.visit(async (page) => {
       await page.goto(site.address);
       const command = await commandField(page);
       await command.fill(`${await command.innerText()} --test-count 1000`);
       await page.getByRole("button", { name: "Run", exact: true }).click();
-      await page.locator("#output", { hasText: "Launching n0" }).waitFor({ state: "attached" });
+      await page.locator("#output", { hasText: "Analysis invalid!" }).waitFor({ state: "attached" });
       await page.getByRole("button", { name: "Stop" }).click();
       await page.getByText("Stopped").waitFor();
       await page.getByRole("button", { name: "Start over" }).click();
@@ -191,10 +194,10 @@ function visitorsOf(browser: BrowserName): void {
       await context.setOffline(true);
       await page.reload();
       assert.equal(await run(page), "Invalid");
-      await report(page).getByText("never got").first().waitFor();
+      await report(page).locator(".cause").waitFor();
     }));
 
-  test("a new version replaces the old one as a whole, when the reader wants it", () =>
+  test("a new version replaces the old one as a whole, when the user accepts it", () =>
     site.visit(async (page) => {
       const versions = () => page.evaluate(() => caches.keys());
       await page.goto(site.address);
@@ -202,7 +205,7 @@ function visitorsOf(browser: BrowserName): void {
       const before = await versions();
       site.isUpdated = true;
       await page.reload();
-      const use = page.getByRole("button", { name: "Use it" });
+      const use = page.getByRole("button", { name: "Update" });
       await use.waitFor();
       assert.equal((await versions()).length, 2);
       await use.click();

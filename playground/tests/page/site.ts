@@ -36,10 +36,11 @@ export function missing(browser: BrowserName): string | false {
 }
 
 /**
- * Starts Firefox as it is installed, by WebDriver BiDi. Newer versions of Playwright than ours ask for what Firefox 153 does not have.
+ * Starts the installed Firefox through WebDriver BiDi. Newer versions of Playwright need features that Firefox 153
+ * lacks.
  *
- * What Firefox itself wants from the internet goes to a proxy, which is the site's server and has none of it. As root it needs a home directory
- * that belongs to root.
+ * Firefox's own network requests go to a proxy, the site's server, which rejects them. As root, Firefox needs a home
+ * directory that root owns.
  */
 function startFirefox(home: string, port: number): Promise<Browser> {
   const proxy = { "network.proxy.http": "127.0.0.1", "network.proxy.ssl": "127.0.0.1" };
@@ -53,7 +54,7 @@ function startFirefox(home: string, port: number): Promise<Browser> {
 }
 
 export class Site {
-  /** Whether the server has another version than at first: the same files in another cache. */
+  /** Whether the server has a newer version: the same files with a different cache name. */
   isUpdated = false;
   readonly address: string;
   readonly #browser: Browser;
@@ -69,7 +70,7 @@ export class Site {
   static async start(name: BrowserName): Promise<Site> {
     let site: Site | undefined;
     const server = createServer(({ url = "/" }, response) => {
-      // What a proxy is asked for has a whole address.
+      // Proxy requests have an absolute URL.
       if (!url.startsWith("/")) return void response.writeHead(404).end();
       const name = new URL(url, "http://site").pathname.slice(1) || "index.html";
       const path = join(DIRECTORY, name);
@@ -93,29 +94,29 @@ export class Site {
     return site;
   }
 
-  /** A visitor with a fresh profile. What the page complains about fails the test at the end of the visit. */
+  /** Runs a test with a fresh profile. Any error on the page fails the test at the end. */
   async visit(test: (page: Page, context: BrowserContext) => Promise<void>, options = {}): Promise<void> {
     const context = await this.#browser.newContext(options);
-    const complaints: string[] = [];
+    const errors: string[] = [];
     context.on("request", (request) => {
       const isOwn = request.url().startsWith(this.address) || /^(blob|data):/.test(request.url());
-      if (!isOwn) complaints.push(`a request to ${request.url()}`);
+      if (!isOwn) errors.push(`a request to ${request.url()}`);
     });
     const page = await context.newPage();
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => {
-      // Pyodide finds out by an empty script what kind of Worker it is in. The policy refuses it, and Firefox calls that an error.
-      if (!/at data:text\/javascript, from being executed/.test(String(error))) complaints.push(String(error));
+      // Pyodide probes its Worker type with an empty script. The policy blocks it, and Firefox reports an error.
+      if (!/at data:text\/javascript, from being executed/.test(String(error))) errors.push(String(error));
     });
     page.on("console", (message) => {
-      if (message.type() === "error") complaints.push(message.text());
+      if (message.type() === "error") errors.push(message.text());
     });
     try {
       await test(page, context);
     } finally {
       await context.close();
     }
-    if (complaints.length > 0) throw new Error(complaints.join("\n"));
+    if (errors.length > 0) throw new Error(errors.join("\n"));
   }
 
   async stop(): Promise<void> {
@@ -144,7 +145,7 @@ export async function verdict(page: Page): Promise<string> {
   return ((await status.textContent()) ?? "").replace(/,.*/, "");
 }
 
-/** Writes a line of the program anew, also one that takes several rows on the screen, where Home and End stay in a row. */
+/** Replaces a line of the program. Home and End would not work for a wrapped line. */
 export async function rewrite(page: Page, line: string, text: string): Promise<void> {
   const old = page.locator(".cm-line", { hasText: line });
   await old.click();

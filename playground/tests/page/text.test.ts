@@ -1,4 +1,4 @@
-/** The parts of the page that only turn texts into others. */
+/** Unit tests of the page's pure functions. */
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -8,7 +8,7 @@ import { unzipSync } from "fflate";
 import { archive } from "../../src/page/archive.ts";
 import { differences } from "../../src/page/difference.ts";
 import { delay, faultOf, loss, withFault, withScript } from "../../src/page/faults.ts";
-import { decode, encode, MOST_CHARACTERS } from "../../src/page/link.ts";
+import { decode, encode, MAX_CHARACTERS } from "../../src/page/link.ts";
 import { mistakesIn, printsIn } from "../../src/page/mistakes.ts";
 import { suggestionAfter } from "../../src/page/next.ts";
 import { commandsIn, join, split } from "../../src/page/words.ts";
@@ -25,7 +25,7 @@ test("a command line is split as a shell does", () => {
   assert.deepEqual(split(join(awkward)), awkward);
 });
 
-test("commands are taken as people copy them", () => {
+test("commands are extracted from pasted text", () => {
   for (const copied of [
     "test -w echo --seed 1",
     "  glomers test -w echo --seed 1\r\n",
@@ -39,7 +39,7 @@ test("commands are taken as people copy them", () => {
   assert.deepEqual(commandsIn("help glomers\n \n"), ["help glomers"]);
 });
 
-test("a link holds the program as it is, and refuses what is damaged or too long", () => {
+test("a link preserves a program, unless it is damaged or too long", () => {
   const draft = { commands: "test -w echo --seed 1", files: { "echo.js": "// ü €\n".repeat(40), "node.js": "" } };
   const fragment = encode(draft);
   assert.ok(fragment && fragment.length < 300);
@@ -50,48 +50,52 @@ test("a link holds the program as it is, and refuses what is damaged or too long
     assert.throws(() => decode(damaged), damaged);
   }
   const random = Array.from({ length: 300 }, (_, at) => createHash("sha256").update(String(at)).digest("hex")).join("");
-  assert.ok(random.length > MOST_CHARACTERS && encode({ commands: "", files: { "a.js": random } }) !== null);
+  assert.ok(random.length > MAX_CHARACTERS && encode({ commands: "", files: { "a.js": random } }) !== null);
   assert.ok(encode({ commands: "", files: { "a.js": random, "b.js": random.split("").reverse().join("") } }) === null);
 });
 
-test("an error stands at the program's own line", () => {
+test("an error is marked at a line of the program", () => {
   const files = {
-    "echo.js": "one\n  throw new RpcError(10, 'write the handler of `echo`');\n",
+    "echo.js": "one\n  throw new RpcError(10, 'write the handler for `echo`');\n",
     "node.js": "",
     "echo.py": "",
   };
   const stack = `[0.000160] { type: 'echo' } TypeError: request.echo is not a function
 [0.000160]     at file:///project/echo.js:7:3
 [0.000160]     at answer (/project/node.js:51:2)`;
-  const place = (text: string) =>
+  const locate = (text: string) =>
     mistakesIn([text], [], files).map(({ file, line, message }) => `${file}:${line}: ${message}`);
-  assert.deepEqual(place(stack), ["echo.js:7: TypeError: request.echo is not a function"]);
+  assert.deepEqual(locate(stack), ["echo.js:7: TypeError: request.echo is not a function"]);
   const syntax =
     "file:///project/echo.js:3\n  on('echo' async () => {\n            ^^^^^\n\nSyntaxError: missing ) after argument list\n    at node:internal:1";
-  assert.deepEqual(place(syntax), ["echo.js:3: SyntaxError: missing ) after argument list"]);
+  assert.deepEqual(locate(syntax), ["echo.js:3: SyntaxError: missing ) after argument list"]);
   const traceback = `Traceback (most recent call last):
   File "/project/node.py", line 60, in answer
   File "/project/echo.py", line 12, in echo
     return {"echo": request["ehco"]}
 KeyError: 'ehco'`;
-  assert.deepEqual(place(traceback), ["echo.py:12: KeyError: 'ehco'"]);
+  assert.deepEqual(locate(traceback), ["echo.py:12: KeyError: 'ehco'"]);
   const unawaited = "/project/echo.py:7: RuntimeWarning: coroutine 'Node.rpc' was never awaited";
-  assert.deepEqual(place(unawaited), ["echo.py:7: RuntimeWarning: coroutine 'Node.rpc' was never awaited"]);
-  const message = "write the handler of `echo`";
+  assert.deepEqual(locate(unawaited), ["echo.py:7: RuntimeWarning: coroutine 'Node.rpc' was never awaited"]);
+  const message = "write the handler for `echo`";
   assert.deepEqual(mistakesIn([], [message, "not in the program"], files), [{ file: "echo.js", line: 2, message }]);
-  // Keys and types of messages are no errors.
-  assert.deepEqual(place('The reply lacks `echo`: {"type": "echo_ok", "msg_id": 1, "echo": 2}'), []);
-  const unanswered = `RpcError: n1 did not answer tell
+  // Keys and message types are not errors.
+  assert.deepEqual(locate('The reply lacks `echo`: {"type": "echo_ok", "msg_id": 1, "echo": 2}'), []);
+  const unanswered = `RpcError: n1 did not answer gossip
     at RpcError (file:///project/node.js:12:11)
     at rpc (file:///project/node.js:44:62)`;
-  const sender = { "broadcast.js": "\n// 'tell'\non('tell', f);\nrpc(peer, { type: 'tell' });", "node.js": "" };
+  const sender = { "broadcast.js": "\n// 'gossip'\non('gossip', f);\nrpc(peer, { type: 'gossip' });", "node.js": "" };
   assert.deepEqual(mistakesIn([unanswered], [], sender), [
-    { file: "broadcast.js", line: 4, message: "RpcError: n1 did not answer tell" },
+    { file: "broadcast.js", line: 4, message: "RpcError: n1 did not answer gossip" },
   ]);
-  assert.deepEqual(place("Error: connect\n    at other.js:3:1\nElement 0 is lost."), []);
+  const missing = "n1 has no handler for `gossip`";
+  assert.deepEqual(mistakesIn([`[0.100000] ${missing}\n`], [], sender), [
+    { file: "broadcast.js", line: 4, message: missing },
+  ]);
+  assert.deepEqual(locate("Error: connect\n    at other.js:3:1\nValue 0 is lost."), []);
 });
 
-test("an endless loop, and what is printed in the way of messages, have their lines", () => {
+test("endless loops and stray prints are marked", () => {
   const stopped = `file:///project/echo.js:2
   while (true) {}
   ^
@@ -112,9 +116,18 @@ Stopped: it computed without waiting for input or a timer
     prints.map(({ file, line }) => `${file}:${line}`),
     ["echo.js:1", "echo.py:1"],
   );
+  const debugging = printsIn({ "echo.js": "import { on } from './node.js';\nconsole.log(JSON.stringify(request));\n" });
+  assert.deepEqual(
+    debugging.map(({ line }) => line),
+    [2],
+  );
+  const python = '  File "/project/echo.py", line 3, in echo\n    while True: pass\nStopped: an endless loop';
+  assert.deepEqual(mistakesIn([python], [], { "echo.py": "" }), [
+    { file: "echo.py", line: 3, message: "Stopped: an endless loop" },
+  ]);
 });
 
-test("faults by hand make a script in the order of time", () => {
+test("manual faults form a script in time order", () => {
   const message = { type: "share", from: "n4", to: "n1", sent: 455_533_115 };
   let script = withFault("", faultOf("kill", "n2", 1_500_000_000.4, 2));
   script = withFault(script, loss(message));
@@ -125,7 +138,7 @@ test("faults by hand make a script in the order of time", () => {
   assert.equal(withScript(withScript(line)), withScript(line));
 });
 
-test("after a valid run come other seeds, after an invalid one a smaller run", () => {
+test("a valid run suggests a sweep, and an invalid one a shrink", () => {
   const line = "test -w echo --bin ./echo.js --expect 'a<3' --seed 1";
   assert.equal(suggestionAfter(line, 0)?.line, "sweep --seeds 0..20 -w echo --bin ./echo.js --expect 'a<3'");
   assert.match(suggestionAfter(line, 1)?.line ?? "", /^shrink /);
@@ -144,7 +157,7 @@ test("two runs are compared by what the clients saw", () => {
   const [one, two] = [":type :ok, :process 1, :f :read, :value [1]", ":type :ok, :process 1, :f :read, :value [1 2]"];
   const failed = ":type :fail, :process 1, :f :read, :value nil, :error [:net-timeout nil]";
   assert.deepEqual(differences(history(one, two), history(one, two)), [
-    "No client noticed it: all 2 operations ended as before.",
+    "The clients saw no difference: all 2 operations ended as before.",
   ]);
   assert.deepEqual(differences(history(one, two), history(one, failed)), [
     "1 operation of 2 ended differently, the first at 1.000 s.",
@@ -152,7 +165,7 @@ test("two runs are compared by what the clients saw", () => {
   ]);
 });
 
-test("a downloaded project says how to repeat the run, and its program can be started", () => {
+test("a downloaded project explains how to reproduce the run, and its program can be started", () => {
   const files = { "echo.js": "// é", "node.js": "" };
   const unpacked = unzipSync(archive("Echo", { files, commands: "test -w echo --bin ./echo.js --seed 7\n" }));
   const text = (name: string) => new TextDecoder().decode(unpacked[name]);
@@ -161,7 +174,7 @@ test("a downloaded project says how to repeat the run, and its program can be st
   assert.equal(JSON.parse(text("package.json")).type, "module");
 });
 
-test("the page has the colours of the reports", () => {
+test("the page has the colors of the reports", () => {
   const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
   const inks = read("../../../crates/canvas/src/ink.rs");
   const [light, dark] = read("../../src/page/style.css").split("@media (prefers-color-scheme: dark)") as [
@@ -169,9 +182,9 @@ test("the page has the colours of the reports", () => {
     string,
   ];
   for (const name of ["text", "muted", "grid", "paper", "ok", "info", "fail", "fault"]) {
-    const colours = inks.match(new RegExp(`"${name}", "(#\\w+)", "(#\\w+)"`))?.slice(1) ?? [];
-    assert.equal(colours.length, 2, name);
+    const colors = inks.match(new RegExp(`"${name}", "(#\\w+)", "(#\\w+)"`))?.slice(1) ?? [];
+    assert.equal(colors.length, 2, name);
     for (const [at, part] of [light, dark].entries())
-      assert.ok(part.includes(`--${name}: ${colours[at]};`), `--${name}: ${colours[at]}`);
+      assert.ok(part.includes(`--${name}: ${colors[at]};`), `--${name}: ${colors[at]}`);
   }
 });

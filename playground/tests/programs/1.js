@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// An echo under another name.
+// The reply uses the wrong key.
 import { on, run } from './node.js';
 
 on('echo', ({ echo }) => ({ message: echo }));

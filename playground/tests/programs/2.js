@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Ids from the clock: two requests of one millisecond get the same.
+// IDs come from the clock, so two requests in the same millisecond collide.
 import { on, run } from './node.js';
 
 on('generate', () => ({ id: Date.now() }));

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A set in the reply: JSON has none, and writes an empty object.
+// The reply contains a Set, which JSON.stringify writes as an empty object.
 import { on, run } from './node.js';
 
 const messages = new Set();

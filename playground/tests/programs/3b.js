@@ -1,20 +1,20 @@
 #!/usr/bin/env node
-// A value goes to the neighbours only, and they keep it to themselves.
+// A value is sent only to the neighbors, which don't forward it.
 import { node, on, rpc, run } from './node.js';
 
 const messages = [];
-let neighbours = [];
+let neighbors = [];
 
 on('topology', ({ topology }) => {
-  neighbours = topology[node.id];
+  neighbors = topology[node.id];
 });
 
 on('broadcast', async ({ message }) => {
   messages.push(message);
-  for (const neighbour of neighbours) await rpc(neighbour, { type: 'tell', message });
+  for (const neighbor of neighbors) await rpc(neighbor, { type: 'gossip', message });
 });
 
-on('tell', ({ message }) => {
+on('gossip', ({ message }) => {
   messages.push(message);
 });
 

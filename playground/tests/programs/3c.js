@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Each value is sent once. What a partition stops is not sent again.
+// Each value is sent once, and is not retried after a partition.
 import { node, on, rpc, run } from './node.js';
 
 const messages = [];
@@ -8,10 +8,10 @@ on('topology', () => {});
 
 on('broadcast', ({ message }) => {
   messages.push(message);
-  for (const peer of node.peers) rpc(peer, { type: 'tell', message }).catch(() => console.error(`${peer} is away`));
+  for (const peer of node.peers) rpc(peer, { type: 'gossip', message }).catch(() => console.error(`${peer} did not reply`));
 });
 
-on('tell', ({ message }) => {
+on('gossip', ({ message }) => {
   messages.push(message);
 });
 

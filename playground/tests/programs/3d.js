@@ -1,32 +1,32 @@
 #!/usr/bin/env node
-// Values go from neighbour to neighbour, which takes many steps and many messages.
+// Values travel from neighbor to neighbor, which takes many hops and many messages.
 import { node, on, rpc, run } from './node.js';
 
 const messages = new Set();
-let neighbours = [];
+let neighbors = [];
 
 on('topology', ({ topology }) => {
-  neighbours = topology[node.id];
+  neighbors = topology[node.id];
 });
 
 function learn(message, from) {
   if (messages.has(message)) return;
   messages.add(message);
-  for (const neighbour of neighbours) if (neighbour !== from) tell(neighbour, message);
+  for (const neighbor of neighbors) if (neighbor !== from) gossip(neighbor, message);
 }
 
-async function tell(neighbour, message) {
+async function gossip(neighbor, message) {
   for (;;) {
     try {
-      return await rpc(neighbour, { type: 'tell', message, from: node.id });
+      return await rpc(neighbor, { type: 'gossip', message, from: node.id });
     } catch {
-      // Again, until it is acknowledged.
+      // Retry until it is acknowledged.
     }
   }
 }
 
 on('broadcast', ({ message }) => learn(message));
-on('tell', ({ message, from }) => learn(message, from));
+on('gossip', ({ message, from }) => learn(message, from));
 on('read', () => ({ messages: [...messages] }));
 
 run();

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Each value is a message of its own, to every node.
+// Each value is sent to every node in a separate message.
 import { node, on, rpc, run } from './node.js';
 
 const messages = new Set();
@@ -8,20 +8,20 @@ on('topology', () => {});
 
 on('broadcast', ({ message }) => {
   messages.add(message);
-  node.peers.forEach((peer) => tell(peer, message));
+  node.peers.forEach((peer) => gossip(peer, message));
 });
 
-async function tell(peer, message) {
+async function gossip(peer, message) {
   for (;;) {
     try {
-      return await rpc(peer, { type: 'tell', message });
+      return await rpc(peer, { type: 'gossip', message });
     } catch {
-      // Again, until it is acknowledged.
+      // Retry until it is acknowledged.
     }
   }
 }
 
-on('tell', ({ message }) => {
+on('gossip', ({ message }) => {
   messages.add(message);
 });
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// One total for all nodes: two read the same, and the second write removes the first addition.
+// All nodes share one total, so concurrent adds overwrite each other.
 import { KEY_DOES_NOT_EXIST, on, rpc, run } from './node.js';
 
 async function total() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Each node numbers the messages that it gets, as on one node.
+// Each node assigns offsets independently.
 import { on, run } from './node.js';
 
 const logs = {};

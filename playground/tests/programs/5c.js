@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// All is kept in the store, with a key for each message.
+// Everything is kept in the service, with one key per message.
 import { KEY_DOES_NOT_EXIST, on, rpc, run } from './node.js';
 
 const PRECONDITION_FAILED = 22;

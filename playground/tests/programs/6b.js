@@ -10,11 +10,11 @@ on('txn', async ({ txn }) => {
     return [f, key, registers.get(key) ?? null];
   });
   const writes = txn.filter(([f]) => f === 'w');
-  for (const peer of node.peers) await rpc(peer, { type: 'tell', writes });
+  for (const peer of node.peers) await rpc(peer, { type: 'gossip', writes });
   return { txn: done };
 });
 
-on('tell', ({ writes }) => {
+on('gossip', ({ writes }) => {
   for (const [, key, value] of writes) registers.set(key, value);
 });
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The steps of a transaction go to the store one by one, so that others run in between.
+// The steps of a transaction are applied one by one, so other transactions interleave.
 import { KEY_DOES_NOT_EXIST, on, rpc, run } from './node.js';
 
 async function read(key) {

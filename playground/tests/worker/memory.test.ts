@@ -1,4 +1,4 @@
-/** The file system in memory, where the workbench relies on it. */
+/** The file system in memory, where Glomers relies on it. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +28,7 @@ function filled(): Directory {
   return root;
 }
 
-test("links are followed, but for the last one if that is asked for", () => {
+test("links are followed, optionally except the last one", () => {
   const root = filled();
   assert.equal(find(root, "/store/latest/run.json"), find(root, "store/./echo/../echo/first//run.json"));
   assert.notEqual(find(root, "/store/latest", false), find(root, "/store/latest"));
@@ -45,7 +45,7 @@ test("a file that is renamed replaces the one that was there", () => {
   assert.throws(() => rename(root, "/store/latest/run.json", root, "/store"), reason("EISDIR"));
 });
 
-test("a gap in a file is zeros, also where there was something before", () => {
+test("a gap in a file reads as zeros, even after a truncation", () => {
   const file = new RegularFile();
   file.write(bytes("abcdef"), 0);
   file.resize(2);
@@ -53,7 +53,7 @@ test("a gap in a file is zeros, also where there was something before", () => {
   assert.deepEqual([...file.bytes], [97, 98, 0, 0, 120]);
 });
 
-test("what can't be done says why", () => {
+test("each failure has its error code", () => {
   const root = filled();
   assert.throws(() => removeDirectory(root, "/store"), reason("ENOTEMPTY"));
   assert.throws(() => removeFile(root, "/store"), reason("EISDIR"));

@@ -92,7 +92,7 @@ const PROGRAMS: Record<string, Files> = {
     "main.js":
       "process.on('exit', (code) => console.log('exit', code));\nfunction fail() {\n  throw new TypeError('no good');\n}\nsetTimeout(fail, 5);",
   },
-  "a rejection that nobody handles": {
+  "an unhandled rejection": {
     "main.js":
       "(async () => {\n  await null;\n  throw new RangeError('lost');\n})();\nsetTimeout(() => console.log('never'), 5);",
   },
@@ -109,7 +109,7 @@ const PROGRAMS: Record<string, Files> = {
   "waiting for what never comes": { "main.mjs": "console.log('a'); await new Promise(() => {});" },
 };
 
-/** What the two may differ in: paths, and the places in a stack that are not the program's. */
+/** Removes the expected differences: paths, and stack frames outside the program. */
 function comparable({ stdout, stderr, exit }: Pick<Done, "stdout" | "stderr" | "exit">, directory: string) {
   const own = stderr.split("\n").filter((line) => !/^\s+at |^\s*\^+$|^$|node:internal/.test(line));
   return { stdout, stderr: own.join("\n").replaceAll(directory, "/project"), exit };

@@ -1,6 +1,7 @@
 /** What a program sees of its input, of time, and of its limits. */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { runProgram, Stepped } from "./support.ts";
 
@@ -40,7 +41,7 @@ test("a long input arrives whole", () => {
   program.end();
 });
 
-test("time passes in timers alone", () => {
+test("only timers advance time", () => {
   const done = runProgram({
     "main.js":
       "const from = Date.now(); for (let i = 0; i < 1e4; i++) Math.sqrt(i); setTimeout(() => console.log(Date.now() - from, performance.now() >= 3.6e6), 3.6e6);",
@@ -53,12 +54,27 @@ test("a program that waits for the clock in a loop ends", () => {
   assert.deepEqual([done.stdout, done.exit], ["done\n", 0]);
 });
 
-test("an endless loop is stopped, and its place is known", () => {
+test("an endless loop is stopped, and its line is reported", () => {
   const text = "function spin() {\n  let count = 0;\n  for (;;) count += 1;\n}\nspin();";
   const [one, two] = [runProgram({ "main.js": text }), runProgram({ "main.js": text })];
-  assert.equal(one.isRestless, true);
+  assert.equal(one.isInterrupted, true);
   assert.match(one.stderr, /endless loop[\s\S]*at spin \(.*main\.js:\d/);
   assert.deepEqual(one, two);
+});
+
+test("an endless loop that creates promises is stopped before memory runs out", () => {
+  const library = readFileSync(new URL("../../../crates/glomers/projects/javascript/node.js", import.meta.url), "utf8");
+  const text = `import { rpc, sleep } from './node.js';
+async function gossip() {
+  while (true) {
+    sleep(100);
+    for (const peer of ['n1', 'n2', 'n3', 'n4']) rpc(peer, { type: 'gossip', all: [] }).catch(() => {});
+  }
+}
+gossip();`;
+  const done = runProgram({ "main.js": text, "node.js": library });
+  assert.equal(done.isInterrupted, true, done.stderr);
+  assert.match(done.stderr, /endless loop[\s\S]*main\.js:\d/);
 });
 
 test("a program that takes too much memory ends alone", () => {
@@ -67,8 +83,8 @@ test("a program that takes too much memory ends alone", () => {
   assert.match(done.stderr, /heap out of memory/);
 });
 
-test("random numbers follow from the seed", () => {
-  const draw = (seed: bigint) => {
+test("random numbers are derived from the seed", () => {
+  const sample = (seed: bigint) => {
     const program = new Stepped(
       {
         "main.js":
@@ -80,8 +96,8 @@ test("random numbers follow from the seed", () => {
     program.end();
     return stdout;
   };
-  assert.equal(draw(5n), draw(5n));
-  assert.notEqual(draw(5n), draw(6n));
+  assert.equal(sample(5n), sample(5n));
+  assert.notEqual(sample(5n), sample(6n));
 });
 
 test("programs share nothing, and their files outlive them", () => {
@@ -92,7 +108,7 @@ test("programs share nothing, and their files outlive them", () => {
   assert.equal(runProgram({ "main.js": text }).stdout, first.replace("\n", "x\n"));
 });
 
-test("what is missing says so", () => {
+test("an unsupported API throws an error that names it", () => {
   const done = runProgram({ "main.js": "const { createServer } = require('node:net');\n\ncreateServer();" });
   assert.match(done.stderr, /main\.js:3[\s\S]*net\.createServer is not available in the playground/);
 });

@@ -1,4 +1,4 @@
-/** Programs in the playground's interpreter, without the workbench around them. */
+/** Programs in the playground's interpreter, without Glomers around them. */
 
 import { fileURLToPath } from "node:url";
 import { loadPyodide } from "pyodide";
@@ -7,7 +7,7 @@ import { readQuickjs } from "../../build/quickjs.ts";
 import type { Files } from "../../src/contract.ts";
 import { JavaScript } from "../../src/worker/javascript/interpreter.ts";
 import { Directory, makeDirectories, open, RegularFile } from "../../src/worker/memory.ts";
-import type { Program, Rest } from "../../src/worker/program.ts";
+import type { Program, StepResult } from "../../src/worker/program.ts";
 import { PYTHON_ENVIRONMENT, Python } from "../../src/worker/python/interpreter.ts";
 
 const quickjs = new WebAssembly.Module(readQuickjs());
@@ -28,19 +28,19 @@ const root = new Directory();
 const javascript = interpreterOn(root);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-/** What a program did until it ended or waited for input. */
+/** A program's output and state when it exited or blocked on input. */
 export interface Done {
   stdout: string;
   stderr: string;
   exit: number;
-  isRestless: boolean;
+  isInterrupted: boolean;
   nowNs: number;
 }
 
 /** A program that is stepped by hand. */
 export class Stepped {
   readonly #program: Program;
-  rest: Rest | undefined;
+  result: StepResult | undefined;
   nowNs = 0;
 
   constructor(files: Files, seed = 1n) {
@@ -63,20 +63,20 @@ export class Stepped {
     });
   }
 
-  /** Gives it input, and lets it run until only input can wake it. */
+  /** Delivers input, and runs the program until only input can wake it. */
   run(input = ""): Done {
-    const done: Done = { stdout: "", stderr: "", exit: -1, isRestless: false, nowNs: this.nowNs };
+    const done: Done = { stdout: "", stderr: "", exit: -1, isInterrupted: false, nowNs: this.nowNs };
     let bytes = new TextEncoder().encode(input);
     for (;;) {
-      const rest = this.#program.step(this.nowNs, bytes);
+      const result = this.#program.step(this.nowNs, bytes);
       bytes = new Uint8Array(0);
-      done.stdout += text(rest.stdout);
-      done.stderr += text(rest.stderr);
-      if (rest.exit < 0 && !rest.isRestless && rest.deadlineNs >= 0) {
-        this.nowNs = rest.deadlineNs;
+      done.stdout += text(result.stdout);
+      done.stderr += text(result.stderr);
+      if (result.exit < 0 && !result.isInterrupted && result.deadlineNs >= 0) {
+        this.nowNs = result.deadlineNs;
         continue;
       }
-      return Object.assign(done, { exit: rest.exit, isRestless: rest.isRestless, nowNs: this.nowNs });
+      return Object.assign(done, { exit: result.exit, isInterrupted: result.isInterrupted, nowNs: this.nowNs });
     }
   }
 

@@ -49,7 +49,7 @@ const RUNS: [directory: string, program: string, words: string][] = [
     "txn.js",
     "-w txn-rw-register --node-count 3 --time-limit 10 --rate 20 --nemesis kill --nemesis-interval 3",
   ],
-  // Without time-outs: they take a round of the loop more in Python 3.11 than in 3.14.
+  // No timeouts, because they take one more loop iteration in Python 3.11 than in 3.14.
   [PYTHON, "broadcast.py", "-w broadcast --node-count 3 --time-limit 5 --latency 20"],
   [PYTHON, "kafka.py", "-w kafka --node-count 2 --time-limit 3 --rate 20"],
   [PROGRAMS, "blocking.py", "-w broadcast --node-count 3 --time-limit 3 --latency 5"],

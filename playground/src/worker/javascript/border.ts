@@ -1,6 +1,9 @@
-/** What the two sides of an interpreter share: the numbers in its mailbox, and the functions that it calls. */
+/**
+ * The interface between the host and the interpreter: a shared array of numbers (the mailbox), and the functions of
+ * each side.
+ */
 
-/** The places of the mailbox. */
+/** Indices into the mailbox. */
 export const OUTCOME = 0;
 export const NOW_NS = 1;
 /** When the next timers are due, in milliseconds; infinite if there are none. */
@@ -11,44 +14,44 @@ export const PRINTED_STDERR = 5;
 export const REJECTIONS = 6;
 /** The same time in whole milliseconds. */
 export const NOW_MS = 7;
-/** What is known of the input that is handed over: looking for the ends of lines is dear inside. */
+/** The form of the input. The host determines it, because searching for line ends is slow inside the interpreter. */
 export const INPUT_FORM = 8;
-/** Whether callbacks wait that neither input nor a timer has to wake. Without any, a turn after input would do nothing. */
+/** Whether callbacks are ready without input or a timer. If none are, a turn after input can be skipped. */
 export const IS_BUSY = 9;
 export const MAILBOX_LENGTH = 10;
 
-/** Forms of input: any text, a text whose lines end in `\n` alone, and one line without its end, which is what comes most often. */
+/** Forms of input: arbitrary text, lines that end in `\n` only, and a single line without its end (the usual case). */
 export const ANY_TEXT = 0;
 export const NEWLINES = 1;
 export const ONE_LINE = 2;
 
-/** Outcomes of a turn: a callback ran, and the reactions of promises are next. */
+/** Outcomes of a turn. A callback ran, and microtasks are next. */
 export const RAN = 1;
-/** Nothing is left to do but to wait for input, until `ALARM_MS` at most. */
+/** The program is idle until input arrives or `ALARM_MS` is reached. */
 export const WAITS = 2;
-/** Promises were rejected, and nothing handles that. */
+/** There are unhandled rejections. */
 export const REJECTED = 3;
-/** Input comes next if there is some, but there is more to do without it. */
-export const LOOKS = 4;
+/** Poll for input without blocking, because more work is ready. */
+export const POLLS = 4;
 
-/** The functions that the outside has for the interpreter. */
+/** The functions that the host provides to the interpreter. */
 export const FUNCTIONS = ["exit", "compile", "include", "resolve", "format", "encode", "decode", "file"] as const;
 
-/** The functions that the library has for the outside. */
+/** The functions that the library provides to the host. */
 export interface Library<Func, Mailbox> {
   mailbox: Mailbox;
-  /** Runs a program: its path, its directory, its words, its environment and its seed. */
+  /** Runs a program, given its path, directory, arguments, environment and seed. */
   start: Func;
-  /** Does what is next, up to where reactions of promises come before anything else. */
+  /** Runs the event loop up to the next microtask checkpoint. */
   next: Func;
-  /** Gives it input. */
+  /** Delivers input. */
   receive: Func;
-  /** What was printed since the last time, on 1 or 2. */
+  /** Takes the new output of descriptor 1 or 2. */
   take: Func;
-  /** Reports a promise that nobody handles. */
+  /** Reports an unhandled rejection. */
   reject: Func;
   /** Reports where a program was stopped. */
   stop: Func;
-  /** The members of a module of Node.js, with commas between them. */
+  /** The exports of a Node.js module, separated by commas. */
   members: Func;
 }

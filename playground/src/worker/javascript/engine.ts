@@ -1,17 +1,17 @@
-/** QuickJS, as `quickjs.wasm` of the package `quickjs-wasi` offers it. One instance runs one program. */
+/** Bindings for `quickjs.wasm` from the package `quickjs-wasi`. One instance runs one program. */
 
-/** A value of the program, by the address of the box that holds it. Whoever gets a box frees it. */
+/** A JavaScript value, as the address of its box. The receiver of a box must free it. */
 export type Box = number;
 
-/** A value that can cross the border. */
+/** A value that can be copied between the host and the interpreter. */
 export type Plain = string | number | boolean | Uint8Array | undefined;
 
-/** What the interpreter asks for while it runs. */
-export interface Outside {
-  /** A function that it calls by name. The boxes are only lent. Returns a new one, or 0 after `throwError`. */
+/** The host's callbacks, which the interpreter calls while it runs. */
+export interface HostCallbacks {
+  /** Calls a host function by name. The boxes are borrowed. Returns a new box, or 0 after `throwError`. */
   call(name: string, values: Box[]): Box;
-  /** Whether to stop at once. Asked every few thousand calls and turns of loops. */
-  isOver(): boolean;
+  /** Whether to interrupt the program. Polled every few thousand calls and loop iterations. */
+  shouldInterrupt(): boolean;
   clockNs(isMonotonic: boolean): bigint;
   /** The full name of a module that another one imports. */
   resolve(from: string, specifier: string): string;
@@ -20,13 +20,13 @@ export interface Outside {
   rejected(promise: Box, reason: Box, isHandled: boolean): void;
 }
 
-/** The memory of an interpreter between two calls, from which others can begin. */
+/** A snapshot of an idle interpreter's memory, from which other instances can start. */
 export interface Image {
   memory: Uint8Array;
   stackPointer: number;
   runtime: number;
   context: number;
-  /** Where functions write lengths. */
+  /** The address of the scratch space for returned lengths. */
   lengths: number;
 }
 
@@ -37,7 +37,7 @@ const COMPILE_ONLY = 32;
 
 const PAGE_BYTES = 65536;
 const MEMORY_LIMIT_BYTES = 128 << 20;
-/** Its own stack ends before that of the machine that runs it does. */
+/** Small enough that the interpreter's stack overflows before the host's. */
 const STACK_BYTES = 320 << 10;
 
 interface Exports {
@@ -86,7 +86,7 @@ interface Exports {
   qjs_free_value(value: Box): void;
 }
 
-/** An exception of the program that reached this side. */
+/** An exception of the program that propagated to the host. */
 export class Thrown extends Error {
   constructor(
     message: string,
@@ -97,15 +97,15 @@ export class Thrown extends Error {
 }
 
 export class Engine {
-  outside: Outside | undefined;
+  host: HostCallbacks | undefined;
   readonly exports: Exports;
-  /** Whether no more of the program is to run. */
+  /** Whether the program has been stopped for good. */
   isStopped = false;
-  /** Three lengths that functions write, and the place of a value. */
+  /** The address of scratch space for three lengths and one value. */
   readonly #lengths: number;
   #bytes = new Uint8Array(0);
 
-  /** Begins anew, or where another one was. */
+  /** Starts a fresh interpreter, or restores a snapshot. */
   constructor(module: WebAssembly.Module, image?: Image) {
     this.exports = new WebAssembly.Instance(module, this.#imports()).exports as unknown as Exports;
     if (image) {
@@ -124,7 +124,7 @@ export class Engine {
     this.#lengths = exports.wasm_malloc(16);
   }
 
-  /** The memory as it is, with nothing running. */
+  /** Takes a snapshot. The interpreter must be idle. */
   image(): Image {
     const { exports } = this;
     const all = this.bytes();
@@ -162,7 +162,7 @@ export class Engine {
     return this.#checked(this.tryEvaluate(text, name, kind));
   }
 
-  /** The same; the box may hold an exception, which is then pending. */
+  /** Like `evaluate`, but returns a box that marks a pending exception instead of throwing. */
   tryEvaluate(text: string, name: string, kind: number): Box {
     const code = this.#put(text);
     const file = this.#put(name);
@@ -185,7 +185,7 @@ export class Engine {
     return this.#checked(result);
   }
 
-  /** The same with one value or none, for what happens all the time. */
+  /** A faster `call` with one argument, for hot paths. */
   invoke(func: Box, value: Box): Box {
     const { exports } = this;
     const list = this.#lengths + 12;
@@ -193,7 +193,7 @@ export class Engine {
     return this.#checked(exports.qjs_call(func, value, 1, list));
   }
 
-  /** Runs the reactions of promises until none is left. Throws `Thrown` if the program was stopped. */
+  /** Drains the microtask queue. Throws `Thrown` if the program was stopped. */
   runJobs(): void {
     const { exports } = this;
     for (;;) {
@@ -204,21 +204,21 @@ export class Engine {
   }
 
   property(object: Box, name: string): Box {
-    const place = this.#put(name);
-    const value = this.exports.qjs_get_prop_string(object, place.address);
-    this.exports.wasm_free(place.address);
+    const copy = this.#put(name);
+    const value = this.exports.qjs_get_prop_string(object, copy.address);
+    this.exports.wasm_free(copy.address);
     return value;
   }
 
-  /** An object whose functions are answered by `Outside.call`. */
+  /** An object whose methods are implemented by `HostCallbacks.call`. */
   functions(names: readonly string[]): Box {
     const object = this.exports.qjs_new_object();
     for (const name of names) {
-      const place = this.#put(name);
-      const func = this.exports.qjs_new_host_function(place.address, place.length, 0);
-      this.exports.qjs_set_prop_string(object, place.address, func);
+      const copy = this.#put(name);
+      const func = this.exports.qjs_new_host_function(copy.address, copy.length, 0);
+      this.exports.qjs_set_prop_string(object, copy.address, func);
       this.exports.qjs_free_value(func);
-      this.exports.wasm_free(place.address);
+      this.exports.wasm_free(copy.address);
     }
     return object;
   }
@@ -228,10 +228,10 @@ export class Engine {
     if (value === undefined) return exports.qjs_get_undefined();
     if (typeof value === "boolean") return value ? exports.qjs_get_true() : exports.qjs_get_false();
     if (typeof value === "number") return exports.qjs_new_number(value);
-    const place = this.#put(value);
+    const copy = this.#put(value);
     const make = typeof value === "string" ? exports.qjs_new_string : exports.qjs_new_uint8_array;
-    const box = make(place.address, place.length);
-    exports.wasm_free(place.address);
+    const box = make(copy.address, copy.length);
+    exports.wasm_free(copy.address);
     return box;
   }
 
@@ -246,9 +246,9 @@ export class Engine {
 
   /** A string from its UTF-8. */
   boxText(utf8: Uint8Array): Box {
-    const place = this.#put(utf8);
-    const box = this.exports.qjs_new_string(place.address, place.length);
-    this.exports.wasm_free(place.address);
+    const copy = this.#put(utf8);
+    const box = this.exports.qjs_new_string(copy.address, copy.length);
+    this.exports.wasm_free(copy.address);
     return box;
   }
 
@@ -256,7 +256,7 @@ export class Engine {
     return this.utf8(box, (bytes) => new TextDecoder().decode(bytes));
   }
 
-  /** Shows the bytes of a string. They are gone afterwards. */
+  /** Lends the UTF-8 bytes of a string to `use`. */
   utf8<T>(box: Box, use: (bytes: Uint8Array) => T): T {
     const address = this.exports.qjs_get_string_len(box, this.#lengths);
     if (address === 0) throw this.thrown();
@@ -300,7 +300,7 @@ export class Engine {
     return 0;
   }
 
-  /** Whether a script has no error in its syntax. */
+  /** Whether a script is syntactically valid. */
   compiles(text: string): boolean {
     const { exports } = this;
     const result = this.tryEvaluate(text, "", COMPILE_ONLY);
@@ -316,7 +316,7 @@ export class Engine {
     throw this.thrown();
   }
 
-  /** The exception that is pending. */
+  /** Takes the pending exception. */
   thrown(): Thrown {
     const error = this.exports.qjs_get_exception();
     const [message, stack] = ["message", "stack"].map((name) => {
@@ -333,7 +333,7 @@ export class Engine {
     return new DataView(this.exports.memory.buffer).getUint32(this.#lengths + 4 * index, true);
   }
 
-  /** Copies something into the interpreter's memory, with a zero behind it. */
+  /** Copies data into the interpreter's memory, with a terminating zero. */
   #put(value: string | Uint8Array): { address: number; length: number } {
     const bytes = typeof value === "string" ? new TextEncoder().encode(value) : value;
     const address = this.exports.wasm_malloc(bytes.length + 1);
@@ -347,13 +347,13 @@ export class Engine {
     return new TextDecoder().decode(this.bytes().subarray(address, address + length));
   }
 
-  #outside(): Outside {
-    if (!this.outside) throw new Error("QuickJS runs without a program");
-    return this.outside;
+  #host(): HostCallbacks {
+    if (!this.host) throw new Error("QuickJS runs without a program");
+    return this.host;
   }
 
   #imports(): WebAssembly.Imports {
-    /** Returns what a function gives, as a text in the interpreter's memory. */
+    /** Calls a function, and copies its result into the interpreter's memory. */
     const text = (give: () => string, lengthAt?: number): number => {
       try {
         const { address, length } = this.#put(give());
@@ -368,21 +368,21 @@ export class Engine {
         host_call: (name: number, length: number, _self: Box, count: number, values: number): Box => {
           const view = new DataView(this.exports.memory.buffer);
           const boxes = Array.from({ length: count }, (_, index) => view.getUint32(values + 4 * index, true));
-          return this.#outside().call(this.#read(name, length), boxes);
+          return this.#host().call(this.#read(name, length), boxes);
         },
-        host_interrupt: (): number => (this.outside?.isOver() ? 1 : 0),
+        host_interrupt: (): number => (this.host?.shouldInterrupt() ? 1 : 0),
         host_promise_rejection: (promise: Box, reason: Box, isHandled: number): void =>
-          this.#outside().rejected(promise, reason, isHandled !== 0),
+          this.#host().rejected(promise, reason, isHandled !== 0),
         host_module_normalize: (from: number, specifier: number): number =>
-          text(() => this.#outside().resolve(this.#read(from), this.#read(specifier))),
+          text(() => this.#host().resolve(this.#read(from), this.#read(specifier))),
         host_module_load: (name: number, length: number): number =>
-          text(() => this.#outside().load(this.#read(name)), length),
+          text(() => this.#host().load(this.#read(name)), length),
         host_get_timezone_offset: (high: number, low: number): number =>
           -60 * new Date((high * 2 ** 32 + (low >>> 0)) * 1000).getTimezoneOffset(),
       },
       wasi_snapshot_preview1: {
         clock_time_get: (clock: number, _precision: bigint, timeAt: number): number => {
-          const time = this.outside?.clockNs(clock !== 0) ?? 0n;
+          const time = this.host?.clockNs(clock !== 0) ?? 0n;
           new DataView(this.exports.memory.buffer).setBigUint64(timeAt, time, true);
           return 0;
         },

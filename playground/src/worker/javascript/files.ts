@@ -1,4 +1,4 @@
-/** The calls by which a program uses the file system. */
+/** A program's file system calls. */
 
 import {
   Directory,
@@ -17,7 +17,7 @@ import {
 } from "../memory.ts";
 import type { Plain } from "./engine.ts";
 
-/** Descriptors begin behind those of the three streams. */
+/** File descriptors start above those that Node.js uses itself. */
 const FIRST_DESCRIPTOR = 17;
 
 interface OpenFile {
@@ -36,7 +36,7 @@ export class Files {
     this.#directory = findDirectory(root, directory);
   }
 
-  /** Carries out a call by its name. Throws `FileError`. */
+  /** Executes a call by name. Throws `FileError`. */
   call(name: string, values: Plain[]): Plain {
     const [first, second, third] = values;
     const path = String(first);

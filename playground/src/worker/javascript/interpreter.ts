@@ -1,4 +1,4 @@
-/** Starts programs for Node.js, each in an interpreter of its own. */
+/** Starts Node.js programs, each in its own interpreter. */
 
 import type { Directory } from "../memory.ts";
 import type { Interpreter, Start } from "../program.ts";
@@ -6,9 +6,9 @@ import { Engine } from "./engine.ts";
 import { NodeProgram } from "./node-program.ts";
 import { type Prepared, prepare } from "./prepared.ts";
 
-/** How many interpreters wait for the next programs. */
-const MOST_IDLE = 32;
-const MOST_IDLE_BYTES = 16 << 20;
+/** The maximum number of idle interpreters that are kept for reuse. */
+const MAX_IDLE = 32;
+const MAX_IDLE_BYTES = 16 << 20;
 
 export class JavaScript implements Interpreter {
   readonly #module: WebAssembly.Module;
@@ -16,7 +16,7 @@ export class JavaScript implements Interpreter {
   readonly #prepared: Prepared;
   readonly #idle: Engine[] = [];
 
-  /** `library` is the script of what Node.js gives to programs. */
+  /** `library` is the script that implements the Node.js API. */
   constructor(module: WebAssembly.Module, library: string, files: Directory) {
     this.#module = module;
     this.#files = files;
@@ -34,12 +34,12 @@ export class JavaScript implements Interpreter {
     const idle = this.#idle.pop();
     idle?.restore(image);
     const engine = idle ?? new Engine(this.#module, image);
-    return new NodeProgram(engine, this.#prepared, this.#files, start, () => this.#takeBack(engine));
+    return new NodeProgram(engine, this.#prepared, this.#files, start, () => this.#recycle(engine));
   }
 
-  #takeBack(engine: Engine): void {
-    engine.outside = undefined;
-    const isSmall = engine.bytes().length <= MOST_IDLE_BYTES;
-    if (isSmall && this.#idle.length < MOST_IDLE) this.#idle.push(engine);
+  #recycle(engine: Engine): void {
+    engine.host = undefined;
+    const isSmall = engine.bytes().length <= MAX_IDLE_BYTES;
+    if (isSmall && this.#idle.length < MAX_IDLE) this.#idle.push(engine);
   }
 }

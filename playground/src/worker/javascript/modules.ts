@@ -1,8 +1,8 @@
-/** Finds the files that a program asks for, as Node.js does. */
+/** Module resolution, as in Node.js. */
 
 import { Directory, type FileError, lookFor, RegularFile } from "../memory.ts";
 
-/** The modules of Node.js. Names with a slash belong to the one before it. */
+/** The built-in modules of Node.js. Subpaths such as `fs/promises` belong to their parent. */
 const BUILT_IN = new Set(
   (
     "assert async_hooks buffer child_process cluster console constants crypto dgram diagnostics_channel dns events fs http " +
@@ -13,7 +13,7 @@ const BUILT_IN = new Set(
 
 const MODULE_URL = "file://";
 
-/** The name by which a module of its own syntax is known; stacks show it. */
+/** The URL of an ES module, as it appears in stack traces. */
 export const urlOf = (path: string): string => MODULE_URL + path;
 export const pathOf = (name: string): string =>
   name.startsWith(MODULE_URL) ? decodeURIComponent(name.slice(MODULE_URL.length)) : name;
@@ -31,7 +31,7 @@ export class Modules {
     return new TextDecoder().decode(file.bytes);
   }
 
-  /** The path of what `require` names, or `node:` and the name of a module of Node.js. */
+  /** Resolves a specifier of `require` to a path, or to `node:NAME` for a built-in module. */
   forRequire(specifier: string, from: string): string {
     const builtIn = builtInOf(specifier);
     if (builtIn) return builtIn;
@@ -42,7 +42,7 @@ export class Modules {
     throw new Error(`Cannot find module '${specifier}'\nRequire stack:\n- ${from}`);
   }
 
-  /** The same for `import`, which guesses no endings. */
+  /** Resolves a specifier of `import`, which adds no file extension. */
   forImport(specifier: string, from: string): string {
     const builtIn = builtInOf(specifier);
     if (builtIn) return builtIn;
@@ -89,7 +89,7 @@ export class Modules {
   }
 }
 
-/** The names that a file of CommonJS exports, as far as its text shows them. */
+/** The exports of a CommonJS file that can be detected statically. */
 export function namesExportedBy(text: string): string[] {
   return [...new Set([...text.matchAll(/\bexports\.([A-Za-z_$][\w$]*)\s*=[^=]/g)].map(([, name]) => name ?? ""))];
 }

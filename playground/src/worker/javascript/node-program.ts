@@ -1,22 +1,22 @@
 /**
- * A program for Node.js, in an interpreter of its own. Here is what the operating system does for it: it decides when the program goes on,
- * and answers its calls.
+ * A Node.js program in its own interpreter. This class plays the operating system: it schedules the program and serves
+ * its calls.
  */
 
 import type { Directory } from "../memory.ts";
-import type { Program, Rest, Start } from "../program.ts";
+import type { Program, Start, StepResult } from "../program.ts";
 import {
   ALARM_MS,
   ANY_TEXT,
   INPUT_FORM,
   IS_BUSY,
-  LOOKS,
   MAILBOX_LENGTH,
   NEWLINES,
   NOW_MS,
   NOW_NS,
   ONE_LINE,
   OUTCOME,
+  POLLS,
   PRINTED_STDERR,
   PRINTED_STDOUT,
   RAN,
@@ -25,27 +25,29 @@ import {
   REJECTIONS,
   WAITS,
 } from "./border.ts";
-import { type Box, type Engine, MODULE, type Outside, SCRIPT, Thrown } from "./engine.ts";
+import { type Box, type Engine, type HostCallbacks, MODULE, SCRIPT, Thrown } from "./engine.ts";
 import { Files } from "./files.ts";
 import { isFileError, Modules, namesExportedBy, pathOf, urlOf } from "./modules.ts";
 import type { Prepared } from "./prepared.ts";
 
-/** After how many questions of the interpreter, each after some thousand calls and turns of loops, a step takes too long. */
-const MOST_QUESTIONS = 4000;
-/** How often a program may look at the clock in a step before time passes, and how long that then takes at least and at most. */
-const MOST_LOOKS = 500;
-const LOOKS_AFTER_PAUSE = 50;
+/** A step takes too long after this many interrupt checks, each after a few thousand calls and loop iterations. */
+const MAX_INTERRUPT_CHECKS = 4000;
+/** A step is also interrupted once it has grown the heap by this much, while memory is left to report where it was. */
+const MAX_STEP_GROWTH_BYTES = 64 << 20;
+/** How many clock reads a step may make before time is advanced, and the bounds of each advance. */
+const MAX_POLLS = 500;
+const POLLS_AFTER_PAUSE = 50;
 const FIRST_PAUSE_NS = 10_000;
 const LONGEST_PAUSE_NS = 10_000_000;
-/** Node.js looks for events before it waits for them. After a timer that takes a moment under virtual time; `lockstep` has the reason. */
-const LOOK_NS = 1000;
-/** Node.js looks at the clock in a loop when it starts, for which virtual time lets this much pass. */
+/** Node.js polls for events before it blocks. After a timer, the poll takes this much virtual time; see `lockstep`. */
+const POLL_NS = 1000;
+/** Node.js polls the clock at startup, which advances virtual time by this much. */
 const START_NS = 10_000;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
-/** How the UTF-8 of Unicode's separators begins, and that of other characters. */
+/** The first UTF-8 byte of Unicode's line separators, among other characters. */
 const MAYBE_SEPARATOR = 0xe2;
-/** The most that Node.js reads at a time. */
+/** The maximum size of one read in Node.js. */
 const CHUNK_BYTES = 65536;
 
 const OUT_OF_MEMORY = "out of memory";
@@ -57,11 +59,11 @@ const NOTHING = new Uint8Array(0);
 /** What the program waits for, besides input. */
 interface Wait {
   untilNs: number;
-  /** How long it waits after this wait, if that is a look. */
+  /** If this wait is a poll, the timeout of the wait that follows it. */
   thenMs?: number;
 }
 
-export class NodeProgram implements Program, Outside {
+export class NodeProgram implements Program, HostCallbacks {
   readonly #engine: Engine;
   readonly #prepared: Prepared;
   readonly #modules: Modules;
@@ -71,15 +73,18 @@ export class NodeProgram implements Program, Outside {
   #hasBegun = false;
   #wait: Wait | undefined;
   #nowNs = 0;
-  /** When a wait last ended because its time was over. */
+  /** When a wait last timed out. */
   #expiredAtNs = -1;
   #unread: Uint8Array = NOTHING;
   #exit = -1;
-  #isRestless = false;
+  #isInterrupted = false;
   #hasKeptFiles = true;
   #isBroken = false;
-  #questions = 0;
-  #looks = 0;
+  /** Whether the library is printing why the program was stopped, which must not be interrupted. */
+  #isReporting = false;
+  #interruptChecks = 0;
+  #bytesBeforeStep = 0;
+  #polls = 0;
   #pauseNs = FIRST_PAUSE_NS;
   #message = "";
   #numbers = new Float64Array(0);
@@ -92,20 +97,21 @@ export class NodeProgram implements Program, Outside {
     this.#files = new Files(root, start.directory);
     this.#start = start;
     this.#release = release;
-    engine.outside = this;
+    engine.host = this;
   }
 
-  step(nowNs: number, input: Uint8Array): Rest {
-    // Its own clock is ahead if it waited in a loop.
+  step(nowNs: number, input: Uint8Array): StepResult {
+    // The program's clock is ahead if it has been busy-waiting.
     this.#nowNs = Math.max(this.#nowNs, nowNs);
-    this.#questions = this.#looks = 0;
+    this.#interruptChecks = this.#polls = 0;
+    this.#bytesBeforeStep = this.#engine.bytes().length;
     this.#hasKeptFiles = true;
     this.#pauseNs = FIRST_PAUSE_NS;
     if (input.length > 0) this.#unread = this.#unread.length > 0 ? concatenated(this.#unread, input) : input;
     try {
-      this.#tellTime();
+      this.#publishTime();
       if (!this.#hasBegun) {
-        if (this.#nowNs < START_NS) return { ...this.#rest(), deadlineNs: START_NS };
+        if (this.#nowNs < START_NS) return { ...this.#result(), deadlineNs: START_NS };
         this.#hasBegun = true;
         this.#begin();
         this.#run();
@@ -115,9 +121,17 @@ export class NodeProgram implements Program, Outside {
     } catch (error) {
       this.#fail(error);
     }
-    // The input is only lent.
+    // The input buffer is borrowed, so copy what remains of it.
     if (input.length > 0 && this.#unread.length > 0) this.#unread = this.#unread.slice();
-    return this.#rest();
+    try {
+      return this.#result();
+    } catch (error) {
+      // Collecting the output allocates, so it can run out of memory too.
+      this.#fail(error);
+      this.#isBroken = true;
+      this.#message ||= `FATAL ERROR: ${error instanceof Error ? error.message : error}\n`;
+      return this.#result();
+    }
   }
 
   end(): void {
@@ -134,24 +148,24 @@ export class NodeProgram implements Program, Outside {
 
   /** Whether what it waited for has come. */
   #wakes(): boolean {
-    if (this.#hands()) return true;
+    if (this.#deliverInput()) return true;
     const wait = this.#wait;
     if (!wait || wait.untilNs > this.#nowNs) return false;
     this.#expiredAtNs = this.#nowNs;
     return wait.thenMs === undefined || !this.#waitFor(wait.thenMs);
   }
 
-  /** Lets it go on until it has to wait. */
+  /** Runs the program until it blocks. */
   #run(): void {
     while (this.#exit < 0) {
       const outcome = this.#turn();
       if (outcome === RAN) this.#engine.runJobs();
       else if (outcome === REJECTED) this.#reportRejections();
-      else if (this.#waits(outcome === LOOKS)) return;
+      else if (this.#waits(outcome === POLLS)) return;
     }
   }
 
-  /** Has the library do what is next, if there is anything. */
+  /** Runs one turn of the event loop, if there is work. */
   #turn(): number {
     const mailbox = this.#mailbox();
     if (!mailbox[IS_BUSY] && !mailbox[REJECTIONS] && mailbox[READS_INPUT] && this.#leftMs(mailbox) !== 0) return WAITS;
@@ -165,18 +179,18 @@ export class NodeProgram implements Program, Outside {
     return outcome;
   }
 
-  /** How long it is until the next timers are due, in milliseconds; negative if there are none. */
+  /** The time until the next timers are due, in milliseconds; negative if there are none. */
   #leftMs(mailbox: Float64Array): number {
     const alarmMs = mailbox[ALARM_MS] ?? Number.POSITIVE_INFINITY;
     return alarmMs === Number.POSITIVE_INFINITY ? -1 : Math.max(0, alarmMs - (mailbox[NOW_MS] ?? 0));
   }
 
-  /** Looks for input, as Node.js does before it waits. Returns whether it has to wait. */
+  /** Polls for input, as Node.js does before it blocks. Returns whether the program must block. */
   #waits(hasMoreToDo: boolean): boolean {
-    if (this.#hands()) return false;
+    if (this.#deliverInput()) return false;
     const timeoutMs = hasMoreToDo ? 0 : this.#leftMs(this.#mailbox());
     if (this.#expiredAtNs !== this.#nowNs) return this.#waitFor(timeoutMs);
-    this.#wait = { untilNs: this.#nowNs + LOOK_NS, thenMs: timeoutMs };
+    this.#wait = { untilNs: this.#nowNs + POLL_NS, thenMs: timeoutMs };
     return true;
   }
 
@@ -185,12 +199,12 @@ export class NodeProgram implements Program, Outside {
     return timeoutMs !== 0;
   }
 
-  /** Gives it input, if it reads and there is some. */
-  #hands(): boolean {
+  /** Delivers pending input if the program is reading. Returns whether it did. */
+  #deliverInput(): boolean {
     if (this.#unread.length === 0 || !this.#mailbox()[READS_INPUT]) return false;
     let chunk = this.#unread;
     if (chunk.length > CHUNK_BYTES) {
-      // Not in the middle of a character, since it becomes a text.
+      // Don't split a character, since the chunk is decoded as text.
       let end = CHUNK_BYTES;
       while (((chunk[end] ?? 0) & 0xc0) === 0x80) end--;
       chunk = chunk.subarray(0, end);
@@ -217,23 +231,24 @@ export class NodeProgram implements Program, Outside {
     }
   }
 
-  /** What an exception means that the program could not catch. */
+  /** Ends the program after an exception that it could not catch. */
   #fail(error: unknown): void {
     if (this.#exit >= 0) return;
     if (!(error instanceof Thrown)) {
-      // The machine that runs the interpreter has given up, so nothing can be asked of it any more.
+      // The WebAssembly instance has trapped, so it can't be called again.
       this.#isBroken = true;
-      this.#message = `the interpreter broke off: ${error instanceof Error ? error.message : error}\n`;
+      this.#message = `the interpreter crashed: ${error instanceof Error ? error.message : error}\n`;
       this.#exit = ABORTED;
       return;
     }
     const isOutOfMemory = error.message === OUT_OF_MEMORY;
-    const reason = this.#isRestless
-      ? "it computed without waiting for input or a timer: an endless loop, most likely, here or a few lines below"
+    const reason = this.#isInterrupted
+      ? "the program kept running without waiting for input or a timer. Look for an endless loop near this line."
       : isOutOfMemory
         ? "JavaScript heap out of memory"
         : error.message;
-    this.#exit = this.#isRestless ? -1 : ABORTED;
+    this.#exit = this.#isInterrupted ? -1 : ABORTED;
+    this.#isReporting = true;
     const { stop } = this.#prepared.library;
     try {
       const report = this.#engine.call(stop, this.#engine.box(reason), this.#engine.box(error.stackOfProgram));
@@ -243,27 +258,28 @@ export class NodeProgram implements Program, Outside {
     }
   }
 
-  #rest(): Rest {
+  #result(): StepResult {
     const wait = this.#wait?.untilNs ?? Number.POSITIVE_INFINITY;
     return {
       deadlineNs: Number.isFinite(wait) ? wait : -1,
       exit: this.#exit,
-      stdout: this.#taken(1, PRINTED_STDOUT),
+      // An endless loop may have printed millions of messages.
+      stdout: this.#isInterrupted ? NOTHING : this.#taken(1, PRINTED_STDOUT),
       stderr: this.#message ? new TextEncoder().encode(this.#message) : this.#taken(2, PRINTED_STDERR),
-      isRestless: this.#isRestless,
+      isInterrupted: this.#isInterrupted,
       hasKeptFiles: this.#hasKeptFiles,
     };
   }
 
-  #taken(stream: 1 | 2, place: number): Uint8Array {
-    if (this.#isBroken || !this.#mailbox()[place]) return NOTHING;
+  #taken(stream: 1 | 2, flag: number): Uint8Array {
+    if (this.#isBroken || !this.#mailbox()[flag]) return NOTHING;
     const text = this.#engine.invoke(this.#prepared.library.take, this.#prepared.streams[stream - 1] as Box);
     const bytes = this.#engine.utf8(text, (bytes) => bytes.slice());
     this.#engine.exports.qjs_free_value(text);
     return bytes;
   }
 
-  #tellTime(): void {
+  #publishTime(): void {
     const mailbox = this.#mailbox();
     mailbox[NOW_NS] = this.#nowNs;
     mailbox[NOW_MS] = Math.floor(this.#nowNs / 1e6);
@@ -279,21 +295,23 @@ export class NodeProgram implements Program, Outside {
 
   // What the interpreter asks for.
 
-  isOver(): boolean {
+  shouldInterrupt(): boolean {
     if (this.#exit >= 0) return true;
-    // Once: the report about it needs the interpreter too.
-    if (++this.#questions !== MOST_QUESTIONS) return false;
-    this.#isRestless = true;
+    // A promise's executor turns an interrupt into a rejection, so keep interrupting until one reaches the host.
+    if (this.#isInterrupted) return !this.#isReporting;
+    const growth = this.#engine.bytes().length - this.#bytesBeforeStep;
+    if (++this.#interruptChecks < MAX_INTERRUPT_CHECKS && growth < MAX_STEP_GROWTH_BYTES) return false;
+    this.#isInterrupted = true;
     return true;
   }
 
   clockNs(isMonotonic: boolean): bigint {
-    if (++this.#looks > MOST_LOOKS) {
-      // Time stands still while a program computes, so one that waits for the clock in a loop is given some.
-      this.#looks = MOST_LOOKS - LOOKS_AFTER_PAUSE;
+    if (++this.#polls > MAX_POLLS) {
+      // Virtual time is frozen while a program computes, so advance it for a program that busy-waits.
+      this.#polls = MAX_POLLS - POLLS_AFTER_PAUSE;
       this.#nowNs += this.#pauseNs;
       this.#pauseNs = Math.min(2 * this.#pauseNs, LONGEST_PAUSE_NS);
-      this.#tellTime();
+      this.#publishTime();
     }
     return BigInt(isMonotonic ? this.#nowNs : Math.trunc(this.#start.unixStartNs + this.#nowNs));
   }
@@ -371,7 +389,7 @@ export class NodeProgram implements Program, Outside {
     }
   }
 
-  /** An exception stays where the program finds it. */
+  /** Evaluates code. An exception stays pending, so that the program can catch it. */
   #evaluated(text: string, name: string, kind: number): Box {
     const { exports } = this.#engine;
     const result = this.#engine.tryEvaluate(text, name, kind);
@@ -392,17 +410,17 @@ export class NodeProgram implements Program, Outside {
   }
 }
 
-/** The text of a module that has the members of one that `require` gives. */
+/** The source of an ES module that re-exports the members of a CommonJS module. */
 function moduleOf(path: string, members: string[]): string {
   const names = members.filter((name) => /^[A-Za-z_$][\w$]*$/.test(name) && name !== "default");
   const required = `globalThis[Symbol.for("node:internal")].require(${JSON.stringify(path)})`;
-  // Under other names inside: a member may have that of a keyword.
+  // Use aliases, since a member's name may be a keyword.
   const list = names.map((name, index) => `_${index} as ${name}`).join(",");
   const values = names.map((name, index) => `_${index}=_.${name}`).join(",");
   return `const _=${required};export default _;${values && `const ${values};export{${list}}`}`;
 }
 
-/** A file of CommonJS as a function. Its lines keep their numbers. */
+/** Wraps a CommonJS file in a function, preserving its line numbers. */
 const functionOf = (text: string): string =>
   `(function (exports, require, module, __filename, __dirname) {${withoutHashbang(text)}\n})`;
 

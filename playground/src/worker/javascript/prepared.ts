@@ -3,12 +3,12 @@
 import { FUNCTIONS, type Library } from "./border.ts";
 import { type Box, type Engine, type Image, SCRIPT } from "./engine.ts";
 
-/** An interpreter with the library loaded, from which all others begin. */
+/** An interpreter with the library loaded, from which all others are cloned. */
 export interface Prepared {
   image: Image;
   library: Library<Box, number>;
   nothing: Box;
-  /** The numbers of the two outputs. */
+  /** The descriptors of stdout and stderr. */
   streams: Box[];
 }
 

@@ -1,8 +1,8 @@
-/** Comes first: what two packages look for when they are loaded. */
+/** Must be imported first: defines globals that two packages need while they load. */
 
 import { nextTick } from "./loop.ts";
 
-/** `readable-stream` keeps this one. */
+/** `readable-stream` keeps a reference to this object. */
 const early = { env: {}, nextTick };
 Object.defineProperty(globalThis, "process", { value: early, configurable: true });
 /** `node-inspect-extracted` copies all built-in objects, and QuickJS leaves this one out. */

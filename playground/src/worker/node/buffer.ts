@@ -1,4 +1,4 @@
-/** `Buffer`, with the conversions from and to UTF-8 left to the interpreter, which does them a hundred times as fast. */
+/** `Buffer`, with UTF-8 conversion delegated to the interpreter, which is about a hundred times faster. */
 
 import { Buffer } from "buffer/";
 import { host } from "./host.ts";

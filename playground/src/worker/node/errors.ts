@@ -1,11 +1,11 @@
-/** Messages, stacks and last words of errors, in the form that Node.js gives them. */
+/** Error messages, stack traces and crash reports, in the format of Node.js. */
 
 import { inspect } from "node-inspect-extracted";
 import { readText } from "./fs.ts";
 
 export const VERSION = "v20.20.2";
 
-/** A place in a stack, as QuickJS describes it. */
+/** A stack frame, as QuickJS describes it. */
 interface Site {
   getFileName(): string | null;
   getFunctionName(): string | null;
@@ -14,12 +14,12 @@ interface Site {
   isNative(): boolean;
 }
 
-/** The files of this library, which no stack shows. */
+/** The files of this library, which are hidden from stack traces. */
 const OWN_FILES = "node:internal";
-const MOST_LINES = 10;
+const MAX_LINES = 10;
 
-/** V8's words for what QuickJS says otherwise. */
-const WORDS: [RegExp, string][] = [
+/** Translations from QuickJS's error messages to V8's. */
+const TRANSLATIONS: [RegExp, string][] = [
   [/^cannot read property '(.*)' of (null|undefined)$/, "Cannot read properties of $2 (reading '$1')"],
   [/^cannot set property '(.*)' of (null|undefined)$/, "Cannot set properties of $2 (setting '$1')"],
   [/^[Uu]nexpected token.*: ('.*')$/, "Unexpected token $1"],
@@ -31,13 +31,13 @@ export function prepareStackTrace(error: Error, sites: Site[]): string {
   const own = sites.filter((site) => !site.isNative() && !site.getFileName()?.startsWith(OWN_FILES));
   const message = translated(error.message, own[0]);
   if (message !== error.message) error.message = message;
-  return [String(error), ...own.slice(0, MOST_LINES).map(lineOf)].join("\n");
+  return [String(error), ...own.slice(0, MAX_LINES).map(lineOf)].join("\n");
 }
 
 function lineOf(site: Site): string {
-  const place = `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`;
+  const location = `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`;
   const name = site.getFunctionName();
-  return name && !name.startsWith("<") ? `    at ${name} (${place})` : `    at ${place}`;
+  return name && !name.startsWith("<") ? `    at ${name} (${location})` : `    at ${location}`;
 }
 
 function translated(message: string, site: Site | undefined): string {
@@ -45,11 +45,11 @@ function translated(message: string, site: Site | undefined): string {
     const name = site && calledAt(site);
     return name ? `${name} is not a function` : message;
   }
-  for (const [pattern, words] of WORDS) if (pattern.test(message)) return message.replace(pattern, words);
+  for (const [pattern, words] of TRANSLATIONS) if (pattern.test(message)) return message.replace(pattern, words);
   return message;
 }
 
-/** What stands before the parenthesis of the call at a place. */
+/** The callee of the call at a stack frame, as source text. */
 function calledAt(site: Site): string | undefined {
   const line = lineOfFile(site.getFileName() ?? "", site.getLineNumber() ?? 0);
   const column = (site.getColumnNumber() ?? 0) - 1;
@@ -68,17 +68,17 @@ function lineOfFile(name: string, line: number): string {
 }
 
 /** What Node.js prints when an error ends a program. */
-export function lastWords(error: unknown): string {
+export function crashReport(error: unknown): string {
   const stack = error instanceof Error ? String(error.stack) : "";
   const [, name, line, column] = /^ {4}at (?:.*\()?([^()\n]+):(\d+):(\d+)\)?$/m.exec(stack) ?? [];
   const marked = name
     ? `${name}:${line}\n${lineOfFile(name, Number(line))}\n${" ".repeat(Number(column) - 1)}^\n\n`
     : "";
-  const said = error instanceof Error ? inspect(error) : `Uncaught:\n${inspect(error)}`;
-  return `${marked}${said}\n\nNode.js ${VERSION}\n`;
+  const description = error instanceof Error ? inspect(error) : `Uncaught:\n${inspect(error)}`;
+  return `${marked}${description}\n\nNode.js ${VERSION}\n`;
 }
 
-/** An error for a rejection whose reason is none. */
+/** Wraps the reason of a rejection if it is not an error. */
 export function unhandled(reason: unknown): Error {
   const message =
     "This error originated either by throwing inside of an async function without a catch block, or by rejecting a promise which was " +

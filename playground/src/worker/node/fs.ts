@@ -1,4 +1,4 @@
-/** `fs`, on the files that the outside keeps. */
+/** `fs`, backed by the host's file system. */
 
 import { asBuffer, type Buffer } from "./buffer.ts";
 import { host } from "./host.ts";
@@ -23,7 +23,7 @@ type Data = string | Uint8Array;
 const nameOf = (path: Path): string =>
   typeof path === "string" ? path : path instanceof Uint8Array ? host.decode(path) : path.pathname;
 
-/** Makes a call of the system. Its failure is an error such as Node.js throws. */
+/** Makes a system call, and throws errors in the format of Node.js. */
 function call(name: string, ...values: unknown[]): unknown {
   try {
     return host.file(name, ...values);
@@ -98,7 +98,7 @@ function withFile<T>(path: Path | number, flags: string, use: (descriptor: numbe
 const flagOf = (options: unknown, usual: string): string =>
   (typeof options === "object" && (options as { flag?: string } | null)?.flag) || usual;
 
-/** The functions by the names that they have without `Sync`. */
+/** The operations, by their names without `Sync`. */
 const operations = {
   open: (path: Path, flags = "r") => call("open", nameOf(path), flags) as number,
   close: (descriptor: number) => void call("close", descriptor),
@@ -152,7 +152,7 @@ const operations = {
   readlink: (path: Path) => call("readlink", nameOf(path)) as string,
 };
 
-/** Reads from a file, or what has come on standard input. */
+/** Reads from a file or from stdin. */
 function readBytes(descriptor: number, length: number, position?: number | null): Uint8Array {
   if (descriptor !== 0) return call("read", descriptor, length, position ?? undefined) as Uint8Array;
   const read = stdin.read() as Uint8Array | null;
@@ -180,14 +180,14 @@ export const readText = (path: string): string => operations.readFile(path, "utf
 
 type Operation = (...values: unknown[]) => unknown;
 
-/** Node.js opens, asks, reads and closes one after the other, each in a round of the loop. */
+/** Node.js runs open, stat, read and close in consecutive iterations of the event loop. */
 const ROUNDS = new Map<unknown, number>([
   [operations.readFile, 4],
   [operations.writeFile, 3],
   [operations.appendFile, 3],
 ]);
 
-/** An operation whose result comes when the loop looks for events again. */
+/** An asynchronous operation, which completes when the event loop next polls. */
 const later =
   (operation: Operation) =>
   (...values: unknown[]): Promise<unknown> =>

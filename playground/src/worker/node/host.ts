@@ -1,10 +1,10 @@
-/** The functions of the outside, as the library sees them. */
+/** The host's functions, as the library sees them. */
 
 export interface Host {
   exit(code: number): void;
   /** A file of CommonJS as a function. */
   compile(path: string): (...values: unknown[]) => void;
-  /** A file of module syntax: a promise of its namespace, as the default of another one. */
+  /** Imports an ES module. Its namespace is the default export of the result. */
   include(path: string): Promise<{ default: object }>;
   resolve(specifier: string, from: string): string;
   format(path: string): "commonjs" | "module" | "json";
@@ -19,9 +19,9 @@ export function setHost(given: Host): void {
   host = given;
 }
 
-/** Ends the program. What it was doing does not go on. */
+/** Ends the program immediately. */
 export function exitNow(code: number): never {
   host.exit(code);
-  // The outside stops this loop.
+  // The host interrupts this loop.
   for (;;) {}
 }

@@ -1,6 +1,6 @@
-/** The event loop of Node.js, a callback at a time: the outside runs the reactions of promises in between, and does the waiting. */
+/** The event loop of Node.js, one callback at a time. The host runs microtasks in between, and does the waiting. */
 
-import { IS_BUSY, LOOKS, OUTCOME, RAN, READS_INPUT, REJECTED, REJECTIONS, WAITS } from "../javascript/border.ts";
+import { IS_BUSY, OUTCOME, POLLS, RAN, READS_INPUT, REJECTED, REJECTIONS, WAITS } from "../javascript/border.ts";
 import { hasRung, hasTimers, mailbox, nowMs, repeat, type Timeout, takeDue } from "./timers.ts";
 
 type Callback = (...values: unknown[]) => void;
@@ -10,12 +10,12 @@ export const on = {
   uncaught: (error: unknown): void => {
     throw error;
   },
-  /** Nothing is left to do, unless this finds something. */
+  /** Called when the loop is empty. It may schedule more work. */
   idle: (): void => {},
   end: (): void => {},
 };
 
-/** A callback for the end of this round of the loop. */
+/** A callback for the end of this iteration of the loop. */
 export class Immediate {
   holds = true;
   callback: Callback | undefined;
@@ -50,9 +50,9 @@ let hasLooked = false;
 let isEnding = false;
 let ticks: [Callback, unknown[]][] = [];
 let immediates: Immediate[] = [];
-/** Those of this round; later ones wait for the next. */
+/** The immediates of this iteration; later ones wait for the next. */
 let current: Immediate[] = [];
-/** What the system has done for the program, such as reading a file, and what of it is told in this round. */
+/** Completed system operations, such as file reads, and those that this iteration reports. */
 let completions: Callback[] = [];
 let told: Callback[] = [];
 
@@ -73,13 +73,13 @@ export function clearImmediate(immediate: unknown): void {
   if (immediate instanceof Immediate) immediate.callback = undefined;
 }
 
-/** Calls back when the loop has looked for events so many times. */
+/** Calls back after the loop has polled the given number of times. */
 export function complete(callback: Callback, rounds = 1): void {
   mailbox[IS_BUSY] = 1;
   completions.push(rounds > 1 ? () => complete(callback, rounds - 1) : callback);
 }
 
-/** Runs a callback, and then what it put off until right after it. */
+/** Runs a callback, and then its `nextTick` callbacks. */
 export function run(callback: (value: unknown) => void, value?: unknown): void {
   try {
     callback(value);
@@ -105,7 +105,7 @@ function runTicks(): void {
   }
 }
 
-/** Does what is next, and tells the outside by the mailbox how it went. */
+/** Runs the next callback, and reports the outcome in the mailbox. */
 export function next(): void {
   const outcome = step();
   mailbox[IS_BUSY] = outcome === WAITS ? 0 : 1;
@@ -148,7 +148,7 @@ function step(): number {
       }
       if (!hasLooked) {
         hasLooked = true;
-        return immediates.length > 0 ? LOOKS : WAITS;
+        return immediates.length > 0 ? POLLS : WAITS;
       }
       phase = "immediates";
       if (immediates.length > 0) {
@@ -180,7 +180,7 @@ function fire(timer: Timeout): void {
   if (ticks.length > 0) runTicks();
 }
 
-/** An interval is set again before anything else happens. */
+/** An interval is rescheduled before anything else runs. */
 function fireSlowly(value: unknown): void {
   const timer = value as Timeout;
   const startMs = nowMs();

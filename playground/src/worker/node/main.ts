@@ -1,7 +1,9 @@
 /**
- * What Node.js gives to its programs, written for QuickJS. The script is run once; each program begins with a copy of the memory after that.
+ * The Node.js API, implemented for QuickJS. This script runs once, and each program starts from a snapshot of the
+ * memory.
  *
- * `loop` and `timers` decide what comes next, `streams` and `printed` are its ends, `process` how it ends, `modules` what `require` gives.
+ * `loop` and `timers` schedule callbacks, `streams` and `printed` do I/O, `process` handles the exit, and `modules`
+ * implements `require`.
  */
 
 import { AbortController, AbortSignal } from "abort-controller";
@@ -9,15 +11,15 @@ import { Event, EventTarget } from "event-target-shim";
 import type { Library } from "../javascript/border.ts";
 import { forget, know } from "./before.ts";
 import { Buffer, TextDecoder, TextEncoder } from "./buffer.ts";
-import { random, seedWith, webcrypto } from "./chance.ts";
 import { console } from "./console.ts";
-import { lastWords, prepareStackTrace } from "./errors.ts";
+import { crashReport, prepareStackTrace } from "./errors.ts";
 import { type Host, setHost } from "./host.ts";
 import { next, run } from "./loop.ts";
 import { complete } from "./missing.ts";
 import { namesOf, requireHere, runMain, timers } from "./modules.ts";
 import { take } from "./printed.ts";
 import { process, reject } from "./process.ts";
+import { random, seedWith, webcrypto } from "./random.ts";
 import { stderr, stdin } from "./streams.ts";
 import { mailbox } from "./timers.ts";
 import { structuredClone } from "./util.ts";
@@ -28,7 +30,7 @@ function define(target: object, members: object): void {
   }
 }
 
-/** How much of a stack is looked at; the places in this library do not count. */
+/** The maximum depth of a stack trace, before this library's frames are removed. */
 const SITES = 30;
 
 /** Where modules find `require`, under a name that no program has. */
@@ -43,12 +45,12 @@ function start(text: string): void {
   run(() => runMain(path));
 }
 
-/** Says why and where the program was stopped. */
+/** Prints why and where the program was stopped. */
 function stop(reason: string, stack: string): void {
   const error = new Error(reason);
   error.name = "Stopped";
   error.stack = [`Stopped: ${reason}`, ...stack.split("\n").slice(1)].join("\n");
-  stderr.write(lastWords(error));
+  stderr.write(crashReport(error));
 }
 
 export function boot(host: Host): Library<unknown, Float64Array> {

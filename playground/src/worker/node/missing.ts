@@ -1,4 +1,4 @@
-/** What a program finds in place of the parts of Node.js that are not here: using one says which it is. */
+/** Stubs for the unsupported parts of Node.js. Using one throws an error that names it. */
 
 /** The members of the modules of Node.js, and its globals under `globalThis`; the build fills it in. */
 declare const MEMBERS: Record<string, string[]>;
@@ -16,7 +16,7 @@ function missing(name: string): unknown {
   });
 }
 
-/** Adds what a module lacks. */
+/** Adds stubs for a module's missing members. */
 export function complete(name: string, module: object): object {
   for (const member of membersOf(name)) {
     if (member in module) continue;

@@ -1,4 +1,4 @@
-/** What the program has printed since the outside last took it. */
+/** Output that the host has not taken yet. */
 
 import { PRINTED_STDERR, PRINTED_STDOUT } from "../javascript/border.ts";
 import { mailbox } from "./timers.ts";

@@ -1,7 +1,7 @@
 /** `process`, and how a program ends. */
 
 import { EventEmitter } from "events/";
-import { lastWords, unhandled, VERSION } from "./errors.ts";
+import { crashReport, unhandled, VERSION } from "./errors.ts";
 import { exitNow } from "./host.ts";
 import { nextTick, on } from "./loop.ts";
 import { stderr, stdin, stdout } from "./streams.ts";
@@ -9,7 +9,7 @@ import { stderr, stdin, stdout } from "./streams.ts";
 /** The monotonic clock when a program starts, as under virtual time. */
 const CLOCK_START_NS = 1_000_000_000_000n;
 const NS_PER_S = 1_000_000_000n;
-/** The status of a program whose main module waits for what never comes. */
+/** The exit status of a program whose top-level await never settles. */
 const UNSETTLED = 13;
 
 const clockNs = (): bigint => CLOCK_START_NS + BigInt(Math.round(performance.now() * 1e6));
@@ -40,7 +40,7 @@ class Process extends EventEmitter {
   readonly hrtime = Object.assign(hrtime, { bigint: clockNs });
   exitCode: number | undefined;
   directory = "/";
-  /** Whether the main module is done, if it may wait. */
+  /** Whether the main module's top-level await has settled. */
   isMainSettled = true;
   #isExiting = false;
 
@@ -79,11 +79,11 @@ export const process = new Process();
 
 on.uncaught = (error) => {
   if (process.emit("uncaughtException", error, "uncaughtException")) return;
-  stderr.write(lastWords(error));
+  stderr.write(crashReport(error));
   process.exit(1);
 };
 
-/** A promise was rejected, and nothing handles it. */
+/** Handles an unhandled rejection. */
 export function reject(reason: unknown): void {
   if (process.emit("unhandledRejection", reason, undefined)) return;
   on.uncaught(reason instanceof Error ? reason : unhandled(reason));

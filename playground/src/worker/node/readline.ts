@@ -1,4 +1,4 @@
-/** `readline`, for input that is no terminal. */
+/** `readline`, for input that is not a terminal. */
 
 import { EventEmitter } from "events/";
 import { ANY_TEXT, INPUT_FORM, ONE_LINE } from "../javascript/border.ts";
@@ -21,14 +21,14 @@ export class Interface extends EventEmitter {
   #prompt: string;
   #answer: ((line: string) => void) | undefined;
 
-  // Functions in fields, since methods with private names are dear inside, and each message passes here.
+  // These are fields because private methods are slow in QuickJS, and every message passes through here.
   readonly #take = (text: string, ends: RegExp | string = LINE_ENDS): void => {
     const lines = (this.line + text).split(ends);
     this.line = lines.pop() as string;
-    for (let index = 0; index < lines.length; index++) this.#give(lines[index] as string);
+    for (let index = 0; index < lines.length; index++) this.#sendAsset(lines[index] as string);
   };
 
-  readonly #give = (line: string): void => {
+  readonly #sendAsset = (line: string): void => {
     if (this.closed) return;
     const answer = this.#answer;
     if (answer) {
@@ -36,7 +36,7 @@ export class Interface extends EventEmitter {
       answer(line);
       return;
     }
-    // What `emit` does for one listener, at a third of the price.
+    // Equivalent to `emit` for a single listener, but three times faster.
     const listener = (this as unknown as { _events: { line?: unknown } })._events.line;
     if (typeof listener === "function") listener.call(this, line);
     else this.emit("line", line);
@@ -51,13 +51,13 @@ export class Interface extends EventEmitter {
       const text = value as string;
       const form = mailbox[INPUT_FORM];
       if (form !== ONE_LINE) this.#take(text, form === ANY_TEXT ? LINE_ENDS : "\n");
-      else if (this.line === "") this.#give(text);
+      else if (this.line === "") this.#sendAsset(text);
       else this.#take(`${text}\n`, "\n");
     };
     const onData = Object.assign((chunk: unknown) => this.#take(String(chunk)), { [TAKES_TEXT]: take });
     input.on("data", onData);
     input.on("end", () => {
-      if (this.line !== "") this.#give(this.line);
+      if (this.line !== "") this.#sendAsset(this.line);
       this.line = "";
       this.close();
     });

@@ -8,14 +8,14 @@ import { nextTick, run } from "./loop.ts";
 import { print } from "./printed.ts";
 import { mailbox } from "./timers.ts";
 
-/** A listener of data that is given it as it came from outside: as text, in the form that the mailbox says. */
+/** Marks a data listener that takes the host's text directly, in the form that the mailbox specifies. */
 export const TAKES_TEXT = Symbol("takes text");
 
 type Listener = ((chunk: unknown) => void) & { [TAKES_TEXT]?: (text: unknown) => void };
 
 class Input extends Readable {
   readonly fd = 0;
-  // Fields of the packages: each message comes through here, and their methods cost more than all the rest.
+  // Internal fields of the stream packages. Their methods are too slow to call for every message.
   declare readonly _readableState: { flowing: boolean | null; length: number };
   declare readonly _events: { data?: Listener | Listener[] };
 
@@ -42,7 +42,7 @@ class Input extends Readable {
     return this;
   }
 
-  /** Hands on what has come. */
+  /** Delivers input to the listeners. */
   receive(text: string): void {
     const state = this._readableState;
     const listener = state.flowing === true && state.length === 0 ? this._events.data : undefined;

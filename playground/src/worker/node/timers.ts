@@ -1,8 +1,9 @@
 /**
- * Timers in the order of Node.js. Those of one duration form a list, which comes up when its first timer is due. One alarm wakes the program;
- * it stays where it was when the timer that set it is cleared, which decides at what fraction of a millisecond the next ones go off.
+ * Timers that fire in the same order as in Node.js. Timers of one duration form a list, which is due when its first
+ * timer is. A single alarm wakes the program. Clearing a timer does not move the alarm, which affects the
+ * sub-millisecond times of later timers.
  *
- * Programs that sleep in loops spend much of their time here, so the lists are linked, and no call makes an object that it can do without.
+ * Programs that sleep in loops spend much of their time here, so the lists are linked and calls avoid allocations.
  */
 
 import { ALARM_MS, IS_BUSY, MAILBOX_LENGTH, NOW_MS } from "../javascript/border.ts";
@@ -19,7 +20,7 @@ type Callback = (...values: unknown[]) => void;
 interface List {
   ms: number;
   dueMs: number;
-  /** Of two lists that are due at the same time, the older one comes first. */
+  /** If two lists are due together, the older one comes first. */
   age: number;
   first: Timeout | undefined;
   last: Timeout | undefined;
@@ -39,7 +40,7 @@ export class Timeout {
   declare callback: Callback | undefined;
   declare readonly ms: number;
   declare startMs: number;
-  /** Where it waits. */
+  /** The list that holds this timer. */
   declare list: List | undefined;
   declare previous: Timeout | undefined;
   declare next: Timeout | undefined;
@@ -93,7 +94,7 @@ export class Timeout {
   }
 }
 
-// What most timers share is not a field of each.
+// Defaults live on the prototype, to keep each timer small.
 Object.assign(Timeout.prototype, {
   list: undefined,
   previous: undefined,
@@ -103,7 +104,7 @@ Object.assign(Timeout.prototype, {
   holds: true,
 });
 
-/** Only timers that a program turns into numbers have one. */
+/** Only timers that a program converts to numbers have an id. */
 const ids = new WeakMap<Timeout, number>();
 const byId = new Map<number, Timeout>();
 let lastId = 0;
@@ -192,14 +193,14 @@ function earliest(): List | undefined {
 
 export const hasTimers = (): boolean => holding > 0;
 
-/** Whether the alarm has gone off. Then `takeDue` gives the timers. */
+/** Whether the alarm has fired. If so, `takeDue` returns the due timers. */
 export function hasRung(): boolean {
   if ((mailbox[ALARM_MS] as number) > nowMs()) return false;
   mailbox[ALARM_MS] = nextDueMs = NEVER;
   return true;
 }
 
-/** The next timer that is due. After the last one the alarm is set anew. */
+/** The next timer that is due. After the last one, the alarm is reset. */
 export function takeDue(): Timeout | undefined {
   const now = nowMs();
   for (;;) {
@@ -210,7 +211,7 @@ export function takeDue(): Timeout | undefined {
       mailbox[ALARM_MS] = Math.max(list.dueMs, now + 1);
       return undefined;
     }
-    // An empty one stays until its last callback has run: a timer that this sets belongs to it.
+    // An empty list stays until its last callback has run, because that callback may add a timer to it.
     const timer = list.first;
     if (!timer) {
       forget(list);
@@ -229,7 +230,7 @@ export function takeDue(): Timeout | undefined {
   }
 }
 
-/** Sets an interval again after its callback. */
+/** Reschedules an interval after its callback. */
 export function repeat(timer: Timeout, startMs: number): void {
   if (!timer.callback || timer.list) return;
   timer.startMs = startMs;

@@ -1,1 +1,1 @@
-"""What runs the nodes of a playground that are written in Python."""
+"""The playground's runtime for nodes that are written in Python."""

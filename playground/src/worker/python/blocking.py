@@ -1,14 +1,14 @@
-"""Lets programs wait that wait in the middle of what they do, such as in `for line in sys.stdin`.
+"""Supports programs that block, such as in `for line in sys.stdin`.
 
-One thread runs all nodes, so none may block it. The functions that wait, and those that call them, become coroutines, which stop where
-they would have waited. They are known by their names. A program that uses asyncio needs none of this.
+One thread runs all nodes, so none may block it. Blocking functions and their callers, identified by name, are rewritten
+as coroutines that yield instead. A program that uses asyncio needs none of this.
 """
 
 import ast
 from collections.abc import Iterable
 from typing import Any
 
-# Where the replacements of what waits are found, in the globals of each module.
+# The global variable of each module that holds the replacements for blocking functions.
 WAITING = "__waiting__"
 CALLS = {"time.sleep": "sleep", "select.select": "select", "input": "input", "sys.stdin.read": "read"}
 FUNCTIONS = (ast.FunctionDef, ast.Lambda)
@@ -30,7 +30,7 @@ def is_input(node: ast.AST) -> bool:
 
 
 class Names:
-    """The functions of a project that wait, by their names."""
+    """The names of a project's blocking functions."""
 
     def __init__(self, trees: Iterable[ast.Module]) -> None:
         self.functions: set[str] = set()
@@ -46,7 +46,7 @@ class Names:
         return any(self.primitive(node) or self.called(node) for node in own(function))
 
     def primitive(self, node: ast.AST) -> str | None:
-        """What stands in for a node that waits by itself."""
+        """The replacement for an AST node that blocks directly."""
         if isinstance(node, (ast.For, ast.comprehension)) and is_input(node.iter):
             return "lines"
         if not isinstance(node, ast.Call):
@@ -57,13 +57,13 @@ class Names:
         return CALLS.get(path)
 
     def called(self, node: ast.AST) -> str | None:
-        """The function that a node calls, if it is one that waits."""
+        """The function that an AST node calls, if that function blocks."""
         name = path_of(node.func).split(".")[-1] if isinstance(node, ast.Call) else None
         return name if name in self.functions else None
 
 
 def own(function: ast.AST) -> Iterable[ast.AST]:
-    """The nodes of a function, without those of functions in it."""
+    """The AST nodes of a function, excluding nested functions."""
     rest = list(ast.iter_child_nodes(function))
     while rest:
         node = rest.pop()
@@ -73,7 +73,7 @@ def own(function: ast.AST) -> Iterable[ast.AST]:
 
 
 class Transformer(ast.NodeTransformer):
-    """Writes the waits of a module anew."""
+    """Rewrites the blocking calls of a module."""
 
     def __init__(self, names: Names) -> None:
         self.names, self.can_wait = names, True
@@ -115,9 +115,9 @@ class Transformer(ast.NodeTransformer):
             arguments = [node.func.value]
         return ast.copy_location(ast.Await(self.replacement(primitive or "result", arguments, node)), node)
 
-    def replacement(self, name: str, arguments: list[ast.expr], place: ast.AST) -> Any:
+    def replacement(self, name: str, arguments: list[ast.expr], original: ast.AST) -> Any:
         func = ast.Attribute(ast.Name(WAITING, ast.Load()), name, ast.Load())
-        return ast.fix_missing_locations(ast.copy_location(ast.Call(func, arguments, []), place))
+        return ast.fix_missing_locations(ast.copy_location(ast.Call(func, arguments, []), original))
 
 
 def compile_waiting(tree: ast.Module, path: str, names: Names) -> Any:

@@ -4,23 +4,23 @@ import type { loadPyodide } from "pyodide";
 import type { Files } from "../../contract.ts";
 import type { Directory } from "../memory.ts";
 import { findDirectory, RegularFile } from "../memory.ts";
-import type { Interpreter, Program, Rest, Start } from "../program.ts";
+import type { Interpreter, Program, Start, StepResult } from "../program.ts";
 
 export type Pyodide = Awaited<ReturnType<typeof loadPyodide>>;
 
-/** Hashes of strings, which decide the order of sets, are the same in every run. */
+/** String hashes determine the order of sets, so they must be the same in every run. */
 export const PYTHON_ENVIRONMENT = { PYTHONHASHSEED: "0" };
 
 /** The name under which Python finds our files; no project has a module of that name. */
 const PACKAGE = "glomers_playground";
 const PROJECT = "/project";
-/** After how many questions whether to interrupt it a step takes too long. */
-const MOST_QUESTIONS = 2_000_000;
+/** A step takes too long after this many interrupt checks. */
+const MAX_INTERRUPT_CHECKS = 2_000_000;
 const INTERRUPT = 2;
 /** The monotonic clock when a program starts, as under virtual time natively. */
 const CLOCK_START_MS = 1e6;
 
-/** A value that Python keeps. */
+/** A proxy for a Python object. */
 interface Kept {
   destroy(): void;
 }
@@ -41,7 +41,7 @@ export class Python implements Interpreter {
   readonly #pyodide: Pyodide;
   readonly #files: Directory;
   readonly #nodes: Nodes;
-  #questions = 0;
+  #interruptChecks = 0;
 
   /** `texts` are the Python files beside this one. */
   constructor(pyodide: Pyodide, texts: Files, files: Directory) {
@@ -52,9 +52,9 @@ export class Python implements Interpreter {
     pyodide.runPython("import sys; sys.path.append('/playground')");
     this.#nodes = pyodide.pyimport(`${PACKAGE}.nodes`) as unknown as Nodes;
     this.#nodes.install();
-    // Python asks again and again whether to interrupt it, so the answers can be counted.
+    // Python polls the interrupt buffer regularly, so its reads can be counted.
     const answers = Object.defineProperty({}, 0, {
-      get: () => (++this.#questions === MOST_QUESTIONS ? INTERRUPT : 0),
+      get: () => (++this.#interruptChecks === MAX_INTERRUPT_CHECKS ? INTERRUPT : 0),
       set: () => {},
     });
     pyodide.setInterruptBuffer(answers as Uint8Array);
@@ -69,12 +69,12 @@ export class Python implements Interpreter {
     const environment = Object.entries(variables);
     const program = at(0, unixStartNs, () => this.#nodes.start(directory, path, words, environment, seed));
     return {
-      step: (nowNs: number, input: Uint8Array): Rest => {
-        this.#questions = 0;
+      step: (nowNs: number, input: Uint8Array): StepResult => {
+        this.#interruptChecks = 0;
         const result = at(nowNs, unixStartNs, () => this.#nodes.step(program, nowNs, input.slice()));
-        const [deadlineNs, exit, stdout, stderr, isRestless] = result.toJs();
+        const [deadlineNs, exit, stdout, stderr, isInterrupted] = result.toJs();
         result.destroy();
-        return { deadlineNs, exit, stdout, stderr, isRestless };
+        return { deadlineNs, exit, stdout, stderr, isInterrupted };
       },
       end: () => {
         this.#nodes.end(program);
@@ -95,7 +95,7 @@ export class Python implements Interpreter {
   }
 }
 
-/** Does something while the clocks of this Worker show the time of a program. */
+/** Runs an action while this Worker's clocks show a program's virtual time. */
 function at<T>(nowNs: number, unixStartNs: number, act: () => T): T {
   const clocks = [Date, performance] as { now(): number }[];
   const real = clocks.map((clock) => Object.getOwnPropertyDescriptor(clock, "now"));

@@ -1,10 +1,10 @@
-/** Loads Pyodide from files that the page hands over, since the Worker can't fetch any. */
+/** Loads Pyodide from files that the page sends, since the Worker can't fetch. */
 
 import { loadPyodide } from "pyodide";
 import type { Files } from "../../contract.ts";
 import { PYTHON_ENVIRONMENT, type Pyodide } from "./interpreter.ts";
 
-/** What the build knows of Python: the site's names of Pyodide's files, its list of packages, and our own Python files. */
+/** Provided by the build: the names of Pyodide's files on the site, its package list, and our own Python files. */
 export interface Parts {
   script: string;
   module: string;
@@ -13,7 +13,7 @@ export interface Parts {
   texts: Files;
 }
 
-/** An address that is never asked: all files have been handed over. */
+/** A URL that is never requested, because all files are supplied. */
 const NOWHERE = "http://playground.invalid/";
 
 export async function loadPython(parts: Parts, get: (name: string) => Promise<ArrayBuffer>): Promise<Pyodide> {
@@ -40,10 +40,12 @@ export async function loadPython(parts: Parts, get: (name: string) => Promise<Ar
   }
 }
 
-/** What a module exports that a classic Worker can't import: it has one function, at its end. */
+/**
+ * Evaluates an ES module, which a classic Worker can't import. The module must end with the export of one function.
+ */
 function functionOf(text: string): unknown {
   const [, name] = text.match(/export default (\w+);\s*$/) ?? [];
-  if (!name) throw new Error("Pyodide's script has another form than expected");
+  if (!name) throw new Error("Pyodide's script has an unexpected format");
   const body = text.replace(/export default \w+;\s*$/, "").replaceAll("import.meta.url", JSON.stringify(NOWHERE));
   return new Function(`${body}\nreturn ${name};`)();
 }

@@ -1,4 +1,5 @@
-"""An event loop that waits as asyncio does on Linux, where it asks `epoll` once a round, so that runs have the traces of native ones."""
+"""An event loop that waits like asyncio on Linux, with one `epoll` per iteration, so that traces match native runs.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +17,7 @@ CLOCK_START_NS = 1_000_000_000_000
 
 
 class Waits(BaseException):
-    """Leaves the program's main module, which waits for its event loop."""
+    """Raised to leave the program's main module once it waits for its event loop."""
 
 
 def settle(future: asyncio.Future, result: Any = None, error: Exception | None = None) -> None:
@@ -29,7 +30,7 @@ def settle(future: asyncio.Future, result: Any = None, error: Exception | None =
 
 
 class ReadTransport(asyncio.ReadTransport):
-    """Hands what comes on standard input to a protocol."""
+    """Delivers stdin to a protocol."""
 
     def __init__(self, loop: Loop, protocol: asyncio.Protocol, waiter: asyncio.Future) -> None:
         super().__init__()
@@ -84,7 +85,7 @@ class WriteTransport(asyncio.WriteTransport):
 
 
 class Loop(asyncio.BaseEventLoop):
-    """An event loop that a program never waits in: `Program.step` runs its rounds."""
+    """An event loop that never blocks: `Program.step` runs its iterations."""
 
     # Private members of the base class, declared for the type checker.
     _ready: deque[Any]
@@ -105,7 +106,7 @@ class Loop(asyncio.BaseEventLoop):
         return (CLOCK_START_NS + self.program.now_ns) / 1_000_000_000
 
     def select(self, _timeout: float | None) -> list:
-        """What a selector would find: the reader of standard input, if there is something to read."""
+        """The ready readers, as a selector would return them: that of stdin, if there is input."""
         return [self.reader] if self.reader and self.program.input.unread else []
 
     def _process_events(self, event_list: list) -> None:
@@ -134,7 +135,7 @@ class Loop(asyncio.BaseEventLoop):
         return WriteTransport(self, pipe, protocol, waiter)
 
     def run_in_executor(self, executor: Any, func: Callable, *args: Any) -> asyncio.Future:  # type: ignore[override]
-        """Calls a function that would run in a thread. Only one that reads a line waits."""
+        """Calls a function that would run in a thread. Only reading a line can block."""
         future = self.create_future()
         if func == self.program.stdin.readline:
             self._lines.append(future)
@@ -164,7 +165,7 @@ class Loop(asyncio.BaseEventLoop):
         raise Waits
 
     def timeout_ms(self) -> int | None:
-        """How long a round would wait in `epoll`, as `_run_once` and its selector count it."""
+        """The `epoll` timeout of an iteration, as `_run_once` and its selector compute it."""
         if self._ready or self._stopping:
             return 0
         while self._scheduled and self._scheduled[0]._cancelled:
@@ -173,7 +174,7 @@ class Loop(asyncio.BaseEventLoop):
         if not self._scheduled:
             return None
         ms = math.ceil((self._scheduled[0]._when - self.time()) * 1e3)
-        # `select.epoll` rounds up once more, after a detour over seconds.
+        # `select.epoll` converts to seconds and back, and rounds up again.
         return max(0, -(-math.ceil(ms * 1e-3 * 1e9) // 1_000_000))
 
     def round(self) -> None:

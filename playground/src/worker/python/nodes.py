@@ -1,6 +1,7 @@
 """Runs the nodes of a playground in one interpreter.
 
-Each node has modules, streams, random numbers and an event loop of its own, and runs only inside `step`. Time stands still meanwhile.
+Each node has its own modules, streams, random numbers and event loop, and runs only inside `step`, while virtual time
+is frozen.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from .waiting import Waiting
 
 
 class Loader(importlib.machinery.SourceFileLoader):
-    """Loads a module of the project, which may wait in the middle of its functions."""
+    """Loads a module of the project, whose functions may block."""
 
     def source_to_code(self, data: Any, path: Any, *, _optimize: int = -1) -> Any:  # type: ignore[override]
         if current and current.names:
@@ -33,7 +34,7 @@ class Loader(importlib.machinery.SourceFileLoader):
 
 
 class Finder(importlib.machinery.PathFinder):
-    """Finds the modules of the project, which each node has for itself."""
+    """Finds the project's modules. Each node has its own instances."""
 
     @classmethod
     def find_spec(cls, fullname: str, path: Any = None, target: Any = None) -> Any:
@@ -48,7 +49,7 @@ class Finder(importlib.machinery.PathFinder):
 
 current: Program | None = None
 own_streams = sys.stdin, sys.stdout, sys.stderr
-# What `os.environ` holds, which is faster to exchange than each variable.
+# The dictionary behind `os.environ`. Swapping it is faster than setting each variable.
 variables_of: Any = os.environ
 own_environment: dict[bytes, bytes] = variables_of._data
 
@@ -59,7 +60,7 @@ def enter(program: Program) -> None:
     sys.modules.update(program.modules)
     sys.argv, variables_of._data = program.argv, program.environment
     sys.stdin, sys.stdout, sys.stderr = program.stdin, program.stdout, program.stderr
-    # That of Pyodide.
+    # Save Pyodide's own event loop.
     program.outer_loop = asyncio._get_running_loop()
     asyncio._set_running_loop(None)
     os.chdir(program.directory)
@@ -85,14 +86,14 @@ def start(directory: str, path: str, words: list[str], variables: list[tuple[str
 
 
 def end(program: Program) -> None:
-    """Forgets a program. What it was doing is no mistake."""
+    """Discards a program without reporting its pending tasks as errors."""
     tasks: set[Any] = asyncio.all_tasks(program.loop)
     for task in tasks:
         task._log_destroy_pending = False
 
 
 def step(program: Program, now_ns: int, data: Any) -> tuple[int, int, bytes, bytes, bool]:
-    """Returns its deadline or -1, its status or -1, what it printed on both streams, and whether it was stopped."""
+    """Returns the deadline or -1, the exit status or -1, stdout, stderr, and whether the program was interrupted."""
     enter(program)
     is_stopped = False
     try:
@@ -118,7 +119,7 @@ def own_loop() -> asyncio.AbstractEventLoop:
 
 
 def install() -> None:
-    """Replaces what would not work, or not be the same every time."""
+    """Replaces functions that would not work here, or would not be deterministic."""
     replaced: Any = asyncio
     replaced.run = run
     replaced.get_event_loop = replaced.new_event_loop = own_loop

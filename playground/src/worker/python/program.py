@@ -1,4 +1,4 @@
-"""A node's program: its modules, its streams, and how it goes on."""
+"""A node's program: its modules, its streams, and its execution."""
 
 from __future__ import annotations
 
@@ -13,15 +13,19 @@ from typing import Any
 
 from .blocking import WAITING, Names, compile_waiting
 from .loop import Loop, Waits
-from .state import LOOK_NS, State
+from .state import POLL_NS, State
 from .streams import Output
 from .waiting import Wait, Waiting
 
 PROJECT = "/project"
-# Programs with one of these wait by themselves.
+# Programs that import one of these modules do their own waiting.
 ASYNCHRONOUS = {"asyncio", "threading"}
-# The files that run programs, which no traceback shows.
+# The runtime's files, which are hidden from tracebacks.
 OWN_FILES = os.path.dirname(__file__)
+# Replaces the KeyboardInterrupt with which the playground ends a step that takes too long.
+INTERRUPTED = (
+    "Stopped: the program kept running without waiting for input or a timer. Look for an endless loop near this line.\n"
+)
 
 
 class Program(State):
@@ -41,21 +45,21 @@ class Program(State):
         self.deadline_ns: int | None = 0
         self.has_started = False
         self.exit: int | None = None
-        # Of a program that waits in the middle of what it does.
+        # Only for a blocking program.
         self.names: Names | None = None
         self.coroutine: Any = None
         self.wait: Wait | None = None
         self.loop = Loop(self)
-        # Its functions belong to one generator, so each node has a module of its own.
+        # The functions of `random` share one generator, so each node gets its own copy of the module.
         self.modules["random"] = self.random = copy_of("random")
         self.random.seed(seed)
 
     def step(self, now_ns: int, data: bytes) -> None:
-        """Gives it input, and lets it go on until it waits."""
+        """Delivers input, and runs the program until it blocks."""
         self.now_ns = now_ns
         self.input.unread += data
         if data:
-            self.looks, self.pause_ns = 0, LOOK_NS
+            self.polls, self.pause_ns = 0, POLL_NS
         try:
             if not self.has_started:
                 self.has_started = True
@@ -106,7 +110,7 @@ class Program(State):
         self.coroutine = coroutine
 
     def trees_of(self, path: str, trees: dict[str, ast.Module]) -> dict[str, ast.Module]:
-        """A file and those that it imports; none if they wait by themselves."""
+        """The syntax trees of a file and its imports; empty if they do their own waiting."""
         trees[path] = ast.parse(read(path), path)
         for node in ast.walk(trees[path]):
             names = [name.name for name in node.names] if isinstance(node, ast.Import) else []
@@ -122,8 +126,8 @@ class Program(State):
 
     def wakes(self) -> bool:
         """Whether what it waited for has come."""
-        has_news = self.wait.takes_input and self.input.unread if self.wait else self.loop.select(None)
-        if has_news:
+        has_input = self.wait.takes_input and self.input.unread if self.wait else self.loop.select(None)
+        if has_input:
             return True
         if self.deadline_ns is None or self.deadline_ns > self.now_ns:
             return False
@@ -131,14 +135,14 @@ class Program(State):
         return True
 
     def waits(self) -> bool:
-        """Whether it has to wait before its next round, and until when."""
+        """Whether the program must wait before its next iteration. Sets the deadline if so."""
         if self.loop.select(None):
             return False
         timeout_ms = self.loop.timeout_ms()
         if timeout_ms == 0:
             if self.expired_at_ns != self.now_ns:
                 return False
-            self.deadline_ns = self.now_ns + LOOK_NS
+            self.deadline_ns = self.now_ns + POLL_NS
         else:
             self.deadline_ns = None if timeout_ms is None else self.now_ns + timeout_ms * 1_000_000
         return True
@@ -155,13 +159,16 @@ class Program(State):
             self.exit = status
 
     def report(self, error: BaseException) -> None:
-        """Prints an error as Python does, without the places in this file."""
+        """Prints an error as Python does, without the runtime's frames."""
         whole = traceback.TracebackException.from_exception(error)
         shown: traceback.TracebackException | None = whole
         while shown:
             shown.stack[:] = [frame for frame in shown.stack if not frame.filename.startswith(OWN_FILES)]
             shown = shown.__cause__ or shown.__context__
-        print(*whole.format(), sep="", end="", file=self.stderr)
+        lines = list(whole.format())
+        if isinstance(error, KeyboardInterrupt):
+            lines[-1] = INTERRUPTED
+        print(*lines, sep="", end="", file=self.stderr)
 
 
 def read(path: str) -> bytes:

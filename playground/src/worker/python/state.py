@@ -7,10 +7,10 @@ import io
 
 from .streams import Input
 
-# After a wait whose time was up, a look for events takes a moment; `lockstep` has the reason.
-LOOK_NS = 1000
-# How often a program may look for input before time passes, and how long that takes at most.
-MOST_LOOKS = 100
+# After a timeout, polling for events takes this much virtual time; see `lockstep`.
+POLL_NS = 1000
+# How many polls a program may make before time is advanced, and the maximum advance.
+MAX_POLLS = 100
 LONGEST_PAUSE_NS = 1_000_000
 
 
@@ -21,13 +21,13 @@ class State:
         self.input = Input()
         self.stdin = io.TextIOWrapper(io.BufferedReader(self.input), encoding="utf-8")
         self.now_ns, self.expired_at_ns = 0, -1
-        self.looks, self.pause_ns = 0, LOOK_NS
+        self.polls, self.pause_ns = 0, POLL_NS
         self.main: asyncio.Task | None = None
 
     def looks_too_often(self) -> bool:
-        """Whether it looks for input in a loop, so that time has to pass for it."""
-        self.looks += 1
-        if self.looks <= MOST_LOOKS:
+        """Whether the program is polling in a loop, so that time must be advanced."""
+        self.polls += 1
+        if self.polls <= MAX_POLLS:
             return False
         self.pause_ns = min(2 * self.pause_ns, LONGEST_PAUSE_NS)
         return True

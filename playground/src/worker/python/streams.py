@@ -1,11 +1,11 @@
-"""What a program reads and prints."""
+"""A program's standard streams."""
 
 import io
 from typing import Any
 
 
 class Output(io.RawIOBase):
-    """What a stream has printed since it was last taken."""
+    """The output of a stream that has not been taken yet."""
 
     def __init__(self, descriptor: int) -> None:
         self.descriptor = descriptor
@@ -28,7 +28,7 @@ class Output(io.RawIOBase):
 
 
 class Input(io.RawIOBase):
-    """What has come on standard input, and was not read."""
+    """The unread part of stdin."""
 
     def __init__(self) -> None:
         self.unread = bytearray()
@@ -43,9 +43,9 @@ class Input(io.RawIOBase):
         return b"\n" in self.unread
 
     def readinto(self, buffer: Any) -> int:
-        """Gives a line at most, so that the streams above hold nothing back."""
+        """Returns at most one line, so that the buffered streams above hold nothing back."""
         if not self.unread:
-            raise RuntimeError("waiting for standard input is not available here in the playground")
+            raise RuntimeError("this way of blocking on stdin is not supported in the playground")
         count = min(len(buffer), self.unread.find(b"\n") + 1 or len(self.unread))
         buffer[:count] = self.unread[:count]
         del self.unread[:count]

@@ -1,4 +1,4 @@
-"""What programs wait for, and the functions in which they do."""
+"""The conditions that programs wait for, and the functions that wait."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class Wait:
 
 
 class Waiting:
-    """Stands in for the functions that wait."""
+    """Replaces the blocking functions."""
 
     def __init__(self, program: State) -> None:
         self.program = program

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Ids from what the workbench gives to a node in its environment.
+// Ids from what Glomers gives to a node in its environment.
 const { GLOMERS_NODE_SEED, GLOMERS_DATA_DIR, ANTITHESIS_SDK_LOCAL_OUTPUT } = process.env;
 const given = [GLOMERS_NODE_SEED, GLOMERS_DATA_DIR, ANTITHESIS_SDK_LOCAL_OUTPUT].join(" ");
 let count = 0;

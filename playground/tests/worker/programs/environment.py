@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Ids from what the workbench gives to a node in its environment."""
+"""Ids from what Glomers gives to a node in its environment."""
 
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Tells another node what it did between two messages, so that the order and the times of its callbacks are in the trace.
+// Sends another node a log of its callbacks, so that their order and times affect the trace.
 const { createInterface } = require("node:readline");
 const fs = require("node:fs");
 
@@ -20,7 +20,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   const { src, body } = JSON.parse(line);
   if (body.type === "init") {
     id = body.node_id;
-    // How long Node.js takes to start is its own affair.
+    // The startup time of Node.js is not compared.
     seen.length = 0;
   }
   if (body.type === "seen") return;

@@ -1,4 +1,4 @@
-/** Random numbers, which follow from the node's seed. */
+/** Random numbers, derived from the node's seed. */
 
 import { asBuffer } from "./buffer.ts";
 
