@@ -134,9 +134,9 @@ impl<'a> Executor<'a> {
         job.run(self.mode, hosting, &self.cancel)
     }
 
-    /// Calls `work` for each item, in parallel if possible, and passes the results to `see` in the
-    /// order of the items. `work` runs its jobs with the executor that it is given. When `see`
-    /// breaks, the runs of later items are canceled.
+    /// Calls `work` for each item, in parallel if possible, and passes the results to `on_result`
+    /// in the order of the items. `work` runs its jobs with the executor that it is given. When
+    /// `on_result` breaks, the runs of later items are canceled.
     ///
     /// Items are taken as they are needed, so there may be infinitely many. At most one thread per
     /// item is started, and all have ended when this returns.
@@ -151,10 +151,10 @@ impl<'a> Executor<'a> {
         &self,
         items: impl IntoIterator<Item = I>,
         work: impl Fn(I, &Executor<'_>) -> Result<T, ExecuteError> + Sync,
-        see: impl FnMut(T) -> ControlFlow<()>,
+        on_result: impl FnMut(T) -> ControlFlow<()>,
     ) -> Result<(), ExecuteError> {
         let Some((nodes, threads)) = self.parallel else {
-            return pool::sequential(&self.cancel, items, |item| work(item, self), see);
+            return pool::sequential(&self.cancel, items, |item| work(item, self), on_result);
         };
         let mode = self.mode;
         let work = |item, worker, cancel: &Cancel| {
@@ -163,7 +163,7 @@ impl<'a> Executor<'a> {
                 &Executor { worker: Some(worker), ..Executor::new(nodes, mode).until(cancel) },
             )
         };
-        pool::parallel(threads, &self.cancel, items, work, see)
+        pool::parallel(threads, &self.cancel, items, work, on_result)
     }
 }
 

@@ -3,9 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use glomers_check::Validity;
+use glomers_world::Latency;
+
+use crate::executor::{ExecuteError, Executor, Job};
+use crate::plan::Plan;
+use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
-use crate::search::sweep::tested_too_little;
-use crate::verdict::Conclusion;
+use crate::search::sweep::{is_inconclusive, lacks_final_reads};
+use crate::verdict::{Conclusion, recovery};
 
 /// The folder's name in a project.
 pub const FOLDER: &str = "regressions";
@@ -21,11 +27,63 @@ pub struct Regression {
     pub replay: Replay,
 }
 
+/// The result of a regression test.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RegressionResult {
+    /// Valid if the test passed, invalid if the bug is still there, and unknown if the run was
+    /// inconclusive.
+    pub validity: Validity,
+    /// The verdict on the run, in one sentence.
+    pub sentence: String,
+}
+
+impl Regression {
+    /// Runs the test.
+    ///
+    /// A shrunk run has few operations, and correct nodes may fail all of them because of its
+    /// faults. Such a run is repeated without faults or delays, and passes only if the nodes then
+    /// serve its operations. Nodes that never reply therefore can't pass.
+    ///
+    /// # Errors
+    /// As [`Executor::run`].
+    pub fn run(&self, executor: &Executor<'_>) -> Result<RegressionResult, ExecuteError> {
+        let plan = self.replay.checked();
+        let run = executor.run(Job::new(plan))?.conclusion;
+        let result = |validity, sentence| Ok(RegressionResult { validity, sentence });
+        if fails(&run) {
+            return result(Validity::Invalid, run.sentence);
+        }
+        if passes(&run) {
+            return result(Validity::Valid, run.sentence);
+        }
+        // These failures come after the faults, which therefore don't excuse them.
+        let is_unrecovered = lacks_final_reads(&run)
+            || run.all_findings().any(|finding| finding.kind.as_deref() == Some(recovery::KIND));
+        if !plan.has_faults() || !is_inconclusive(&run) || is_unrecovered {
+            return result(Validity::Unknown, run.sentence);
+        }
+        let control = Plan {
+            nemesis_script: None,
+            delays: None,
+            latency: Latency::NONE,
+            ..self.replay.plan().clone()
+        };
+        let control = executor.run(Job::new(&CheckedPlan::new(control)?))?.conclusion;
+        match passes(&control) {
+            true => result(Validity::Valid, run.sentence),
+            false => {
+                result(Validity::Unknown, format!("Even without faults: {}", control.sentence))
+            }
+        }
+    }
+}
+
 /// Why the regressions in a folder can't be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum RegressionError {
     /// The folder or a file can't be read.
-    #[error("{} can't be read: {source}", path.display())]
+    #[error("can't read {}: {source}", path.display())]
     Unreadable {
         /// The folder or file.
         path: PathBuf,
@@ -33,7 +91,7 @@ pub enum RegressionError {
         source: io::Error,
     },
     /// A file is not a valid replay.
-    #[error("{} is not a run that `glomers keep` has written: {source}", path.display())]
+    #[error("{} is not a regression test: {source}", path.display())]
     NoReplay {
         /// The file.
         path: PathBuf,
@@ -66,9 +124,19 @@ pub fn read(folder: &Path) -> Result<Vec<Regression>, RegressionError> {
     paths.into_iter().map(read).collect()
 }
 
-/// Whether a replayed run shows that its bug is still there. A run that tested too little does not
-/// count, because correct nodes may fail it too.
+/// Whether a replayed run shows that its bug is still there. An inconclusive run does not, because
+/// correct nodes may fail it too. That does not make it pass: see [`Regression::run`].
 pub fn fails(conclusion: &Conclusion) -> bool {
-    conclusion.is_aborted
-        || (conclusion.failure.is_some() && tested_too_little(conclusion).is_none())
+    conclusion.is_aborted || (conclusion.failure.is_some() && !is_inconclusive(conclusion))
+}
+
+/// Whether a run is valid, or served all its operations but is too short for the checker.
+fn passes(conclusion: &Conclusion) -> bool {
+    let counts = conclusion.counts;
+    let is_served = counts.ok + counts.refused == counts.invoked;
+    match conclusion.validity {
+        Validity::Valid => true,
+        Validity::Unknown => is_served && is_inconclusive(conclusion),
+        Validity::Invalid => false,
+    }
 }

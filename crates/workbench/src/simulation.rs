@@ -68,8 +68,7 @@ pub struct Simulation {
 pub fn seeds(default_count: u64) -> Range<u64> {
     let number = |name, default| {
         std::env::var(name).map_or(default, |text| {
-            text.parse()
-                .unwrap_or_else(|_| panic!("{name} is {text:?}, where a number was expected"))
+            text.parse().unwrap_or_else(|_| panic!("{name} is {text:?}, which is not a number"))
         })
     };
     let first: u64 = number("GLOMERS_FIRST_SEED", 0);
@@ -78,7 +77,7 @@ pub fn seeds(default_count: u64) -> Range<u64> {
 
 /// The records of a journal that was kept in memory.
 pub fn records(journal: &[u8]) -> impl Iterator<Item = Record> {
-    JournalReader::new(journal).map(|record| record.expect("a journal in memory is whole"))
+    JournalReader::new(journal).map(|record| record.expect("a journal in memory is complete"))
 }
 
 /// The nodes that `start` makes, for an [`Executor`].
@@ -132,7 +131,7 @@ impl Simulation {
             warnings: conclusion.warnings,
             results: conclusion.results,
             replay: Replay::of_recorded_run(&plan, &history, &conclusion.faults)
-                .unwrap_or_else(|error| panic!("this run can't be repeated: {error}")),
+                .unwrap_or_else(|error| panic!("this run can't be replayed: {error}")),
             history,
             faults: conclusion.faults.text().to_owned(),
             journal,
@@ -252,7 +251,7 @@ impl Simulation {
     /// `start`. A missing folder counts as empty.
     ///
     /// # Panics
-    /// If one of them still fails, or a file can't be read.
+    /// If one of them still fails or is inconclusive, or a file can't be read.
     #[track_caller]
     pub fn assert_no_regression<S: 'static>(
         folder: impl AsRef<Path>,
@@ -261,13 +260,16 @@ impl Simulation {
         let folder = folder.as_ref();
         let kept = if folder.exists() { regressions::read(folder) } else { Ok(Vec::new()) };
         let nodes = in_process(start.clone());
-        for regressions::Regression { path, replay } in
-            kept.unwrap_or_else(|error| panic!("{error}"))
-        {
-            let run = Executor::new(&nodes, Mode::Strict).run(Job::new(replay.checked()));
-            if regressions::fails(&or_panic(run).conclusion) {
-                let outcome = Self::replay(&replay.to_string()).run(start);
-                panic!("{} still fails, {}", path.display(), outcome.describe());
+        for test in kept.unwrap_or_else(|error| panic!("{error}")) {
+            let result = or_panic(test.run(&Executor::new(&nodes, Mode::Strict)));
+            let path = test.path.display();
+            match result.validity {
+                Validity::Valid => {}
+                Validity::Unknown => panic!("{path} is inconclusive. {}", result.sentence),
+                Validity::Invalid => {
+                    let outcome = Self::replay(&test.replay.to_string()).run(start);
+                    panic!("{path} still fails, {}", outcome.describe());
+                }
             }
         }
     }

@@ -30,11 +30,11 @@ pub(crate) fn bounded(text: String, limit_bytes: usize) -> String {
         return text;
     }
     let boundary_from =
-        |from: usize| (from..=text.len()).find(|place| text.is_char_boundary(*place));
+        |from: usize| (from..=text.len()).find(|index| text.is_char_boundary(*index));
     let begin = boundary_from(limit_bytes * 3 / 4).unwrap_or(text.len());
     let end = boundary_from(text.len() - limit_bytes / 4).unwrap_or(text.len());
     format!(
-        "{} … {} left out … {}",
+        "{} … {} omitted … {}",
         &text[..begin],
         count((end - begin) as u64, "byte"),
         &text[end..]

@@ -1,8 +1,8 @@
 //! Computes the verdict on a finished run.
 //!
 //! [`Analysis`] holds the checkers and sees every operation as it happens. [`Conclusion`] ends the
-//! run, collects the reports of the network and the nodes, and compares the figures with the plan's
-//! limits.
+//! run, collects the reports of the network and the nodes, and compares the metrics with the plan's
+//! limits. [`Tally`] has the rule by which a run, or any set of runs, is valid.
 
 mod analysis;
 mod conclusion;
@@ -16,12 +16,15 @@ mod ordinary;
 mod overlap;
 mod overload;
 pub mod perf;
+mod phase;
 mod properties;
-mod recovery;
+pub(crate) mod recovery;
 mod results;
 mod run_facts;
 mod sentence;
 mod successes;
+mod tally;
+mod visibility;
 mod warnings;
 
 pub use self::analysis::Analysis;
@@ -30,6 +33,7 @@ pub use self::expectations::{Judgement, figure};
 pub use self::failure::Failure;
 pub use self::results::Results;
 pub use self::run_facts::{OperationCounts, RunFacts};
+pub use self::tally::{Tally, headline};
 pub use self::warnings::{Warning, WarningKind};
 #[doc(hidden)]
 pub use crate::diagnosis::{has_trail, have_one_trail, trail_of_finding};

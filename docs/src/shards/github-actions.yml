@@ -8,7 +8,7 @@ jobs:
         shard: [1, 2, 3, 4]
     steps:
       - uses: actions/checkout@v5
-      - uses: OWNER/glomers@v0.1.0 # installs it
+      - run: cargo install --locked --git URL glomers
       - run: make my-node
       - run: >-
           glomers sweep -w broadcast --bin ./my-node --nemesis partition --seeds 0..10000
@@ -23,7 +23,7 @@ jobs:
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: OWNER/glomers@v0.1.0
+      - run: cargo install --locked --git URL glomers
       - uses: actions/download-artifact@v8
         with:
           merge-multiple: true

@@ -17,7 +17,7 @@ pub(crate) struct Shard {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ShardArgument {
     /// `3/16`.
-    Given(Shard),
+    Explicit(Shard),
     /// `auto`, or `auto/16` if the engine does not report the number of processes.
     Auto { count: Option<u64> },
 }
@@ -109,13 +109,13 @@ impl ShardArgument {
     pub(crate) fn find(self) -> Result<Shard, String> {
         let variable = |name: &str| std::env::var(name).ok();
         match self {
-            Self::Given(shard) => Ok(shard),
+            Self::Explicit(shard) => Ok(shard),
             Self::Auto { count } => {
                 let shard = find_in(&variable, count)?;
                 // Bazel takes this file as the sign that a test supports shards.
                 if let Some(file) = variable("TEST_SHARD_STATUS_FILE") {
                     fs::write(&file, "").map_err(|error| {
-                        format!("{file}, for which Bazel asks, can't be written: {error}")
+                        format!("{file}, Bazel's shard status file, can't be written: {error}")
                     })?;
                 }
                 Ok(shard)
@@ -128,7 +128,7 @@ impl ShardArgument {
 fn find_in(variable: &dyn Fn(&str) -> Option<String>, given: Option<u64>) -> Result<Shard, String> {
     let number = |name: &str| -> Result<u64, String> {
         let text = variable(name).ok_or_else(|| format!("{name} is not set"))?;
-        text.parse().map_err(|_| format!("{name} is {text:?}, where a number was expected"))
+        text.parse().map_err(|_| format!("{name} is {text:?}, which is not a number"))
     };
     let found: Vec<&Engine> =
         ENGINES.iter().filter(|engine| variable(engine.index).is_some()).collect();
@@ -137,13 +137,14 @@ fn find_in(variable: &dyn Fn(&str) -> Option<String>, given: Option<u64>) -> Res
         [] => {
             let names: Vec<&str> = ENGINES.iter().map(|engine| engine.index).collect();
             return Err(format!(
-                "none of these variables is set: {}. Write --shard 1/4",
+                "none of these variables is set: {}. Pass the shard explicitly, such as --shard \
+                 1/4",
                 names.join(", ")
             ));
         }
         [one, other, ..] => {
             return Err(format!(
-                "both {} ({}) and {} ({}) have numbered this process. Write which it is, such as \
+                "both {} ({}) and {} ({}) set a shard number. Choose one, such as \
                  --shard ${}/16",
                 one.name, one.index, other.name, other.index, other.index
             ));
@@ -157,7 +158,7 @@ fn find_in(variable: &dyn Fn(&str) -> Option<String>, given: Option<u64>) -> Res
         (Some(count), _) | (None, Some(count)) => count,
         (None, None) => {
             return Err(format!(
-                "{} does not say how many processes there are. Write --shard auto/16",
+                "{} does not report the number of processes. Pass it, such as --shard auto/16",
                 engine.name
             ));
         }
@@ -187,7 +188,7 @@ impl FromStr for ShardArgument {
             None => (None, None),
         };
         match (number, count) {
-            (Some(number), Some(count)) => Shard::new(number, count).map(Self::Given),
+            (Some(number), Some(count)) => Shard::new(number, count).map(Self::Explicit),
             _ => Err("expected a shard such as 3/16, auto or auto/16".to_owned()),
         }
     }
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn every_engine_counts_in_its_own_way() {
+    fn every_engine_has_its_own_numbering() {
         for (first, last, count) in [
             (
                 "TEST_SHARD_INDEX=0 TEST_TOTAL_SHARDS=4",
@@ -234,12 +235,12 @@ mod tests {
     }
 
     #[test]
-    fn what_the_environment_does_not_tell_is_asked_for() {
+    fn an_incomplete_environment_is_an_error() {
         for (variables, count, expected) in [
             ("", None, "none of these variables is set"),
             // Without parallel jobs GitLab sets their number to one.
             ("CI_NODE_TOTAL=1", None, "none of these variables is set"),
-            ("PARALLEL_SEQ=1", None, "Write --shard auto/16"),
+            ("PARALLEL_SEQ=1", None, "--shard auto/16"),
             ("PARALLEL_SEQ=5", Some(4), "PARALLEL_SEQ is 5; for 4 shards it must be from 1 to 4"),
             ("HQ_TASK_ID=0", Some(4), "HQ_TASK_ID is 0; for 4 shards it must be from 1 to 4"),
             ("CI_NODE_INDEX=1 CI_NODE_TOTAL=4", Some(5), "GitLab has started 4 processes, not 5"),
@@ -261,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_are_equal_and_leave_nothing_out() {
+    fn shards_are_equal_and_cover_all_seeds() {
         for (seeds, count) in [(0..1000, 7), (5..12, 7), (0..u64::MAX, 3)] {
             let parts: Vec<Range<u64>> = (1..=count)
                 .map(|number| Shard { number, count }.of(&seeds).expect("enough seeds"))
@@ -276,8 +277,8 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_is_written_as_its_number_and_the_number_of_all() {
-        assert_eq!("3/16".parse(), Ok(ShardArgument::Given(Shard { number: 3, count: 16 })));
+    fn a_shard_is_parsed_from_its_number_and_count() {
+        assert_eq!("3/16".parse(), Ok(ShardArgument::Explicit(Shard { number: 3, count: 16 })));
         assert_eq!("auto".parse(), Ok(ShardArgument::Auto { count: None }));
         assert_eq!("auto/16".parse(), Ok(ShardArgument::Auto { count: Some(16) }));
         for wrong in ["", "3", "0/4", "5/4", "1/0", "auto/0", "auto/x", "x/4", "-1/4"] {

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
 use glomers_workbench::plan::Plan;
-use glomers_workbench::search::sweep::{Results, SeedResult, Swarm};
+use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult, Swarm};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -58,6 +58,7 @@ impl Header {
             .map_err(|error| SweepFileError::new(&program.program, error))?;
         let test = json!({
             "version": env!("CARGO_PKG_VERSION"),
+            "generation": GENERATION,
             "program_sha256": sha256(&content),
             "arguments": program.arguments,
             "compat": mode == Mode::Compat,
@@ -66,6 +67,11 @@ impl Header {
         });
         let test_hash = sha256(test.to_string().as_bytes());
         Ok(Self { format: FORMAT, test_hash, seeds: seeds.clone(), argv: argv.to_vec(), test })
+    }
+
+    /// Whether its seeds give the same runs in this version of Glomers.
+    pub(crate) fn is_current(&self) -> bool {
+        self.test["generation"] == GENERATION
     }
 }
 
@@ -81,7 +87,7 @@ pub enum SweepFileError {
         source: io::Error,
     },
     /// The file does not begin with a header.
-    #[error("{} does not begin like a file that `glomers sweep --out` has written", path.display())]
+    #[error("{} is not a results file of `glomers sweep --out`: it has no header", path.display())]
     NoHeader {
         /// The file.
         path: PathBuf,
@@ -96,8 +102,8 @@ pub enum SweepFileError {
         format: u32,
     },
     /// Its results are of another test.
-    #[error("{}, line {line}, is about another test: {difference}. Results of different tests are \
-        not counted together", path.display())]
+    #[error("{}, line {line}, belongs to a different test: {difference}. Results of different \
+        tests can't be combined", path.display())]
     OtherTest {
         /// The file.
         path: PathBuf,
@@ -150,7 +156,7 @@ impl Collected {
     }
 
     fn read_lines(&mut self, path: &Path, source: &File) -> Result<(), SweepFileError> {
-        let mut is_begun = false;
+        let mut has_header = false;
         for (number, line) in BufReader::new(source).split(b'\n').enumerate() {
             let line = line.map_err(|error| SweepFileError::new(path, error))?;
             if let Ok(header) = serde_json::from_slice::<Header>(&line) {
@@ -163,8 +169,8 @@ impl Collected {
                     line: number + 1,
                     difference,
                 })?;
-                is_begun = true;
-            } else if !is_begun {
+                has_header = true;
+            } else if !has_header {
                 return Err(SweepFileError::NoHeader { path: path.to_owned() });
             } else if let Ok(mut result) = serde_json::from_slice::<SeedResult>(&line) {
                 self.results.add(&mut result);
@@ -180,7 +186,11 @@ impl Collected {
         if let Some(first) = &self.header
             && let Some(difference) = first_difference("", &first.test, &header.test)
         {
-            return Err(difference);
+            let is_same_generation = first.test["generation"] == header.test["generation"];
+            return Err(match is_same_generation {
+                true => difference,
+                false => "the versions of Glomers differ, and so do the runs of their seeds".into(),
+            });
         }
         self.seeds.push(header.seeds.clone());
         self.header.get_or_insert(header);
@@ -227,7 +237,7 @@ impl SweepFile {
         let line = serde_json::to_value(&header).map_err(|cause| error(cause.into()))?;
         let length = file.file.metadata().map_err(error)?.len();
         if length > 0 {
-            collected.add_header(header).expect("a first header differs from none");
+            collected.add_header(header).expect("the first header has nothing to differ from");
             collected.read_lines(path, &file.file)?;
             // A process that was killed may have left the beginning of a line.
             let mut last = [0];
@@ -246,8 +256,7 @@ impl SweepFile {
     /// # Errors
     /// When it can't be written, such as on a full disk.
     pub(crate) fn add(&mut self, result: &SeedResult) -> Result<(), SweepFileError> {
-        let line =
-            serde_json::to_string(result).expect("a result has no part that JSON can't write");
+        let line = serde_json::to_string(result).expect("a result serializes to JSON");
         self.write(&line)
     }
 
@@ -264,19 +273,19 @@ fn sha256(content: &[u8]) -> String {
 }
 
 /// Describes the first difference between two values.
-fn first_difference(place: &str, one: &Value, other: &Value) -> Option<String> {
+fn first_difference(path: &str, one: &Value, other: &Value) -> Option<String> {
     if one == other {
         return None;
     }
     if let (Value::Object(one), Value::Object(other)) = (one, other) {
         let keys = one.keys().chain(other.keys());
         return keys.map(String::as_str).find_map(|key| {
-            let place = if place.is_empty() { key.to_owned() } else { format!("{place}.{key}") };
+            let path = if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
             let [one, other] = [one, other].map(|map| map.get(key).unwrap_or(&Value::Null));
-            first_difference(&place, one, other)
+            first_difference(&path, one, other)
         });
     }
-    Some(format!("its {place} is {other}, not {one}"))
+    Some(format!("its {path} is {other}, not {one}"))
 }
 
 /// The first few ranges, as text.

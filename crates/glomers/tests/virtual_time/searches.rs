@@ -45,10 +45,30 @@ fn a_signal_ends_every_search_without_a_verdict() {
     let orders = "-w echo --node-count 1 --concurrency 30 --rate 30 --time-limit 1 -- never";
     // Each with the file that it waits for, and what its output must contain.
     let cases = [
-        (&one, format!("sweep --fixed --jobs 1 --bin ./node {long}"), "started", "0 seeds"),
-        (&one, format!("sweep --fixed --jobs 3 --bin ./node {long}"), "started", "0 seeds"),
-        (&one, format!("sweep --jobs 1 --bin ./node {spin}"), "spinning", "0 seeds"),
-        (&one, format!("sweep --jobs 3 --bin ./node {spin}"), "spinning", "0 seeds"),
+        (
+            &one,
+            format!("sweep --fixed --jobs 1 --bin ./node {long}"),
+            "started",
+            "0 valid, 0 invalid, 0 unknown, 100 not run",
+        ),
+        (
+            &one,
+            format!("sweep --fixed --jobs 3 --bin ./node {long}"),
+            "started",
+            "0 valid, 0 invalid, 0 unknown, 100 not run",
+        ),
+        (
+            &one,
+            format!("sweep --jobs 1 --bin ./node {spin}"),
+            "spinning",
+            "0 valid, 0 invalid, 0 unknown, 100 not run",
+        ),
+        (
+            &one,
+            format!("sweep --jobs 3 --bin ./node {spin}"),
+            "spinning",
+            "0 valid, 0 invalid, 0 unknown, 100 not run",
+        ),
         (&one, format!("sweep --exhaustive --bin ./node {long}"), "started", ""),
         (&one, format!("sweep --exhaustive --bin ./node {orders}"), "started", ""),
         (
@@ -69,7 +89,7 @@ fn a_signal_ends_every_search_without_a_verdict() {
             &one,
             "shrink --jobs 1 --out small.txt --bin ./node -- small.txt".to_owned(),
             "spinning",
-            "choices  small.txt",
+            "glomers replay small.txt",
         ),
     ];
     for (sandbox, line, awaited, expected) in cases {
@@ -92,8 +112,9 @@ fn a_signal_ends_every_search_without_a_verdict() {
                 "only order",
                 "inevitable at",
                 "inevitable from",
-                "is now the test",
+                "is now saved",
                 "passed",
+                "Everything looks good",
             ] {
                 assert!(!ended.stdout.contains(claim), "{}", ended.stdout);
             }
@@ -114,7 +135,9 @@ fn a_sweep_stops_at_the_same_seed_with_any_number_of_jobs() {
         );
         let ended =
             sandbox.glomers(format!("sweep -w echo --bin {hostile} {options} -- wrong-echo"));
-        ended.expect_code(1).expect_said(&["1 seed: 0 valid, 1 invalid"]);
+        ended
+            .expect_code(1)
+            .expect_said(&[": 0 valid, 1 invalid, 0 unknown, 999,999,999,999 not run"]);
         let results = fs::read_to_string(sandbox.path().join(format!("{jobs}.jsonl")));
         // The first line has the command line.
         (ended.stdout, results.expect("it is written").lines().skip(1).collect::<String>())

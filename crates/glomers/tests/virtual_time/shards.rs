@@ -5,6 +5,8 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use glomers_workbench::search::sweep::GENERATION;
+
 use crate::support::requirements::{is_installed, ran_in_own_process, skip};
 use crate::support::{Ended, Sandbox, has_virtual_time, program, workbench_program};
 
@@ -59,9 +61,7 @@ fn kill_second_shard_once(sandbox: &Sandbox) {
 /// Asserts that a merged report lacks the shard that was killed.
 #[track_caller]
 fn assert_lacks_a_shard(merged: &Ended) {
-    merged
-        .expect_code(1)
-        .expect_noted(&["1 line could not be read", "of the sweep have no result: "]);
+    merged.expect_code(1).expect_noted(&["1 line could not be read", "warning: no result for "]);
 }
 
 /// The report of one process on all seeds.
@@ -69,8 +69,8 @@ fn report_of_one_process(sandbox: &Sandbox) -> String {
     let ended = shell(sandbox, &format!("glomers sweep {} --out all.jsonl", TEST.1), &[]);
     ended.expect_code(1).expect_said(&[
         "16 seeds: ",
-        "failed with workload",
-        "To repeat and store seed ",
+        " failed with `",
+        "To replay and store seed ",
     ]);
     ended.stdout
 }
@@ -123,7 +123,7 @@ fn shards_started_by_any_engine_make_the_report_of_one_process() {
 }
 
 #[test]
-fn gnu_parallel_goes_on_after_a_shard_was_killed() {
+fn gnu_parallel_resumes_after_a_shard_was_killed() {
     if !has_virtual_time() || !is_installed("parallel", "--version") {
         return;
     }
@@ -151,7 +151,7 @@ fn gnu_parallel_goes_on_after_a_shard_was_killed() {
 }
 
 #[test]
-fn slurm_goes_on_after_a_task_was_killed() {
+fn slurm_resumes_after_a_task_was_killed() {
     if !has_virtual_time() || !is_installed("slurmctld", "-V") || !is_installed("slurmd", "-V") {
         return;
     }
@@ -216,13 +216,26 @@ fn files_of_different_tests_are_not_mixed() {
     sweep("--seeds 0..2 --rate 20 --out b.jsonl").expect_code(1);
     let refused = shell(&sandbox, "glomers merge a.jsonl b.jsonl", &[]);
     refused.expect_code(254);
-    let difference = "b.jsonl, line 1, is about another test: its drawn.rate is false, not true";
+    let difference =
+        "b.jsonl, line 1, belongs to a different test: its drawn.rate is false, not true";
     assert!(refused.stderr.contains(difference), "{}", refused.stderr);
     let refused = sweep("--seeds 0..2 --rate 20 --out a.jsonl");
-    refused.expect_code(254).expect_noted(&["a.jsonl, line 1, is about another test"]);
+    refused.expect_code(254).expect_noted(&["a.jsonl, line 1, belongs to a different test"]);
     let refused = shell(&sandbox, "glomers merge my-node", &[]);
-    refused.expect_code(254).expect_noted(&["does not begin like a file"]);
+    refused.expect_code(254).expect_noted(&["it has no header"]);
     shell(&sandbox, "glomers merge none.jsonl", &[]).expect_code(255);
+    // The seeds of another generation give other runs, so its results can only be read alone.
+    let current = fs::read_to_string(sandbox.path().join("a.jsonl")).expect("it was written");
+    let generation = format!("\"generation\":{GENERATION},");
+    assert!(current.contains(&generation), "{current}");
+    fs::write(sandbox.path().join("old.jsonl"), current.replace(&generation, ""))
+        .expect("writable");
+    let refused = shell(&sandbox, "glomers merge old.jsonl a.jsonl", &[]);
+    refused.expect_code(254).expect_noted(&["the versions of Glomers differ"]);
+    sweep("--seeds 0..2 --out old.jsonl").expect_code(254);
+    let old = shell(&sandbox, "glomers merge old.jsonl", &[]);
+    old.expect_code(1).expect_noted(&["another version of Glomers"]);
+    assert!(!old.stdout.contains("To replay"), "{}", old.stdout);
     // More seeds of the same test are added to the same file.
     sweep("--seeds 0..3 --out a.jsonl").expect_code(1).expect_said(&["3 seeds: "]);
 }

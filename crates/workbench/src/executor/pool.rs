@@ -20,11 +20,11 @@ pub(crate) fn sequential<I, T>(
     cancel: &Cancel,
     items: impl IntoIterator<Item = I>,
     mut work: impl FnMut(I) -> Result<T, ExecuteError>,
-    mut see: impl FnMut(T) -> ControlFlow<()>,
+    mut on_result: impl FnMut(T) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     for item in items {
         check(cancel)?;
-        if see(work(item)?).is_break() {
+        if on_result(work(item)?).is_break() {
             break;
         }
     }
@@ -38,7 +38,7 @@ pub(crate) fn parallel<I: Send, T: Send>(
     cancel: &Cancel,
     items: impl IntoIterator<Item = I>,
     work: impl Fn(I, usize, &Cancel) -> Result<T, ExecuteError> + Sync,
-    mut see: impl FnMut(T) -> ControlFlow<()>,
+    mut on_result: impl FnMut(T) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let (cancel, threads, mut items) = (cancel.child(), threads.get(), items.into_iter().fuse());
     let (queue, queued) = mpsc::channel::<(usize, I)>();
@@ -66,7 +66,7 @@ pub(crate) fn parallel<I: Send, T: Send>(
                 results.pop_front();
                 delivered += 1;
                 let result = thread::Result::unwrap_or_else(result, |panic| resume_unwind(panic));
-                if see(result?).is_break() {
+                if on_result(result?).is_break() {
                     return Ok(());
                 }
             } else if has_room && let Some(item) = items.next() {

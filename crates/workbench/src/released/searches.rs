@@ -21,7 +21,7 @@ use crate::verdict::{Analysis, Conclusion, Failure};
 /// Now [`crate::search::sweep`].
 pub mod sweep {
     use super::{Cancel, ControlFlow, ExecuteError, NonZero, pool};
-    pub use crate::search::sweep::*;
+    pub use crate::search::sweep::{Behavior as Behaviour, *};
 
     /// Passes the result of each seed to `see`, until `see` returns `false` or `run` `None`.
     pub fn sweep<T: Send>(

@@ -12,14 +12,15 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::Validity;
+use glomers_protocol::text::escape;
 use glomers_world::{DeliveryOrder, HostIndex, HostRole, Patience, Scheduler, Waiting};
 
 use crate::executor::{Cancel, ExecuteError, Executor, Job};
 use crate::plan::{Plan, PlannedDelay};
 use crate::run::CheckedPlan;
 use crate::run::replay::Replay;
-use crate::text::{count, grouped};
-use crate::verdict::{Conclusion, Failure};
+use crate::text::count;
+use crate::verdict::{Conclusion, Failure, Tally, headline};
 
 /// How far the search goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,8 +94,7 @@ pub(crate) fn explore_with<E>(
 ) -> Result<Orders, E> {
     let mut plan = plan.clone();
     plan.operations.iter_mut().flatten().for_each(|operation| operation.at = Duration::ZERO);
-    let replay =
-        Replay::new(plan).unwrap_or_else(|error| panic!("this plan can't be carried out: {error}"));
+    let replay = Replay::new(plan).unwrap_or_else(|error| panic!("invalid plan: {error}"));
     let search = Rc::new(RefCell::new(Search::new(bounds.deliveries)));
     let mut orders = Orders {
         operations: replay.plan().operations.as_ref().map_or(0, Vec::len),
@@ -120,13 +120,53 @@ pub(crate) fn explore_with<E>(
         if let Some(conclusion) = conclusion.filter(|_| !redundant.is_canceled()) {
             orders.add(conclusion, &replay);
         }
-        orders.are_all = !search.borrow_mut().go_back();
+        orders.are_all = !search.borrow_mut().backtrack();
     }
     orders.cut_after = search.borrow().is_cut.then_some(bounds.deliveries);
     Ok(orders)
 }
 
 impl Orders {
+    /// The orders, counted by result. The orders that were not tried count as one skipped part.
+    pub fn tally(&self) -> Tally {
+        let invalid = self.failures.iter().map(|(_, count, ..)| count).sum();
+        let unknown = self.unknown.as_ref().map_or(0, |(count, _)| *count);
+        let valid = self.tried.saturating_sub(invalid + unknown);
+        Tally { valid, invalid, unknown, inconclusive: 0, skipped: u64::from(!self.are_all) }
+    }
+
+    /// The failures and the undecided orders, each followed by an empty line. Text from nodes is
+    /// escaped.
+    pub fn details(&self) -> String {
+        let failed = self.failures.iter().map(|(failure, orders, sentence, _)| {
+            (*orders, format!("failed with {}", failure.quoted()), sentence)
+        });
+        let unknown = self.unknown.iter();
+        let unknown =
+            unknown.map(|(orders, sentence)| (*orders, "had no verdict".into(), sentence));
+        let paragraph = |(orders, outcome, sentence): (u64, String, &String)| {
+            format!("{} {outcome}:\n  {}\n\n", count(orders, "order"), escape(sentence))
+        };
+        failed.chain(unknown).map(paragraph).collect()
+    }
+
+    /// The verdict and the extent of the search, in one line.
+    pub fn summary(&self) -> String {
+        let tally = self.tally();
+        let verdict = headline(tally.validity());
+        let operations = count(self.operations as u64, "operation");
+        let orders = match (self.tried, self.are_all) {
+            (0, _) => return format!("{verdict} {operations}: no order was tried to its end."),
+            (1, true) => "the only order".to_owned(),
+            (1, false) => "the first order".to_owned(),
+            (tried, true) => format!("all {}", count(tried, "order")),
+            (tried, false) => format!("the first {}", count(tried, "order")),
+        };
+        let bound = self.cut_after.map(|arrivals| count(arrivals as u64, "arrival"));
+        let bound = bound.map(|arrivals| format!(" of the first {arrivals}")).unwrap_or_default();
+        format!("{verdict} {operations}, {orders}{bound}: {}", Tally { skipped: 0, ..tally })
+    }
+
     /// Counts an order that ran to its end.
     fn add(&mut self, conclusion: Conclusion, replay: &Replay) {
         self.tried += 1;
@@ -167,11 +207,11 @@ struct Choice<P> {
     asleep: Vec<Delivery<P>>,
 }
 
-/// A message and its destination. Deliveries to different places commute.
+/// A message and its destination. Deliveries to different receivers commute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Delivery<P> {
     message: u64,
-    place: P,
+    receiver: P,
 }
 
 impl<P: Copy + PartialEq> Search<P> {
@@ -188,7 +228,7 @@ impl<P: Copy + PartialEq> Search<P> {
                 Some(last) => last
                     .asleep
                     .iter()
-                    .filter(|other| other.place != last.chosen.place)
+                    .filter(|other| other.receiver != last.chosen.receiver)
                     .copied()
                     .collect(),
                 None => Vec::new(),
@@ -207,7 +247,7 @@ impl<P: Copy + PartialEq> Search<P> {
 
     /// Backtracks to the last choice with an untried alternative, for the next run. Returns `false`
     /// if there is none.
-    fn go_back(&mut self) -> bool {
+    fn backtrack(&mut self) -> bool {
         self.made = 0;
         while let Some(mut choice) = self.choices.pop() {
             if let Some(next) = choice.untried.pop() {
@@ -224,7 +264,7 @@ impl<P: Copy + PartialEq> Search<P> {
 /// Makes the choices of one run.
 #[derive(Debug)]
 struct Explorer {
-    /// All clients count as one place, because the history records the order in which their
+    /// All clients count as one receiver, because the history records the order in which their
     /// operations complete.
     search: Rc<RefCell<Search<Option<HostIndex>>>>,
     /// Ends the run once the rest of it is equivalent to an earlier order.
@@ -240,7 +280,7 @@ impl Scheduler for Explorer {
         }
         let deliveries = waiting.iter().map(|message| Delivery {
             message: message.message,
-            place: (message.dest_role != HostRole::Client).then_some(message.dest),
+            receiver: (message.dest_role != HostRole::Client).then_some(message.dest),
         });
         let next = search.choose(&deliveries.collect::<Vec<_>>());
         if next.is_none() {
@@ -254,41 +294,10 @@ impl Scheduler for Explorer {
     }
 }
 
-/// `4 operations: all 24 orders are valid.`
+/// The [details](Orders::details), then the [summary](Orders::summary).
 impl fmt::Display for Orders {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { operations, tried, are_all, cut_after, failures, unknown, .. } = self;
-        write!(formatter, "{}: ", count(*operations as u64, "operation"))?;
-        match tried {
-            0 => return writeln!(formatter, "no order was tried to its end."),
-            1 if *are_all => formatter.write_str("the only order")?,
-            1 => formatter.write_str("the first order")?,
-            tried if *are_all => write!(formatter, "all {}", count(*tried, "order"))?,
-            tried => write!(formatter, "the first {}", count(*tried, "order"))?,
-        }
-        if let Some(arrivals) = cut_after {
-            write!(formatter, " of the first {}", count(*arrivals as u64, "arrival"))?;
-        }
-        let invalid: u64 = failures.iter().map(|(_, count, ..)| count).sum();
-        let undecided = unknown.as_ref().map_or(0, |(count, _)| *count);
-        let (is, was) = if *tried == 1 { ("is", "was") } else { ("are", "were") };
-        if invalid + undecided == 0 {
-            return writeln!(formatter, " {is} valid.");
-        }
-        let [valid, invalid, undecided] =
-            [tried - invalid - undecided, invalid, undecided].map(grouped);
-        writeln!(
-            formatter,
-            " {was} tried: {valid} valid, {invalid} invalid, {undecided} unknown."
-        )?;
-        for (failure, orders, sentence, _) in failures {
-            writeln!(
-                formatter,
-                "\n{} failed with {failure}\n  {sentence}",
-                count(*orders, "order")
-            )?;
-        }
-        unknown.iter().try_for_each(|(_, sentence)| writeln!(formatter, "\nUnknown: {sentence}"))
+        writeln!(formatter, "{}{}", self.details(), self.summary())
     }
 }
 

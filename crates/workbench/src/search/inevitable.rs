@@ -15,7 +15,6 @@ use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
 
 use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::span::Span;
 use crate::plan::{FreshChance, Plan};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::script::{self, Start};
@@ -115,7 +114,7 @@ impl Inevitability {
             let moment = moment.map(|moment| &moments[moment]);
             let time = moment.map(|moment| moment.time);
             let plans: Vec<Plan> =
-                (0..TRIES).map(|seed| another_chance(replay.checked(), time, seed)).collect();
+                (0..TRIES).map(|seed| reseeded(replay.checked(), time, seed)).collect();
             let failed = run_all(plans)?.into_iter().filter(|found| failure.is_shown_by(found));
             Ok(Point {
                 time_ns: moment.map_or(0, |moment| moment.time.as_nanos() as u64),
@@ -132,8 +131,8 @@ impl Inevitability {
             let rises = points.windows(2).enumerate().filter(|(_, pair)| pair[1].0 - pair[0].0 > 1);
             // Ties go to the earliest rise.
             let steepest = rises
-                .max_by_key(|(place, pair)| (rise(&pair[0].1, &pair[1].1), usize::MAX - place));
-            let Some((place, pair)) = steepest else { break };
+                .max_by_key(|(index, pair)| (rise(&pair[0].1, &pair[1].1), usize::MAX - index));
+            let Some((index, pair)) = steepest else { break };
             let steepest_rise = rise(&pair[0].1, &pair[1].1);
             let is_found =
                 points.windows(2).any(|pair| rise(&pair[0].1, &pair[1].1) > steepest_rise);
@@ -144,7 +143,7 @@ impl Inevitability {
                 return Ok(None);
             }
             let middle = usize::midpoint(pair[0].0, pair[1].0);
-            points.insert(place + 1, (middle, measure(Some(middle - 1))?));
+            points.insert(index + 1, (middle, measure(Some(middle - 1))?));
         }
         let faults = script::timed_lines(replay.checked().faults());
         let fault = |(time, statement): (Duration, String)| FaultOfRun {
@@ -185,13 +184,13 @@ impl Inevitability {
     pub fn sentence(&self) -> String {
         match self.turning_point() {
             None => format!(
-                "It was inevitable from the beginning: without any fault and with other delays, {} \
+                "The failure is inevitable from the start: without faults and with new delays, {} \
                  of {} runs fail.",
                 self.points.first().map_or(0, |point| point.failed),
                 self.tries
             ),
             Some((_, after)) => {
-                format!("It became inevitable at {}: {}.", span(after), after.event())
+                format!("The failure became inevitable at {}: {}.", seconds(after), after.event())
             }
         }
     }
@@ -209,7 +208,7 @@ fn rise(before: &Point, after: &Point) -> u64 {
 }
 
 /// A plan that repeats the run up to `after`, then drops later faults and reseeds the network.
-fn another_chance(plan: &CheckedPlan, after: Option<Duration>, seed: u64) -> Plan {
+fn reseeded(plan: &CheckedPlan, after: Option<Duration>, seed: u64) -> Plan {
     let mut faults = plan.faults().to_vec();
     script::remove(&mut faults, |statement| match statement.start {
         Start::At(time) => after.is_none_or(|after| time > after),
@@ -244,11 +243,11 @@ fn describe(event: &Event) -> Option<String> {
         [message.src.as_str(), kind, message.dest.as_str()].map(|name| escape(name).into_owned())
     };
     Some(match &event.kind {
-        EventKind::RuleInstalled(_, fault) => format!("a fault begins: {}", escape(fault)),
+        EventKind::RuleInstalled(_, fault) => format!("a fault starts: {}", escape(fault)),
         EventKind::Host(host, HostEvent::Killed) => format!("{host} is killed"),
         EventKind::Host(host, HostEvent::Paused) => format!("{host} is paused"),
         EventKind::Host(host, HostEvent::Exited(status)) => {
-            format!("{host} ends: {}", escape(status))
+            format!("{host} exits: {}", escape(status))
         }
         EventKind::Sent(message) => {
             let [src, kind, dest] = names(message);
@@ -256,7 +255,7 @@ fn describe(event: &Event) -> Option<String> {
         }
         EventKind::Delivered { message, .. } => {
             let [src, kind, dest] = names(message);
-            format!("{dest} gets {kind} from {src}")
+            format!("{dest} receives {kind} from {src}")
         }
         _ => return None,
     })
@@ -270,22 +269,22 @@ impl fmt::Display for Inevitability {
         if let Some((before, after)) = self.turning_point() {
             writeln!(
                 formatter,
-                "Before that, {} of {tries} runs failed without further faults and with other \
-                 delays, and {} after it:",
+                "Rerun from just before this event, {} of {tries} runs fail; from just after it, \
+                 {} do:",
                 before.failed, after.failed
             )?;
         }
         for point in points {
             let bar: String =
                 (0..*tries).map(|number| if number < point.failed { '█' } else { '·' }).collect();
-            writeln!(formatter, "  {:>12} {bar} {}", span(point), point.event())?;
+            writeln!(formatter, "  {:>11}  {bar}  {}", seconds(point), point.event())?;
         }
         Ok(())
     }
 }
 
-fn span(point: &Point) -> String {
-    Span(Duration::from_nanos(point.time_ns)).to_string()
+fn seconds(point: &Point) -> String {
+    format!("{:.6} s", point.time_ns as f64 / 1e9)
 }
 
 #[cfg(test)]

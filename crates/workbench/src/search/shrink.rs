@@ -121,11 +121,11 @@ pub struct Shrunk {
 /// The run to be shrunk did not fail in the same way when it was repeated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the run does not repeat its failure ({expected}): {}. It has choices that virtual time does \
-     not decide.",
+    "the replay does not reproduce the failure ({expected}): {}. The nodes depend on something \
+     that virtual time does not control.",
     match found {
         Some(found) => format!("it fails with {found} instead"),
-        None => "it is valid when it is repeated".to_owned(),
+        None => "it does not fail".to_owned(),
     }
 )]
 pub struct NotRepeated {
@@ -176,7 +176,7 @@ impl Shrinker {
         }
         Ok(Self {
             expected: TriedRun {
-                tested_too_little: first.tested_too_little,
+                is_inconclusive: first.is_inconclusive,
                 broken_levels: first.broken_levels.clone(),
                 ..Attempt { failure: Some(failure.clone()), delays: None }.into()
             },
@@ -261,7 +261,7 @@ impl Shrinker {
             self.tried.extend(&changes);
             let (Some(run), Some(change)) = (found, changes.last()) else { break };
             let scenario = change.apply(pass, &self.smallest, runs - 1);
-            self.replay = Replay::new(scenario.to_plan()).expect("it has run");
+            self.replay = Replay::new(scenario.to_plan()).expect("the plan has just run");
             self.smallest = Smallest { scenario, run };
             position = change.after.after_success();
             counts.kept += 1;

@@ -1,37 +1,44 @@
-//! Runs one test under many seeds. Reports which failures occurred, how often, with which seed
-//! first, and how much new behaviour the last seeds still showed.
+//! Runs one test under many seeds, and reports which failures occurred, how often, and how much new
+//! behavior the last seeds still showed.
 //!
-//! - `swarm`: a plan's variations. A seed draws the size of the cluster, the faults and their
-//!   strength, latencies and rates, within the bounds of the plan. Groce, Zhang, Eide, Chen and
-//!   Regehr, "Swarm Testing" (2012): a test that leaves features out finds what a test with all of
-//!   them hides.
-//! - `effort`: whether a run tested enough to count;
-//! - `behaviour`: what a run did, as a set of features, and an estimate of how much has not been
-//!   seen;
-//! - `goals`: the nodes' assertions that must hold in at least one run.
+//! - `swarm`: the variations of a plan. Each seed chooses the size of the cluster, the faults and
+//!   their strength, the latency and the rate, within the bounds of the plan. Groce, Zhang, Eide,
+//!   Chen and Regehr, "Swarm Testing" (2012): a test that omits features finds bugs that a test
+//!   with all of them hides.
+//! - `inconclusive`: runs that say too little about the nodes;
+//! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
+//! - `goals`: the nodes' assertions that must hold in at least one run;
+//! - `report`: the failures in groups, and the verdict.
 
-mod behaviour;
-mod effort;
+mod behavior;
 mod goals;
+mod inconclusive;
+mod report;
 mod swarm;
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
-use std::{fmt, thread};
 
 use glomers_check::Validity;
+use glomers_world::LatencyDistribution;
 use serde::{Deserialize, Serialize};
 
-use self::behaviour::Features;
-pub use self::behaviour::{Behaviour, Coverage};
-pub(crate) use self::effort::tested_too_little;
+use self::behavior::Features;
+pub use self::behavior::{Behavior, Coverage};
 pub use self::goals::Goals;
+pub(crate) use self::inconclusive::{is_inconclusive, lacks_final_reads};
+pub use self::report::{Group, Report};
 pub use self::swarm::{Swarm, vary};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
-use crate::text::{count, grouped, joined};
+use crate::text::count;
 use crate::verdict::{Conclusion, Failure};
+
+/// Increases whenever the same options and seed give a different run or verdict than in an earlier
+/// release. Results of different generations must not be counted together.
+pub const GENERATION: u32 = 1;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -58,7 +65,7 @@ pub struct SeedResult {
     #[serde(with = "hex")]
     pub trace_hash: u64,
     /// The features of what the run did.
-    pub behaviour: Behaviour,
+    pub behaviour: Behavior,
     /// The nodes' assertions that must hold in at least one run.
     #[serde(default, skip_serializing_if = "Goals::is_empty")]
     pub goals: Goals,
@@ -76,33 +83,49 @@ pub enum Verdict {
     Unknown,
 }
 
+impl From<Validity> for Verdict {
+    fn from(validity: Validity) -> Self {
+        match validity {
+            Validity::Valid => Self::Valid,
+            Validity::Invalid => Self::Invalid,
+            Validity::Unknown => Self::Unknown,
+        }
+    }
+}
+
+impl From<Verdict> for Validity {
+    fn from(verdict: Verdict) -> Self {
+        match verdict {
+            Verdict::Valid => Self::Valid,
+            Verdict::Invalid => Self::Invalid,
+            Verdict::Unknown => Self::Unknown,
+        }
+    }
+}
+
 impl SeedResult {
     /// The result of a run with this seed.
-    pub fn new(
-        seed: u64,
-        variation: String,
-        conclusion: &Conclusion,
-        behaviour: Behaviour,
-    ) -> Self {
+    pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behavior: Behavior) -> Self {
         // Without a variation, the user chose the length of the run.
-        let is_as_asked = variation.is_empty() && conclusion.validity == Validity::Valid;
-        let too_little = tested_too_little(conclusion).filter(|_| !is_as_asked);
+        let is_as_requested = variation.is_empty() && conclusion.validity == Validity::Valid;
+        let is_inconclusive = is_inconclusive(conclusion) && !is_as_requested;
+        let sentence = match conclusion.validity {
+            Validity::Valid if is_inconclusive => {
+                format!("Only {} succeeded.", count(conclusion.counts.ok, "operation"))
+            }
+            _ => conclusion.sentence.clone(),
+        };
         Self {
             seed,
             variation,
-            validity: match conclusion.validity {
-                _ if too_little.is_some() => Verdict::Unknown,
-                Validity::Valid => Verdict::Valid,
-                Validity::Invalid => Verdict::Invalid,
-                Validity::Unknown => Verdict::Unknown,
-            },
-            failure: conclusion.failure.clone().filter(|_| too_little.is_none()),
-            tested_too_little: too_little.is_some(),
-            sentence: too_little.unwrap_or_else(|| conclusion.sentence.clone()),
+            validity: if is_inconclusive { Verdict::Unknown } else { conclusion.validity.into() },
+            failure: conclusion.failure.clone().filter(|_| !is_inconclusive),
+            tested_too_little: is_inconclusive,
+            sentence,
             operations: conclusion.counts.invoked,
             virtual_ms: conclusion.ended_at.as_ns() / 1_000_000,
             trace_hash: conclusion.trace_hash,
-            behaviour,
+            behaviour: behavior,
             goals: Goals::of(&conclusion.properties),
         }
     }
@@ -124,9 +147,14 @@ pub fn sweep(
         let (plan, variation) = vary(plan, swarm, seed);
         let plan = CheckedPlan::new(plan)?;
         let mut job = Job::new(&plan);
-        let behaviour = Behaviour::watch(job.world());
+        let behavior = Behavior::watch(job.world());
         let conclusion = executor.run(job)?.conclusion;
-        Ok(SeedResult::new(seed, variation, &conclusion, behaviour.take()))
+        let mut result = SeedResult::new(seed, variation, &conclusion, behavior.take());
+        // A long tail, which the sweep chose itself, makes final reads fail on correct nodes too.
+        result.tested_too_little |= swarm.latency
+            && plan.latency.distribution == LatencyDistribution::LongTail
+            && lacks_final_reads(&conclusion);
+        Ok(result)
     };
     executor.for_each(seeds, run, see)
 }
@@ -141,22 +169,29 @@ pub struct Results {
 }
 
 impl Results {
-    /// Adds a result. If a seed is added twice, the first result counts.
+    /// Adds a result. If a seed is added twice, the worse result counts.
     ///
     /// Strips from `result` the features that the report does not need. The report only needs each
     /// feature's first seed, and whether more than one run had it. The stripped result is small,
     /// and gives the same report when merged with other results.
     pub fn add(&mut self, result: &mut SeedResult) {
-        self.features.keep_news(result.seed, &mut result.behaviour);
-        self.goals.keep_news(&mut result.goals);
+        self.features.keep_new(result.seed, &mut result.behaviour);
+        self.goals.keep_new(&mut result.goals);
         let kept = SeedResult {
-            behaviour: Behaviour::default(),
+            behaviour: Behavior::default(),
             goals: Goals::default(),
             ..result.clone()
         };
-        let first = self.by_seed.entry(result.seed).or_insert(kept);
-        if first.trace_hash != result.trace_hash {
-            self.differing.insert(result.seed);
+        match self.by_seed.entry(result.seed) {
+            Entry::Vacant(entry) => _ = entry.insert(kept),
+            Entry::Occupied(mut entry) => {
+                if entry.get().trace_hash != kept.trace_hash {
+                    self.differing.insert(kept.seed);
+                }
+                if Validity::from(kept.validity) > entry.get().validity.into() {
+                    entry.insert(kept);
+                }
+            }
         }
     }
 
@@ -182,171 +217,7 @@ impl Results {
 
     /// The report on these results.
     pub fn report(self) -> Report {
-        Report::of(self.by_seed.into_values().collect(), &self.features, self.goals)
-    }
-}
-
-/// The outcome of a sweep.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Report {
-    results: Vec<SeedResult>,
-    groups: Vec<Group>,
-    coverage: Coverage,
-    goals: Goals,
-}
-
-/// Runs that failed in the same way, sorted by number of operations, so that the first is the
-/// quickest to repeat.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Group {
-    /// How they failed.
-    pub failure: Failure,
-    /// Their seeds.
-    pub seeds: Vec<u64>,
-    /// The verdict on the first of them, in one sentence.
-    pub sentence: String,
-    /// The variation that the first of them drew.
-    pub variation: String,
-    /// The number of operations in the first of them.
-    pub operations: u64,
-}
-
-impl Report {
-    /// The report on these results, which are sorted by seed.
-    fn of(results: Vec<SeedResult>, features: &Features, goals: Goals) -> Self {
-        let mut by_failure: BTreeMap<&Failure, Vec<&SeedResult>> = BTreeMap::new();
-        for result in &results {
-            if let Some(failure) = &result.failure {
-                by_failure.entry(failure).or_default().push(result);
-            }
-        }
-        let mut groups: Vec<Group> =
-            by_failure.into_iter().map(|(failure, runs)| Group::of(failure, runs)).collect();
-        // Too few successes are weaker evidence than a safety violation, so such groups come last.
-        groups.sort_by_key(|group| {
-            (group.failure.is_about_success(), group.operations, group.seeds[0])
-        });
-        let last_tenth = results.len() - results.len().div_ceil(10);
-        let coverage =
-            features.coverage(results.len(), results.get(last_tenth).map_or(0, |run| run.seed));
-        Self { results, groups, coverage, goals }
-    }
-
-    /// The results, by seed, without their behaviour.
-    pub fn results(&self) -> &[SeedResult] {
-        &self.results
-    }
-
-    /// The failures, the quickest to repeat first.
-    pub fn groups(&self) -> &[Group] {
-        &self.groups
-    }
-
-    /// How much of the nodes' behaviour was seen.
-    pub fn coverage(&self) -> &Coverage {
-        &self.coverage
-    }
-
-    /// The nodes' assertions that must hold in at least one run, and whether they did.
-    pub fn goals(&self) -> &Goals {
-        &self.goals
-    }
-
-    /// The verdict on all runs: invalid if one of them is, and valid if those that tested enough
-    /// are.
-    pub fn verdict(&self) -> Verdict {
-        let mut tested = self.results.iter().filter(|run| !run.tested_too_little).peekable();
-        if self.count(Verdict::Invalid) > 0 {
-            Verdict::Invalid
-        } else if tested.peek().is_some() && tested.all(|run| run.validity == Verdict::Valid) {
-            Verdict::Valid
-        } else {
-            Verdict::Unknown
-        }
-    }
-
-    /// How many runs had this verdict.
-    pub fn count(&self, validity: Verdict) -> usize {
-        self.results.iter().filter(|result| result.validity == validity).count()
-    }
-
-    /// Returns the report if no run is invalid.
-    ///
-    /// # Panics
-    /// If one is, with all failures and the command that repeats the quickest of them.
-    #[track_caller]
-    pub fn assert_none_invalid(&self) -> &Self {
-        let Some(group) = self.groups.first() else { return self };
-        let package =
-            std::env::var("CARGO_PKG_NAME").map(|name| format!(" -p {name}")).unwrap_or_default();
-        let test = thread::current().name().unwrap_or_default().to_owned();
-        panic!(
-            "{self}\nTo repeat seed {seed} alone:\n  GLOMERS_FIRST_SEED={seed} GLOMERS_SEEDS=1 \
-             cargo test{package} {test} -- --exact\n",
-            seed = group.seeds[0]
-        );
-    }
-}
-
-impl Group {
-    fn of(failure: &Failure, mut runs: Vec<&SeedResult>) -> Self {
-        runs.sort_by_key(|run| (run.operations, run.seed));
-        let first = runs[0];
-        Self {
-            failure: failure.clone(),
-            seeds: runs.iter().map(|run| run.seed).collect(),
-            sentence: first.sentence.clone(),
-            variation: first.variation.clone(),
-            operations: first.operations,
-        }
-    }
-
-    /// Writes the group for a report. `how` says how its runs ended.
-    fn write(&self, how: &str, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const MAX_SEEDS: usize = 8;
-        let Self { seeds, sentence, variation, operations, .. } = self;
-        let shown = joined(seeds.iter().take(MAX_SEEDS), ", ");
-        let more = if seeds.len() > MAX_SEEDS { ", …" } else { "" };
-        writeln!(formatter, "\n{} {how}: {shown}{more}", count(seeds.len() as u64, "seed"))?;
-        writeln!(
-            formatter,
-            "  seed {}, {}: {sentence}",
-            seeds[0],
-            count(*operations, "operation")
-        )?;
-        if variation.is_empty() { Ok(()) } else { writeln!(formatter, "  it drew {variation}") }
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let runs = count(self.results.len() as u64, "seed");
-        let counts = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown]
-            .map(|verdict| grouped(self.count(verdict) as u64));
-        let [valid, invalid, unknown] = counts;
-        writeln!(formatter, "{runs}: {valid} valid, {invalid} invalid, {unknown} unknown")?;
-        for group in &self.groups {
-            group.write(&format!("failed with {}", group.failure), formatter)?;
-        }
-        for (how, is_scarce) in [("without a verdict", false), ("tested too little", true)] {
-            let unknown = self.results.iter().filter(|run| run.validity == Verdict::Unknown);
-            let runs: Vec<_> = unknown.filter(|run| run.tested_too_little == is_scarce).collect();
-            if !runs.is_empty() {
-                Group::of(&Failure::default(), runs).write(how, formatter)?;
-            }
-        }
-        write!(formatter, "\n{}", self.coverage)?;
-        let not_seen: Vec<&str> = self.goals.not_seen().collect();
-        if not_seen.is_empty() {
-            return Ok(());
-        }
-        let goals = count(self.goals.len() as u64, "assertion");
-        writeln!(
-            formatter,
-            "\nOf {goals} that at least one run must fulfil, {} never did so:",
-            not_seen.len()
-        )?;
-        not_seen.iter().try_for_each(|goal| writeln!(formatter, "  {goal}"))
+        Report::new(self.by_seed.into_values().collect(), &self.features, self.goals)
     }
 }
 

@@ -45,7 +45,7 @@ impl Simulation {
     pub fn replay(text: &str) -> Self {
         match text.parse::<Replay>() {
             Ok(replay) => Self::of_plan(replay.plan().clone()),
-            Err(error) => panic!("this is no replay: {error}"),
+            Err(error) => panic!("invalid replay: {error}"),
         }
     }
 
@@ -123,8 +123,8 @@ impl Simulation {
     }
 
     /// Which data in the nodes' [`Storage`](glomers_node::Storage) survives a kill.
-    pub fn kill_storage(mut self, left: KillStorage) -> Self {
-        self.plan.nemesis_kill_storage = left;
+    pub fn kill_storage(mut self, storage: KillStorage) -> Self {
+        self.plan.nemesis_kill_storage = storage;
         self
     }
 

@@ -66,9 +66,9 @@ impl Outcome {
     #[track_caller]
     pub fn assert_invalid(&self, text: &str) -> &Self {
         assert!(self.validity == Validity::Invalid, "expected an invalid run: {}", self.describe());
-        let is_said = self.sentence.contains(text)
+        let is_found = self.sentence.contains(text)
             || self.findings.iter().any(|finding| finding.contains(text));
-        assert!(is_said, "nothing says {text:?}: {}", self.describe());
+        assert!(is_found, "no finding contains {text:?}: {}", self.describe());
         self
     }
 
@@ -80,8 +80,8 @@ impl Outcome {
     #[track_caller]
     pub fn figure(&self, path: &str) -> Option<f64> {
         match path.parse() {
-            Ok(figure) => verdict::figure(&figure, &self.results, &self.latencies),
-            Err(reason) => panic!("{path:?} names no figure: {reason}"),
+            Ok(metric) => verdict::figure(&metric, &self.results, &self.latencies),
+            Err(reason) => panic!("{path:?} is not a metric: {reason}"),
         }
     }
 

@@ -13,31 +13,31 @@ fn run(simulation: &Simulation) -> Outcome {
 
 #[test]
 #[should_panic(expected = "there is no workload \"meteor\"")]
-fn an_unknown_workload_is_refused() {
+fn an_unknown_workload_is_rejected() {
     run(&Simulation::new("meteor"));
 }
 
 #[test]
 #[should_panic(expected = "there is no fault \"meteor\"")]
-fn an_unknown_fault_is_refused() {
+fn an_unknown_fault_is_rejected() {
     run(&Simulation::new("echo").nemesis(&["partition", "meteor"], Duration::from_secs(1)));
 }
 
 #[test]
 #[should_panic(expected = "the interval of the nemesis must be above 0")]
-fn faults_without_a_pause_are_refused() {
+fn faults_without_a_pause_are_rejected() {
     run(&Simulation::new("echo").nemesis(&["partition"], Duration::ZERO));
 }
 
 #[test]
 #[should_panic(expected = "the number of nodes must be from 1")]
-fn a_cluster_without_nodes_is_refused() {
+fn a_cluster_without_nodes_is_rejected() {
     run(&Simulation::new("echo").node_count(0));
 }
 
 #[test]
 #[should_panic(expected = "--key-count would do nothing")]
-fn a_setting_of_another_workload_is_refused() {
+fn a_setting_of_another_workload_is_rejected() {
     run(&Simulation::new("echo").setting("key-count", "3"));
 }
 
@@ -122,7 +122,7 @@ fn a_run_is_the_same_whether_nodes_read_json_or_not() {
 }
 
 #[test]
-fn a_payload_that_its_json_does_not_hold_is_found_by_the_seeds_with_json() {
+fn seeds_that_use_json_find_a_field_that_is_not_serialized() {
     assert_eq!(judge(true, true).0, Validity::Valid);
     assert_eq!(judge(true, false).0, Validity::Invalid);
     let simulation = Simulation::new("broadcast").time_limit(Duration::from_secs(5));
@@ -145,12 +145,12 @@ async fn echo_at_first(node: &Node, Echo { echo }: Echo) -> Result<EchoOk, RpcEr
 }
 
 #[test]
-fn a_sweep_sees_whether_nodes_answer_again_after_the_faults() {
+fn a_sweep_checks_that_nodes_recover_after_the_faults() {
     let simulation = Simulation::new("echo")
         .nemesis(&["partition"], Duration::from_secs(2))
         .time_limit(Duration::from_secs(15));
     let report = simulation.swarm(0..8, |node| Router::new(node).on(echo_at_first));
-    assert!(report.to_string().contains("failed with recovery"), "{report}");
+    assert_eq!(report.groups()[0].failure.signs(), ["recovery"], "{report}");
     let report = simulation.swarm(0..8, |_| {
         Router::new(()).on(async |(): &(), Echo { echo }| Ok::<_, RpcError>(EchoOk { echo }))
     });

@@ -93,9 +93,8 @@ impl Conclusion {
             exits: &exits,
             not_started,
         });
-        // The limits apply to whole runs, so an interrupted run is not held to them.
-        let limits =
-            if matches!(ending, Ending::Interrupted { .. }) { &[] } else { &plan.expectations[..] };
+        // The limits apply to complete runs.
+        let limits = if ending == Ending::Complete { &plan.expectations[..] } else { &[] };
         let expectations = expectations::judge_all(limits, &mut results);
         let mut findings = std::mem::take(&mut results.findings);
         findings.append(&mut results.doubts);
@@ -135,6 +134,13 @@ impl Conclusion {
     /// Adds a possible explanation of a run that is not valid, right after the headline.
     pub fn add_explanation(&mut self, sentence: impl Into<String>) {
         self.findings.insert(0, Finding::remark(sentence.into(), []));
+    }
+
+    /// Adds a warning, also to the results.
+    pub fn add_warning(&mut self, warning: Warning) {
+        let index = self.warnings.partition_point(|other| other.kind <= warning.kind);
+        self.warnings.insert(index, warning);
+        add_entry(&mut self.results, "warnings", warnings::to_value(&self.warnings));
     }
 
     /// The headline and the other findings, the most important first.

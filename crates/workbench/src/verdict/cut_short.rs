@@ -8,7 +8,7 @@ use glomers_check::{Validity, Value, Verdict};
 
 /// Keeps only what the rest of the run could not have changed. `is_certain` says whether a
 /// violation is already definite.
-pub(super) fn until_then(verdict: Verdict, is_certain: bool) -> Verdict {
+pub(super) fn verdict_so_far(verdict: Verdict, is_certain: bool) -> Verdict {
     match verdict.validity {
         Validity::Invalid if is_certain => verdict,
         Validity::Valid => Verdict { findings: Vec::new(), ..verdict },
@@ -16,8 +16,8 @@ pub(super) fn until_then(verdict: Verdict, is_certain: bool) -> Verdict {
     }
 }
 
-/// Like `until_then`, for a part whose results are figures. The figures are kept.
-pub(super) fn figures_until_then(verdict: Verdict) -> Verdict {
+/// Like `verdict_so_far`, for a part whose results are metrics. The figures are kept.
+pub(super) fn metrics_so_far(verdict: Verdict) -> Verdict {
     let Verdict { validity, results, .. } = verdict;
     let validity = if validity == Validity::Invalid { Validity::Unknown } else { validity };
     Verdict { validity, results: undecided(results), findings: Vec::new() }
@@ -45,19 +45,19 @@ mod tests {
 
     fn invalid() -> Verdict {
         let results = edn::read("{:by-f {:read {:ok-count 0, :valid? false}}, :valid? false}");
-        let findings = vec![Finding::of("lost", "Element 7 is lost.", [3])];
+        let findings = vec![Finding::of("lost", "Value 7 is lost.", [3])];
         Verdict { validity: Validity::Invalid, results: results.expect("valid EDN"), findings }
     }
 
     #[test]
-    fn what_the_rest_of_the_run_could_have_changed_accuses_nobody() {
-        let missing = until_then(invalid(), false);
+    fn only_certain_violations_survive_an_early_end() {
+        let missing = verdict_so_far(invalid(), false);
         assert_eq!((missing.validity, missing.findings.len()), (Validity::Unknown, 0));
-        assert_eq!(until_then(invalid(), true).validity, Validity::Invalid);
-        let figures = figures_until_then(invalid());
-        assert_eq!((figures.validity, figures.findings.len()), (Validity::Unknown, 0));
+        assert_eq!(verdict_so_far(invalid(), true).validity, Validity::Invalid);
+        let metrics = metrics_so_far(invalid());
+        assert_eq!((metrics.validity, metrics.findings.len()), (Validity::Unknown, 0));
         assert_eq!(
-            figures.results.to_string(),
+            metrics.results.to_string(),
             "{:by-f {:read {:ok-count 0, :valid? :unknown}}, :valid? :unknown}"
         );
     }

@@ -4,7 +4,11 @@ use glomers_check::{Finding, Validity, Value};
 
 use super::perf::Latencies;
 use super::results::{Results, add_entry};
+use super::warnings::WarningKind;
 use crate::plan::expectation::{Expectation, Figure, quantile};
+
+/// The key of the warnings in the results. The metric `warnings.KIND` counts those of one kind.
+const WARNINGS: &str = "warnings";
 
 /// Whether a figure is within its limit.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,7 +32,10 @@ pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> 
     let (mut judgements, mut findings) = (Vec::new(), Vec::new());
     for expectation in expectations {
         let judgement = judge(expectation, &results.map, &latencies);
-        findings.extend(finding(expectation, &judgement, &results.map));
+        // An undecided checker may not have computed the metric.
+        if judgement.figure.is_some() || results.validity != Validity::Unknown {
+            findings.extend(finding(expectation, &judgement, &results.map));
+        }
         judgements.push(judgement);
     }
     if !findings.is_empty() {
@@ -57,10 +64,22 @@ pub fn figure(figure: &Figure, results: &Value, latencies: &Latencies) -> Option
         Some("p99") => Some(latencies.p99_ms),
         Some("max") => Some(latencies.max_ms),
         Some(_) => None,
-        None => {
-            figure.path().iter().try_fold(results, |value, part| step(value, part)).and_then(number)
-        }
+        None => match figure.path() {
+            [warnings, kind] if warnings == WARNINGS => {
+                let of_kind = warnings_of_kind(results, WarningKind::named(kind)?);
+                let counts = of_kind.filter_map(|warning| warning.get("count")?.as_int());
+                Some(counts.sum::<i128>() as f64)
+            }
+            path => path.iter().try_fold(results, |value, part| step(value, part)).and_then(number),
+        },
     }
+}
+
+/// The entries of `:warnings` with this kind.
+fn warnings_of_kind(results: &Value, kind: WarningKind) -> impl Iterator<Item = &Value> {
+    let all = results.get(WARNINGS).and_then(Value::as_sequence).unwrap_or_default();
+    all.iter()
+        .filter(move |warning| warning.get("kind").and_then(Value::as_keyword) == Some(kind.name()))
 }
 
 fn judge(expectation: &Expectation, results: &Value, latencies: &Latencies) -> Judgement {
@@ -75,25 +94,39 @@ fn judge(expectation: &Expectation, results: &Value, latencies: &Latencies) -> J
 
 /// The finding, if the limit was missed.
 fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) -> Option<Finding> {
-    let sentence = match judgement.figure {
-        _ if judgement.is_met => return None,
-        Some(figure) => {
-            format!("Expected {expectation}, but it was {}.", rounded(figure, expectation))
+    if judgement.is_met {
+        return None;
+    }
+    let path = expectation.figure().path();
+    let kind = match path {
+        [warnings, kind] if warnings == WARNINGS => Some(kind),
+        _ => None,
+    };
+    let warning = kind
+        .and_then(|kind| warnings_of_kind(results, WarningKind::named(kind)?).next())
+        .and_then(|warning| warning.get("sentence")?.as_str());
+    let sentence = match (judgement.figure, kind, warning) {
+        (_, _, Some(warning)) => format!("{warning} Expected {expectation}."),
+        (Some(value), ..) => {
+            format!("Expected {expectation}, but it was {}.", rounded(value, expectation))
         }
-        None => format!(
-            "Expected {expectation}, but these results have no figure {}. Its siblings are {}.",
+        (None, Some(kind), _) => {
+            format!("Expected {expectation}, but there is no kind of warning named `{kind}`.")
+        }
+        (None, None, _) => format!(
+            "Expected {expectation}, but the results have no metric {}. Available here: {}.",
             expectation.figure(),
-            deepest(results, expectation.figure().path()).join(", ")
+            deepest(results, path).join(", ")
         ),
     };
     let mut finding = Finding::of(format!("limit: {expectation}"), sentence, []);
     finding.limit = Some(expectation.to_string());
     // The results list the elements that took longest to become visible. Name the worst.
-    let is_of_elements = expectation.figure().path().iter().any(|part| part == "stable-latencies");
+    let is_about_values = path.iter().any(|part| part == "stable-latencies");
     let worst = results
         .get("workload")
         .and_then(|workload| workload.get("worst-stale")?.as_sequence()?.first()?.get("element"));
-    Some(match worst.filter(|_| is_of_elements) {
+    Some(match worst.filter(|_| is_about_values) {
         Some(element) => finding.about(element),
         None => finding,
     })
@@ -156,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_are_found_by_their_paths_and_by_their_short_names() {
+    fn metrics_are_found_by_path_and_by_short_name() {
         for met in [
             "net.servers.msgs-per-op<20",
             "net.servers.msgs-per-op <= 11.5",
@@ -182,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_figure_is_rounded_unless_it_would_then_seem_to_keep_its_limit() {
+    fn a_metric_is_rounded_unless_it_would_appear_to_meet_its_limit() {
         for (limit, figure, shown) in [
             ("net.all.msgs-per-op<20", 22.054054, 22.05),
             ("net.all.msgs-per-op<=20", 20.001, 20.001),

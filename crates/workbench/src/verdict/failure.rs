@@ -4,6 +4,7 @@
 use std::fmt;
 
 use glomers_check::Finding;
+use glomers_protocol::text::{escape, list};
 use serde::{Deserialize, Serialize};
 
 /// What is wrong with an invalid run: the kinds of its findings ("signs"), the most important
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Failure {
-    signs: Vec<String>,
+    kinds: Vec<String>,
 }
 
 /// The name of the workload checker's part of a verdict. Each checker chooses its own kinds of
@@ -23,50 +24,90 @@ impl Failure {
     /// finding has a kind.
     pub(crate) fn add(&mut self, part: &str, findings: &[Finding]) {
         let kinds = findings.iter().filter_map(|finding| finding.kind.as_deref());
-        let mut signs: Vec<String> = kinds
+        let mut kinds: Vec<String> = kinds
             .map(|kind| if part == WORKLOAD { format!("{part}: {kind}") } else { kind.to_owned() })
             .collect();
-        if signs.is_empty() {
-            signs.push(part.to_owned());
+        if kinds.is_empty() {
+            kinds.push(part.to_owned());
         }
-        for sign in signs {
-            if !self.signs.contains(&sign) {
-                self.signs.push(sign);
+        for kind in kinds {
+            if !self.kinds.contains(&kind) {
+                self.kinds.push(kind);
             }
         }
     }
 
     /// A failure with these signs.
     #[cfg(test)]
-    pub(crate) fn of(signs: &[&str]) -> Self {
-        Self { signs: signs.iter().map(|sign| (*sign).to_owned()).collect() }
+    pub(crate) fn of(kinds: &[&str]) -> Self {
+        Self { kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect() }
     }
 
     /// The signs, the most important first.
     pub fn signs(&self) -> &[String] {
-        &self.signs
+        &self.kinds
+    }
+
+    /// The kinds without the `workload: ` prefix, the most important first.
+    pub fn short_kinds(&self) -> impl Iterator<Item = &str> {
+        self.kinds.iter().map(|kind| kind.strip_prefix("workload: ").unwrap_or(kind))
+    }
+
+    /// The kinds for a sentence, escaped: `` `lost` and `stats` ``.
+    pub(crate) fn quoted(&self) -> String {
+        list(self.short_kinds().map(|kind| format!("`{}`", escape(kind))), 3)
+    }
+
+    /// Whether the workload's checker reported the most important kind.
+    pub(crate) fn is_from_workload(&self) -> bool {
+        self.kinds.first().is_some_and(|kind| kind.starts_with(WORKLOAD))
+    }
+
+    /// The most important kind as a short lowercase phrase, such as `lost values`. It may quote a
+    /// node's assertion.
+    pub fn summary(&self) -> String {
+        let kind = self.short_kinds().next().unwrap_or(WORKLOAD);
+        let phrase = match kind.split_once(": ").map_or(kind, |(prefix, _)| prefix) {
+            WORKLOAD => "the checker found a violation",
+            "assertion" => "an assertion failed",
+            "availability" => "too few operations succeeded",
+            "limit" => "a limit was missed",
+            "lost" | "lost-write" => "lost values",
+            "node-exited" => "a node exited",
+            "node-killed" => "a signal killed a node",
+            "nonlinearizable" => "the history is not linearizable",
+            "not-a-message" => "a node printed an invalid message",
+            "not-ready" | "not-started" => "a node did not start",
+            "recovery" => "nodes stopped serving requests",
+            "stats" => "a type of request never succeeded",
+            "too-many-messages" | "endless-exchange" => "a message storm",
+            "unseen" => "values that were never polled",
+            _ if kind.starts_with('G') => return format!("{kind} anomaly"),
+            _ => return kind.replace('-', " "),
+        };
+        phrase.to_owned()
     }
 
     /// Whether the only problem is that too few operations succeeded.
     pub fn is_about_success(&self) -> bool {
-        self.signs.iter().all(|sign| sign == "stats" || sign == "availability")
+        self.kinds.iter().all(|kind| kind == "stats" || kind == "availability")
     }
 
     /// Whether another run fails for the same reason: it has this failure's first sign, and its own
     /// first sign is among this failure's. For instance, lost values are no longer a failure of
     /// their own once a node has crashed.
     pub fn is_shown_by(&self, other: &Self) -> bool {
-        let (Some(sign), Some(first)) = (self.signs.first(), other.signs.first()) else {
+        let (Some(kind), Some(first)) = (self.kinds.first(), other.kinds.first()) else {
             return false;
         };
-        other.signs.contains(sign) && self.signs.contains(first)
+        other.kinds.contains(kind) && self.kinds.contains(first)
     }
 }
 
 /// `workload: lost, stats`.
 impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.signs.join(", "))
+        formatter.write_str(&self.kinds.join(", "))
     }
 }
 
@@ -78,27 +119,29 @@ mod tests {
         let mut failure = Failure::default();
         for (part, kinds) in parts {
             let findings: Vec<Finding> =
-                kinds.iter().map(|kind| Finding::of(*kind, "It is so.", [])).collect();
+                kinds.iter().map(|kind| Finding::of(*kind, "A sentence.", [])).collect();
             failure.add(part, &findings);
         }
         failure
     }
 
     #[test]
-    fn each_kind_is_a_sign_and_the_part_stands_for_findings_without_one() {
+    fn a_part_is_named_if_its_findings_have_no_kind() {
         let failure = failure(&[
             ("nodes", &["node-exited", "node-exited"]),
             ("workload", &["G1c", "lost"]),
             ("recovery", &[]),
         ]);
         assert_eq!(failure.to_string(), "node-exited, workload: G1c, workload: lost, recovery");
+        assert_eq!(failure.summary(), "a node exited");
+        assert_eq!(Failure::of(&["workload: G1c"]).summary(), "G1c anomaly");
         let mut own = Failure::default();
         own.add("workload", &[Finding::new("n1 is wrong.", []), Finding::new("n2 is wrong.", [])]);
         assert_eq!(own.signs(), ["workload"]);
     }
 
     #[test]
-    fn a_failure_is_the_same_if_it_has_the_most_important_sign() {
+    fn failures_match_by_their_most_important_kind() {
         let (lost, both) =
             (failure(&[("workload", &["lost"])]), failure(&[("workload", &["lost", "G0"])]));
         let stats = failure(&[("stats", &["stats"])]);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use glomers_check::{Finding, Validity, Verdict, upstream_sentence};
 
 use super::failure::Failure;
+use super::tally::Tally;
 use super::warnings::Warning;
 use crate::text;
 
@@ -16,18 +17,18 @@ pub(super) const MAX_SENTENCE_BYTES: usize = 16 << 10;
 
 /// The overall verdict, accumulated from its parts.
 #[derive(Default)]
-pub(super) struct Sorted {
-    pub(super) validity: Validity,
+pub(super) struct Combined {
+    pub(super) tally: Tally,
     pub(super) findings: Vec<Finding>,
     pub(super) failure: Failure,
     pub(super) doubts: Vec<Finding>,
     pub(super) warnings: Vec<Warning>,
 }
 
-impl Sorted {
+impl Combined {
     /// Adds the part with this name.
     pub(super) fn add(&mut self, name: &str, part: Verdict) {
-        self.validity = self.validity.max(part.validity);
+        self.tally.add(part.validity);
         match part.validity {
             Validity::Invalid => {
                 self.failure.add(name, &part.findings);
@@ -42,7 +43,7 @@ impl Sorted {
 
     /// Removes the remark about upstream's verdict if it agrees with this verdict.
     pub(super) fn without_agreement(mut self) -> Self {
-        let agreement = upstream_sentence(self.validity);
+        let agreement = upstream_sentence(self.tally.validity());
         self.findings.retain(|finding| finding.sentence != agreement);
         self.doubts.retain(|doubt| doubt.sentence != agreement);
         self.warnings.retain(|warning| warning.sentence != agreement);
@@ -79,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn findings_are_said_once_and_are_bounded_in_number_and_length() {
+    fn findings_are_deduplicated_and_bounded_in_number_and_length() {
         let mut findings: Vec<Finding> = (0..9_184)
             .map(|number| Finding::new(format!("{number} {}", "x".repeat(20_000)), [number]))
             .collect();
@@ -92,14 +93,14 @@ mod tests {
     }
 
     #[test]
-    fn that_upstream_agrees_is_not_said() {
+    fn maelstroms_verdict_is_omitted_if_it_agrees() {
         let verdict = |validity, upstream| {
             Verdict::bare(validity).with_finding(Finding::new(upstream_sentence(upstream), []))
         };
-        let mut sorted = Sorted::default();
-        sorted.add("workload", verdict(Validity::Unknown, Validity::Invalid));
-        sorted.add("stats", verdict(Validity::Invalid, Validity::Valid));
-        let sorted = sorted.without_agreement();
-        assert_eq!((sorted.doubts.len(), sorted.findings.len()), (0, 1));
+        let mut combined = Combined::default();
+        combined.add("workload", verdict(Validity::Unknown, Validity::Invalid));
+        combined.add("stats", verdict(Validity::Invalid, Validity::Valid));
+        let combined = combined.without_agreement();
+        assert_eq!((combined.doubts.len(), combined.findings.len()), (0, 1));
     }
 }

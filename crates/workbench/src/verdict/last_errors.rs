@@ -54,7 +54,7 @@ fn closed(violations: &ProtocolViolations) -> impl Iterator<Item = &NodeId> {
 
 /// Reports the first error, as a finding if the run is invalid and otherwise as a warning. Names
 /// all nodes that have one.
-pub(super) fn tell(
+pub(super) fn report(
     errors: &[LastError],
     validity: Validity,
     findings: &mut Vec<Finding>,

@@ -9,23 +9,15 @@ use glomers_world::{ExitReport, ProtocolViolation, ProtocolViolations, Violation
 
 use super::overload;
 use super::run_facts::RunFacts;
+use super::warnings::{Warning, WarningKind};
 use crate::diagnosis::trail;
-use crate::text::{count, excerpt, listed};
+use crate::text::{count, listed};
 
 /// `:nodes` of the results.
 pub(super) fn judge(facts: &RunFacts<'_>) -> Verdict {
-    let mut findings = ends(facts);
+    let mut findings = exits(facts);
     findings.extend(facts.failures.iter().map(|(node, reason)| {
         Finding::of("not-ready", reason.as_str(), []).of_node(node.as_str())
-    }));
-    findings.extend(facts.replies.second_init_replies().iter().map(|(node, replies)| {
-        let replies = count(*replies, "reply");
-        let sentence = format!(
-            "Node {} answered init twice: {replies} came after the first. Init is answered once. \
-             Usual cause: the node's own code answers it and its library does too.",
-            excerpt(node.as_str(), 80)
-        );
-        Finding::of("second-init-reply", sentence, []).of_node(node.as_str())
     }));
     let flood = overload::flood(facts);
     let is_flood = flood.is_some();
@@ -34,10 +26,25 @@ pub(super) fn judge(facts: &RunFacts<'_>) -> Verdict {
     verdict(findings)
 }
 
+/// Warnings about the nodes' use of the protocol.
+pub(super) fn warnings(facts: &RunFacts<'_>) -> Vec<Warning> {
+    let repeated = facts.replies.second_init_replies();
+    let second_init_reply = (!repeated.is_empty()).then(|| {
+        let sentence = format!(
+            "{} replied to `init` twice. Maelstrom may reject the second reply with \"Invalid \
+             dest\".",
+            listed(repeated.keys())
+        );
+        Warning::new(WarningKind::SecondReply, repeated.values().sum(), sentence)
+            .with_hint("if the node's library replies to `init`, your handler must not.")
+    });
+    Vec::from_iter(second_init_reply)
+}
+
 /// Like `judge`, by Maelstrom's rules: a run in which a node died or did not answer init has no
 /// results, and everything else passes.
 pub(super) fn judge_as_maelstrom(facts: &RunFacts<'_>) -> Verdict {
-    let mut findings = ends(facts);
+    let mut findings = exits(facts);
     if !findings.is_empty() {
         let sentence = "Maelstrom ends such a run with status 255 and without results.";
         findings.push(Finding::new(sentence, []));
@@ -47,14 +54,14 @@ pub(super) fn judge_as_maelstrom(facts: &RunFacts<'_>) -> Verdict {
 
 /// Why the run never began, or which nodes died. If several died in the same way, only the first
 /// has its last output quoted.
-fn ends(facts: &RunFacts<'_>) -> Vec<Finding> {
+fn exits(facts: &RunFacts<'_>) -> Vec<Finding> {
     if let Some(reason) = facts.not_started {
         return vec![Finding::of("not-started", reason, [])];
     }
-    let died = |(place, exit): (usize, &ExitReport)| {
+    let died = |(index, exit): (usize, &ExitReport)| {
         let kind = if exit.status.code().is_some() { "node-exited" } else { "node-killed" };
         let text = naming(&exit.node, |formatter, node| exit.write(formatter, node));
-        let is_repeated = facts.exits[..place].iter().any(|earlier| earlier.status == exit.status);
+        let is_repeated = facts.exits[..index].iter().any(|earlier| earlier.status == exit.status);
         let text = if is_repeated { text.split_line().0 } else { text };
         Finding::of(kind, text, []).of_node(exit.node.as_str())
     };
@@ -82,27 +89,27 @@ fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
             None => rules.push((violation, BTreeSet::new())),
         }
     }
-    let told = rules.iter().map(|(_, others)| 1 + others.len() as u64).sum::<u64>();
+    let reported = rules.iter().map(|(_, others)| 1 + others.len() as u64).sum::<u64>();
     let finding = |(first, others): &(&ProtocolViolation, BTreeSet<&NodeId>)| {
         let text = naming(&first.node, |formatter, node| first.write(formatter, node));
         let text = match others.is_empty() {
             true => text,
-            false => text!("{} The same goes for {}.", text, listed(others.iter().copied())),
+            false => text!("{} The same happened on {}.", text, listed(others.iter().copied())),
         };
         Finding::of(kind(first), text, []).of_node(first.node.as_str())
     };
-    let is_told = |(first, _): &&(&ProtocolViolation, BTreeSet<&NodeId>)| {
+    let is_reported = |(first, _): &&(&ProtocolViolation, BTreeSet<&NodeId>)| {
         !(is_flood && first.kind.is_overflow())
     };
-    let mut findings: Vec<Finding> = rules.iter().filter(is_told).map(finding).collect();
+    let mut findings: Vec<Finding> = rules.iter().filter(is_reported).map(finding).collect();
     let broken: u64 = violations.count_by_node().values().sum();
-    if broken > told {
+    if broken > reported {
         let nodes = violations.count_by_node().len();
         let who = match violations.count_by_node().keys().next() {
             Some(only) if nodes == 1 => format!("Node {only}"),
             _ => count(nodes as u64, "node"),
         };
-        let sentence = format!("{who} broke the protocol {} in all.", count(broken, "time"));
+        let sentence = format!("{who} violated the protocol {} in total.", count(broken, "time"));
         findings.push(Finding::new(sentence, []));
     }
     findings

@@ -21,12 +21,12 @@ pub(crate) struct Overlap {
     /// How often a fault has begun.
     begun: u64,
     /// The function of an action whose second entry has not come yet.
-    asked: Option<String>,
+    requested: Option<String>,
     /// The faults that touched nothing, by function.
     idle: BTreeMap<String, u64>,
     /// For each process whose operation began after the first fault: how often a fault had begun by
     /// then, and whether one was active.
-    under_way: BTreeMap<Process, (u64, bool)>,
+    in_progress: BTreeMap<Process, (u64, bool)>,
     overlapping: u64,
     completed: u64,
 }
@@ -38,10 +38,11 @@ impl Overlap {
             self.observe_fault(operation);
         } else if operation.is_invoke() {
             if self.begun > 0 {
-                self.under_way.insert(operation.process, (self.begun, self.is_faulty));
+                self.in_progress.insert(operation.process, (self.begun, self.is_faulty));
             }
         } else {
-            let (begun, was_faulty) = self.under_way.remove(&operation.process).unwrap_or_default();
+            let (begun, was_faulty) =
+                self.in_progress.remove(&operation.process).unwrap_or_default();
             self.completed += 1;
             self.overlapping += u64::from(was_faulty || begun != self.begun);
         }
@@ -50,8 +51,8 @@ impl Overlap {
     /// An action has two entries: first the request, then the result.
     fn observe_fault(&mut self, operation: &Operation) {
         let f = operation.f.as_str();
-        if self.asked.take().is_none_or(|asked| asked != f) {
-            self.asked = Some(f.to_owned());
+        if self.requested.take().is_none_or(|requested| requested != f) {
+            self.requested = Some(f.to_owned());
             return;
         }
         if Faults::begins(f) && touches_nothing(&operation.value) {
@@ -71,11 +72,13 @@ impl Overlap {
         for (f, &idle) in &self.idle {
             let times = if idle == 1 { "once".to_owned() } else { count(idle, "time") };
             let sentence = format!(
-                "`{f}` touched no node and no link, {times}: the set of nodes that was drawn was \
-                 empty, as it can be in a small cluster, or its nodes were in that state already. \
-                 Run more nodes, or draw larger sets with the option of the fault."
+                "`{f}` affected no node and no link, {times}: it chose no node, or only nodes that \
+                 were already in that state."
             );
-            warnings.push(Warning::new(WarningKind::IdleFault, idle, sentence));
+            warnings.push(
+                Warning::new(WarningKind::IdleFault, idle, sentence)
+                    .with_hint("run more nodes, or let the fault choose more of them."),
+            );
         }
         if self.begun > 0 && self.overlapping == 0 && self.completed > 0 {
             let faults = if self.begun == 1 {
@@ -85,11 +88,14 @@ impl Overlap {
             };
             let sentence = format!(
                 "None of the {} ran during {faults}, so a valid verdict proves nothing about \
-                 faults. Use a higher --rate, a longer --time-limit or a shorter \
-                 --nemesis-interval.",
+                 faults.",
                 count(self.completed, "operation")
             );
-            warnings.push(Warning::new(WarningKind::FaultWithoutOperations, self.begun, sentence));
+            warnings.push(
+                Warning::new(WarningKind::FaultWithoutOperations, self.begun, sentence).with_hint(
+                    "use a higher --rate, a longer --time-limit or a shorter --nemesis-interval.",
+                ),
+            );
         }
         warnings
     }
@@ -155,34 +161,35 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_met_no_operation_proves_nothing() {
+    fn a_fault_that_overlaps_no_operation_gets_a_warning() {
         for history in ["aa+-bb", "aa++--", "+-aa", "aa+-bb+-cc", "a0-a+-"] {
             let warnings = warnings(history);
-            let last =
-                warnings.last().unwrap_or_else(|| panic!("{history} is said to prove something"));
-            assert!(last.sentence.contains("proves nothing about faults"), "{}", last.sentence);
+            let last = warnings.last().unwrap_or_else(|| panic!("{history} has no warning"));
+            assert_eq!(last.kind, WarningKind::FaultWithoutOperations);
         }
     }
 
     #[test]
-    fn one_operation_under_way_is_enough() {
+    fn one_overlapping_operation_is_enough() {
         for history in ["a+-a", "+aa-", "+a-a", "a+a-", "aa+bb-cc", "aa"] {
             assert_eq!(kinds(history), [], "{history}");
         }
     }
 
     #[test]
-    fn a_fault_that_cuts_nothing_is_no_fault_and_is_said() {
+    fn a_partition_that_cuts_no_link_gets_a_warning() {
         assert_eq!(kinds("a0-a"), [WarningKind::IdleFault]);
         assert_eq!(kinds("a0-0-a+aa-"), [WarningKind::IdleFault]);
         let warnings = warnings("a0-0-a");
         assert!(
-            warnings[0].sentence.contains("`start-partition` touched no node and no link, 2 times")
+            warnings[0]
+                .sentence
+                .contains("`start-partition` affected no node and no link, 2 times")
         );
     }
 
     #[test]
-    fn a_kill_of_nodes_that_are_dead_does_nothing() {
+    fn killing_dead_nodes_has_no_effect() {
         let done = |word| Value::Map(vec![("n0".into(), Value::keyword(word))]);
         assert!(touches_nothing(&done("not-running")) && !touches_nothing(&done("killed")));
     }

@@ -1,115 +1,228 @@
-//! Whether the nodes answer again once all faults have ended.
+//! Whether the nodes serve requests again after the faults, and whether a node hangs.
+//!
+//! An operation is *counted* if it is final, or if it begins after a grace period without faults.
+//! The run is invalid if no counted operation is served, or if a node that once served requests has
+//! sent no reply for a long time. A node that replies after the client's timeout is slow, not hung.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use glomers_check::{Finding, Operation, Process, Validity, Value, Verdict};
+use glomers_check::{Finding, Operation, OperationKind, Validity, Value, Verdict};
 use glomers_node::Time;
+use glomers_protocol::NodeId;
+
+use super::phase::Phase;
+use super::run_facts::asks_nothing;
+use crate::plan::{KillStorage, Plan};
+use crate::text::{count, excerpt, grouped};
+use crate::workloads::clients::{ReplyLog, is_timeout};
+
+/// The kind of the findings.
+pub(crate) const KIND: &str = "recovery";
 
 /// How long the nodes may take to recover.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// Fewer operations without an answer may be bad luck.
-const MIN_UNANSWERED: u64 = 3;
-/// With this error a node says that it can't answer yet.
-const UNAVAILABLE: &str = "temporarily-unavailable";
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
+/// How long requests must fail without any fault before the failure counts as permanent.
+const PERMANENT: Duration = Duration::from_secs(8);
+/// Fewer failed requests in a row may be bad luck.
+const MIN_FAILED: u64 = 3;
 
-/// Follows the faults, and counts the operations that began some time after the last of them had
-/// ended.
-#[derive(Debug, Default)]
+/// Tracks which operations the nodes served.
+#[derive(Debug)]
 pub(super) struct Recovery {
-    active_faults: usize,
-    /// When the last fault began or ended; `None` before the first.
-    changed_at: Option<Time>,
-    /// The processes whose open operation is being counted.
-    open: BTreeSet<Process>,
-    answered: u64,
-    unanswered: u64,
+    threads: Vec<Thread>,
+    counted: Counted,
+}
+
+/// The outcomes of the counted operations since a fault last began or ended.
+#[derive(Debug, Default)]
+struct Counted {
+    served: u64,
+    timed_out: u64,
+    errors: u64,
+    /// The index of the first failure, and the time of the last.
+    first_failure: Option<u64>,
+    last_failure_ns: u64,
+    /// The first error, in words.
+    first_error: Option<String>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Thread {
+    /// Whether the operation in progress is counted.
+    is_counted: bool,
+    last_served_ns: Option<u64>,
+    /// The time and the index of the last counted timeout.
+    last_timeout: Option<(u64, u64)>,
+    final_timeouts: u64,
 }
 
 impl Recovery {
-    pub(super) fn observe_fault(&mut self, at: Time, has_begun: bool) {
-        self.active_faults = match has_begun {
-            true => self.active_faults + 1,
-            false => self.active_faults.saturating_sub(1),
-        };
-        *self = Self { active_faults: self.active_faults, changed_at: Some(at), ..Self::default() };
+    pub(super) fn new(plan: &Plan) -> Self {
+        Self { threads: vec![Thread::default(); plan.concurrency], counted: Counted::default() }
     }
 
-    pub(super) fn observe(&mut self, operation: &Operation) {
-        if !operation.is_client() {
-            return;
+    /// Starts counting again, because a fault began or ended.
+    pub(super) fn observe_fault(&mut self) {
+        self.counted = Counted::default();
+        for thread in &mut self.threads {
+            *thread = Thread { last_served_ns: thread.last_served_ns, ..Thread::default() };
         }
+    }
+
+    pub(super) fn observe(&mut self, operation: &Operation, phase: &Phase) {
+        // Kafka's clients rewind without a request.
+        let is_local = asks_nothing(operation) || operation.get("seek-to-beginning?").is_some();
+        let Some(thread) = phase.thread(operation).filter(|_| !is_local) else { return };
+        let (thread, counted) = (&mut self.threads[thread], &mut self.counted);
         if operation.is_invoke() {
-            let healed_at = self.changed_at.unwrap_or(Time::ZERO);
-            let is_late = operation.time_ns >= (healed_at + PATIENCE).as_ns();
-            if self.active_faults == 0 && is_late {
-                self.open.insert(operation.process);
+            thread.is_counted =
+                phase.is_final || phase.fault_free_for(operation.time_ns) >= GRACE_PERIOD;
+        } else if is_served(operation) {
+            thread.last_served_ns = Some(operation.time_ns);
+            counted.served += u64::from(thread.is_counted);
+        } else if thread.is_counted {
+            counted.first_failure.get_or_insert(operation.index);
+            counted.last_failure_ns = operation.time_ns;
+            if is_timeout(operation) {
+                counted.timed_out += 1;
+                thread.last_timeout = Some((operation.time_ns, operation.index));
+                thread.final_timeouts += u64::from(phase.is_final);
+            } else {
+                counted.errors += 1;
+                counted.first_error.get_or_insert_with(|| describe_error(operation));
             }
-        } else if self.open.remove(&operation.process) {
-            let is_answered = operation.is_ok()
-                || operation.error_name().is_some_and(|error| error != UNAVAILABLE);
-            *if is_answered { &mut self.answered } else { &mut self.unanswered } += 1;
         }
     }
 
-    /// `:recovery` of the results.
-    pub(super) fn judge(&self) -> Verdict {
-        let has_recovered = self.answered > 0 || self.unanswered < MIN_UNANSWERED;
-        let entries = [("answered-count", self.answered), ("unanswered-count", self.unanswered)];
-        let mut verdict = Verdict::new(
-            Validity::from(has_recovered),
-            entries.map(|(name, count)| (name, Value::from(count))),
-        );
-        if !has_recovered {
-            let (count, patience) = (self.unanswered, PATIENCE.as_secs());
-            let sentence = match self.changed_at.map(|at| at.since(Time::ZERO).as_secs_f64()) {
-                Some(seconds) => format!(
-                    "The nodes did not recover: the last fault ended at {seconds:.3} s, and none \
-                     of the {count} operations that began at least {patience} s later was answered."
-                ),
-                None => format!(
-                    "The nodes do not answer: none of the {count} operations that began after the \
-                     first {patience} s was answered."
-                ),
-            };
-            verdict.findings.push(Finding::of("recovery", sentence, []));
+    /// `:recovery` of the results. `None` if the plan does not ask for it and the nodes kept
+    /// serving.
+    pub(super) fn judge(&self, plan: &Plan, phase: &Phase, replies: &ReplyLog) -> Option<Verdict> {
+        // Nodes that have lost their disks may never be able to serve again.
+        if plan.nemesis_kill_storage == KillStorage::Lost {
+            return None;
         }
-        verdict
+        let is_required = !plan.liveness.is_zero();
+        let failed = self.counted.timed_out + self.counted.errors;
+        let violation =
+            self.cluster_is_down(is_required, phase, replies).or_else(|| self.hang(phase, replies));
+        // A replay lists its operations, and a shrunk one may have none after the faults.
+        let is_unconfirmed = self.counted.served == 0 && (failed > 0 || plan.operations.is_none());
+        let (validity, finding) = match violation {
+            Some(finding) => (Validity::Invalid, Some(finding)),
+            None if !is_required => return None,
+            None if is_unconfirmed => {
+                let sentence = format!(
+                    "Recovery could not be checked: only {} began at least {} s after the faults \
+                     ended, and none succeeded.",
+                    count(failed, "operation"),
+                    GRACE_PERIOD.as_secs()
+                );
+                (Validity::Unknown, Some(Finding::of(KIND, sentence, [])))
+            }
+            None => (Validity::Valid, None),
+        };
+        let entries = [("answered-count", self.counted.served), ("unanswered-count", failed)];
+        Some(Verdict { findings: Vec::from_iter(finding), ..Verdict::new(validity, entries) })
+    }
+
+    /// The finding if no node served a counted operation.
+    fn cluster_is_down(
+        &self,
+        is_required: bool,
+        phase: &Phase,
+        replies: &ReplyLog,
+    ) -> Option<Finding> {
+        let Counted { served, timed_out, errors, first_failure, last_failure_ns, first_error } =
+            &self.counted;
+        let unanswered: u64 = replies.unanswered().map(|(_, count)| count).sum();
+        let is_permanent =
+            phase.fault_changed_at.is_some() && phase.fault_free_for(*last_failure_ns) >= PERMANENT;
+        let is_slow = phase.is_final && unanswered < *timed_out;
+        // Clients that wait for their timeouts invoke few operations, so unanswered requests from
+        // before the grace period count as well.
+        let has_evidence =
+            timed_out + errors > 1 && errors + unanswered.max(*timed_out) >= MIN_FAILED;
+        if *served > 0 || is_slow || !has_evidence || !(is_required || is_permanent) {
+            return None;
+        }
+        let (all, grace_s) = (grouped(timed_out + errors), GRACE_PERIOD.as_secs());
+        let outcome = match first_error {
+            None => "timed out".to_owned(),
+            Some(error) if *timed_out == 0 => format!("failed, the first with {error}"),
+            Some(error) => {
+                format!("failed: {} timed out, and one failed with {error}", grouped(*timed_out))
+            }
+        };
+        let sentence = match phase.fault_changed_at.map(|at| seconds(at.as_ns())) {
+            Some(healed) if phase.is_final => format!(
+                "The nodes did not recover: the last fault ended at {healed}, but all {all} final \
+                 operations {outcome}."
+            ),
+            Some(healed) => format!(
+                "The nodes did not recover: the last fault ended at {healed}, but all {all} \
+                 operations that began at least {grace_s} s later {outcome}."
+            ),
+            None => format!(
+                "The nodes stopped serving requests: all {all} operations that began after the \
+                 first {grace_s} s {outcome}."
+            ),
+        };
+        Some(Finding::of(KIND, sentence, first_failure.as_slice()))
+    }
+
+    /// The finding for the first node that served requests and then fell silent.
+    fn hang(&self, phase: &Phase, replies: &ReplyLog) -> Option<Finding> {
+        let hang_of = |(node, unanswered): (&NodeId, u64)| {
+            let threads = self.threads.iter().enumerate();
+            let threads = threads.filter(|(index, _)| phase.node(*index) == node);
+            let threads = threads.map(|(_, thread)| thread);
+            let served_ns = threads.clone().filter_map(|thread| thread.last_served_ns).max()?;
+            let (timeout_ns, index) =
+                threads.clone().filter_map(|thread| thread.last_timeout).max()?;
+            let silence = Duration::from_nanos(timeout_ns.saturating_sub(served_ns));
+            // Final reads may be far more expensive than other requests, so they are not enough.
+            let final_timeouts: u64 = threads.map(|thread| thread.final_timeouts).sum();
+            if unanswered < MIN_FAILED.max(final_timeouts + 1)
+                || silence.min(phase.fault_free_for(timeout_ns)) < PERMANENT
+            {
+                return None;
+            }
+            let (name, served) = (excerpt(node.as_str(), 80), seconds(served_ns));
+            let facts = format!(
+                "it last served a request at {served}, and never replied to its last {}",
+                count(unanswered, "request")
+            );
+            let sentence = match phase.fault_changed_at.map(Time::as_ns) {
+                Some(healed_ns) if served_ns < healed_ns => format!(
+                    "Node {name} did not recover: {facts}, although the last fault ended at {}.",
+                    seconds(healed_ns)
+                ),
+                _ => format!("Node {name} stopped replying: {facts}."),
+            };
+            Some(Finding::of(KIND, sentence, [index]).of_node(node.as_str()))
+        };
+        replies.unanswered().find_map(hang_of)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use glomers_check::OperationKind;
+/// Whether a node executed the operation, or rejected it because of the data.
+fn is_served(operation: &Operation) -> bool {
+    // The `fail` replies of a workload file are recorded by their type.
+    let is_declared_failure =
+        operation.kind == OperationKind::Fail && matches!(operation.error, Some(Value::String(_)));
+    operation.is_ok() || operation.is_refused() || is_declared_failure
+}
 
-    use super::*;
-
-    /// A client's reads, one a second from 0 to 20 s, with two faults from 3 to 8 s.
-    fn judge(kind: impl Fn(u64) -> OperationKind) -> Verdict {
-        let mut recovery = Recovery::default();
-        for second in 0..20 {
-            let at = Time::ZERO + Duration::from_secs(second);
-            if let 3 | 4 | 7 | 8 = second {
-                recovery.observe_fault(at, second < 5);
-            }
-            let read = Operation { time_ns: at.as_ns(), ..Operation::invoke(0, "read", ()) };
-            recovery.observe(&read);
-            recovery.observe(&read.completed(kind(second), ()));
-        }
-        recovery.judge()
+/// `error temporarily-unavailable ("no quorum")`.
+fn describe_error(operation: &Operation) -> String {
+    let Some(name) = operation.error_name() else { return "an unusable reply".to_owned() };
+    let text = operation.error.as_ref().and_then(|error| error.as_sequence()?.get(1)?.as_str());
+    match text.filter(|text| !text.is_empty()) {
+        Some(text) => format!("error {name} (\"{}\")", excerpt(text, 80)),
+        None => format!("error {name}"),
     }
+}
 
-    #[test]
-    fn nodes_that_stay_silent_after_the_last_fault_have_not_recovered() {
-        let verdict =
-            judge(|second| if second < 13 { OperationKind::Ok } else { OperationKind::Info });
-        assert_eq!(
-            verdict.findings[0].sentence,
-            "The nodes did not recover: the last fault ended at 8.000 s, and none of the 7 \
-             operations that began at least 5 s later was answered."
-        );
-        let verdict =
-            judge(|second| if second == 19 { OperationKind::Ok } else { OperationKind::Info });
-        assert_eq!(verdict.validity, Validity::Valid);
-    }
+fn seconds(time_ns: u64) -> String {
+    format!("{:.3} s", time_ns as f64 / 1e9)
 }

@@ -7,7 +7,7 @@ use glomers_world::{ExitReport, NetworkStatistics, Properties, ProtocolViolation
 
 use super::ordinary::is_refused;
 use crate::run::Lateness;
-use crate::workloads::clients::{ReplyLog, TIMED_OUT};
+use crate::workloads::clients::{ReplyLog, is_timeout};
 
 /// The reports of the network, the nodes and the clients at the end of a run.
 #[derive(Debug, Clone, Copy)]
@@ -67,10 +67,8 @@ impl OperationCounts {
                 OperationKind::Fail => self.failed += 1,
                 OperationKind::Info => self.unknown += 1,
             }
-            match &operation.error {
-                Some(error) if error.as_keyword() == Some(TIMED_OUT) => self.timed_out += 1,
-                _ => self.refused += u64::from(is_refused(operation)),
-            }
+            self.timed_out += u64::from(is_timeout(operation));
+            self.refused += u64::from(is_refused(operation));
         }
     }
 }

@@ -51,9 +51,13 @@ pub(super) fn verdict(
     let operations =
         format!("{} on {nodes}", count(counts.invoked, &format!("{} operation", plan.workload)));
     let some_ok = || format!("{operations}, {} of them ok", grouped(counts.ok));
+    let is_interrupted = matches!(ending, Ending::Interrupted { .. });
     let verdict = match (results.validity, headline) {
         (_, Some(headline)) => text::bounded(first_line(headline).to_owned(), MAX_BYTES),
-        (Validity::Valid | Validity::Unknown, None) if counts.invoked == 0 => {
+        (_, None) if counts.invoked == 0 && is_interrupted => {
+            return "The run was interrupted before any operation completed.".to_owned();
+        }
+        (_, None) if counts.invoked == 0 => {
             format!("No operation was invoked on {nodes}, so nothing was checked.")
         }
         (Validity::Valid | Validity::Unknown, None) if counts.ok == counts.invoked => {
@@ -62,14 +66,7 @@ pub(super) fn verdict(
         (Validity::Valid, None) => format!("{}, and no violation was found.", some_ok()),
         (Validity::Unknown | Validity::Invalid, None) => format!("{}.", some_ok()),
     };
-    match ending {
-        Ending::Interrupted { .. } => {
-            let verdict =
-                verdict.strip_prefix("No ").map_or(verdict.clone(), |rest| format!("no {rest}"));
-            format!("The run was interrupted. Until then: {verdict}")
-        }
-        _ => verdict,
-    }
+    if is_interrupted { format!("The run was interrupted. Until then: {verdict}") } else { verdict }
 }
 
 #[cfg(test)]
@@ -77,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_headline_is_not_said_twice_and_what_follows_it_is_kept() {
+    fn the_headline_is_removed_and_its_details_are_kept() {
         let died = Finding::new("Node n1 died.\nIt said:\n  help", []).of_node("n1");
         let mut findings = vec![died.clone(), Finding::new("More.", [])];
         assert_eq!(take_headline(&mut findings), Some(died));

@@ -15,10 +15,10 @@ use super::cut_short::undecided;
 use super::ordinary::UNCONDITIONAL;
 use super::run_facts::asks_nothing;
 use crate::text::grouped;
-use crate::workloads::clients::{TIMED_OUT, is_malformed};
+use crate::workloads::clients::{is_malformed, is_timeout};
 
 /// Fewer operations of a function may all have failed by bad luck.
-const MIN_ENDED: u64 = 20;
+const MIN_COMPLETED: u64 = 20;
 /// If a smaller share of a function's operations succeeds, the run proves nothing about it. For
 /// comparison, a fifth succeeds if only the leader of five nodes answers.
 const MIN_SHARE: f64 = 0.15;
@@ -37,7 +37,7 @@ const MIN_READS: u64 = 10;
 #[derive(Debug, Default)]
 pub(super) struct Successes {
     /// The operations by function.
-    by_f: BTreeMap<Name, Ends>,
+    by_f: BTreeMap<Name, Outcomes>,
     /// How many had replies of the wrong shape, and the first of them.
     malformed: u64,
     first_malformed: Option<u64>,
@@ -45,17 +45,19 @@ pub(super) struct Successes {
     written: BTreeSet<Value>,
     /// The reads in transactions that returned something, and those that returned nothing although
     /// the key had been written.
-    seen: u64,
-    blind: u64,
+    nonempty_reads: u64,
+    empty_reads: u64,
 }
 
 #[derive(Debug, Default)]
-struct Ends {
+struct Outcomes {
     ok: u64,
     refused: u64,
     /// The refused operations whose error was `temporarily-unavailable`.
     unavailable: u64,
     other: u64,
+    /// The operations in `other` that timed out.
+    timed_out: u64,
     /// The completion index of the first refused operation.
     first_refused: Option<u64>,
 }
@@ -72,18 +74,19 @@ impl Successes {
             self.malformed += 1;
             self.first_malformed.get_or_insert(operation.index);
         }
-        let ends = self.by_f.entry(operation.f.clone()).or_default();
-        let is_timed_out =
-            operation.error.as_ref().and_then(|error| error.as_keyword()) == Some(TIMED_OUT);
+        let outcomes = self.by_f.entry(operation.f.clone()).or_default();
         match operation.kind {
-            OperationKind::Ok => ends.ok += 1,
-            OperationKind::Fail if !is_timed_out => {
-                ends.refused += 1;
-                ends.unavailable +=
+            OperationKind::Ok => outcomes.ok += 1,
+            OperationKind::Fail if !is_timeout(operation) => {
+                outcomes.refused += 1;
+                outcomes.unavailable +=
                     u64::from(operation.error_name() == ErrorCode::TEMPORARILY_UNAVAILABLE.name());
-                ends.first_refused.get_or_insert(operation.index);
+                outcomes.first_refused.get_or_insert(operation.index);
             }
-            _ => ends.other += 1,
+            _ => {
+                outcomes.other += 1;
+                outcomes.timed_out += u64::from(is_timeout(operation));
+            }
         }
     }
 
@@ -96,11 +99,19 @@ impl Successes {
         for (is_read, key, value) in steps {
             let is_nothing = value.is_nil() || value.as_sequence().is_some_and(<[Value]>::is_empty);
             match (is_read, is_nothing) {
-                (true, true) => self.blind += u64::from(self.written.contains(key)),
-                (true, false) => self.seen += 1,
+                (true, true) => self.empty_reads += u64::from(self.written.contains(key)),
+                (true, false) => self.nonempty_reads += 1,
                 (false, _) => drop(self.written.insert(key.clone())),
             }
         }
+    }
+
+    /// Whether every operation timed out or found its node unavailable.
+    pub(super) fn is_outage(&self) -> bool {
+        self.by_f.values().all(|outcomes| {
+            outcomes.ok + outcomes.refused + outcomes.other
+                == outcomes.unavailable + outcomes.timed_out
+        })
     }
 
     /// Turns `invalid` into `unknown` if faults may explain the functions without a success. A
@@ -111,20 +122,20 @@ impl Successes {
             of_f.and_then(|of_f| of_f.get("valid?")) == Some(&Value::Bool(true))
         };
         let (working, silent): (Vec<_>, Vec<_>) =
-            self.by_f.iter().partition(|(f, ends)| ends.ok > 0 || works(f));
-        let (mut failed, mut ended) = (0, 0);
-        for (_, ends) in &working {
-            failed += ends.unavailable + ends.other;
-            ended += ends.ok + ends.refused + ends.other;
+            self.by_f.iter().partition(|(f, outcomes)| outcomes.ok > 0 || works(f));
+        let (mut failed, mut completed) = (0, 0);
+        for (_, outcomes) in &working {
+            failed += outcomes.unavailable + outcomes.other;
+            completed += outcomes.ok + outcomes.refused + outcomes.other;
         }
         // Laplace's rule of succession: no failure in three tries does not mean a probability of
         // zero.
-        let chance = (failed + 1) as f64 / (ended + 2) as f64;
+        let probability = (failed + 1) as f64 / (completed + 2) as f64;
         let is_bad_luck = !working.is_empty()
-            && silent.iter().all(|(_, ends)| {
-                let tried = ends.refused + ends.other;
-                let is_likely = tried < FEW || chance.powf(tried as f64) >= UNLIKELY;
-                ends.refused == ends.unavailable && is_likely
+            && silent.iter().all(|(_, outcomes)| {
+                let tried = outcomes.refused + outcomes.other;
+                let is_likely = tried < FEW || probability.powf(tried as f64) >= UNLIKELY;
+                outcomes.refused == outcomes.unavailable && is_likely
             });
         if stats.validity == Validity::Invalid && is_bad_luck {
             stats.validity = Validity::Unknown;
@@ -139,45 +150,47 @@ impl Successes {
         if stats.validity != Validity::Valid {
             return;
         }
-        if !self.by_f.is_empty() && self.by_f.values().all(|ends| ends.ok == 0) {
-            let first = self.by_f.values().filter_map(|ends| ends.first_refused).min();
-            let text = text!("No operation succeeded, so nothing was judged.");
+        if !self.by_f.is_empty() && self.by_f.values().all(|outcomes| outcomes.ok == 0) {
+            let first = self.by_f.values().filter_map(|outcomes| outcomes.first_refused).min();
+            let text = text!("No operation succeeded, so nothing was checked.");
             return doubt(stats, "nothing-succeeded", text, first.as_slice());
         }
-        let ended: u64 = self.by_f.values().map(|ends| ends.ok + ends.refused + ends.other).sum();
-        if self.malformed as f64 > MAX_MALFORMED * ended as f64 {
+        let completed: u64 = self
+            .by_f
+            .values()
+            .map(|outcomes| outcomes.ok + outcomes.refused + outcomes.other)
+            .sum();
+        if self.malformed as f64 > MAX_MALFORMED * completed as f64 {
             let text = text!(
-                "{} of {} operations got a reply of the wrong shape, so nobody knows what they \
-                 did. That is too many for a verdict.",
+                "{} of {} operations got a malformed reply, which is too many for a verdict.",
                 grouped(self.malformed),
-                grouped(ended)
+                grouped(completed)
             );
             doubt(stats, "malformed-replies", text, self.first_malformed.as_slice());
         }
-        if self.seen == 0 && self.blind >= MIN_READS {
+        if self.nonempty_reads == 0 && self.empty_reads >= MIN_READS {
             let text = text!(
-                "No read returned a value: {} found nothing under keys that had been written. This \
-                 run proves nothing. Usual cause: the node answers with the request's own `txn`, \
-                 or never stores what is written.",
-                grouped(self.blind)
+                "No read returned a value, although {} of them read keys that had been written. \
+                 Such a run proves nothing.",
+                grouped(self.empty_reads)
             );
             doubt(stats, "nothing-read", text, &[]);
         }
         if goal != AvailabilityGoal::None || has_faults {
             return;
         }
-        for (f, Ends { ok, refused, other, first_refused, .. }) in &self.by_f {
-            let ended = ok + refused + other;
-            let is_refused = *refused as f64 >= (1.0 - MIN_SHARE) * ended as f64;
+        for (f, Outcomes { ok, refused, other, first_refused, .. }) in &self.by_f {
+            let completed = ok + refused + other;
+            let is_refused = *refused as f64 >= (1.0 - MIN_SHARE) * completed as f64;
             // Conditional requests may rightly be refused because of a node's state.
-            if ended < MIN_ENDED || !is_refused || !UNCONDITIONAL.contains(&f.as_str()) {
+            if completed < MIN_COMPLETED || !is_refused || !UNCONDITIONAL.contains(&f.as_str()) {
                 continue;
             }
             let text = text!(
                 "Only {} of {} `{f}` operations succeeded, and no fault was injected: the nodes \
-                 refused {}. That is too few for a verdict.",
+                 rejected {}. That leaves too few for a verdict.",
                 grouped(*ok),
-                grouped(ended),
+                grouped(completed),
                 grouped(*refused)
             );
             doubt(stats, "mostly-refused", text, first_refused.as_slice());
@@ -194,6 +207,7 @@ fn doubt(verdict: &mut Verdict, kind: &'static str, text: Text, operations: &[u6
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::clients::TIMED_OUT;
 
     /// The verdict where this many of 100 sends succeed.
     fn judge(ok: usize, goal: AvailabilityGoal) -> Verdict {
@@ -213,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_function_that_only_met_faults_is_not_called_broken() {
+    fn faults_excuse_a_function_without_a_success() {
         let judge = |silent: usize, error: Value| {
             let mut successes = Successes::default();
             let read = Operation::invoke(0, "read", ()).completed(OperationKind::Ok, ());
@@ -247,10 +261,10 @@ mod tests {
 
     #[test]
     fn a_run_in_which_nothing_succeeded_has_no_verdict() {
-        let judge = |ends: &[OperationKind]| {
+        let judge = |outcomes: &[OperationKind]| {
             let mut successes = Successes::default();
             let read = Operation::invoke(0, "read", ());
-            ends.iter().for_each(|&kind| successes.observe(&read.clone().completed(kind, ())));
+            outcomes.iter().for_each(|&kind| successes.observe(&read.clone().completed(kind, ())));
             let mut stats = Verdict::bare(Validity::Valid);
             successes.doubt(&mut stats, AvailabilityGoal::None, true);
             stats.validity
@@ -261,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_with_many_replies_of_the_wrong_shape_is_not_called_right() {
+    fn many_malformed_replies_make_the_verdict_unknown() {
         let judge = |malformed: usize| {
             let mut successes = Successes::default();
             let invoked = Operation::invoke(0, "poll", ());
@@ -282,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_that_never_return_anything_are_not_called_right() {
+    fn reads_that_are_always_empty_make_the_verdict_unknown() {
         let judge = |read: Value| {
             let step =
                 |f: &str, value: Value| Value::Vector(vec![Value::keyword(f), 7.into(), value]);
@@ -300,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_refuses_nearly_everything_is_not_called_right() {
+    fn rejecting_nearly_everything_makes_the_verdict_unknown() {
         let verdict = judge(10, AvailabilityGoal::None);
         assert_eq!(verdict.validity, Validity::Unknown);
         assert!(

@@ -3,6 +3,7 @@
 
 use glomers_check::{Finding, Value};
 use glomers_protocol::ErrorCode;
+use serde::de::value::{self, StrDeserializer};
 use serde::{Deserialize, Serialize};
 
 use super::ordinary::is_result;
@@ -10,18 +11,18 @@ use super::run_facts::OperationCounts;
 use crate::plan::Plan;
 use crate::run::Lateness;
 use crate::text::{count, grouped, listed};
-use crate::workloads::clients::{ReplyFault, ReplyLog, RequestTally};
+use crate::workloads::clients::{ErrorTally, ReplyFault, ReplyLog, RequestTally};
 
 /// If a smaller share of the operations has a result, a verdict says little.
-const FEW_SUCCEEDED: f64 = 0.8;
+const MIN_RESULT_SHARE: f64 = 0.8;
 /// If faults are injected, time-outs are expected up to this share of the requests.
-const EXPECTED_TIME_OUTS: f64 = 0.2;
+const EXPECTED_TIMEOUTS: f64 = 0.2;
 /// If the 99th percentile of the workbench's lateness reaches this, it measures its machine and not
 /// the nodes.
 const SLOW_P99_MS: f64 = 10.0;
 /// If fewer operations than this share of what the rate asks for were invoked, the rate was not
 /// kept.
-const KEPT_RATE: f64 = 0.8;
+const MIN_RATE_SHARE: f64 = 0.8;
 
 /// Something worth knowing about a run that does not affect the verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,12 +33,16 @@ pub struct Warning {
     pub count: u64,
     /// The warning in words. It may quote what a node sent, escaped and shortened.
     pub sentence: String,
+    /// A likely cause or what to try next, without the prefix `hint:`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hint: Option<String>,
 }
 
 /// What a [`Warning`] is about, in display order. The kinds that most often explain a failed run
 /// come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
 pub enum WarningKind {
     /// Replies that answered no request.
     UnusableReply,
@@ -51,6 +56,14 @@ pub enum WarningKind {
     SecondReply,
     /// Replies that came after the time-out.
     LateReply,
+    /// Reads rarely return the writes that their own node acknowledged.
+    WritesNotRead,
+    /// No write became visible on another node.
+    NoReplication,
+    /// The nodes sent an extreme number of messages per operation.
+    ManyMessages,
+    /// An option had no effect.
+    IgnoredOption,
     /// A remark of a checker on a run that is not invalid.
     Checker,
     /// Most operations did not succeed.
@@ -75,6 +88,10 @@ impl WarningKind {
             Self::TimeOut => "time-out",
             Self::SecondReply => "second-reply",
             Self::LateReply => "late-reply",
+            Self::WritesNotRead => "writes-not-read",
+            Self::NoReplication => "no-replication",
+            Self::ManyMessages => "many-messages",
+            Self::IgnoredOption => "ignored-option",
             Self::Checker => "checker",
             Self::FewSucceeded => "few-succeeded",
             Self::IdleFault => "idle-fault",
@@ -83,36 +100,47 @@ impl WarningKind {
             Self::NodeNote => "node-note",
         }
     }
+
+    /// The kind with this [name](Self::name).
+    pub(super) fn named(name: &str) -> Option<Self> {
+        Self::deserialize(StrDeserializer::<value::Error>::new(name)).ok()
+    }
 }
 
 impl Warning {
     /// A warning about something that happened `count` times.
     pub fn new(kind: WarningKind, count: u64, sentence: impl Into<String>) -> Self {
-        Self { kind, count, sentence: sentence.into() }
+        Self { kind, count, sentence: sentence.into(), hint: None }
+    }
+
+    /// Adds a hint.
+    #[must_use]
+    pub fn with_hint(self, hint: impl Into<String>) -> Self {
+        Self { hint: Some(hint.into()), ..self }
     }
 
     /// A checker's finding that does not decide the verdict.
     pub(super) fn of_finding(finding: Finding) -> Self {
         Self::new(WarningKind::Checker, 1, finding.sentence)
     }
-
-    /// The warning as an entry of the results.
-    pub(crate) fn to_value(&self) -> Value {
-        Value::record([
-            ("kind", Value::keyword(self.kind.name())),
-            ("count", Value::from(self.count)),
-            ("sentence", Value::from(self.sentence.as_str())),
-        ])
-    }
 }
 
-/// The warnings about the clients' requests. `has_broken_node` says that a node died or broke the
-/// protocol, which, like a fault, may explain time-outs.
-pub(crate) fn of_replies(
-    replies: &ReplyLog,
-    has_faults: bool,
-    has_broken_node: bool,
-) -> Vec<Warning> {
+/// `:warnings` of the results.
+pub(super) fn to_value(warnings: &[Warning]) -> Value {
+    let entry = |warning: &Warning| {
+        let entries = [
+            ("kind", Value::keyword(warning.kind.name())),
+            ("count", Value::from(warning.count)),
+            ("sentence", Value::from(warning.sentence.as_str())),
+        ];
+        let hint = warning.hint.as_deref().map(|hint| ("hint", Value::from(hint)));
+        Value::record(entries.into_iter().chain(hint))
+    };
+    Value::Vector(warnings.iter().map(entry).collect())
+}
+
+/// The warnings about the clients' requests.
+pub(crate) fn of_replies(replies: &ReplyLog, has_faults: bool) -> Vec<Warning> {
     let unusable = replies.unusable().map(|unusable| {
         let kind = match unusable.fault {
             ReplyFault::SecondReply => WarningKind::SecondReply,
@@ -123,12 +151,15 @@ pub(crate) fn of_replies(
             | ReplyFault::NoType
             | ReplyFault::RepeatedKey => WarningKind::UnusableReply,
         };
-        Warning::new(kind, unusable.count, unusable.to_string())
+        let warning = Warning::new(kind, unusable.count, unusable.to_string());
+        // A late reply has too many possible causes.
+        match unusable.fault {
+            ReplyFault::Late => warning,
+            fault => warning.with_hint(format!("this usually means that {}.", fault.usual_cause())),
+        }
     });
     let requests = replies.requests().iter();
-    unusable
-        .chain(requests.flat_map(|request| of_request(request, has_faults, has_broken_node)))
-        .collect()
+    unusable.chain(requests.flat_map(|request| of_request(request, replies, has_faults))).collect()
 }
 
 /// The texts of the error replies that get a warning.
@@ -139,43 +170,40 @@ pub(super) fn error_texts(replies: &ReplyLog) -> Vec<String> {
     errors.map(|(_, error)| error.text.clone()).collect()
 }
 
-fn of_request(request: &RequestTally, has_faults: bool, has_broken_node: bool) -> Vec<Warning> {
+fn of_request(request: &RequestTally, replies: &ReplyLog, has_faults: bool) -> Vec<Warning> {
     let RequestTally { kind, sent, timed_out, timeout, timed_out_by_node, errors } = request;
-    let of = |count: u64| {
-        let requests = if *sent == 1 { "request" } else { "requests" };
-        format!("{} of {} `{kind}` {requests}", grouped(count), grouped(*sent))
+    let share = |number: u64| match sent {
+        1 => format!("The only `{kind}` request"),
+        _ => format!("{} of {} `{kind}` requests", grouped(number), grouped(*sent)),
+    };
+    let describe = |error: &ErrorTally, name: &str| {
+        let first = if error.count == 1 { "on" } else { "first on" };
+        let text = match error.text.as_str() {
+            "" => String::new(),
+            text => format!(": \"{text}\""),
+        };
+        format!("{} failed with {name}, {first} {}{text}.", share(error.count), error.node)
     };
     let mut warnings = Vec::new();
     for (&code, error) in errors.iter().filter(|(code, _)| !is_result(kind, **code)) {
-        let text = if error.text.is_empty() {
-            "without a text".to_owned()
-        } else {
-            format!("\"{}\"", error.text)
-        };
         let name = code.name().map_or_else(String::new, |name| format!(" ({name})"));
-        let first = if error.count == 1 { "it" } else { "the first" };
-        let sentence = format!(
-            "{} failed with error {}{name}; {first}, at {}: {text}.{}",
-            of(error.count),
-            code.0,
-            error.node,
-            advice(code, error.node.as_str())
-        );
+        let sentence = describe(error, &format!("error {}{name}", code.0));
         let kind =
             if code == ErrorCode::CRASH { WarningKind::Crash } else { WarningKind::ErrorReply };
         warnings.push(Warning::new(kind, error.count, sentence));
     }
-    let expected = if has_faults { EXPECTED_TIME_OUTS * *sent as f64 } else { 0.0 };
+    if let Some(error) = replies.errors_without_code(kind) {
+        let sentence = describe(error, "an error without a `code`");
+        warnings.push(Warning::new(WarningKind::ErrorReply, error.count, sentence).with_hint(
+            "every error needs an integer `code`; without it, the client can't know whether the \
+             operation took effect.",
+        ));
+    }
+    let expected = if has_faults { EXPECTED_TIMEOUTS * *sent as f64 } else { 0.0 };
     if *timed_out > 0 && *timed_out as f64 > expected {
-        let cause = if *kind == "init" || has_faults || has_broken_node {
-            ""
-        } else {
-            " Usual cause: a node that waits for a reply drops the requests that arrive meanwhile, \
-             or waits without a limit."
-        };
         let sentence = format!(
-            "{} timed out: no usable reply from {} within {} s.{cause}",
-            of(*timed_out),
+            "{} timed out: no usable reply from {} within {} s.",
+            share(*timed_out),
             listed(timed_out_by_node.keys()),
             timeout.as_secs_f64()
         );
@@ -184,48 +212,19 @@ fn of_request(request: &RequestTally, has_faults: bool, has_broken_node: bool) -
     warnings
 }
 
-/// The usual cause of an error, as a sentence with a leading space. Empty if there is none.
-fn advice(code: ErrorCode, node: &str) -> String {
-    let cause = match code {
-        ErrorCode::CRASH => {
-            &format!("an exception or a panic in the handler; node-logs/{node}.log has its trace")
-        }
-        ErrorCode::NOT_SUPPORTED => "no handler for this type, or one under another name",
-        ErrorCode::MALFORMED_REQUEST => {
-            "the handler expects other fields, or values of another type"
-        }
-        ErrorCode::TIMEOUT => "the node itself waits for another that does not answer",
-        _ => return String::new(),
-    };
-    format!(" Usual cause: {cause}.")
-}
-
 /// A warning if only few operations have a result.
 pub(crate) fn of_counts(counts: &OperationCounts) -> Option<Warning> {
     let with_result = counts.ok + counts.refused;
-    if counts.ok == 0 || with_result as f64 >= FEW_SUCCEEDED * counts.invoked as f64 {
+    if counts.ok == 0 || with_result as f64 >= MIN_RESULT_SHARE * counts.invoked as f64 {
         return None;
     }
     let sentence = format!(
-        "Only {} of {} succeeded ({:.0} %), so the verdict says little about the others. \
-         --availability sets how many must.",
+        "Only {} of {} succeeded ({:.0}%). Use --availability to require more.",
         grouped(counts.ok),
         count(counts.invoked, "operation"),
         100.0 * counts.ok as f64 / counts.invoked as f64
     );
     Some(Warning::new(WarningKind::FewSucceeded, counts.invoked - with_result, sentence))
-}
-
-/// A warning if the nodes of `txn-rw-register` sent nothing. They then never see each other's
-/// writes, which no consistency model below strict serializability forbids. `sent` counts the
-/// messages between nodes and to services.
-pub(crate) fn of_silence(plan: &Plan, counts: &OperationCounts, sent: u64) -> Option<Warning> {
-    if plan.workload != "txn-rw-register" || plan.nodes.len() < 2 || counts.ok == 0 || sent > 0 {
-        return None;
-    }
-    let sentence = "The nodes sent each other no messages, so no node has what another one wrote. \
-        The checker accepts that.";
-    Some(Warning::new(WarningKind::Checker, 1, sentence))
 }
 
 /// A warning if the machine was so slow that it may have affected a latency limit, the number of
@@ -244,22 +243,21 @@ pub(crate) fn of_lateness(
     let wanted = (plan.rate_hz * plan.time_limit.as_secs_f64()) as u64;
     let is_scripted = plan.operations.is_some();
     let consequence = match invoked {
-        None => "A node that did not answer in time may not be at fault.".to_owned(),
-        Some(invoked) if !is_scripted && (invoked as f64) < KEPT_RATE * wanted as f64 => format!(
-            "The clients invoked {} instead of about {}, as --rate asks. Use a lower --rate, fewer \
-             nodes or --virtual.",
-            count(invoked, "operation"),
-            grouped(wanted)
-        ),
-        _ if judges_latency => {
-            "The nodes were affected too, so a latency above its limit may be the machine's fault."
-                .to_owned()
+        None => "A node that did not reply in time may not be at fault.".to_owned(),
+        Some(invoked) if !is_scripted && (invoked as f64) < MIN_RATE_SHARE * wanted as f64 => {
+            format!(
+                "The clients invoked {} instead of about {}. Use a lower --rate, fewer nodes or \
+                 --virtual.",
+                count(invoked, "operation"),
+                grouped(wanted)
+            )
         }
+        _ if judges_latency => "That may explain a latency above its limit.".to_owned(),
         _ => return None,
     };
     let sentence = format!(
-        "This machine was overloaded: the workbench woke up to {:.0} ms late, and one time in a \
-         hundred more than {:.0} ms late. {consequence}",
+        "This machine was overloaded: timers fired up to {:.0} ms late (p99 {:.0} ms). \
+         {consequence}",
         lateness.max_ms(),
         lateness.p99_ms()
     );
@@ -276,7 +274,7 @@ mod tests {
     use crate::workloads::clients::reply_log_of;
 
     #[test]
-    fn errors_are_told_with_their_share_code_and_text() {
+    fn errors_are_reported_with_their_share_code_and_text() {
         let replies = reply_log_of(|client| {
             for number in 0..40 {
                 client.sent("read");
@@ -292,17 +290,17 @@ mod tests {
                 &RpcError::new(ErrorCode::PRECONDITION_FAILED, "expected 1"),
             );
         });
-        let warnings = of_replies(&replies, false, false);
+        let warnings = of_replies(&replies, false);
         assert_eq!(
             warnings.iter().map(|warning| warning.sentence.as_str()).collect::<Vec<_>>(),
             [
-                r#"12 of 40 `read` requests failed with error 11 (temporarily-unavailable); the first, at n1: "no leader yet"."#
+                r#"12 of 40 `read` requests failed with error 11 (temporarily-unavailable), first on n1: "no leader yet"."#
             ]
         );
     }
 
     #[test]
-    fn time_outs_are_called_so_unless_faults_explain_them() {
+    fn timeouts_are_reported_unless_faults_explain_them() {
         let replies = reply_log_of(|client| {
             for number in 0..10 {
                 let msg_id = client.sent("read");
@@ -312,23 +310,21 @@ mod tests {
             }
         });
         let sentence = "2 of 10 `read` requests timed out: no usable reply from n1 within 5 s.";
-        let warnings = of_replies(&replies, false, false);
-        assert!(warnings[0].sentence.starts_with(sentence), "{warnings:?}");
-        assert_eq!(of_replies(&replies, false, true)[0].sentence, sentence);
-        assert_eq!(of_replies(&replies, true, false), []);
+        assert_eq!(of_replies(&replies, false), [Warning::new(WarningKind::TimeOut, 2, sentence)]);
+        assert_eq!(of_replies(&replies, true), []);
     }
 
     #[test]
-    fn a_run_in_which_little_worked_says_so() {
+    fn a_low_share_of_results_is_reported() {
         let counts = |ok, refused| OperationCounts {
             invoked: 100,
             ok,
             refused,
             ..OperationCounts::default()
         };
-        let warning = of_counts(&counts(44, 0)).expect("44 % is little");
+        let warning = of_counts(&counts(44, 0)).expect("44% is too low");
         assert!(
-            warning.sentence.starts_with("Only 44 of 100 operations succeeded (44 %)"),
+            warning.sentence.starts_with("Only 44 of 100 operations succeeded (44%)"),
             "{warning:?}"
         );
         assert_eq!(of_counts(&counts(44, 50)), None);
@@ -336,28 +332,13 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_share_nothing_are_noticed_where_the_checker_allows_it() {
-        let counts = OperationCounts { invoked: 10, ok: 10, ..OperationCounts::default() };
-        let mut plan = Plan::new("txn-rw-register", 1);
-        let warning = of_silence(&plan, &counts, 0).expect("five nodes and no message");
-        assert!(
-            warning.sentence.starts_with("The nodes sent each other no messages"),
-            "{warning:?}"
-        );
-        assert_eq!(of_silence(&plan, &counts, 1), None);
-        assert_eq!(of_silence(&Plan::new("echo", 1), &counts, 0), None);
-        plan.nodes.truncate(1);
-        assert_eq!(of_silence(&plan, &counts, 0), None);
-    }
-
-    #[test]
-    fn a_slow_machine_is_named_where_it_matters() {
+    fn a_slow_machine_is_reported_only_if_it_matters() {
         let mut lateness = Lateness::default();
         (0..100).for_each(|_| lateness.record(Duration::from_millis(34)));
         let mut plan = Plan::new("echo", 1);
         assert_eq!(of_lateness(&lateness, &plan, Some(290)), None);
         let sentence = |plan: &Plan, invoked| {
-            of_lateness(&lateness, plan, invoked).expect("34 ms are much").sentence
+            of_lateness(&lateness, plan, invoked).expect("34 ms is too late").sentence
         };
         assert!(sentence(&plan, Some(150)).contains("invoked 150 operations instead of about 300"));
         assert!(sentence(&plan, None).contains("may not be at fault"));

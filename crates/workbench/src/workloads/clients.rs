@@ -17,7 +17,8 @@ use std::time::Duration;
 use glomers_check::{Operation, OperationKind, Value};
 use glomers_node::{CoreOptions, Node, NodeCore, RawReply, Time};
 use glomers_protocol::{Body, NodeId, RawBody, RpcError};
-use serde::{Serialize, Serializer};
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize, Serializer};
 
 use self::reply_log::ClientLog;
 #[cfg(test)]
@@ -30,6 +31,9 @@ use crate::text::{self, QUOTE_CHARS};
 
 /// The error of an operation whose request got no usable reply in time.
 pub(crate) const TIMED_OUT: &str = "net-timeout";
+
+/// The error name for an error reply without a `code`.
+const MISSING_CODE: &str = "missing-code";
 
 /// The class of the exception of an operation whose reply had the wrong shape.
 const MALFORMED: &str = "malformed-rpc-response";
@@ -94,8 +98,8 @@ impl ClientHandle {
         log: &Rc<RefCell<ReplyLog>>,
     ) -> (NodeCore, Self) {
         let log = ClientLog::new(log);
-        let shown = log.clone();
-        let core = NodeCore::client(options, id, move |src, body| shown.unexpected(src, body));
+        let core_log = log.clone();
+        let core = NodeCore::client(options, id, move |src, body| core_log.unexpected(src, body));
         let node = core.node().clone();
         (core, Self { node, log })
     }
@@ -118,6 +122,22 @@ impl ClientHandle {
         request: RawBody,
         timeout: Duration,
     ) -> Result<RawReply, RequestError> {
+        let reply = self.exchange(target, kind, request, timeout).await?;
+        if error_without_code(&reply).is_some() {
+            let reason = "`code` is missing".to_owned();
+            return Err(RequestError::MalformedError { reply: reply.body, reason });
+        }
+        self.reject_error(target, kind, reply)
+    }
+
+    /// Sends a request and waits for a reply of any type.
+    async fn exchange(
+        &self,
+        target: &NodeId,
+        kind: &'static str,
+        request: RawBody,
+        timeout: Duration,
+    ) -> Result<RawReply, RequestError> {
         // A client has one request in flight at a time, so requests are numbered in the order they
         // are sent.
         let msg_id = self.log.sent(kind);
@@ -126,6 +146,17 @@ impl ClientHandle {
             self.log.timed_out(kind, msg_id, target, timeout);
             RequestError::TimedOut(timeout)
         })?;
+        self.log.replied(target.as_str());
+        Ok(reply)
+    }
+
+    /// Turns a reply of type `error` into an error, and records it.
+    fn reject_error(
+        &self,
+        target: &NodeId,
+        kind: &'static str,
+        reply: RawReply,
+    ) -> Result<RawReply, RequestError> {
         if reply.kind != RpcError::TYPE {
             return Ok(reply);
         }
@@ -142,6 +173,20 @@ impl ClientHandle {
     }
 }
 
+/// The text of an error reply that has no `code`. [`RpcError`] would read it as code 0.
+fn error_without_code(reply: &RawReply) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Error {
+        code: Option<IgnoredAny>,
+        text: Option<String>,
+    }
+    if reply.kind != RpcError::TYPE {
+        return None;
+    }
+    let Error { code, text } = serde_json::from_str(&reply.body).ok()?;
+    code.is_none().then(|| text::bounded(text.unwrap_or_default(), MAX_ERROR_TEXT_BYTES))
+}
+
 /// Why a request has no usable reply.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RequestError {
@@ -149,7 +194,7 @@ pub(crate) enum RequestError {
     TimedOut(Duration),
     #[error(transparent)]
     Refused(RpcError),
-    #[error("it answered with a malformed error: {reason}")]
+    #[error("it replied with a malformed error: {reason}")]
     MalformedError { reply: String, reason: String },
 }
 
@@ -206,12 +251,18 @@ impl Connection {
                 node: self.target.clone(),
                 kind,
                 request: text::excerpt(&request, QUOTE_CHARS),
-                expected: expected.join("\n                   or "),
+                expected: expected.join("\n       or "),
                 reply: text::excerpt(reply, QUOTE_CHARS),
                 reason: text::excerpt(&reason, 2 * QUOTE_CHARS),
             })
         };
-        let reply = match self.client.request(&self.target, kind, request, timeout).await {
+        let Self { client, target } = self;
+        let reply = client.exchange(target, kind, request, timeout).await;
+        if let Some(text) = reply.as_ref().ok().and_then(error_without_code) {
+            client.log.failed_without_code(kind, target, &text);
+            return Err(RequestFailure::MissingCode { text });
+        }
+        let reply = match reply.and_then(|reply| client.reject_error(target, kind, reply)) {
             Ok(reply) => reply.body,
             Err(RequestError::TimedOut(timeout)) => {
                 return Err(RequestFailure::TimedOut { timeout });
@@ -227,7 +278,7 @@ impl Connection {
         let body =
             Value::from_json_body(&reply).map_err(|error| malformed(&reply, error.to_string()))?;
         match schema::which(expected, &body) {
-            Ok(place) => Ok((place, body)),
+            Ok(index) => Ok((index, body)),
             Err(mismatch) => Err(malformed(&reply, mismatch.to_string())),
         }
     }
@@ -245,6 +296,12 @@ pub enum RequestFailure {
     /// The node answered with an error.
     #[error(transparent)]
     Error(RpcError),
+    /// The node replied with an error that has no `code`, so the outcome is unknown.
+    #[error("the error reply has no `code`")]
+    MissingCode {
+        /// The error's text; empty if it has none.
+        text: String,
+    },
     /// The node answered with something else.
     #[error(transparent)]
     Malformed(MalformedReply),
@@ -254,10 +311,10 @@ pub enum RequestFailure {
 /// shortened.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "node {node} answered a request with a reply of the wrong shape.\n\
-     The request was of type {kind:?} with {request}\n\
-     It expects            {expected}\n\
-     but the node answered {reply}\n\
+    "node {node} sent a malformed reply.\n\
+     request   {kind} {request}\n\
+     expected  {expected}\n\
+     received  {reply}\n\
      {reason}."
 )]
 pub struct MalformedReply {
@@ -267,6 +324,11 @@ pub struct MalformedReply {
     expected: String,
     reply: String,
     reason: String,
+}
+
+/// Whether the operation's request got no usable reply in time.
+pub(crate) fn is_timeout(operation: &Operation) -> bool {
+    operation.error.as_ref().and_then(Value::as_keyword) == Some(TIMED_OUT)
 }
 
 /// Whether the operation has no result because its reply had the wrong shape.
@@ -301,6 +363,10 @@ pub fn complete(
                 error: Some(error_value),
                 ..invoked
             }
+        }
+        Err(RequestFailure::MissingCode { text }) => {
+            let error = Value::Vector(vec![Value::keyword(MISSING_CODE), Value::from(text)]);
+            Operation { kind: failed(false), error: Some(error), ..invoked }
         }
         Err(RequestFailure::Malformed(malformed)) => {
             let exception = Value::record([

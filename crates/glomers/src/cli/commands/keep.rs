@@ -12,13 +12,14 @@ use glomers_workbench::run::replay::Replay;
 use glomers_workbench::search::shrink::Size;
 use glomers_workbench::verdict::Failure;
 
-use super::recorded::{RecordedArguments, until_it_fails, why_valid};
+use super::recorded::{RecordedArguments, not_reproduced, reproduce};
 use crate::cli::args::Sources;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::execution::TestError;
+use crate::platform::atomic_file;
 use crate::store::run_directory::StoreError;
 use crate::text::shell;
 
@@ -31,7 +32,7 @@ pub(crate) struct KeepArguments {
     #[command(flatten)]
     recorded: RecordedArguments,
 
-    /// Where to write the run [default: a file in regressions/, named after the failure].
+    /// The file to write [default: a file in regressions/, named after the failure].
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -40,17 +41,18 @@ impl KeepArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         let (replay, settings) = (self.recorded.replay()?, self.recorded.settings(sources)?);
         let (replay, Finished { conclusion, .. }) =
-            until_it_fails(&replay, "keep", &settings.executor(None))?;
+            reproduce(&replay, "keep", &settings.executor(None))?;
         if !fails(&conclusion) {
             output::note(&format!(
-                "This run can't be kept as a test: {}\nTo look for one that fails:\n  {}",
-                why_valid(&conclusion),
-                shell::own("sweep …, with the options of this run")
+                "This run can't be kept as a test: {}\n\
+                 To find a failing run, use `{}` with the same options.",
+                not_reproduced(&conclusion),
+                shell::own("sweep")
             ));
             return Ok(ExitStatus::Unknown);
         }
         let text = replay.to_text(&format!(
-            "{}\nTo repeat it: glomers replay {FOLDER} --bin PROGRAM",
+            "{}\nTo run this test: glomers replay {FOLDER} --bin PROGRAM",
             conclusion.sentence
         ));
         let known = regressions::read(folder_of(self.out.as_deref()))
@@ -58,19 +60,20 @@ impl KeepArguments {
             .into_iter()
             .find(|kept| kept.replay == replay);
         let (path, verb) = match known {
-            Some(kept) => (kept.path, "is kept already in"),
+            Some(kept) => (kept.path, "is already saved as"),
             None => {
                 let path = self
                     .out
                     .clone()
                     .unwrap_or_else(|| free_path(&replay, conclusion.failure.as_ref()));
                 write(&path, &text)?;
-                (path, "is now the test")
+                (path, "is now saved as")
             }
         };
         let size = Size::of(&replay);
         output::print(&format!(
-            "This run {verb} {}: {size}.\nIt fails until the bug is fixed: {}\n\n{}",
+            "This run {verb} the regression test {} ({size}).\nThe test fails until the bug is \
+             fixed: {}\n\n{}",
             shell::path(&path),
             escape_lines(&conclusion.sentence),
             how_to_run(folder_of(Some(&path)), &settings)
@@ -78,7 +81,7 @@ impl KeepArguments {
         if size.operations > MANY_OPERATIONS {
             let run = shell::path(&self.recorded.path);
             output::print(&format!(
-                "\nA smaller run is a better test. To shrink it, remove the file, and then:\n  \
+                "\nA smaller run is a better test. To shrink this one, delete the file and run:\n  \
                  {}\n  {}\n",
                 shell::own(&format!("shrink {run}")),
                 shell::own("keep")
@@ -98,16 +101,15 @@ fn folder_of(path: Option<&Path>) -> &Path {
 }
 
 fn write(path: &Path, text: &str) -> Result<(), CliError> {
-    let written = fs::create_dir_all(folder_of(Some(path))).and_then(|()| fs::write(path, text));
+    let written =
+        fs::create_dir_all(folder_of(Some(path))).and_then(|()| atomic_file::write(path, text));
     written.map_err(|error| CliError::Test(TestError::Store(StoreError::new("write", path, error))))
 }
 
 /// A file that does not exist yet, named after the workload and the kind of the failure.
 fn free_path(replay: &Replay, failure: Option<&Failure>) -> PathBuf {
-    let kind =
-        failure.and_then(|failure| failure.signs().first()).map_or("failure", String::as_str);
-    let name =
-        name(&format!("{} {}", replay.plan().workload, kind.trim_start_matches("workload: ")));
+    let kind = failure.and_then(|failure| failure.short_kinds().next()).unwrap_or("failure");
+    let name = name(&format!("{} {kind}", replay.plan().workload));
     let numbered = (2..).map(|number| format!("{name}-{number}"));
     let mut paths = std::iter::once(name.clone())
         .chain(numbered)
@@ -142,20 +144,20 @@ fn how_to_run(folder: &Path, Settings { program, mode, .. }: &Settings) -> Strin
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     let relative = shell::relative(folder).display().to_string();
     if let Some(command) = test_command(&read("Makefile"), &read("src/main.rs"), &relative) {
-        text += &format!("`{command}` runs it, too.\n");
+        text += &format!("`{command}` also runs it.\n");
     } else if Path::new("Cargo.toml").is_file() {
         text += &format!(
-            "To have `cargo test` run it, too, add this test beside the others, where `start` \
-             makes a node:\n  \
+            "To include it in `cargo test`, add this test, in which `start` creates a \
+             node:\n  \
              #[test]\n  \
-             fn kept_failures_do_not_come_back() {{\n      \
+             fn regressions_pass() {{\n      \
              glomers_workbench::Simulation::assert_no_regression({folder_name:?}, start);\n  \
              }}\n"
         );
     } else if Path::new("Makefile").is_file() {
         text += &format!(
-            "To have `make test` run it, too, add this line below `test:` in your Makefile, after \
-             a tab:\n  {}\n",
+            "To include it in `make test`, add this line to the `test` recipe of your \
+             Makefile:\n  {}\n",
             shell::own(&replay)
         );
     }
@@ -185,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_code_counts_as_a_test_of_the_kept_runs() {
+    fn a_comment_does_not_count_as_running_the_regression_tests() {
         let replay = "\tglomers replay regressions --bin ./node\n";
         let rust = "Simulation::assert_no_regression(\"regressions\", start);";
         for (makefile, rust, expected) in [

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use glomers_protocol::text::count;
 
-use super::sweep::{how_to_repeat, validity};
+use super::sweep::{replay_commands, total};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
@@ -14,7 +14,7 @@ use crate::store::sweep_file::{Collected, list_ranges};
 /// The options of `glomers merge`.
 #[derive(Debug, Args)]
 pub(crate) struct MergeArguments {
-    /// The files that `glomers sweep --out` has written.
+    /// The files written by `glomers sweep --out`.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 }
@@ -29,31 +29,42 @@ impl MergeArguments {
         let Collected { results, header, damaged, .. } = collected;
         if damaged > 0 {
             let lines = count(damaged, "line");
-            output::note(&format!("{lines} could not be read, as after a process was killed."));
+            output::note(&format!("warning: {lines} could not be read. Was a process killed?"));
         }
+        let header = header.filter(|header| {
+            if !header.is_current() {
+                output::note(
+                    "warning: another version of Glomers wrote these results. Its seeds give \
+                     different runs in this version, so they can't be replayed here.",
+                );
+            }
+            header.is_current()
+        });
         if let Some(seed) = results.differing().first() {
             let seeds = count(results.differing().len() as u64, "seed");
+            let advice = match header {
+                Some(_) => {
+                    "`glomers test --virtual --check-determinism` shows where two runs differ"
+                }
+                None => "The files may come from different versions",
+            };
             output::note(&format!(
-                "{seeds} came with two different results, seed {seed} first: virtual time does not \
-                 decide all that the nodes do. `glomers test --virtual --check-determinism` shows \
-                 where two runs differ."
+                "warning: {seeds} had two different results, first seed {seed}; the worse result \
+                 counts. {advice}."
             ));
         }
-        let report = results.report();
-        output::print(&format!("{report}"))?;
-        if let Some(header) = header {
-            output::print(&how_to_repeat(&report, &header.argv))?;
+        if !missing.is_empty() {
+            output::note(&format!(
+                "warning: no result for {} of the sweep: {}. Run the missing shards again with the \
+                 same --out.",
+                count(total(&missing), "seed"),
+                list_ranges(&missing)
+            ));
         }
-        let status = ExitStatus::of(validity(&report));
-        if missing.is_empty() {
-            return Ok(status);
-        }
-        let seeds = missing.iter().map(|range| range.end - range.start).sum();
-        output::note(&format!(
-            "{} of the sweep have no result: {}. Run their shards again with the same --out.",
-            count(seeds, "seed"),
-            list_ranges(&missing)
-        ));
-        Ok(status.worst(ExitStatus::Unknown))
+        let report = results.report().with_skipped(total(&missing));
+        let commands = header.map(|header| replay_commands(&report, &header.argv));
+        let commands = commands.unwrap_or_default();
+        output::print(&format!("{}{commands}{}\n", report.details(), report.summary()))?;
+        Ok(ExitStatus::of(report.tally().validity()))
     }
 }

@@ -32,12 +32,12 @@ const SEEDS: u64 = 10;
 /// A recorded run, and what to change about it.
 #[derive(Debug, Args)]
 pub(super) struct RecordedArguments {
-    /// The directory of a run, its path in the store, or a replay file. `glomers replay` also takes
-    /// a folder of replay files, as `glomers keep` writes them.
+    /// A run directory, its path in the store, or a replay file. `glomers replay` also takes a
+    /// folder of regression tests.
     #[arg(id = "run", value_name = "RUN", default_value = "store/latest")]
     pub(super) path: PathBuf,
 
-    /// The program that every node runs [default: that of the run].
+    /// The program that every node runs [default: the program of the recorded run].
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
@@ -57,12 +57,17 @@ impl RecordedArguments {
         let mode = self.mode.or(directory.map_or(Mode::Strict, RunFile::read_mode));
         let arguments = &self.node.arguments;
         let program = match (&self.bin, run) {
-            (Some(path), _) => program::check(path, "--bin", arguments)?,
-            (None, Some(run)) if arguments.is_empty() => run.program,
-            (None, Some(run)) => bundled::with_arguments(run.program, arguments),
+            (Some(path), _) => program::resolve(path, arguments)?,
+            (None, Some(run)) => {
+                program::warn_if_stale(&run.program);
+                match arguments.is_empty() {
+                    true => run.program,
+                    false => bundled::with_arguments(run.program, arguments),
+                }
+            }
             (None, None) => {
-                let reason = "it does not say which program the nodes run; name it with --bin";
-                return Err(refused(&self.path, reason));
+                let reason = "it does not record the nodes' program; pass it with --bin";
+                return Err(cannot_replay(&self.path, reason));
             }
         };
         let store = sources.value("store").map_or(sources.project_store.clone(), PathBuf::from);
@@ -75,27 +80,27 @@ impl RecordedArguments {
         if path.is_dir() {
             return of_directory(path, &read_run_file(path)?);
         }
-        let text = fs::read_to_string(path).map_err(|error| refused(path, error))?;
-        text.parse::<Replay>().map_err(|error| refused(path, error))
+        let text = fs::read_to_string(path).map_err(|error| cannot_replay(path, error))?;
+        text.parse::<Replay>().map_err(|error| cannot_replay(path, error))
     }
 }
 
 pub(super) fn read_run_file(path: &Path) -> Result<RunFile, CliError> {
     RunFile::read(path).map_err(|error| {
         let file = files::RUN;
-        refused(path, format!("it is not the directory of a run: {file} can't be read ({error})"))
+        cannot_replay(path, format!("it is not a run directory: {file} can't be read ({error})"))
     })
 }
 
 /// Repeats the run under virtual time until it fails, or else returns the first attempt. In
 /// real time the order of messages is not determined by the seed, so the run's own seed may not
 /// reproduce the failure. The replay has the seed that was used.
-pub(crate) fn until_it_fails(
+pub(crate) fn reproduce(
     recorded: &Replay,
     command: &str,
     executor: &Executor<'_>,
 ) -> Result<(Replay, Finished), ExecuteError> {
-    let bar = Bar::new(command, Some(SEEDS), "replays the run: {pos} of {len} seeds tried");
+    let bar = Bar::new(command, Some(SEEDS), "replaying: {pos} of {len} seeds tried");
     let attempt = |offset: u64, executor: &Executor<'_>| {
         let replay = recorded.with_seed(recorded.plan().seed.wrapping_add(offset));
         let run = executor.run(Job::new(replay.checked()).with_history())?;
@@ -103,7 +108,7 @@ pub(crate) fn until_it_fails(
         Ok((replay, run))
     };
     let mut result = attempt(0, executor)?;
-    if result.1.conclusion.failure.is_none() {
+    if !fails(&result.1.conclusion) {
         executor.for_each(1..SEEDS, attempt, |(replay, run)| {
             if !fails(&run.conclusion) {
                 return ControlFlow::Continue(());
@@ -116,9 +121,9 @@ pub(crate) fn until_it_fails(
 }
 
 /// A sentence that says that the failure could not be reproduced.
-pub(crate) fn why_valid(first: &Conclusion) -> String {
+pub(crate) fn not_reproduced(first: &Conclusion) -> String {
     format!(
-        "repeated under virtual time, the run does not fail, with {SEEDS} different seeds. {}",
+        "the run did not fail in {SEEDS} replays with different seeds. The first replay: {}",
         escape_lines(&first.sentence)
     )
 }
@@ -126,24 +131,24 @@ pub(crate) fn why_valid(first: &Conclusion) -> String {
 /// The choices of a stored run: its plan, the operations of its journal and its faults.
 fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
     // The run may come from another program with a workload of its own.
-    let plan = CheckedPlan::new(run.plan.clone()).map_err(|error| refused(path, error))?;
+    let plan = CheckedPlan::new(run.plan.clone()).map_err(|error| cannot_replay(path, error))?;
     let (history, damage) =
         open_journal(path)?.read(|journal| journal.operations().collect::<Vec<Operation>>());
     // A kill truncates the journal. The operations before that point can still be repeated.
     if let Some(damage) = damage {
         if history.is_empty() {
-            return Err(refused(path, damage));
+            return Err(cannot_replay(path, damage));
         }
         let entries = count(history.len() as u64, "entry");
         output::note(&escape_lines(&format!(
-            "Only the {entries} of the history before the damage can be repeated: {damage}."
+            "warning: {damage}. Replaying the {entries} of the history before that point."
         )));
     }
     const MAX_FAULTS_BYTES: u64 = 16 << 20;
     let faults =
         reading::read_text(&path.join(files::FAULTS), MAX_FAULTS_BYTES).unwrap_or_default();
     if faults.is_empty() && run.plan.has_faults() {
-        return Err(refused(
+        return Err(cannot_replay(
             path,
             format!("its faults are not known: it has no {}", files::FAULTS),
         ));
@@ -152,27 +157,27 @@ fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
     {
         // Users are invited to edit this file.
         PlanError::Script(error) => {
-            let advice = "`glomers explain nemesis-script` shows the language";
-            refused(path, format!("{}, {error}. {advice}", files::FAULTS))
+            let advice = "`glomers explain nemesis-script` describes the syntax";
+            cannot_replay(path, format!("{}, {error}. {advice}", files::FAULTS))
         }
-        error => refused(path, error),
+        error => cannot_replay(path, error),
     })
 }
 
-/// Prints a short run as numbered steps.
-pub(crate) fn tell(replay: &Replay, history: &[Operation]) -> Result<(), CliError> {
+/// Prints a short run as a list of steps.
+pub(super) fn print_steps(replay: &Replay, history: &[Operation]) -> Result<(), CliError> {
     let text = escape_lines(&story(replay.plan(), history));
     Ok(output::print(&format!("{text}\n"))?)
 }
 
 pub(crate) fn open_journal(directory: &Path) -> Result<Journal, CliError> {
     Journal::open(directory).map_err(|error| {
-        refused(directory, format!("its {} can't be read: {error}", files::JOURNAL))
+        cannot_replay(directory, format!("its {} can't be read: {error}", files::JOURNAL))
     })
 }
 
-pub(crate) fn refused(path: &Path, reason: impl Display) -> CliError {
+pub(crate) fn cannot_replay(path: &Path, reason: impl Display) -> CliError {
     let reason = reason.to_string();
     let reason = reason.trim_end_matches('.');
-    CliError::Arguments(format!("{} can't be repeated: {reason}.", path.display()))
+    CliError::Arguments(format!("can't replay {}: {reason}.", path.display()))
 }

@@ -4,11 +4,12 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use glomers_check::Validity;
-use glomers_protocol::text::{count, escape_lines};
-use glomers_workbench::executor::{Executor, Job};
+use glomers_protocol::text::{count, escape};
+use glomers_workbench::executor::Executor;
 use glomers_workbench::regressions::{self, FOLDER, Regression};
+use glomers_workbench::verdict::Tally;
 
-use super::recorded::{RecordedArguments, refused};
+use super::recorded::{RecordedArguments, cannot_replay};
 use crate::cli::args::Sources;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
@@ -30,35 +31,35 @@ pub(crate) fn is_folder(path: &Path) -> bool {
 }
 
 /// Repeats all runs of a folder, and stores those that still fail.
-pub(super) fn repeat_all(
+pub(super) fn run_all(
     recorded: &RecordedArguments,
     sources: &Sources,
 ) -> Result<ExitStatus, CliError> {
     let folder = &recorded.path;
     let kept = regressions::read(folder).map_err(|error| CliError::Arguments(error.to_string()))?;
     if kept.is_empty() && !folder.ends_with(FOLDER) {
-        return Err(refused(
+        return Err(cannot_replay(
             folder,
-            "it is neither the directory of a run nor a folder that `glomers keep` has filled",
+            "it is neither a run directory nor a folder of regression tests",
         ));
     }
     let settings = recorded.settings(sources)?;
     let executor = settings.executor(None);
-    let run = |index: usize, executor: &Executor<'_>| {
-        Ok((&kept[index], executor.run(Job::new(kept[index].replay.checked()))?.conclusion))
-    };
-    let (mut lines, mut failing) = (String::new(), Vec::new());
-    let bar = Bar::new("replay", Some(kept.len() as u64), "{pos} of {len} kept runs");
-    executor.for_each(0..kept.len(), run, |(regression, conclusion)| {
+    let run =
+        |index: usize, executor: &Executor<'_>| Ok((&kept[index], kept[index].run(executor)?));
+    let (mut lines, mut failing, mut tally) = (String::new(), Vec::new(), Tally::default());
+    let bar = Bar::new("replay", Some(kept.len() as u64), "{pos} of {len} regression tests");
+    executor.for_each(0..kept.len(), run, |(regression, result)| {
         bar.advance();
+        tally.add(result.validity);
         let path = shell::path(&regression.path);
-        lines += &if regressions::fails(&conclusion) {
-            failing.push(regression);
-            format!("fails   {path}\n")
-        } else if conclusion.validity == Validity::Valid {
-            format!("passes  {path}\n")
-        } else {
-            format!("passes  {path}: {}\n", escape_lines(&conclusion.sentence))
+        lines += &match result.validity {
+            Validity::Valid => format!("passes  {path}\n"),
+            Validity::Unknown => format!("inconclusive  {path}: {}\n", escape(&result.sentence)),
+            Validity::Invalid => {
+                failing.push(regression);
+                format!("fails   {path}\n")
+            }
         };
         ControlFlow::Continue(())
     })?;
@@ -73,7 +74,15 @@ pub(super) fn repeat_all(
         report.conclusion.failure = None;
         verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
     }
-    let (all, failed) = (count(kept.len() as u64, "kept run"), failing.len());
-    output::print(&format!("\n{all}: {} passed, {failed} failed\n", kept.len() - failed))?;
-    Ok(if failing.is_empty() { ExitStatus::Valid } else { ExitStatus::Invalid })
+    let inconclusive = match tally.unknown {
+        0 => String::new(),
+        number => format!(", {number} inconclusive"),
+    };
+    let all = count(kept.len() as u64, "regression test");
+    output::print(&format!(
+        "\n{all}: {} passed, {} failed{inconclusive}\n",
+        tally.valid, tally.invalid
+    ))?;
+    // A project without regression tests claims nothing, and its `make test` must go on.
+    Ok(if kept.is_empty() { ExitStatus::Valid } else { ExitStatus::of(tally.validity()) })
 }

@@ -7,7 +7,7 @@ use clap::Args;
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::plan::KillStorage;
 
-use super::recorded::{RecordedArguments, open_journal, read_run_file, refused};
+use super::recorded::{RecordedArguments, cannot_replay, open_journal, read_run_file};
 use super::regressions;
 use crate::cli::args::Sources;
 use crate::cli::args::store::StoreArgument;
@@ -16,6 +16,7 @@ use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::verdict::Format;
 use crate::cli::terminal::{output, verdict};
 use crate::execution::node_replay::{self, Comparison, Difference, Recording, Repeat};
+use crate::platform::atomic_file;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::store::run_directory::{files, is_under_way};
 
@@ -29,22 +30,22 @@ pub(crate) struct ReplayArguments {
     #[arg(long, value_name = "NODE")]
     node: Option<String>,
 
-    /// Which start of the node, if it was killed and started again. Those before it are repeated
-    /// first, for the files that they left.
+    /// Which start of the node to replay, if it was restarted. Earlier starts are replayed first,
+    /// to recreate their files.
     #[arg(long, value_name = "NUMBER", default_value_t = 1, requires = "node")]
     start: u64,
 
-    /// Leave out the recorded gaps: each line comes when the node has printed what it had printed
-    /// before.
+    /// Skip the recorded pauses. Each line is sent as soon as the node has printed the output that
+    /// preceded it.
     #[arg(long, requires = "node")]
     fast: bool,
 
-    /// Only write the lines that the node got to this file.
+    /// Write the node's input to this file, instead of running the node.
     #[arg(long, value_name = "FILE", requires = "node")]
     input_file: Option<PathBuf>,
 
-    /// Put a debugger in front of the node, such as 'gdb --args' or 'dlv exec'. The node reads the
-    /// lines from a file.
+    /// Run the node under a debugger, such as 'gdb --args' or 'dlv exec'. The node reads its input
+    /// from a file.
     #[arg(long, value_name = "COMMAND", requires = "node")]
     exec: Option<String>,
 
@@ -60,10 +61,10 @@ impl ReplayArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         if let Some(node) = &self.node {
             sources.warn_unused(&["store", "compat"], "with --node");
-            return self.repeat_node(node, sources);
+            return self.replay_node(node, sources);
         }
         if regressions::is_folder(&self.recorded.path) {
-            return regressions::repeat_all(&self.recorded, sources);
+            return regressions::run_all(&self.recorded, sources);
         }
         let replay = self.recorded.replay()?;
         let report = self.recorded.settings(sources)?.record(replay.checked())?;
@@ -72,19 +73,21 @@ impl ReplayArguments {
     }
 
     /// Repeats one node alone.
-    fn repeat_node(&self, node: &str, sources: &Sources) -> Result<ExitStatus, CliError> {
+    fn replay_node(&self, node: &str, sources: &Sources) -> Result<ExitStatus, CliError> {
         let directory = &self.recorded.path;
         let run = read_run_file(directory)?;
         if is_under_way(directory) {
-            return Err(refused(directory, "the run is still going on"));
+            return Err(cannot_replay(directory, "the run is still in progress"));
         }
         let journal = open_journal(directory)?;
         let read = |start| {
-            Recording::read(&journal, node, start).map_err(|error| refused(directory, error))
+            Recording::read(&journal, node, start).map_err(|error| cannot_replay(directory, error))
         };
         let recording = read(self.start)?;
         if let Some(damage) = &recording.damage {
-            output::note(&escape_lines(&format!("Only what came before is repeated: {damage}.")));
+            output::note(&escape_lines(&format!(
+                "warning: {damage}. Replaying only up to that point."
+            )));
         }
         let program = self.recorded.settings(sources)?.program;
         let has_files = self.start > 1 && run.plan.nemesis_kill_storage != KillStorage::Lost;
@@ -95,14 +98,14 @@ impl ReplayArguments {
             }
             if has_files {
                 output::note(&format!(
-                    "Files that {node} kept from its earlier starts are not there this time."
+                    "warning: this replay lacks the files from {node}'s earlier starts."
                 ));
             }
             return self.debug_node(node, &recording, &program);
         }
         if has_files && run.plan.nemesis_kill_storage != KillStorage::Kept {
             output::note(&format!(
-                "A kill took from {node}'s files what was not synced; this time they are whole."
+                "warning: in the recorded run {node} lost unsynced data; this replay keeps it."
             ));
         }
         let earlier = if has_files {
@@ -124,10 +127,10 @@ impl ReplayArguments {
             Some(path) => path.clone(),
             None => self.file_of_replay(&format!("{node}-input.txt"))?,
         };
-        fs::write(&path, recording.input_text())
-            .map_err(|error| refused(&path, format!("it can't be written: {error}")))?;
+        atomic_file::write(&path, recording.input_text())
+            .map_err(|error| cannot_replay(&path, format!("it can't be written: {error}")))?;
         let lines = count(recording.inputs.len() as u64, "line");
-        output::note(&format!("{lines} for {node} are in {}.", path.display()));
+        output::note(&format!("Wrote {lines} of input for {node} to {}.", path.display()));
         let Some(command) = &self.exec else { return Ok(ExitStatus::Valid) };
         let status = node_replay::debug(command, program, &path, output::note).map_err(|error| {
             CliError::Arguments(format!(
@@ -152,17 +155,17 @@ impl ReplayArguments {
         if let Err(error) = fs::remove_file(&log_file)
             && error.kind() != std::io::ErrorKind::NotFound
         {
-            return Err(refused(&log_file, format!("it can't be written again: {error}")));
+            return Err(cannot_replay(&log_file, format!("it can't be overwritten: {error}")));
         }
         output::note(&format!(
-            "Giving {node} the {} that it got",
+            "Sending {node} its {} of recorded input",
             count(recording.inputs.len() as u64, "line")
         ));
         let repeat = Repeat { node, program, seed, log_file: log_file.clone(), is_fast: self.fast };
         let compared = repeat
             .run(earlier, recording, &mut output::note)
             .map_err(|error| CliError::Arguments(escape_lines(&error.to_string())))?;
-        output::print(&escape_lines(&said(node, recording, &compared)))?;
+        output::print(&escape_lines(&describe(node, recording, &compared)))?;
         output::note(&format!("Its stderr is in {}.", log_file.display()));
         Ok(if compared.difference.is_some() { ExitStatus::Invalid } else { ExitStatus::Valid })
     }
@@ -171,32 +174,34 @@ impl ReplayArguments {
     fn file_of_replay(&self, name: &str) -> Result<PathBuf, CliError> {
         let directory = self.recorded.path.join(files::REPLAY);
         fs::create_dir_all(&directory)
-            .map_err(|error| refused(&directory, format!("it can't be made: {error}")))?;
+            .map_err(|error| cannot_replay(&directory, format!("it can't be created: {error}")))?;
         Ok(directory.join(name))
     }
 }
 
 /// The outcome of a node's replay, as text for a terminal.
-fn said(node: &str, recording: &Recording, compared: &Comparison<'_>) -> String {
+fn describe(node: &str, recording: &Recording, compared: &Comparison<'_>) -> String {
     let recorded = compared.recorded();
     let lines = count(compared.given as u64, "line");
     let mut text = String::new();
     match &compared.difference {
         None => {
             let messages = count(recorded as u64, "message");
-            text += &format!("{node} printed the same: {messages}. Its own msg_ids may differ.");
+            text += &format!("{node} printed the same {messages}, apart from its own msg_ids.");
             if let Some(words) = &compared.exit {
-                text += &format!(" It {words}, as it did in the recorded run or after its end.");
+                text += &format!(
+                    " It {words}, at the same point as in the recorded run or after its end."
+                );
             }
             if recording.damage.is_some() {
-                text += " What came later in the recorded run is not known.";
+                text += " The rest of the recording is lost.";
             }
         }
         Some(Difference { part, recorded: before, now }) => {
-            let place = part.as_ref().map(|part| format!(", in {part}")).unwrap_or_default();
+            let location = part.as_ref().map(|part| format!(", in {part}")).unwrap_or_default();
             text += &format!(
-                "{node} differs at message {} of {recorded}{place}, when it had been given {lines} \
-                 of {}:\n  recorded  {before}\n  now       {now}",
+                "{node} differs at message {} of {recorded}{location}, after {lines} \
+                 of input (of {}):\n  recorded  {before}\n  now       {now}",
                 compared.equal() + 1,
                 recording.inputs.len(),
             );
@@ -204,10 +209,7 @@ fn said(node: &str, recording: &Recording, compared: &Comparison<'_>) -> String 
     }
     if let Some((first, number)) = &compared.rubbish {
         let lines = count(*number, "line");
-        text += &format!(
-            "\nOf what it printed, {lines} could not be compared, for want of a message in it. The \
-             first: {first}"
-        );
+        text += &format!("\nThe output also had {lines} without a message, starting with: {first}");
     }
     text.push('\n');
     text

@@ -1,25 +1,26 @@
 //! `glomers shrink`: makes a failed run as small as possible.
 
-use std::fs;
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use glomers_check::Validity;
+use glomers_protocol::text::{count, escape};
 use glomers_workbench::executor::{ExecuteError, Executor};
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::search::inevitable::Inevitability;
 use glomers_workbench::search::shrink::{self, Shrinker, Shrunk, TriedRun};
-use glomers_workbench::verdict::Failure;
+use glomers_workbench::verdict::{Failure, headline};
 
-use super::recorded::{RecordedArguments, open_journal, tell, until_it_fails, why_valid};
+use super::recorded::{RecordedArguments, not_reproduced, open_journal, print_steps, reproduce};
 use crate::cli::args::Sources;
 use crate::cli::args::store::StoreArgument;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::Bar;
-use crate::cli::terminal::output;
+use crate::cli::terminal::{output, verdict};
 use crate::execution::TestError;
-use crate::platform::clock::Stopwatch;
+use crate::platform::atomic_file;
 use crate::report::page::one_file;
 use crate::store::run_directory::{StoreError, files};
 use crate::text::shell;
@@ -33,12 +34,12 @@ pub(crate) struct ShrinkArguments {
     #[command(flatten)]
     recorded: RecordedArguments,
 
-    /// How many runs it may take, also to find out when the failure became inevitable. The smallest
-    /// run is then stored.
+    /// The maximum number of runs. It includes the runs that find when the failure became
+    /// inevitable.
     #[arg(long, value_name = "NUMBER", default_value_t = shrink::DEFAULT_MAX_RUNS)]
     max_runs: u64,
 
-    /// Where to write the choices of the smallest run [default: shrunk.txt in its directory].
+    /// The replay file to write [default: shrunk.txt in the directory of the shrunk run].
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 
@@ -55,10 +56,12 @@ impl ShrinkArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         let (replay, settings) = (self.recorded.replay()?, self.recorded.settings(sources)?);
         let executor = settings.executor(self.jobs);
-        let stopwatch = Stopwatch::start();
-        let (replay, first) = until_it_fails(&replay, "shrink", &executor)?;
+        let (replay, first) = reproduce(&replay, "shrink", &executor)?;
         let Some(failure) = first.conclusion.failure.clone() else {
-            output::note(&format!("There is nothing to shrink: {}", why_valid(&first.conclusion)));
+            output::note(&format!(
+                "There is nothing to shrink: {}",
+                not_reproduced(&first.conclusion)
+            ));
             return Ok(ExitStatus::Unknown);
         };
         let first = TriedRun::new(replay.plan(), first.conclusion, &first.history);
@@ -66,17 +69,15 @@ impl ShrinkArguments {
             .map_err(|error| CliError::Arguments(error.to_string()))?;
         let bar = Bar::new("shrink", None, "");
         let (shrunk, smallest) = shrinker.run(&executor, &mut |progress| {
-            bar.show(0, format!("{} left after {}", progress.size, count(progress.runs)));
+            bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));
         })?;
         drop(bar);
-        output::print(&summary(&shrunk, stopwatch.elapsed().as_secs_f64()))?;
-        let size = format!("{} instead of {}.", shrunk.after, shrunk.before);
-        tell(&shrunk.replay, smallest.history())?;
-        output::print(&format!(
-            "{}\n\n",
-            glomers_protocol::text::escape_lines(smallest.sentence())
-        ))?;
-        let choices = shrunk.replay.to_text(&format!("{}\n{size}", smallest.sentence()));
+        output::print(&format!("{}\n\n", summary(&shrunk)))?;
+        print_steps(&shrunk.replay, smallest.history())?;
+        let last_line =
+            format!("{} {}\n", headline(Validity::Invalid), escape(smallest.sentence()));
+        let choices =
+            shrunk.replay.to_text(&format!("{}\n{}", smallest.sentence(), summary(&shrunk)));
         let store = || settings.record(shrunk.replay.checked());
         let stored = executor.check().is_ok().then(store).transpose()?;
         let Some(report) = stored.filter(|_| executor.check().is_ok()) else {
@@ -85,7 +86,7 @@ impl ShrinkArguments {
             let beside = if run.is_dir() { run } else { run.parent().unwrap_or(run) };
             let out = self.out.clone().unwrap_or_else(|| beside.join(SHRUNK));
             write(&out, &choices)?;
-            output::print(&what_next(&out, None))?;
+            output::print(&format!("{}\n{last_line}", next_steps(&out, None)))?;
             return Err(ExecuteError::Canceled.into());
         };
         let out = self.out.clone().unwrap_or_else(|| report.directory.join(SHRUNK));
@@ -93,28 +94,28 @@ impl ShrinkArguments {
         let runs_left = self.max_runs.saturating_sub(shrunk.runs);
         // The shrunk run may violate the same isolation level through a different anomaly.
         let failure = smallest.failure().unwrap_or(&failure);
-        let unknown = "It is not known when the failure became inevitable";
+        let unknown = "Could not find when the failure became inevitable";
         match find_inevitability(&executor, &shrunk.replay, failure, &report.directory, runs_left) {
             Ok(Some(inevitability)) => {
                 let json =
-                    serde_json::to_string(&inevitability).expect("figures and texts are JSON");
+                    serde_json::to_string(&inevitability).expect("the result serializes to JSON");
                 write(&report.directory.join(files::INEVITABLE), &json)?;
                 // The report page was written before this was known.
                 if let Ok(page) = one_file::page(&report.directory) {
                     write(&report.directory.join(files::REPORT), &page)?;
                 }
-                output::print(&format!("{inevitability}\n"))?;
+                output::print(&format!("{}\n\n", inevitability.sentence()))?;
             }
             Ok(None) => output::note(&format!(
-                "{unknown}: finding out takes more than the {} of --max-runs.",
-                count(self.max_runs)
+                "{unknown}: that needs more than --max-runs {}.",
+                self.max_runs
             )),
             Err(CliError::Search(ExecuteError::Canceled)) => {
                 output::note(&format!("{unknown}: the search was interrupted."));
             }
             Err(error) => return Err(error),
         }
-        output::print(&what_next(&out, Some(&report.directory)))?;
+        output::print(&format!("{}\n{last_line}", next_steps(&out, Some(&report.directory))))?;
         executor.check()?;
         Ok(ExitStatus::Invalid)
     }
@@ -128,7 +129,7 @@ fn find_inevitability(
     directory: &Path,
     max_runs: u64,
 ) -> Result<Option<Inevitability>, CliError> {
-    let bar = Bar::new("shrink", None, "finds when the failure became inevitable, run {pos}");
+    let bar = Bar::new("shrink", None, "finding when the failure became inevitable, run {pos}");
     let (found, _) = open_journal(directory)?.read(|journal| {
         let progress = &mut || bar.advance();
         Inevitability::find(executor, max_runs, replay, failure, journal.records(), progress)
@@ -136,40 +137,23 @@ fn find_inevitability(
     Ok(found?)
 }
 
-/// Where the smallest run is, and what can be done with it.
-fn what_next(choices: &Path, run: Option<&Path>) -> String {
-    let (choices, run) = (shell::path(choices), run.map(shell::path));
-    let stored = run.as_ref().map(|run| format!("run      {run}\n")).unwrap_or_default();
-    format!(
-        "choices  {choices}\n{stored}again    {}\nkeep it  {}\n",
-        shell::own(&format!("replay {choices}")),
-        shell::own(&format!("keep {}", run.as_ref().unwrap_or(&choices))),
-    )
+/// The page of the smallest run, and the commands that use it.
+fn next_steps(replay_file: &Path, run: Option<&Path>) -> String {
+    let page = run.map(|run| ("report", shell::path(&run.join(files::REPORT))));
+    let commands = [
+        ("replay", shell::own(&format!("replay {}", shell::path(replay_file)))),
+        ("keep", shell::own(&format!("keep {}", shell::path(run.unwrap_or(replay_file))))),
+    ];
+    verdict::rows(&Vec::from_iter(page.into_iter().chain(commands)))
 }
 
 fn write(path: &Path, text: &str) -> Result<(), CliError> {
-    fs::write(path, text)
+    atomic_file::write(path, text)
         .map_err(|error| CliError::Test(TestError::Store(StoreError::new("write", path, error))))
 }
 
-fn summary(shrunk: &Shrunk, seconds: f64) -> String {
-    let mut text = format!(
-        "\n{} instead of {}, after {} in {seconds:.1} s{}\n",
-        shrunk.after,
-        shrunk.before,
-        count(shrunk.runs),
-        if shrunk.is_minimal { "" } else { " (stopped early: a smaller run may exist)" }
-    );
-    for pass in shrunk.passes.iter().filter(|pass| pass.tried > 0) {
-        text.push_str(&format!(
-            "  {:<18} {} of {} changes kept\n",
-            pass.name, pass.kept, pass.tried
-        ));
-    }
-    text.push('\n');
-    text
-}
-
-fn count(runs: u64) -> String {
-    glomers_protocol::text::count(runs, "run")
+fn summary(Shrunk { before, after, runs, is_minimal, .. }: &Shrunk) -> String {
+    let caveat =
+        if *is_minimal { "" } else { " The search stopped early: a smaller run may exist." };
+    format!("Shrunk to {after} (from {before}) in {}.{caveat}", count(*runs, "run"))
 }

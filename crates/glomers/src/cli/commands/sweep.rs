@@ -3,18 +3,20 @@
 mod exhaustive;
 mod summary;
 
+use std::collections::BTreeSet;
 use std::num::NonZero;
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 
 use clap::Args;
-use glomers_protocol::text::escape_lines;
+use glomers_check::Mode;
+use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
+use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{self, Report, Results, Swarm, Verdict};
 
 use self::summary::Summary;
-pub(super) use self::summary::validity;
 use crate::cli::args::Sources;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
@@ -35,18 +37,17 @@ pub(crate) struct SweepArguments {
     #[command(flatten)]
     test: TestDescription,
 
-    /// The seeds to run, such as 0..1000; the last is not among them.
+    /// The seeds to run, such as 0..1000. The end of the range is excluded.
     #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = seed_range)]
     seeds: Range<u64>,
 
-    /// Vary nothing but the seed. Otherwise each seed draws what the options leave open: the number
-    /// of nodes and clients, which of the faults are on and how often they act, the latency and the
-    /// rate.
+    /// Vary only the seed. By default, each seed also chooses what the options leave open: the
+    /// number of nodes and clients, the faults and their frequency, the latency and the rate.
     #[arg(long)]
     fixed: bool,
 
-    /// Instead of many seeds: take the operations that the first seed draws, let them all begin at
-    /// once, and try every order in which this many messages can arrive [default: 20].
+    /// Try every order of this many message arrivals, instead of many seeds [default: 20]. The
+    /// operations are those of the first seed, and all begin at once.
     #[arg(
         long,
         value_name = "ARRIVALS",
@@ -62,28 +63,26 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "NUMBER")]
     jobs: Option<NonZero<usize>>,
 
-    /// End the sweep at the first invalid run.
+    /// Stop at the first invalid run.
     #[arg(long)]
     stop_at_first: bool,
 
-    /// Run only a part of the seeds, such as the third of sixteen: 3/16. With `auto` the
-    /// environment says which: that of GNU parallel, Slurm, Kubernetes, GitLab, Buildkite, Bazel or
-    /// HyperQueue. Some of them need the number of parts: `auto/16`.
+    /// Run only one part of the seeds, such as 3/16. With `auto`, read the part from the
+    /// environment of GNU parallel, Slurm, Kubernetes, GitLab, Buildkite, Bazel or HyperQueue. Some
+    /// of them need the number of parts: `auto/16`.
     #[arg(long, value_name = "NUMBER/COUNT")]
     shard: Option<ShardArgument>,
 
-    /// Write each result to this file as it comes, as JSON lines, instead of storing what fails.
-    /// Seeds that are in the file already are not run again. `glomers merge` puts such files
-    /// together.
+    /// Append each result to this JSON Lines file, instead of storing failed runs. Seeds that are
+    /// already in the file are skipped. `glomers merge` combines such files.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 
-    /// Print no lines while the seeds run, only the report.
+    /// Print only the report, without progress.
     #[arg(short, long)]
     quiet: bool,
 
-    /// What to print on stdout at the end. With a format for programs, the report for people goes
-    /// to stderr.
+    /// The output format. With a machine-readable format, the report goes to stderr.
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     format: Format,
 }
@@ -97,36 +96,33 @@ impl SweepArguments {
             return exhaustive::run(&plan, &settings, arrivals, self.format, self.quiet);
         }
         warn_about_one_seed(sources);
+        warn_about_unchecked_recovery(&plan, settings.mode);
         if self.out.is_some() {
             sources.warn_unused(&["store"], "with --out, since no run is stored");
         }
         let swarm = if self.fixed { Swarm::NONE } else { open_choices(sources) };
-        let seeds = self.seeds_of_shard()?;
+        let shard = self.seeds_of_shard()?;
         let (seeds, mut file, mut results) = match &self.out {
-            None => (Vec::from([seeds]), None, Results::default()),
+            None => (Vec::from([shard.clone()]), None, Results::default()),
             Some(path) => {
                 let Settings { program, mode, argv, .. } = &settings;
                 let header = Header::new(&plan, swarm, *mode, program, &self.seeds, argv)?;
                 let (file, results) = SweepFile::open(path, header)?;
-                (results.missing(seeds), Some(file), results)
+                (results.missing(shard.clone()), Some(file), results)
             }
         };
         let executor = settings.executor(self.jobs);
-        let seed_count = seeds.iter().map(|range| range.end - range.start).sum();
+        let seed_count = total(&seeds);
         let mut progress =
             SearchProgress::new(&plan.workload, "seed", Some(seed_count), self.quiet);
-        let (mut done, mut written) = (0, Ok(()));
+        let (mut done, mut written, mut reported) = (0, Ok(()), BTreeSet::new());
         let swept =
             sweep::sweep(&executor, &plan, swarm, seeds.into_iter().flatten(), |mut result| {
                 done += 1;
                 progress.show(done);
                 let is_invalid = result.validity == Verdict::Invalid;
-                if is_invalid && !self.quiet {
-                    output::note(&format!(
-                        "seed {}: {}",
-                        result.seed,
-                        escape_lines(&result.sentence)
-                    ));
+                if is_invalid && !self.quiet && reported.insert(result.failure.clone()) {
+                    output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
                 }
                 results.add(&mut result);
                 written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
@@ -136,12 +132,13 @@ impl SweepArguments {
         drop(progress);
         written?;
         let is_interrupted = is_interrupted(swept)?;
-        let report = results.report();
-        let mut summary = Summary::of_sweep(&plan, &self.seeds, &report, is_interrupted);
-        self.format.print_prose(&summary.text)?;
+        let skipped = total(&results.missing(shard));
+        let report = results.report().with_skipped(skipped);
+        let mut summary = Summary::of_sweep(&plan, &self.seeds, &report);
+        self.format.print_prose(&summary.details)?;
         // A sweep with `--out`, or an interrupted one, stores no runs.
         if file.is_some() || is_interrupted {
-            self.format.print_prose(&how_to_repeat(&report, &settings.argv))?;
+            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
         } else {
             for (group, failure) in
                 report.groups().iter().zip(&mut summary.failures).take(MAX_STORED)
@@ -150,11 +147,11 @@ impl SweepArguments {
                 let varied = CheckedPlan::new(sweep::vary(&plan, swarm, seed).0)?;
                 let settings =
                     Settings { argv: shell::with_seeds(&settings.argv, seed), ..settings.clone() };
-                failure.store(&format!("Seed {seed}"), &varied, &settings, self.format)?;
+                failure.store(&format!("seed {seed}"), &varied, &settings, self.format)?;
             }
         }
-        if is_interrupted {
-            output::note("The sweep was interrupted; the report is about the seeds until then.");
+        if executor.check().is_err() {
+            output::note("The sweep was interrupted.");
         }
         summary.publish(self.format)?;
         executor.check()?;
@@ -166,7 +163,7 @@ impl SweepArguments {
         let Some(shard) = self.shard else { return Ok(self.seeds.clone()) };
         let refused = |reason| CliError::Arguments(format!("--shard: {reason}."));
         if self.out.is_none() {
-            return Err(refused("name a file for the results with --out".to_owned()));
+            return Err(refused("a shard needs a file for its results; add --out FILE".to_owned()));
         }
         shard.find().and_then(|shard| shard.of(&self.seeds)).map_err(refused)
     }
@@ -182,14 +179,35 @@ pub(super) fn is_interrupted(ended: Result<(), ExecuteError>) -> Result<bool, Ex
 }
 
 /// The commands that repeat and store the quickest failure of each group.
-pub(crate) fn how_to_repeat(report: &Report, command_line: &[String]) -> String {
+pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> String {
     let mut text = String::new();
     for group in report.groups().iter().take(MAX_STORED) {
         let seed = group.seeds[0];
         let command = shell::command_line(&shell::with_seeds(command_line, seed));
-        text.push_str(&format!("To repeat and store seed {seed}:\n  {command}\n"));
+        text.push_str(&format!("To replay and store seed {seed}:\n  {command}\n"));
+    }
+    if !text.is_empty() {
+        text.push('\n');
     }
     escape_lines(&text)
+}
+
+/// The number of seeds in these ranges.
+pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
+    seeds.iter().map(|range| range.end - range.start).sum()
+}
+
+/// Warns about the options with which the nodes are not required to recover from faults.
+fn warn_about_unchecked_recovery(plan: &Plan, mode: Mode) {
+    let option = match (mode, plan.nemesis_kill_storage) {
+        _ if !plan.has_faults() => return,
+        (Mode::Compat, _) => "--compat",
+        (_, KillStorage::Lost) => "--nemesis-kill-storage lost",
+        _ => return,
+    };
+    output::note(&format!(
+        "warning: with {option}, the sweep does not check that the nodes recover from faults."
+    ));
 }
 
 /// The parameters that no option sets, which each seed may choose.
@@ -234,7 +252,7 @@ pub(crate) fn seed_range(text: &str) -> Result<Range<u64>, String> {
             if start < end {
                 Ok(start..end)
             } else {
-                Err(format!("there is no seed in {text}: the first must be below the last"))
+                Err(format!("the range {text} is empty: its start must be less than its end"))
             }
         }
     }
@@ -249,7 +267,7 @@ mod tests {
     use crate::cli::commands::definition;
 
     #[test]
-    fn options_fix_what_seeds_would_choose_and_arguments_of_the_node_do_not() {
+    fn options_fix_choices_but_arguments_of_the_node_do_not() {
         let open = |options: &str| {
             let line = format!("glomers sweep --bin x {options}");
             let argv: Vec<String> = line.split(' ').map(str::to_owned).collect();

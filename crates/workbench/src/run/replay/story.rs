@@ -1,95 +1,124 @@
-//! A short run as numbered steps.
+//! A short run as a list of steps.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use glomers_check::{Operation, OperationKind, Process};
+use glomers_check::{Operation, OperationKind, Process, Value};
 use glomers_world::LinkDelay;
 
 use crate::plan::Plan;
 use crate::plan::span::Span;
-use crate::text::{self, QUOTE_CHARS};
+use crate::run::CheckedPlan;
+use crate::text;
 use crate::workloads::assignment::Assignment;
+use crate::workloads::clients::is_timeout;
 
-/// More explicit delays than this are the record of a run, and not what a shrink found to matter.
+const MAX_STEPS: usize = 60;
+/// More explicit delays than this are just the record of a run, not what a shrink found to matter.
 const MAX_DELAYS: usize = 12;
+/// How much of a value a step shows, in characters.
+const VALUE_CHARS: usize = 120;
 
-/// The operations, faults and explicit delays of a run as numbered steps, in the order in which
-/// they began. Each operation comes with its outcome. Beyond 60 steps, those in the middle are
-/// replaced by their count.
+/// The operations, faults and explicit delays of a run, one per line, in the order in which they
+/// began. Each operation has its outcome. Beyond 60 steps, those in the middle are replaced by
+/// their count.
 pub fn story(plan: &Plan, history: &[Operation]) -> String {
-    const MAX_STEPS: usize = 60;
-    let steps = steps(plan, history);
-    let mut lines: Vec<String> = steps
-        .iter()
-        .enumerate()
-        .map(|(number, step)| format!("{:>3}. {step}\n", number + 1))
-        .collect();
+    let line =
+        |(time_ns, step): &(u64, String)| format!("{:>8.3} s  {step}\n", *time_ns as f64 / 1e9);
+    let mut lines: Vec<String> = steps(plan, history).iter().map(line).collect();
     if lines.len() > MAX_STEPS {
-        let left_out = lines.len() - MAX_STEPS;
-        let half = MAX_STEPS / 2;
-        let note = format!("     … {} left out …\n", text::count(left_out as u64, "step"));
-        lines.splice(half..half + left_out, [note]);
+        let (omitted, half) = (lines.len() - MAX_STEPS, MAX_STEPS / 2);
+        let note = format!("{:12}… {} omitted …\n", "", text::count(omitted as u64, "step"));
+        lines.splice(half..half + omitted, [note]);
     }
     lines.concat()
 }
 
-fn steps(plan: &Plan, history: &[Operation]) -> Vec<String> {
-    let mut steps: Vec<String> = Vec::new();
-    let mut open: BTreeMap<Process, (usize, u64)> = BTreeMap::new();
-    let mut asked: Option<&str> = None;
+/// The steps with their times, in nanoseconds.
+fn steps(plan: &Plan, history: &[Operation]) -> Vec<(u64, String)> {
+    let mut steps: Vec<(u64, String)> = Vec::new();
+    let mut open: BTreeMap<Process, (usize, &Value)> = BTreeMap::new();
+    let mut request: Option<&Operation> = None;
     let mut assignment = Assignment::new(plan);
+    let checked = CheckedPlan::new(plan.clone()).ok();
     let delays = plan.delays.iter().filter(|delays| delays.len() <= MAX_DELAYS).flatten();
     let mut delays: Vec<&LinkDelay> = delays.map(|delay| &delay.0).collect();
     delays.sort_by_key(|delay| delay.at);
     let mut delays = delays.into_iter().peekable();
     for operation in history {
-        while let Some(LinkDelay { at, src, dest, delay }) =
-            delays.next_if(|delay| delay.at < Duration::from_nanos(operation.time_ns))
+        let time = Duration::from_nanos(operation.time_ns);
+        while let Some(LinkDelay { at, src, dest, delay }) = delays.next_if(|delay| delay.at < time)
         {
-            let [at, delay] = [at, delay].map(|time| Span(truncated(time.as_nanos() as u64)));
-            steps.push(format!("{at}: from now on, messages from {src} to {dest} take {delay}"));
+            let delay = Span(Duration::from_micros(delay.as_micros() as u64));
+            let step = format!("messages from {src} to {dest} now take {delay}");
+            steps.push((at.as_nanos() as u64, step));
         }
         assignment.observe(operation);
-        let at = Span(truncated(operation.time_ns));
-        let value = text::excerpt(&operation.value.to_string(), QUOTE_CHARS);
         match operation.process {
-            Process::Client(process) if operation.kind == OperationKind::Invoke => {
-                let thread = (process % plan.concurrency as u64) as usize;
-                let node = assignment.node(thread);
-                let argument =
-                    if operation.value.is_nil() { String::new() } else { format!(" {value}") };
-                open.insert(operation.process, (steps.len(), operation.time_ns));
-                steps.push(format!("{at}: client {thread} asks {node}: {}{argument}", operation.f));
-            }
-            Process::Client(_) => {
-                let Some((step, began_ns)) = open.remove(&operation.process) else { continue };
-                let after = Span(truncated(operation.time_ns - began_ns));
-                let outcome = match (operation.kind, &operation.error) {
-                    (OperationKind::Ok, _) if operation.value.is_nil() => "ok".to_owned(),
-                    (OperationKind::Ok, _) => format!("ok, {value}"),
-                    (OperationKind::Fail, Some(error)) => format!("failed, {error}"),
-                    (OperationKind::Fail, None) => "failed".to_owned(),
-                    (_, Some(error)) => format!("outcome unknown, {error}"),
-                    (_, None) => "outcome unknown".to_owned(),
-                };
-                steps[step].push_str(&format!(
-                    " → {} (after {after})",
-                    text::excerpt(&outcome, QUOTE_CHARS)
+            Process::Client(process) if operation.is_invoke() => {
+                let node = assignment.node((process % plan.concurrency as u64) as usize);
+                // The workload adds the operations after the time limit.
+                let phase = if time >= plan.time_limit { "final " } else { "" };
+                let argument = json(&operation.value).map(|json| format!(" {json}"));
+                let (f, argument) = (&operation.f, argument.unwrap_or_default());
+                open.insert(operation.process, (steps.len(), &operation.value));
+                steps.push((
+                    operation.time_ns,
+                    format!("client {process} → {node}  {phase}{f}{argument}"),
                 ));
             }
-            // The first entry of a fault says what was asked for, the second what was done.
-            Process::Nemesis if asked.take() == Some(operation.f.as_str()) => {
-                steps.push(format!("{at}: nemesis: {} {value}", operation.f));
+            Process::Client(_) => {
+                if let Some((step, argument)) = open.remove(&operation.process) {
+                    steps[step].1 += &format!(": {}", outcome(operation, argument));
+                }
             }
-            Process::Nemesis => asked = Some(operation.f.as_str()),
+            // A fault has two entries: the request, and then the result.
+            Process::Nemesis => match request.take().filter(|request| request.f == operation.f) {
+                Some(request) => {
+                    steps.push((operation.time_ns, fault(checked.as_ref(), request, operation)));
+                }
+                None => request = Some(operation),
+            },
         }
     }
     steps
 }
 
-/// Truncates to microseconds: smaller differences only reflect how long messages take to be
-/// noticed.
-fn truncated(ns: u64) -> Duration {
-    Duration::from_micros(ns / 1_000)
+fn outcome(completion: &Operation, argument: &Value) -> String {
+    let error = match completion.error_name() {
+        Some(name) => format!(" ({name})"),
+        None => String::new(),
+    };
+    match completion.kind {
+        _ if is_timeout(completion) => "timed out".to_owned(),
+        OperationKind::Ok => match json(&completion.value) {
+            Some(result) if completion.value != *argument => format!("returned {result}"),
+            _ => "ok".to_owned(),
+        },
+        OperationKind::Fail => format!("failed{error}"),
+        OperationKind::Info | OperationKind::Invoke => format!("outcome unknown{error}"),
+    }
+}
+
+/// Describes a fault by its statement in the plan's script, or else by its entries.
+fn fault(plan: Option<&CheckedPlan>, request: &Operation, result: &Operation) -> String {
+    let mut statements = plan.map(CheckedPlan::faults).unwrap_or_default().iter();
+    let statement =
+        statements.find(|statement| request.value.as_str() == Some(&statement.to_string()));
+    if let Some(fault) = statement.and_then(|statement| statement.fault.as_ref()) {
+        return format!("fault: {fault}");
+    }
+    let nodes = result.value.as_map().unwrap_or_default().iter();
+    let nodes = text::joined(nodes.filter_map(|(node, _)| node.as_str()), ", ");
+    match (result.f.as_str(), result.f.strip_prefix("stop-")) {
+        (_, Some("partition")) => "the partition heals".to_owned(),
+        (_, Some(name)) => format!("the fault `{name}` ends"),
+        ("start", _) => format!("restart {nodes}"),
+        (f, _) => format!("{f} {nodes}").trim_end().to_owned(),
+    }
+}
+
+/// A value as JSON, escaped and shortened; `None` for null.
+fn json(value: &Value) -> Option<String> {
+    (!value.is_nil()).then(|| text::excerpt(&value.to_json(), VALUE_CHARS))
 }

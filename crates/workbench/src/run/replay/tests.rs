@@ -90,7 +90,8 @@ fn a_story_has_the_outcome_of_each_operation_and_the_faults() {
         add.clone(),
         read.clone(),
         Operation::nemesis("kill", ()).at(2, 3_000_000),
-        Operation::nemesis("kill", Value::string("n1")).at(3, 3_000_000),
+        Operation::nemesis("kill", Value::Map(vec![("n1".into(), Value::keyword("killed"))]))
+            .at(3, 3_000_000),
         read.completed(OperationKind::Ok, Value::Vector(vec![5.into()])).at(4, 4_500_000),
         add.completed(OperationKind::Info, 5)
             .with_error(Value::keyword("net-timeout"))
@@ -99,14 +100,14 @@ fn a_story_has_the_outcome_of_each_operation_and_the_faults() {
     ];
     assert_eq!(
         story(plan.plan(), &history),
-        "  1. 1ms: client 3 asks n1: add 5 → outcome unknown, :net-timeout (after 8.999s)\n\
-         \x20 2. 2ms: client 0 asks n0: read → ok, [5] (after 2.5ms)\n\
-         \x20 3. 3ms: nemesis: kill \"n1\"\n\
-         \x20 4. 9.5s: client 0 asks n0: read\n"
+        "   0.001 s  client 3 → n1  add 5: timed out\n\
+         \x20  0.002 s  client 0 → n0  read: returned [5]\n\
+         \x20  0.003 s  kill n1\n\
+         \x20  9.500 s  client 0 → n0  read\n"
     );
     let many: Vec<Operation> =
         (0..200).map(|number| Operation::invoke(number, "read", ()).at(number, number)).collect();
     let told = story(plan.plan(), &many);
     assert_eq!(told.lines().count(), 61);
-    assert!(told.contains("… 140 steps left out …"), "{told}");
+    assert!(told.contains("… 140 steps omitted …"), "{told}");
 }

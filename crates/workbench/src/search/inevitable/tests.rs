@@ -39,11 +39,11 @@ fn failure() -> Failure {
 }
 
 fn after_ms(plan: &Plan) -> u128 {
-    plan.fresh_chance.expect("the network gets another chance").after.as_millis()
+    plan.fresh_chance.expect("the network is reseeded").after.as_millis()
 }
 
 #[test]
-fn the_moment_is_found_among_many_by_few_runs() {
+fn bisection_finds_the_moment_in_few_runs() {
     let mut runs = 0;
     let found = Inevitability::of(&replay(), &failure(), journal(1000), &mut |plan| {
         runs += 1;
@@ -54,24 +54,23 @@ fn the_moment_is_found_among_many_by_few_runs() {
     assert_eq!((after.time_ns, after.failed), (617_000_000, TRIES));
     assert_eq!(after.event.as_deref(), Some("n1 sends gossip 617 to n2"));
     assert!(runs <= 12 * TRIES, "{runs} runs");
-    let text = found.to_string();
-    assert!(
-        text.starts_with("It became inevitable at 617ms: n1 sends gossip 617 to n2.\n"),
-        "{text}"
+    insta::assert_snapshot!(
+        found.sentence(),
+        @"The failure became inevitable at 0.617000 s: n1 sends gossip 617 to n2."
     );
-    assert!(text.contains("       617ms ██████████ n1 sends"), "{text}");
+    assert!(found.to_string().contains("0.617000 s  ██████████  n1 sends"), "{found}");
     let faults: Vec<(u64, &str)> =
         found.faults().iter().map(|fault| (fault.time_ns, fault.statement.as_str())).collect();
     assert_eq!(faults, [(300_000_000, "at 300ms kill n1"), (700_000_000, "at 700ms kill n2")]);
-    let json = serde_json::to_string(&found).expect("figures and texts are JSON");
-    assert_eq!(serde_json::from_str::<Inevitability>(&json).expect("it was written so"), found);
+    let json = serde_json::to_string(&found).expect("it serializes");
+    assert_eq!(serde_json::from_str::<Inevitability>(&json).expect("it round-trips"), found);
 }
 
 #[test]
 fn a_share_that_rises_in_steps_is_followed_to_the_highest() {
     // Some continuations fail after 200 ms, and all after 800 ms.
     let fails = |plan: &Plan| {
-        let seed = plan.fresh_chance.map_or(0, |chance| chance.seed);
+        let seed = plan.fresh_chance.map_or(0, |reseed| reseed.seed);
         after_ms(plan) >= 800 || (after_ms(plan) >= 200 && seed < 3)
     };
     let found = Inevitability::of(&replay(), &failure(), journal(1000), &mut |plan| {
@@ -98,16 +97,16 @@ fn faults_that_had_not_begun_are_left_out() {
 }
 
 #[test]
-fn what_the_operations_alone_bring_about_has_no_moment() {
+fn a_failure_caused_by_the_operations_alone_has_no_turning_point() {
     let found = Inevitability::of(&replay(), &failure(), journal(50), &mut |_| Some(failure()));
     assert_eq!((found.turning_point(), found.points().len()), (None, 2));
-    assert!(found.to_string().starts_with("It was inevitable from the beginning"), "{found}");
+    assert!(found.to_string().starts_with("The failure is inevitable from the start"), "{found}");
     let nothing = Inevitability::of(&replay(), &failure(), Vec::new(), &mut |_| Some(failure()));
     assert_eq!(nothing.points().len(), 1);
 }
 
 #[test]
-fn a_search_takes_no_more_runs_than_it_may() {
+fn a_search_respects_its_limit_of_runs() {
     let search = |max_runs| {
         let mut runs = 0;
         let found =

@@ -79,10 +79,10 @@ impl Position {
 
     /// Counts down from the last of `count` indices, so that a removal does not shift the indices
     /// still to be tried.
-    fn previous_place(&mut self, count: usize) -> Option<usize> {
-        let place = self.end.unwrap_or(count).min(count).checked_sub(1);
-        self.end = Some(place.unwrap_or_default());
-        place
+    fn previous_index(&mut self, count: usize) -> Option<usize> {
+        let index = self.end.unwrap_or(count).min(count).checked_sub(1);
+        self.end = Some(index.unwrap_or_default());
+        index
     }
 
     /// The next range to remove: halves, then quarters, down to single items, from last to first.
@@ -103,8 +103,8 @@ impl Position {
 /// Keeps only the operations that the finding names, or else those on the same keys.
 fn finding(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
-    let Suspects { named, related, of_keys } = &smallest.run.suspects;
-    let suspects = [named, related, of_keys];
+    let Suspects { named, related, same_keys } = &smallest.run.suspects;
+    let suspects = [named, related, same_keys];
     let suspects = suspects.get(position.next_step()).filter(|_| !position.was_kept)?;
     let smaller = run.with_only(suspects);
     // The workload adds the final reads itself, so the plan may contain none of the suspects.
@@ -118,10 +118,10 @@ fn random_delays(smallest: &Smallest, position: &mut Position) -> Option<Scenari
     const MARGIN: Duration = Duration::from_millis(1);
     let mut run = smallest.scenario.clone();
     let Plan { latency, schedule, .. } = &run.plan;
-    let is_drawn =
+    let is_random =
         latency.distribution != LatencyDistribution::Constant || *schedule != Schedule::Random;
     let delays =
-        smallest.run.attempt.delays.clone().filter(|_| is_drawn && run.plan.delays.is_none());
+        smallest.run.attempt.delays.clone().filter(|_| is_random && run.plan.delays.is_none());
     let mut delays = delays.filter(|_| position.next_step() == 0)?;
     let mut sent: BTreeMap<(NodeId, NodeId), Duration> = BTreeMap::new();
     for delay in &mut delays {
@@ -172,14 +172,14 @@ fn nodes(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
     let count = run.plan.nodes.len();
     let is_needed = std::mem::take(&mut position.step) > 0 && !position.was_kept;
-    if let (true, Some(place)) = (is_needed, position.end) {
-        let moved = run.with_clients_moved(place, (place + 1) % count);
+    if let (true, Some(index)) = (is_needed, position.end) {
+        let moved = run.with_clients_moved(index, (index + 1) % count);
         let has_operations = moved.operations != run.operations;
-        return Some(if has_operations { moved.without_node(place) } else { run.clone() });
+        return Some(if has_operations { moved.without_node(index) } else { run.clone() });
     }
-    let place = if count > 1 { position.previous_place(count)? } else { return None };
+    let index = if count > 1 { position.previous_index(count)? } else { return None };
     position.step = 1;
-    Some(run.without_node(place))
+    Some(run.without_node(index))
 }
 
 fn clients(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
@@ -229,9 +229,9 @@ fn links(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 fn targets(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
     let nodes = &run.plan.nodes;
-    let place = position.previous_place(run.faults.len() * nodes.len())?;
+    let index = position.previous_index(run.faults.len() * nodes.len())?;
     let mut fewer = run.clone();
-    let is_possible = fewer.faults[place / nodes.len()].leave_out(&nodes[place % nodes.len()]);
+    let is_possible = fewer.faults[index / nodes.len()].leave_out(&nodes[index % nodes.len()]);
     Some(if is_possible { fewer } else { run.clone() })
 }
 
@@ -239,8 +239,8 @@ fn targets(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 fn settings(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let mut run = smallest.scenario.clone();
     let names: Vec<String> = run.plan.settings.names().map(str::to_owned).collect();
-    let place = position.previous_place(names.len())?;
-    run.plan.settings = run.plan.settings.without(|other| other == names[place]);
+    let index = position.previous_index(names.len())?;
+    run.plan.settings = run.plan.settings.without(|other| other == names[index]);
     Some(run)
 }
 
@@ -249,10 +249,10 @@ fn settings(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 fn values(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let mut run = smallest.scenario.clone();
     let of_operation =
-        |(place, value): (usize, &Value)| (0..parts(value)).map(move |part| (place, part));
+        |(index, value): (usize, &Value)| (0..parts(value)).map(move |part| (index, part));
     let values = run.operations.iter().map(|operation| &operation.value).enumerate();
-    let places: Vec<(usize, usize)> = values.flat_map(of_operation).collect();
-    let (operation, part) = places[position.previous_place(places.len())?];
+    let indices: Vec<(usize, usize)> = values.flat_map(of_operation).collect();
+    let (operation, part) = indices[position.previous_index(indices.len())?];
     if let Value::Vector(list) = &mut run.operations[operation].value {
         list.remove(part);
     }
@@ -290,11 +290,11 @@ fn gaps(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
         // What is left of the gap may still be too long.
         position.step = 1;
     } else if position.end.is_none() || position.was_kept || position.step == SHARES.len() {
-        position.previous_place(events.len() - 1)?;
+        position.previous_index(events.len() - 1)?;
         position.step = 0;
     }
-    let place = position.end?;
-    let &[from, to] = events.get(place..place + 2)? else { return None };
+    let index = position.end?;
+    let &[from, to] = events.get(index..index + 2)? else { return None };
     let gap = to - from;
     let share = SHARES[position.next_step()];
     // Less than a millisecond is worth taking out only as a whole.

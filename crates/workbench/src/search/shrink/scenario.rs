@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::Size;
-use super::tried::Place;
+use super::tried::OperationId;
 use crate::plan::{Plan, PlannedOperation};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::script::{self, Start, Statement};
@@ -47,13 +47,13 @@ impl Scenario {
     }
 
     /// Keeps these operations and no others.
-    pub(super) fn with_only(&self, places: &BTreeSet<Place>) -> Self {
+    pub(super) fn with_only(&self, kept: &BTreeSet<OperationId>) -> Self {
         let mut smaller = self.clone();
         let mut begun: BTreeMap<usize, usize> = BTreeMap::new();
         smaller.operations.retain(|operation| {
             let count = begun.entry(operation.thread).or_default();
             *count += 1;
-            places.contains(&(operation.thread, *count - 1))
+            kept.contains(&(operation.thread, *count - 1))
         });
         smaller
     }
@@ -75,8 +75,8 @@ impl Scenario {
     pub(super) fn ending_like(mut self, other: &Self) -> Self {
         /// The minimum margin. An event at the time limit is not executed, and the margin of
         /// `other` is zero if a fault lasts beyond its limit.
-        const LEAST: Duration = Duration::from_millis(1);
-        let rest = other.plan.time_limit.saturating_sub(other.last_event()).max(LEAST);
+        const MIN_MARGIN: Duration = Duration::from_millis(1);
+        let rest = other.plan.time_limit.saturating_sub(other.last_event()).max(MIN_MARGIN);
         self.plan.time_limit = self.plan.time_limit.min(self.last_event() + rest);
         self
     }
@@ -104,9 +104,9 @@ impl Scenario {
 
     pub(super) fn without_faults(&self, range: Range<usize>) -> Self {
         let mut smaller = self.clone();
-        let mut place = 0..;
+        let mut indices = 0..;
         script::remove(&mut smaller.faults, |_| {
-            place.next().is_some_and(|place| range.contains(&place))
+            indices.next().is_some_and(|index| range.contains(&index))
         });
         smaller
     }
@@ -119,21 +119,21 @@ impl Scenario {
 
     /// Removes a node, with the operations of its clients and its part in faults. The others keep
     /// their names and their clients.
-    pub(super) fn without_node(&self, place: usize) -> Self {
+    pub(super) fn without_node(&self, index: usize) -> Self {
         let count = self.plan.nodes.len();
         let mut smaller = self.clone();
-        let node = smaller.plan.nodes.remove(place);
-        smaller.operations.retain(|operation| operation.thread % count != place);
+        let node = smaller.plan.nodes.remove(index);
+        smaller.operations.retain(|operation| operation.thread % count != index);
         let renumber = |thread: usize| {
             let (round, old) = (thread / count, thread % count);
-            round * (count - 1) + old - usize::from(old > place)
+            round * (count - 1) + old - usize::from(old > index)
         };
         for operation in &mut smaller.operations {
             operation.thread = renumber(operation.thread);
         }
         // Add no client: an extra one could observe what the failure depends on.
         smaller.plan.concurrency =
-            (0..self.plan.concurrency).filter(|thread| thread % count != place).count().max(1);
+            (0..self.plan.concurrency).filter(|thread| thread % count != index).count().max(1);
         smaller.faults.retain_mut(|statement| statement.leave_out(&node));
         if let Some(delays) = &mut smaller.plan.delays {
             delays.retain(|delay| delay.0.src != node && delay.0.dest != node);

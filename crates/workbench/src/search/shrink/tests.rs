@@ -32,7 +32,7 @@ fn failed(has_failed: bool) -> Attempt {
 
 /// The text of the replay of this plan.
 fn text_of(plan: &Plan) -> String {
-    Replay::new(plan.clone()).expect("a shrink tries what can be carried out").to_string()
+    Replay::new(plan.clone()).expect("a shrink tries only valid plans").to_string()
 }
 
 /// Shrinks a run to its minimum, with outcomes that have more than a failure.
@@ -68,7 +68,7 @@ at 9s heal
 ";
 
 #[test]
-fn what_the_failure_does_not_need_goes() {
+fn unnecessary_choices_are_removed() {
     let (shrunk, lines) = shrunk(LONG, |_, text| text.contains("add 3") && text.contains("cut "));
     assert_eq!(lines, ["at 0s for 0s cut n0 from n1", "at 0s client 1 add 3"]);
     assert!(shrunk.is_minimal);
@@ -84,19 +84,19 @@ fn what_the_failure_does_not_need_goes() {
 }
 
 #[test]
-fn what_the_finding_names_is_tried_first() {
+fn the_operations_of_the_finding_are_tried_first() {
     let lines: String =
         (0..2_000).map(|n| format!("at {n}ms client {} add {n}\n", n % 6)).collect();
     let needed = [Value::from(700_u64), Value::from(1_301_u64)];
     let mut run = |plan: &Plan| {
         let operations = plan.operations.as_deref().unwrap_or_default();
-        let place_of = |value: &Value| {
-            let place = operations.iter().position(|operation| operation.value == *value)?;
-            let thread = operations[place].thread;
-            let before = operations[..place].iter().filter(|operation| operation.thread == thread);
+        let id_of = |value: &Value| {
+            let index = operations.iter().position(|operation| operation.value == *value)?;
+            let thread = operations[index].thread;
+            let before = operations[..index].iter().filter(|operation| operation.thread == thread);
             Some((thread, before.count()))
         };
-        let named: BTreeSet<_> = needed.iter().filter_map(place_of).collect();
+        let named: BTreeSet<_> = needed.iter().filter_map(id_of).collect();
         let has_failed = named.len() == needed.len();
         let suspects = Suspects { named, ..Suspects::default() };
         TriedRun { suspects, ..failed(has_failed).into() }
@@ -107,7 +107,7 @@ fn what_the_finding_names_is_tried_first() {
 }
 
 #[test]
-fn a_fault_that_lasts_beyond_the_end_goes_without_the_last_operation() {
+fn removing_a_fault_that_outlasts_the_run_keeps_the_last_operation() {
     let (shrunk, lines) =
         shrunk("at 99.5s client 1 add 3\nat 99.9s for 5s kill n1\n", |plan, _| {
             plan.operations.iter().flatten().any(|operation| operation.at < plan.time_limit)
@@ -128,7 +128,7 @@ fn parts_that_only_matter_together_stay_together() {
 }
 
 #[test]
-fn a_node_that_need_not_join_is_named_nowhere() {
+fn an_unnecessary_joining_node_is_removed_everywhere() {
     let (_, lines) = shrunk(
         "when n9 receives add_member kill n0\nat 1s n9 joins\nat 2s kill n1, n9\nat 3s n9 leaves\n",
         |_, text| text.contains("kill n1"),
@@ -137,17 +137,17 @@ fn a_node_that_need_not_join_is_named_nowhere() {
 }
 
 #[test]
-fn another_node_takes_the_operations_of_one_that_is_not_needed() {
+fn operations_move_from_a_removed_node_to_another() {
     let (shrunk, lines) = shrunk(LONG, |_, text| text.contains("add 1") && text.contains("add 3"));
     assert_eq!(shrunk.after.nodes, 1, "{lines:?}");
     assert_eq!(shrunk.after.operations, 2);
 }
 
 #[test]
-fn a_node_takes_its_clients_along_and_leaves_none() {
-    let plan =
-        Replay::new(Plan { concurrency: 2, ..replay("").plan().clone() }).expect("it makes sense");
-    let clients = |place| Scenario::of(plan.checked()).without_node(place).plan.concurrency;
+fn removing_a_node_removes_its_clients() {
+    let plan = Replay::new(Plan { concurrency: 2, ..replay("").plan().clone() })
+        .expect("the plan is valid");
+    let clients = |index| Scenario::of(plan.checked()).without_node(index).plan.concurrency;
     assert_eq!([0, 1, 2].map(clients), [1, 1, 2]);
 }
 
@@ -172,7 +172,7 @@ fn a_time_that_matters_stays() {
 }
 
 #[test]
-fn micro_operations_that_are_not_needed_go() {
+fn unnecessary_micro_operations_are_removed() {
     let mut plan = Plan::new("txn-list-append", 1);
     plan.nodes = crate::plan::numbered_nodes(1);
     let json = serde_json::to_string(&plan).expect("a plan is JSON");
@@ -189,7 +189,7 @@ fn micro_operations_that_are_not_needed_go() {
 }
 
 #[test]
-fn the_delays_that_matter_are_written_down_and_no_others() {
+fn only_the_delays_that_matter_are_kept() {
     let delay = |at_ms, src: &str, delay_ms| LinkDelay {
         at: Duration::from_millis(at_ms),
         src: src.into(),
@@ -213,7 +213,7 @@ fn the_delays_that_matter_are_written_down_and_no_others() {
 }
 
 #[test]
-fn the_same_run_is_shrunk_to_the_same() {
+fn shrinking_is_deterministic() {
     let fails = |_: &Plan, text: &str| text.contains("pause") || text.contains("add 2");
     let (one, other) = (shrunk(LONG, fails), shrunk(LONG, fails));
     assert_eq!((one.1, one.0.runs, one.0.passes), (other.1, other.0.runs, other.0.passes));
@@ -234,7 +234,7 @@ fn the_number_of_threads_changes_nothing() {
             let thread_count = NonZero::new(thread_count).expect("there is a thread");
             let first = fails(replay.plan()).into();
             let run = |plan: &Plan, _: &Worker| fails(plan).into();
-            let go_on = &mut |_| true;
+            let keep_going = &mut |_| true;
             let many = shrink_side_by_side(
                 thread_count,
                 first,
@@ -242,7 +242,7 @@ fn the_number_of_threads_changes_nothing() {
                 &failure(),
                 max_runs,
                 &run,
-                go_on,
+                keep_going,
             );
             let many = many.expect("it fails");
             assert_eq!(many.replay.to_string(), one.replay.to_string(), "{thread_count} threads");
@@ -255,7 +255,7 @@ fn the_number_of_threads_changes_nothing() {
 }
 
 #[test]
-fn a_search_on_several_threads_can_be_ended() {
+fn a_parallel_search_can_be_canceled() {
     // Each run lasts until it is cancelled.
     let run = |_: &Plan, worker: &Worker| {
         while worker.stop().load(std::sync::atomic::Ordering::Relaxed) == 0 {
@@ -264,7 +264,7 @@ fn a_search_on_several_threads_can_be_ended() {
         failed(true).into()
     };
     let thread_count = NonZero::new(2).expect("two");
-    let mut go_on = |_| false;
+    let mut keep_going = |_| false;
     let shrunk = shrink_side_by_side(
         thread_count,
         failed(true).into(),
@@ -272,14 +272,14 @@ fn a_search_on_several_threads_can_be_ended() {
         &failure(),
         1_000,
         &run,
-        &mut go_on,
+        &mut keep_going,
     );
     let shrunk = shrunk.expect("it fails");
     assert_eq!((shrunk.is_minimal, shrunk.after), (false, shrunk.before));
 }
 
 #[test]
-fn nodes_keep_the_time_to_recover() {
+fn the_recovery_time_is_not_shortened() {
     // Like gossip on a timer: with less time the final reads lack a value whether or not the bug is
     // there.
     let (shrunk, _) = shrunk(LONG, |plan, text| {
@@ -290,12 +290,12 @@ fn nodes_keep_the_time_to_recover() {
 }
 
 #[test]
-fn a_run_that_tested_too_little_is_no_smaller_form_of_one_that_tested_enough() {
-    let shrink_from = |is_scarce_at_first| {
+fn a_conclusive_run_never_shrinks_to_an_inconclusive_one() {
+    let shrink_from = |starts_inconclusive| {
         let mut run = |plan: &Plan| {
             let operations = plan.operations.as_ref().map_or(0, Vec::len);
             TriedRun {
-                tested_too_little: is_scarce_at_first || operations < 4,
+                is_inconclusive: starts_inconclusive || operations < 4,
                 ..failed(true).into()
             }
         };
@@ -305,7 +305,7 @@ fn a_run_that_tested_too_little_is_no_smaller_form_of_one_that_tested_enough() {
 }
 
 #[test]
-fn a_limit_ends_it_with_what_it_has() {
+fn a_limit_stops_with_the_smallest_run_so_far() {
     let mut run = |_: &Plan| failed(true);
     let shrunk = shrink(&replay(LONG), &failure(), 3, &mut run, &mut |_| true).expect("it fails");
     assert_eq!((shrunk.runs, shrunk.is_minimal), (3, false));
@@ -319,17 +319,13 @@ fn a_limit_ends_it_with_what_it_has() {
 fn a_run_that_does_not_fail_again_is_an_error() {
     let error = shrink(&replay(LONG), &failure(), 10, &mut |_| failed(false), &mut |_| true)
         .expect_err("it does not fail");
-    assert_eq!(
-        error.to_string(),
-        "the run does not repeat its failure (workload: lost): it is valid when it is repeated. It \
-         has choices that virtual time does not decide."
-    );
+    assert_eq!(error, NotRepeated { expected: failure(), found: None });
 }
 
 messages! {
     "add" struct Add { element: u64 } => "add_ok" struct AddOk {};
     "read" struct Read {} => "read_ok" struct Elements { value: BTreeSet<u64> };
-    "tell" struct Tell { elements: BTreeSet<u64> } => "tell_ok" struct TellOk {};
+    "merge" struct Merge { elements: BTreeSet<u64> } => "merge_ok" struct MergeOk {};
 }
 
 /// Sends what its clients add to all others, in batches, until they confirm it.
@@ -344,19 +340,19 @@ impl Gossip {
     /// With the bug, a batch without an answer replaces what has been added since it was sent.
     fn router(node: &Node, has_bug: bool) -> Router<Self> {
         let gossip = Self::default();
-        for (place, peer) in node.peers().iter().cloned().enumerate() {
+        for (index, peer) in node.peers().iter().cloned().enumerate() {
             gossip.pending.borrow_mut().push(BTreeSet::new());
             let (node, pending) = (node.clone(), Rc::clone(&gossip.pending));
             node.clone().spawn(async move {
                 loop {
                     node.sleep(Duration::from_millis(100)).await;
-                    let batch = std::mem::take(&mut pending.borrow_mut()[place]);
+                    let batch = std::mem::take(&mut pending.borrow_mut()[index]);
                     if batch.is_empty() {
                         continue;
                     }
-                    let answer = node.rpc(peer.clone(), Tell { elements: batch.clone() });
+                    let answer = node.rpc(peer.clone(), Merge { elements: batch.clone() });
                     if answer.timeout(Duration::from_millis(500)).await.is_err() {
-                        let pending = &mut pending.borrow_mut()[place];
+                        let pending = &mut pending.borrow_mut()[index];
                         if has_bug {
                             pending.clear();
                         }
@@ -375,9 +371,9 @@ impl Gossip {
                     .for_each(|pending| pending.extend([element]));
                 Ok::<_, RpcError>(AddOk {})
             })
-            .on(async |gossip: &Self, Tell { elements }: Tell| {
+            .on(async |gossip: &Self, Merge { elements }: Merge| {
                 gossip.elements.borrow_mut().extend(elements);
-                Ok::<_, RpcError>(TellOk {})
+                Ok::<_, RpcError>(MergeOk {})
             })
             .on(async |gossip: &Self, _: Read| {
                 Ok::<_, RpcError>(Elements { value: gossip.elements.borrow().clone() })
@@ -405,13 +401,13 @@ fn a_shrunk_run_fails_with_the_bug_and_passes_without_it() {
         Simulation::assert_no_regression(folder.path(), move |node| Gossip::router(&node, has_bug));
     };
     assert_no_regression(true);
-    std::fs::write(folder.path().join("README.md"), "This is no run.").expect("writable");
+    std::fs::write(folder.path().join("README.md"), "This is not a replay.").expect("writable");
     std::fs::write(folder.path().join("lost.txt"), shrunk.replay.to_string()).expect("writable");
     assert_no_regression(false);
     let panic =
         std::panic::catch_unwind(|| assert_no_regression(true)).expect_err("the bug is there");
-    let said = panic.downcast_ref::<String>().expect("it says why");
-    assert!(said.contains("lost.txt still fails") && said.contains(" is lost"), "{said}");
+    let message = panic.downcast_ref::<String>().expect("the panic has a message");
+    assert!(message.contains("lost.txt still fails"), "{message}");
     // One addition is lost because another arrives while it is in flight, and a fault prevents its
     // confirmation.
     assert_eq!((shrunk.after.operations, shrunk.after.faults), (2, 1), "{}", shrunk.replay);

@@ -6,7 +6,7 @@ use glomers_check::{Finding, Operation, OperationKind, Process, Subject, Value};
 
 use super::Attempt;
 use crate::plan::Plan;
-use crate::search::sweep::tested_too_little;
+use crate::search::sweep::is_inconclusive;
 use crate::verdict::{Conclusion, Failure};
 
 /// The outcome of one run, with hints for finding a smaller one.
@@ -14,7 +14,7 @@ use crate::verdict::{Conclusion, Failure};
 pub struct TriedRun {
     pub(super) attempt: Attempt,
     /// Whether it tested so little that correct nodes may fail as well.
-    pub(super) tested_too_little: bool,
+    pub(super) is_inconclusive: bool,
     /// The weakest isolation levels that the transactions violate. One bug can show as many kinds
     /// of anomaly.
     pub(super) broken_levels: Option<Value>,
@@ -32,7 +32,7 @@ impl TriedRun {
         let workload = conclusion.results.get("workload");
         Self {
             suspects: suspects.unwrap_or_default(),
-            tested_too_little: tested_too_little(&conclusion).is_some(),
+            is_inconclusive: is_inconclusive(&conclusion),
             broken_levels: workload.and_then(|results| results.get("not")).cloned(),
             sentence: conclusion.sentence.clone(),
             history: if conclusion.failure.is_some() { history.to_vec() } else { Vec::new() },
@@ -60,13 +60,11 @@ impl TriedRun {
         let (Some(failure), Some(expected)) = (self.failure(), other.failure()) else {
             return false;
         };
-        let is_of_workload =
-            failure.signs().first().is_some_and(|sign| sign.starts_with("workload"));
-        let breaks_same_levels = is_of_workload
+        let breaks_same_levels = failure.is_from_workload()
             && self.broken_levels.is_some()
             && self.broken_levels == other.broken_levels;
         (expected.is_shown_by(failure) || breaks_same_levels)
-            && (other.tested_too_little || !self.tested_too_little)
+            && (other.is_inconclusive || !self.is_inconclusive)
     }
 }
 
@@ -77,23 +75,23 @@ impl From<Attempt> for TriedRun {
 }
 
 /// An operation by its client's thread and its index among the operations of that thread.
-pub(super) type Place = (usize, usize);
+pub(super) type OperationId = (usize, usize);
 
 /// The operations involved in a finding. They often suffice for the failure, which saves removing
 /// thousands of others one by one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Suspects {
     /// The operations that the finding names, and those that wrote the values that it names.
-    pub(super) named: BTreeSet<Place>,
+    pub(super) named: BTreeSet<OperationId>,
     /// All operations on the same keys, up to the last named one.
-    pub(super) related: BTreeSet<Place>,
+    pub(super) related: BTreeSet<OperationId>,
     /// All operations on the same keys: the effects of transactions may show only later.
-    pub(super) of_keys: BTreeSet<Place>,
+    pub(super) same_keys: BTreeSet<OperationId>,
 }
 
 impl Suspects {
     fn of(finding: &Finding, history: &[Operation], concurrency: usize) -> Self {
-        let mut places: Vec<(Place, &Operation)> = Vec::new();
+        let mut operations: Vec<(OperationId, &Operation)> = Vec::new();
         let mut named = BTreeSet::new();
         // How many operations each thread has begun; the last of them may be in progress.
         let mut begun: BTreeMap<usize, usize> = BTreeMap::new();
@@ -103,7 +101,7 @@ impl Suspects {
             let count = begun.entry(thread).or_default();
             if operation.kind == OperationKind::Invoke {
                 *count += 1;
-                places.push(((thread, *count - 1), operation));
+                operations.push(((thread, *count - 1), operation));
             }
             let writes = |subject: &Subject| {
                 operation.kind == OperationKind::Invoke && writes(&operation.value, subject)
@@ -116,23 +114,23 @@ impl Suspects {
         if named.is_empty() {
             return Self::default();
         }
-        let is_named = |(place, _): &&(Place, &Operation)| named.contains(place);
-        let keys: Vec<&Value> = places
+        let is_named = |(id, _): &&(OperationId, &Operation)| named.contains(id);
+        let keys: Vec<&Value> = operations
             .iter()
             .filter(is_named)
             .flat_map(|(_, operation)| keys(&operation.value))
             .collect();
-        let until = places.iter().rposition(|place| is_named(&place)).map_or(0, |last| last + 1);
-        let is_related = |(place, operation): &&(Place, &Operation)| {
-            named.contains(place)
+        let until = operations.iter().rposition(|id| is_named(&id)).map_or(0, |last| last + 1);
+        let is_related = |(id, operation): &&(OperationId, &Operation)| {
+            named.contains(id)
                 || keys.is_empty()
                 || self::keys(&operation.value).any(|key| keys.contains(&key))
         };
-        let related = |places: &[(Place, &Operation)]| -> BTreeSet<Place> {
-            places.iter().filter(is_related).map(|(place, _)| *place).collect()
+        let related = |operations: &[(OperationId, &Operation)]| -> BTreeSet<OperationId> {
+            operations.iter().filter(is_related).map(|(id, _)| *id).collect()
         };
-        let (until_last, of_keys) = (related(&places[..until]), related(&places));
-        Self { named, related: until_last, of_keys }
+        let (until_last, same_keys) = (related(&operations[..until]), related(&operations));
+        Self { named, related: until_last, same_keys }
     }
 }
 
@@ -141,12 +139,12 @@ fn writes(argument: &Value, subject: &Subject) -> bool {
     let Subject { key, value } = subject;
     let Some(key) = key else { return argument == value };
     let Some(items) = argument.as_sequence() else { return false };
-    let holds =
+    let contains_value =
         |item: &Value| item == value || item.as_sequence().is_some_and(|pair| pair.contains(value));
     let is_entry = items
         .iter()
         .position(|item| item == key)
-        .is_some_and(|key| items[key + 1..].iter().any(holds));
+        .is_some_and(|key| items[key + 1..].iter().any(contains_value));
     is_entry || items.iter().any(|item| writes(item, subject))
 }
 
@@ -182,8 +180,8 @@ mod tests {
     fn check(
         operations: &[(u64, &str, &str)],
         finding: &Finding,
-        named: &[Place],
-        related: &[Place],
+        named: &[OperationId],
+        related: &[OperationId],
     ) {
         let suspects = Suspects::of(finding, &history(operations), 2);
         assert_eq!(suspects.named.iter().copied().collect::<Vec<_>>(), named);
@@ -191,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_register_s_failure_is_about_its_key() {
+    fn a_register_failure_suspects_the_operations_on_its_key() {
         let operations = [
             (0, "write", "[1 5]"),
             (1, "write", "[2 5]"),

@@ -39,7 +39,7 @@ impl Goals {
     }
 
     /// Merges in the goals of a run, and strips the redundant ones from `run`.
-    pub(super) fn keep_news(&mut self, run: &mut Self) {
+    pub(super) fn keep_new(&mut self, run: &mut Self) {
         run.is_seen.retain(|goal, is_seen| match self.is_seen.entry(goal.clone()) {
             Entry::Vacant(entry) => {
                 entry.insert(*is_seen);

@@ -7,7 +7,8 @@ use glomers_node::Random;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use serde::Serialize;
 
-use crate::plan::{KillStorage, Plan};
+use crate::plan::span::Span;
+use crate::plan::{FaultScript, KillStorage, Plan, numbered_nodes};
 use crate::{text, workloads};
 
 /// The options of a plan that a seed may draw. The others stay as the user set them.
@@ -33,7 +34,7 @@ pub struct Swarm {
 }
 
 /// How much longer such runs last.
-const LIVENESS: Duration = Duration::from_secs(10);
+const CALM_PERIOD: Duration = Duration::from_secs(10);
 /// The rate that the busiest seeds reach at least.
 const BUSY_HZ: f64 = 100.0;
 /// The number of operations that fit into the time limit at the lowest rate.
@@ -43,7 +44,7 @@ const MIN_OPERATIONS: f64 = 20.0;
 const STRAGGLERS_IN_RECOVERY: f64 = 4.0;
 
 impl Swarm {
-    /// Everything may be drawn.
+    /// Everything may be distinct.
     pub const ALL: Self =
         Self { nodes: true, faults: true, latency: true, rate: true, clients: true };
     /// Nothing is drawn: the runs differ by their seed alone.
@@ -55,27 +56,27 @@ impl Swarm {
 /// fixing one does not change the others.
 pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     let mut varied = Plan { seed, ..plan.clone() };
-    let mut words = Vec::new();
+    let mut choices = Vec::new();
     let stream = |name: &str| Random::derive(seed, &format!("swarm {name}"));
-    if swarm.nodes && plan.nodes.len() > 1 {
-        let least = if plan.nemesis.is_empty() { 1 } else { 2 };
+    // A script of faults refers to the nodes of the plan.
+    if swarm.nodes && plan.nodes.len() > 1 && plan.nemesis_script.is_none() {
+        let min = if plan.nemesis.is_empty() { 1 } else { 2 };
         // Where the number of clients is fixed, each node still gets one.
-        let most = if swarm.clients {
+        let max = if swarm.clients {
             plan.nodes.len()
         } else {
             plan.concurrency.clamp(1, plan.nodes.len())
         };
-        let count =
-            (1 + stream("nodes").below(plan.nodes.len() as u64) as usize).max(least).min(most);
-        varied.nodes.truncate(count);
-        words.push(text::count(count as u64, "node"));
+        let count = (1 + stream("nodes").below(plan.nodes.len() as u64) as usize).max(min).min(max);
+        varied.nodes = numbered_nodes(count);
+        choices.push(text::count(count as u64, "node"));
     }
     if swarm.clients {
         // A node without a client would be asked nothing, not even at the end.
-        let least = varied.nodes.len();
-        let most = plan.concurrency.max(2 * least);
-        varied.concurrency = least + stream("clients").below((most - least + 1) as u64) as usize;
-        words.push(text::count(varied.concurrency as u64, "client"));
+        let min = varied.nodes.len();
+        let max = plan.concurrency.max(2 * min);
+        varied.concurrency = min + stream("clients").below((max - min + 1) as u64) as usize;
+        choices.push(text::count(varied.concurrency as u64, "client"));
     }
     if swarm.rate && plan.rate_hz > 0.0 {
         let highest = BUSY_HZ.max(4.0 * plan.rate_hz);
@@ -83,7 +84,7 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         let lowest = (plan.rate_hz / 4.0).max(enough).min(highest);
         let rate_hz = lowest * (highest / lowest).powf(stream("rate").f64());
         varied.rate_hz = (rate_hz * 10.0).round().max(1.0) / 10.0;
-        words.push(format!("{} operations/s", varied.rate_hz));
+        choices.push(format!("{} operations/s", varied.rate_hz));
     }
     if swarm.latency {
         let mut random = stream("latency");
@@ -102,13 +103,13 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         ];
         varied.latency.distribution = kinds[random.below(3) as usize];
         if stream("long tail").chance(0.25)
-            && let Some(most_ms) = long_tail_limit_ms(plan)
+            && let Some(max_ms) = long_tail_limit_ms(plan)
         {
-            let mean_ms = varied.latency.mean_ms.min(most_ms);
+            let mean_ms = varied.latency.mean_ms.min(max_ms);
             varied.latency = Latency { mean_ms, distribution: LatencyDistribution::LongTail };
         }
         let Latency { mean_ms, distribution } = varied.latency;
-        words.push(match varied.latency.is_none() {
+        choices.push(match varied.latency.is_none() {
             true => "no latency".to_owned(),
             false => format!("latency {mean_ms} ms {}", name_of(distribution)),
         });
@@ -129,14 +130,23 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         let unused = |name: &str| crate::run::registry::find_setting(name, &varied).is_err();
         let settings = varied.settings.clone().without(unused);
         varied.settings = settings;
-        if must_show_recovery(&varied) {
-            varied.liveness = LIVENESS;
-            varied.time_limit = varied.time_limit.saturating_add(LIVENESS);
-        }
         let interval_s = varied.nemesis_interval.as_secs_f64();
-        words.push(format!("{} every {interval_s} s", varied.nemesis.join(" and ")));
+        choices.push(format!("{} every {interval_s} s", varied.nemesis.join(" and ")));
     }
-    (varied, words.join(", "))
+    if needs_calm_period(&varied) {
+        add_calm_period(&mut varied);
+    }
+    (varied, choices.join(", "))
+}
+
+/// Extends a run by a period without faults, in which the nodes must serve requests again.
+fn add_calm_period(plan: &mut Plan) {
+    if let Some(script) = &mut plan.nemesis_script {
+        *script =
+            FaultScript::new(format!("{}\nat {} heal\n", script.text(), Span(plan.time_limit)));
+    }
+    plan.liveness = CALM_PERIOD;
+    plan.time_limit = plan.time_limit.saturating_add(CALM_PERIOD);
 }
 
 /// The largest mean of a long-tailed latency with which correct nodes still pass. `None` if a
@@ -153,10 +163,12 @@ fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
 
 /// Whether the run needs a calm period at its end, because it has no final reads to show that the
 /// nodes recover. Nodes that have lost their disks need not recover.
-fn must_show_recovery(plan: &Plan) -> bool {
-    let workload = workloads::of(plan).map(|definition| (definition.build)(plan));
-    plan.nemesis_kill_storage != KillStorage::Lost
-        && workload.is_ok_and(|workload| workload.final_generator.is_none())
+fn needs_calm_period(plan: &Plan) -> bool {
+    let workload = || workloads::of(plan).map(|definition| (definition.build)(plan));
+    plan.has_faults()
+        && plan.liveness.is_zero()
+        && plan.nemesis_kill_storage != KillStorage::Lost
+        && workload().is_ok_and(|workload| workload.final_generator.is_none())
 }
 
 fn name_of(distribution: LatencyDistribution) -> &'static str {
@@ -180,33 +192,61 @@ mod tests {
         plan.nemesis = nemeses::names().map(str::to_owned).collect();
         plan.settings
             .set(registry::find_setting("nemesis-kill-nodes", &plan).expect("kill is on"), "one")
-            .expect("one is a word");
+            .expect("one is a valid value");
         plan
     }
 
     #[test]
-    fn every_seed_draws_a_plan_that_can_be_carried_out() {
-        let (mut drawn, mut busy) = (BTreeSet::new(), 0);
+    fn every_seed_gives_a_valid_plan() {
+        let (mut distinct, mut busy) = (BTreeSet::new(), 0);
         for seed in 0..500 {
-            let (varied, words) = vary(&plan(), Swarm::ALL, seed);
+            let (varied, choices) = vary(&plan(), Swarm::ALL, seed);
             crate::run::CheckedPlan::new(varied.clone())
-                .unwrap_or_else(|error| panic!("seed {seed} ({words}): {error}"));
+                .unwrap_or_else(|error| panic!("seed {seed} ({choices}): {error}"));
             assert!(
                 !varied.nemesis.is_empty() && varied.nemesis_interval <= plan().time_limit / 4,
-                "{words}"
+                "{choices}"
             );
-            assert!(varied.nodes.len() >= 2 && varied.concurrency >= varied.nodes.len(), "{words}");
+            assert!(
+                varied.nodes.len() >= 2 && varied.concurrency >= varied.nodes.len(),
+                "{choices}"
+            );
             busy += u32::from(varied.rate_hz >= 50.0);
-            assert_eq!(vary(&plan(), Swarm::ALL, seed), (varied, words.clone()), "seed {seed}");
-            drawn.insert(words);
+            assert_eq!(vary(&plan(), Swarm::ALL, seed), (varied, choices.clone()), "seed {seed}");
+            distinct.insert(choices);
         }
-        assert!(drawn.len() > 490, "{} different plans", drawn.len());
-        assert!(drawn.iter().any(|words| words.contains("no latency")));
+        assert!(distinct.len() > 490, "{} different plans", distinct.len());
+        assert!(distinct.iter().any(|choices| choices.contains("no latency")));
         assert!((50..250).contains(&busy), "{busy} of 500 seeds reach 50 operations a second");
     }
 
     #[test]
-    fn a_long_tail_is_drawn_only_where_correct_nodes_can_outlast_it() {
+    fn no_option_turns_off_the_calm_period() {
+        let random = Plan { nemesis: vec!["partition".to_owned()], ..Plan::new("lin-kv", 0) };
+        let script = Some(FaultScript::new("at 1s cut n5 from n1"));
+        let scripted = Plan { nemesis_script: script, ..Plan::new("lin-kv", 0) };
+        for plan in [random, scripted] {
+            for bits in 0..32 {
+                let [nodes, faults, latency, rate, clients] =
+                    [1, 2, 4, 8, 16].map(|bit| bits & bit > 0);
+                let varied = vary(&plan, Swarm { nodes, faults, latency, rate, clients }, bits).0;
+                assert_eq!(varied.time_limit.checked_sub(varied.liveness), Some(plan.time_limit));
+                assert_eq!(varied.liveness, CALM_PERIOD);
+                crate::run::CheckedPlan::new(varied).expect("the plan is valid");
+            }
+        }
+    }
+
+    #[test]
+    fn nodes_have_the_names_of_the_official_tests() {
+        for seed in 0..20 {
+            let nodes = vary(&plan(), Swarm::ALL, seed).0.nodes;
+            assert_eq!(nodes, numbered_nodes(nodes.len()));
+        }
+    }
+
+    #[test]
+    fn a_long_tail_is_chosen_only_if_correct_nodes_can_pass() {
         let means_ms = |plan: &Plan| -> Vec<f64> {
             let latencies = (0..300).map(|seed| vary(plan, Swarm::ALL, seed).0.latency);
             let long =
@@ -230,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_fixed_stays_and_leaves_the_rest_as_it_was() {
+    fn fixing_one_choice_does_not_change_the_others() {
         for seed in 0..50 {
             let (all, _) = vary(&plan(), Swarm::ALL, seed);
             let (some, _) = vary(&plan(), Swarm { nodes: false, rate: false, ..Swarm::ALL }, seed);

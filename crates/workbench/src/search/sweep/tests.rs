@@ -13,7 +13,7 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         operations,
         virtual_ms: 1,
         trace_hash: seed,
-        behaviour: Behaviour::default(),
+        behaviour: Behavior::default(),
         goals: Goals::default(),
     }
 }
@@ -47,7 +47,7 @@ fn collect(results: impl Iterator<Item = SeedResult>, thread_count: usize) -> Re
 }
 
 #[test]
-fn what_no_run_has_shown_is_named_whatever_the_order_of_the_results() {
+fn unmet_goals_do_not_depend_on_the_order_of_results() {
     let with_goals = |seed: u64| {
         let goals = serde_json::json!({
             "Sometimes \"a\" at a.rs:1": seed == 7,
@@ -63,10 +63,9 @@ fn what_no_run_has_shown_is_named_whatever_the_order_of_the_results() {
         sizes.push(result.goals.len());
     }
     assert_eq!(sizes, [2, 1, 0, 0], "a result keeps only what is new");
-    let text = results.report().to_string();
-    let expected = "\nOf 2 assertions that at least one run must fulfil, 1 never did so:\n  \
-        Reachable \"b\" at a.rs:2\n";
-    assert!(text.ends_with(expected), "{text}");
+    let report = results.report();
+    assert_eq!(Vec::from_iter(report.goals().not_seen()), ["Reachable \"b\" at a.rs:2"]);
+    assert!(report.details().contains("never held:\n  Reachable \"b\" at a.rs:2\n"), "{report}");
 }
 
 fn missing(results: &Results, seeds: Range<u64>) -> Vec<u64> {
@@ -74,33 +73,64 @@ fn missing(results: &Results, seeds: Range<u64>) -> Vec<u64> {
 }
 
 #[test]
-fn failures_are_grouped_with_the_quickest_to_repeat_first() {
+fn failures_are_grouped_with_the_shortest_run_first() {
     let report = report(0..20, 3);
-    assert_eq!(
-        report.to_string(),
-        "20 seeds: 14 valid, 6 invalid, 0 unknown\n\
-         \n2 seeds failed with workload: stale: 14, 19\n\
-         \x20 seed 14, 14 operations: Sentence 14.\n\
-         \x20 it drew 14 things\n\
-         \n4 seeds failed with workload: lost: 18, 13, 8, 3\n\
-         \x20 seed 18, 999,982 operations: Sentence 18.\n\
-         \x20 it drew 999982 things\n\
-         \nNo behaviour was seen (three messages in a row at a node).\n"
+    let seeds: Vec<&[u64]> = report.groups().iter().map(|group| &group.seeds[..]).collect();
+    assert_eq!(seeds, [&[14, 19][..], &[18, 13, 8, 3]]);
+    insta::assert_snapshot!(report, @r"
+    2 seeds failed with `stale` (seeds 14 and 19):
+      seed 14, 14 operations: Sentence 14.
+      options: 14 things
+
+    4 seeds failed with `lost` (seeds 3, 8, 13 and 18):
+      seed 18, 999,982 operations: Sentence 18.
+      options: 999982 things
+
+    Analysis invalid! 20 seeds: 14 valid, 6 invalid, 0 unknown
+    ");
+}
+
+#[test]
+fn text_from_nodes_is_escaped() {
+    let hidden = "\u{202e}\u{2028}\n\u{1b}";
+    let goals = serde_json::json!({ hidden: false });
+    let result = SeedResult {
+        sentence: hidden.to_owned(),
+        variation: hidden.to_owned(),
+        goals: serde_json::from_value(goals).expect("goals"),
+        ..result(1, 1, Some(hidden))
+    };
+    let text = collect([result].into_iter(), 1).to_string();
+    assert_eq!(text.matches(r"\u{202e}").count(), 4, "{text}");
+    assert!(
+        text.chars().all(|next| next == '\n' || next == ' ' || next.is_ascii_graphic()),
+        "{text}"
     );
+}
+
+#[test]
+fn a_sweep_with_missing_seeds_is_not_valid() {
+    let report = report(0..3, 1);
+    assert_eq!(report.verdict(), Verdict::Valid);
+    assert_eq!(report.with_skipped(1).verdict(), Verdict::Unknown);
 }
 
 #[test]
 fn runs_without_a_verdict_say_why() {
     let without =
         |seed| SeedResult { validity: Verdict::Unknown, ..result(seed, 100 - seed, None) };
-    let text = collect([result(1, 1, None), without(2), without(3)].into_iter(), 1).to_string();
-    let expected = "3 seeds: 1 valid, 0 invalid, 2 unknown\n\n2 seeds without a verdict: 3, 2\n  \
-        seed 3, 97 operations: Sentence 3.\n";
-    assert!(text.starts_with(expected), "{text}");
+    let report = collect([result(1, 1, None), without(2), without(3)].into_iter(), 1);
+    insta::assert_snapshot!(report, @r"
+    2 seeds had no verdict (seeds 2 and 3):
+      seed 3, 97 operations: Sentence 3.
+      options: 97 things
+
+    No verdict. 3 seeds: 1 valid, 0 invalid, 2 unknown
+    ");
 }
 
 #[test]
-fn seeds_that_tested_too_little_decide_nothing_beside_others() {
+fn a_sweep_tolerates_only_a_few_inconclusive_seeds() {
     let scarce = |seed| SeedResult {
         validity: Verdict::Unknown,
         tested_too_little: true,
@@ -108,12 +138,16 @@ fn seeds_that_tested_too_little_decide_nothing_beside_others() {
     };
     let all_scarce = collect([scarce(1), scarce(2)].into_iter(), 1);
     assert_eq!(all_scarce.verdict(), Verdict::Unknown);
-    let report = collect([scarce(1), result(2, 50, None)].into_iter(), 1);
-    assert_eq!(report.verdict(), Verdict::Valid);
-    let text = report.to_string();
-    let expected = "2 seeds: 1 valid, 0 invalid, 1 unknown\n\n1 seed tested too little: 1\n  seed \
-        1, 3 operations: Sentence 1.\n";
-    assert!(text.starts_with(expected), "{text}");
+    let with_valid =
+        |count| collect((0..count).map(|seed| result(seed, 50, None)).chain([scarce(9)]), 1);
+    assert_eq!([3, 4].map(|count| with_valid(count).verdict()), [Verdict::Unknown, Verdict::Valid]);
+    insta::assert_snapshot!(with_valid(4), @r"
+    1 seed was inconclusive (seed 9):
+      seed 9, 3 operations: Sentence 9.
+      options: 3 things
+
+    Everything looks good! 5 seeds: 4 valid, 0 invalid, 1 unknown (1 inconclusive)
+    ");
     assert_eq!(report_of_failures_and(scarce(1)), Verdict::Invalid);
     let json = serde_json::to_value(scarce(1)).expect("a result is JSON");
     assert_eq!(json["tested_too_little"], true);
@@ -130,7 +164,7 @@ fn report_of_failures_and(other: SeedResult) -> Verdict {
 }
 
 /// Runs whose features are drawn from a few common and many rare ones.
-fn behaviours(seeds: Range<u64>) -> Vec<SeedResult> {
+fn behaviors(seeds: Range<u64>) -> Vec<SeedResult> {
     let mut random = glomers_node::Random::derive(5, "features");
     let mut features = || -> Vec<u64> {
         (0..random.below(12))
@@ -138,16 +172,16 @@ fn behaviours(seeds: Range<u64>) -> Vec<SeedResult> {
             .collect()
     };
     let with_features = |seed| {
-        let behaviour =
+        let behavior =
             serde_json::from_value(serde_json::json!(features())).expect("a list of hashes");
-        SeedResult { behaviour, ..result(seed, seed, None) }
+        SeedResult { behaviour: behavior, ..result(seed, seed, None) }
     };
     seeds.map(with_features).collect()
 }
 
 #[test]
 fn the_number_of_threads_and_the_order_of_results_do_not_matter() {
-    let runs = behaviours(0..200);
+    let runs = behaviors(0..200);
     let one = collect(runs.iter().cloned(), 1);
     assert_eq!(one, collect(runs.iter().cloned(), 7));
     let mut reversed = Results::default();
@@ -158,8 +192,8 @@ fn the_number_of_threads_and_the_order_of_results_do_not_matter() {
 }
 
 #[test]
-fn the_coverage_is_that_of_its_definition() {
-    let runs = behaviours(0..200);
+fn coverage_matches_its_definition() {
+    let runs = behaviors(0..200);
     let features = |run: &SeedResult| -> BTreeSet<u64> {
         serde_json::from_value(serde_json::to_value(&run.behaviour).expect("a list"))
             .expect("of hashes")
@@ -181,8 +215,8 @@ fn the_coverage_is_that_of_its_definition() {
 }
 
 #[test]
-fn what_is_left_of_results_gives_the_same_report_wherever_they_were_made() {
-    let runs = behaviours(0..200);
+fn stripped_results_of_shards_merge_into_the_same_report() {
+    let runs = behaviors(0..200);
     let whole = collect(runs.iter().cloned(), 1);
     let mut merged = Results::default();
     let (mut all, mut kept) = (0, 0);
@@ -194,8 +228,8 @@ fn what_is_left_of_results_gives_the_same_report_wherever_they_were_made() {
         let mut results = Results::default();
         shard.iter_mut().for_each(|run| results.add(run));
         kept += shard.iter().map(|run| run.behaviour.len()).sum::<usize>();
-        let text = serde_json::to_string(&shard).expect("it is data");
-        let read: Vec<SeedResult> = serde_json::from_str(&text).expect("it was written so");
+        let text = serde_json::to_string(&shard).expect("results serialize");
+        let read: Vec<SeedResult> = serde_json::from_str(&text).expect("it round-trips");
         read.into_iter().for_each(|mut run| merged.add(&mut run));
     }
     assert!(kept < all, "{kept} of {all} features were kept");
@@ -219,10 +253,14 @@ fn a_seed_with_two_different_results_is_named() {
         results.add(&mut SeedResult { trace_hash, ..result(7, 1, None) });
     }
     assert_eq!(results.differing(), &BTreeSet::from([7]));
+    for mut result in [result(7, 1, Some("lost")), result(7, 1, None)] {
+        results.add(&mut result);
+    }
+    assert_eq!(results.report().verdict(), Verdict::Invalid, "the worse result counts");
 }
 
 #[test]
-fn a_sweep_ends_when_it_is_told_to() {
+fn a_sweep_stops_on_request() {
     let mut seen = BTreeSet::new();
     sweep(0..1_000_000, 2, &run, &mut |result| {
         seen.insert(result.seed);
@@ -238,22 +276,16 @@ fn a_sweep_ends_when_it_is_told_to() {
 }
 
 #[test]
-fn the_next_new_behaviour_is_estimated_from_what_was_seen_once() {
+fn the_next_new_behavior_is_estimated_from_what_was_seen_once() {
     let coverage =
         |runs, seen_once| Coverage { runs, features: 100, seen_once, new_in_last_tenth: 1 };
     assert_eq!(coverage(1000, 10).runs_to_next_new(), Some(100));
     assert_eq!(coverage(10, 100).runs_to_next_new(), Some(1));
     assert_eq!(coverage(1000, 0).runs_to_next_new(), None);
-    for (coverage, expected) in [
-        (
-            coverage(1000, 10),
-            "10 kinds occurred in only one run, so expect on average a new one every 100 seeds.",
-        ),
-        (
-            coverage(20, 32),
-            "32 kinds occurred in only one run, so expect on average 1.6 new ones a seed",
-        ),
-    ] {
-        assert!(coverage.to_string().contains(expected), "{coverage}");
-    }
+    let advice = [coverage(1000, 10), coverage(20, 32), coverage(20, 0)].map(|it| it.to_string());
+    insta::assert_snapshot!(advice.concat(), @r"
+    New behavior appears about once in 100 seeds.
+    Runs still show new behavior; try more seeds.
+    More seeds are unlikely to show new behavior.
+    ");
 }

@@ -7,9 +7,11 @@ use glomers_node::Time;
 
 use super::super::overlap::Overlap;
 use super::super::perf::Perf;
+use super::super::phase::Phase;
 use super::super::recovery::Recovery;
 use super::super::run_facts::asks_nothing;
 use super::super::successes::Successes;
+use super::super::visibility::Visibility;
 use crate::run::CheckedPlan;
 
 /// The checkers of a run, on whichever thread they work.
@@ -18,20 +20,22 @@ pub(super) struct Checkers {
     stats: Box<dyn Checker>,
     availability: Box<dyn Checker>,
     workload: Box<dyn Checker>,
-    tallies: Tallies,
+    observers: Observers,
     mode: Mode,
 }
 
 /// An event that checkers see.
-pub(super) enum Seen {
+pub(super) enum Input {
     /// The next entry of the history.
     Operation(Operation),
     /// A fault begins or ends.
     Fault { at: Time, has_begun: bool },
+    /// The final operations begin.
+    FinalPhase,
 }
 
 /// The results that follow from the operations alone.
-pub(super) struct Judged {
+pub(super) struct Checked {
     pub(super) exceptions: Verdict,
     pub(super) stats: Verdict,
     pub(super) availability: Verdict,
@@ -40,18 +44,19 @@ pub(super) struct Judged {
     pub(super) has_violation: bool,
     /// Whether the availability was certain to be too low before the end.
     pub(super) is_unavailable: bool,
-    pub(super) tallies: Tallies,
+    pub(super) observers: Observers,
 }
 
 /// The counters that observe a run together with its checkers.
-#[derive(Default)]
-pub(super) struct Tallies {
+pub(super) struct Observers {
+    pub(super) phase: Phase,
     pub(super) perf: Perf,
     pub(super) successes: Successes,
     /// The number of invoked operations, including those that send no request.
-    pub(super) begun: u64,
+    pub(super) invoked: u64,
     pub(super) overlap: Overlap,
     pub(super) recovery: Recovery,
+    pub(super) visibility: Visibility,
 }
 
 impl Checkers {
@@ -63,17 +68,29 @@ impl Checkers {
             stats: guarded(Box::new(Stats::new(mode))),
             availability: guarded(Box::new(Availability::new(plan.availability))),
             workload: guarded(workload),
-            tallies: Tallies::default(),
+            observers: Observers {
+                phase: Phase::new(plan),
+                perf: Perf::default(),
+                successes: Successes::default(),
+                invoked: 0,
+                overlap: Overlap::default(),
+                recovery: Recovery::new(plan),
+                visibility: Visibility::new(plan),
+            },
             mode,
         }
     }
 
     pub(super) fn observe(&mut self, operation: &Operation) {
-        self.tallies.successes.observe(operation);
-        self.tallies.begun += u64::from(operation.is_client() && operation.is_invoke());
-        self.tallies.perf.observe(operation);
-        self.tallies.recovery.observe(operation);
-        self.tallies.overlap.observe(operation);
+        let Observers { phase, perf, successes, invoked, overlap, recovery, visibility } =
+            &mut self.observers;
+        phase.observe(operation);
+        perf.observe(operation);
+        successes.observe(operation);
+        *invoked += u64::from(operation.is_client() && operation.is_invoke());
+        overlap.observe(operation);
+        recovery.observe(operation, phase);
+        visibility.observe(operation, phase);
         for checker in [&mut self.exceptions, &mut self.stats, &mut self.workload] {
             checker.observe(operation);
         }
@@ -83,10 +100,14 @@ impl Checkers {
         }
     }
 
-    pub(super) fn take(&mut self, seen: &Seen) {
-        match seen {
-            Seen::Operation(operation) => self.observe(operation),
-            Seen::Fault { at, has_begun } => self.tallies.recovery.observe_fault(*at, *has_begun),
+    pub(super) fn observe_input(&mut self, input: &Input) {
+        match input {
+            Input::Operation(operation) => self.observe(operation),
+            Input::Fault { at, has_begun } => {
+                self.observers.phase.observe_fault(*at, *has_begun);
+                self.observers.recovery.observe_fault();
+            }
+            Input::FinalPhase => self.observers.phase.is_final = true,
         }
     }
 
@@ -95,15 +116,15 @@ impl Checkers {
         self.workload.has_violation() || self.availability.has_violation()
     }
 
-    pub(super) fn finish(self) -> Judged {
-        Judged {
+    pub(super) fn finish(self) -> Checked {
+        Checked {
             has_violation: self.workload.has_violation(),
             is_unavailable: self.availability.has_violation(),
             exceptions: self.exceptions.finish(),
             stats: self.stats.finish(),
             availability: self.availability.finish(),
             workload: self.workload.finish(),
-            tallies: self.tallies,
+            observers: self.observers,
         }
     }
 }

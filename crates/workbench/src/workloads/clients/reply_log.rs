@@ -26,6 +26,10 @@ pub struct ReplyLog {
     requests: Vec<RequestTally>,
     unusable: BTreeMap<ReplyFault, UnusableReplies>,
     second_init_replies: BTreeMap<NodeId, u64>,
+    /// Error replies without a `code`, by the type of the request.
+    without_code: Vec<(&'static str, ErrorTally)>,
+    /// The timeouts of each node since it last sent anything to a client.
+    unanswered: BTreeMap<NodeId, u64>,
 }
 
 /// The requests of one type.
@@ -97,51 +101,32 @@ impl ReplyFault {
     /// The problem and the expected behaviour, worded to end a sentence about several replies.
     pub fn description(self) -> &'static str {
         match self {
-            Self::NoInReplyTo => "had no `in_reply_to`; it must be the `msg_id` of the request",
-            Self::InReplyToNotAnInteger => {
-                "had an `in_reply_to` that is not an integer; it must be the `msg_id` of the \
-                 request, unchanged"
-            }
-            Self::UnknownRequest => {
-                "had an `in_reply_to` of no request that the client had sent; it must be the \
-                 `msg_id` of the request"
-            }
-            Self::NoType => "had no `type`, or one that is not a string; every body names its type",
-            Self::RepeatedKey => {
-                "had `type`, `msg_id` or `in_reply_to` twice or malformed; each may occur once"
-            }
-            Self::SecondReply => {
-                "came after the request had been answered; the client took the first reply"
-            }
-            Self::Late => "came after the client had given up; the operation had timed out by then",
+            Self::NoInReplyTo => "had no `in_reply_to`, which must be the request's `msg_id`",
+            Self::InReplyToNotAnInteger => "had an `in_reply_to` that is not an integer",
+            Self::UnknownRequest => "had an `in_reply_to` that matches no request of the client",
+            Self::NoType => "had no `type`, or one that is not a string",
+            Self::RepeatedKey => "had a duplicate or malformed `type`, `msg_id` or `in_reply_to`",
+            Self::SecondReply => "arrived after the request had been answered",
+            Self::Late => "arrived after the request had timed out",
         }
     }
 
-    /// The most frequent cause.
+    /// The most frequent cause, as a clause.
     pub fn usual_cause(self) -> &'static str {
         match self {
             Self::NoInReplyTo => {
-                "the reply is sent like any other message, without the request's `msg_id`, or \
-                 under another key"
+                "the reply is sent like an ordinary message, or the key is misspelled"
             }
             Self::InReplyToNotAnInteger => {
-                "the id was turned into a string or a floating-point number on its way through the \
-                 node"
+                "the node converts the `msg_id` to a string or a floating-point number"
             }
-            Self::UnknownRequest => {
-                "the node puts its own `msg_id` there, or that of another client's request (a \
-                 variable shared by several handlers?)"
-            }
-            Self::NoType => "the key has another name, or the reply's type was never filled in",
-            Self::RepeatedKey => "a body that is put together as text, or merged from two objects",
+            Self::UnknownRequest => "the node uses its own `msg_id`, or that of another request",
+            Self::NoType => "the key is misspelled, or the reply's type is never set",
+            Self::RepeatedKey => "the body is built as text, or merged from two objects",
             Self::SecondReply => {
-                "a handler that continues after it has replied (a missing `return`?), or a reply \
-                 by the handler and another by the library"
+                "a handler continues after replying, or both the handler and the library reply"
             }
-            Self::Late => {
-                "a handler that sleeps or waits for a node that cannot answer, or one that keeps \
-                 all other messages waiting meanwhile"
-            }
+            Self::Late => "a handler sleeps, waits for another node, or blocks other messages",
         }
     }
 
@@ -159,21 +144,21 @@ impl ReplyFault {
     }
 }
 
-/// What is wrong, with the first example and the usual cause.
+/// The problem, with the first example.
 impl fmt::Display for UnusableReplies {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { fault, count, nodes, node, body, detail } = self;
         let replies = text::count(*count, "reply");
-        write!(formatter, "{replies} from {} {}. ", listed(nodes), fault.description())?;
-        formatter.write_str(if *count == 1 { "It is" } else { "The first is" })?;
-        if nodes.len() > 1 {
-            write!(formatter, " from {node} and")?;
+        write!(formatter, "{replies} from {} {}", listed(nodes), fault.description())?;
+        match (*count, nodes.len()) {
+            (1, _) => write!(formatter, ": {body}")?,
+            (_, 1) => write!(formatter, ". The first was {body}")?,
+            _ => write!(formatter, ". The first, from {node}, was {body}")?,
         }
-        write!(formatter, " {body}")?;
         if !detail.is_empty() {
             write!(formatter, " ({detail})")?;
         }
-        write!(formatter, ". Usual cause: {}.", fault.usual_cause())
+        formatter.write_str(".")
     }
 }
 
@@ -194,14 +179,25 @@ impl ReplyLog {
         &self.second_init_replies
     }
 
+    /// The error replies without a `code` to requests of this type.
+    pub(crate) fn errors_without_code(&self, kind: &str) -> Option<&ErrorTally> {
+        self.without_code.iter().find(|(other, _)| *other == kind).map(|(_, errors)| errors)
+    }
+
+    /// The nodes whose last requests timed out without even a late reply, with the number of these
+    /// requests.
+    pub(crate) fn unanswered(&self) -> impl Iterator<Item = (&NodeId, u64)> {
+        self.unanswered.iter().map(|(node, count)| (node, *count))
+    }
+
     /// Replies of this node that could not be used.
     pub(crate) fn unusable_of(&self, node: &NodeId) -> Option<&UnusableReplies> {
         self.unusable().find(|replies| replies.nodes.contains(node))
     }
 
     fn tally(&mut self, kind: &'static str) -> &mut RequestTally {
-        let place = self.requests.iter().position(|request| request.kind == kind);
-        let place = place.unwrap_or_else(|| {
+        let index = self.requests.iter().position(|request| request.kind == kind);
+        let index = index.unwrap_or_else(|| {
             self.requests.push(RequestTally {
                 kind,
                 sent: 0,
@@ -212,7 +208,7 @@ impl ReplyLog {
             });
             self.requests.len() - 1
         });
-        &mut self.requests[place]
+        &mut self.requests[index]
     }
 
     fn count_unusable(&mut self, fault: ReplyFault, src: &str, body: &str, detail: String) {
@@ -275,10 +271,26 @@ impl ClientLog {
         tally.timed_out += 1;
         tally.timeout = tally.timeout.max(timeout);
         *tally.timed_out_by_node.entry(node.clone()).or_default() += 1;
+        *shared.unanswered.entry(node.clone()).or_default() += 1;
         let mut state = self.state.borrow_mut();
         state.timed_out.insert(msg_id, kind);
         if state.timed_out.len() > MAX_TIMED_OUT {
             state.timed_out.pop_first();
+        }
+    }
+
+    /// Records that a node sent something to the client.
+    pub(crate) fn replied(&self, node: &str) {
+        self.shared.borrow_mut().unanswered.remove(node);
+    }
+
+    pub(crate) fn failed_without_code(&self, kind: &'static str, node: &NodeId, text: &str) {
+        let all = &mut self.shared.borrow_mut().without_code;
+        if let Some((_, errors)) = all.iter_mut().find(|(other, _)| *other == kind) {
+            errors.count += 1;
+        } else {
+            let text = excerpt(text, QUOTE_CHARS);
+            all.push((kind, ErrorTally { count: 1, node: node.clone(), text }));
         }
     }
 
@@ -297,6 +309,7 @@ impl ClientLog {
 
     /// Records a message that is not the reply to an open request.
     pub(crate) fn unexpected(&self, src: &str, body: &RawValue) {
+        self.replied(src);
         let (fault, detail) = self.state.borrow().classify(body);
         let mut shared = self.shared.borrow_mut();
         if fault == ReplyFault::SecondReply && self.state.borrow().sends_init {
@@ -326,9 +339,9 @@ impl ClientState {
         let Some(in_reply_to) = keys.in_reply_to else {
             return (ReplyFault::NoInReplyTo, String::new());
         };
-        let shown = excerpt(in_reply_to.get(), 40);
+        let quoted = excerpt(in_reply_to.get(), 40);
         let Ok(number) = in_reply_to.get().parse::<i128>() else {
-            return (ReplyFault::InReplyToNotAnInteger, format!("`in_reply_to` was {shown}"));
+            return (ReplyFault::InReplyToNotAnInteger, format!("`in_reply_to` was {quoted}"));
         };
         let sent = match self.last_msg_id {
             0 => "the client had sent nothing".to_owned(),
@@ -338,7 +351,7 @@ impl ClientState {
         let number = match u64::try_from(number) {
             Ok(number) if (1..=self.last_msg_id).contains(&number) => number,
             _ => {
-                let detail = format!("`in_reply_to` was {shown}, but {sent}");
+                let detail = format!("`in_reply_to` was {quoted}, but {sent}");
                 return (ReplyFault::UnknownRequest, detail);
             }
         };
@@ -362,102 +375,4 @@ pub(crate) fn reply_log_of(use_client: impl FnOnce(&ClientLog)) -> ReplyLog {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The log after a client sent two requests, the second timed out, and these bodies arrived.
-    fn log(bodies: &[&str]) -> ReplyLog {
-        let shared = Rc::default();
-        let client = ClientLog::new(&shared);
-        client.sent("read");
-        let second = client.sent("read");
-        client.timed_out("read", second, &"n1".into(), Duration::from_secs(5));
-        for body in bodies {
-            client.unexpected("n1", serde_json::from_str(body).expect("valid JSON"));
-        }
-        shared.take()
-    }
-
-    fn fault(body: &str) -> (ReplyFault, String) {
-        let log = log(&[body]);
-        let replies = log.unusable().next().expect("the reply is of no use");
-        assert_eq!(replies.body, body);
-        (replies.fault, replies.detail.clone())
-    }
-
-    #[test]
-    fn every_kind_of_unusable_reply_is_told_apart() {
-        for (body, expected, detail) in [
-            (r#"{"type":"read_ok"}"#, ReplyFault::NoInReplyTo, ""),
-            (r#"{"type":"read_ok","in_reply_to":null}"#, ReplyFault::NoInReplyTo, ""),
-            (
-                r#"{"type":"read_ok","in_reply_to":"1"}"#,
-                ReplyFault::InReplyToNotAnInteger,
-                r#"was "1""#,
-            ),
-            (
-                r#"{"type":"read_ok","in_reply_to":1.0}"#,
-                ReplyFault::InReplyToNotAnInteger,
-                "was 1.0",
-            ),
-            (
-                r#"{"type":"read_ok","in_reply_to":3}"#,
-                ReplyFault::UnknownRequest,
-                "requests 1 to 2",
-            ),
-            (r#"{"type":"read_ok","in_reply_to":-1}"#, ReplyFault::UnknownRequest, "was -1"),
-            (r#"{"type":"read_ok","in_reply_to":0}"#, ReplyFault::UnknownRequest, "was 0"),
-            (r#"{"in_reply_to":1}"#, ReplyFault::NoType, "missing"),
-            (r#"{"in_reply_to":1,"type":7}"#, ReplyFault::NoType, "was 7"),
-            (
-                r#"{"type":"a","type":"b","in_reply_to":1}"#,
-                ReplyFault::RepeatedKey,
-                "duplicate field",
-            ),
-            (r#"{"type":"read_ok","in_reply_to":1}"#, ReplyFault::SecondReply, "request 1"),
-            (r#"{"type":"read_ok","in_reply_to":2}"#, ReplyFault::Late, "`read` request 2"),
-        ] {
-            let (found, found_detail) = fault(body);
-            assert_eq!(found, expected, "{body}");
-            assert!(found_detail.contains(detail), "{found_detail}");
-        }
-    }
-
-    #[test]
-    fn replies_are_counted_and_the_first_is_kept_short() {
-        let long = format!(r#"{{"type":"x","text":"{}"}}"#, "y".repeat(1 << 20));
-        let log = log(&[&long, r#"{"type":"read_ok"}"#]);
-        let replies = log.unusable().next().expect("two of one kind");
-        assert_eq!((replies.count, replies.nodes.len()), (2, 1));
-        assert!(
-            replies.body.len() < 2 * QUOTE_CHARS && replies.body.ends_with("bytes)"),
-            "{replies:?}"
-        );
-        assert_eq!(log.requests()[0].timed_out, 1);
-    }
-
-    #[test]
-    fn errors_are_tallied_by_code_with_the_first_text() {
-        let shared = Rc::default();
-        let client = ClientLog::new(&shared);
-        for text in ["no leader yet", "still none"] {
-            client.sent("read");
-            client.failed(
-                "read",
-                &"n2".into(),
-                &RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, text),
-            );
-        }
-        for code in 0..100 {
-            client.failed("read", &"n2".into(), &RpcError::new(ErrorCode(1000 + code), ""));
-        }
-        let log = shared.take();
-        let errors = &log.requests()[0].errors;
-        let first = &errors[&ErrorCode::TEMPORARILY_UNAVAILABLE];
-        assert_eq!((first.count, first.text.as_str()), (2, "no leader yet"));
-        assert_eq!(
-            (errors.len(), errors.values().map(|tally| tally.count).sum::<u64>()),
-            (MAX_CODES, 102)
-        );
-    }
-}
+mod tests;

@@ -25,22 +25,22 @@ pub(super) fn run(
 ) -> Result<ExitStatus, CliError> {
     let executor = settings.executor(None);
     let mut progress = SearchProgress::new(&plan.workload, "order", None, is_quiet);
-    let mut noted = BTreeSet::new();
+    let mut reported = BTreeSet::new();
     let bounds = Bounds { deliveries, ..Bounds::default() };
     let orders = exhaustive::explore(&executor, plan, bounds, &mut |orders| {
         progress.show(orders.tried);
         for (failure, _, sentence, _) in &orders.failures {
-            if !is_quiet && noted.insert(failure.clone()) {
+            if !is_quiet && reported.insert(failure.clone()) {
                 output::note(&format!("order {}: {}", orders.tried, escape_lines(sentence)));
             }
         }
     })?;
     drop(progress);
     let mut summary = Summary::of_orders(plan, &orders);
-    format.print_prose(&summary.text)?;
+    format.print_prose(&summary.details)?;
     if executor.check().is_ok() {
         for ((.., replay), failure) in orders.failures.iter().zip(&mut summary.failures) {
-            failure.store("It", replay.checked(), settings, format)?;
+            failure.store("the first failed order", replay.checked(), settings, format)?;
         }
     } else if !orders.are_all {
         output::note("The search was interrupted; the remaining orders were not tried.");

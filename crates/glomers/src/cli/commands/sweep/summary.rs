@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use glomers_check::{Validity, Value};
-use glomers_protocol::text::escape_lines;
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
@@ -24,8 +23,10 @@ pub(super) struct Summary<'a> {
     /// What was searched, such as `seeds 0..100`.
     scope: String,
     pub(super) validity: Validity,
-    /// The report for people.
-    pub(super) text: String,
+    /// The human-readable report, without its last line.
+    pub(super) details: String,
+    /// The last line, with the verdict.
+    verdict: String,
     /// How many seeds or orders were tried, with their key in the results.
     tried: (&'static str, Value),
     pub(super) failures: Vec<FailureSummary>,
@@ -35,17 +36,13 @@ pub(super) struct Summary<'a> {
 pub(super) struct FailureSummary(Value);
 
 impl<'a> Summary<'a> {
-    pub(super) fn of_sweep(
-        plan: &'a CheckedPlan,
-        seeds: &Range<u64>,
-        report: &Report,
-        is_interrupted: bool,
-    ) -> Self {
+    pub(super) fn of_sweep(plan: &'a CheckedPlan, seeds: &Range<u64>, report: &Report) -> Self {
         let counts = [
             ("count", report.results().len()),
             ("valid", report.count(Verdict::Valid)),
             ("invalid", report.count(Verdict::Invalid)),
             ("unknown", report.count(Verdict::Unknown)),
+            ("inconclusive", report.results().iter().filter(|run| run.tested_too_little).count()),
         ];
         let failures = report
             .groups()
@@ -54,11 +51,9 @@ impl<'a> Summary<'a> {
         Self {
             workload: &plan.workload,
             scope: format!("seeds {seeds:?}"),
-            validity: match validity(report) {
-                Validity::Valid if is_interrupted => Validity::Unknown,
-                validity => validity,
-            },
-            text: escape_lines(&report.to_string()),
+            validity: report.tally().validity(),
+            details: report.details(),
+            verdict: report.summary(),
             tried: ("seeds", Value::record(counts)),
             failures: failures.collect(),
         }
@@ -73,27 +68,26 @@ impl<'a> Summary<'a> {
         Self {
             workload: &plan.workload,
             scope: format!("all orders of seed {}", plan.seed),
-            validity: match orders.unknown {
-                _ if !orders.failures.is_empty() => Validity::Invalid,
-                None if orders.are_all => Validity::Valid,
-                _ => Validity::Unknown,
-            },
-            text: escape_lines(&orders.to_string()),
+            validity: orders.tally().validity(),
+            details: orders.details(),
+            verdict: orders.summary(),
             tried: ("orders", Value::record(tried)),
             failures: failures.collect(),
         }
     }
 
-    /// Prints the document of a format for programs. In JUnit, the whole search is one test.
+    /// Prints the verdict, and the document of a machine-readable format. In JUnit, the whole
+    /// search is one test.
     pub(super) fn publish(&self, format: Format) -> Result<(), CliError> {
+        format.print_prose(&format!("{}\n", self.verdict))?;
         if format == Format::Junit {
             let case = Case {
                 name: &format!("{}, {}", self.workload, self.scope),
                 class: self.workload,
                 validity: self.validity,
-                sentence: self.text.lines().next().unwrap_or_default(),
+                sentence: &self.verdict,
                 findings: &[],
-                output: &self.text,
+                output: &format!("{}{}\n", self.details, self.verdict),
                 time: None,
             };
             output::print(&junit::report("glomers sweep", [case])?)?;
@@ -117,8 +111,8 @@ impl FailureSummary {
         ]))
     }
 
-    /// Runs the failing plan again to store it, and prints where it is. `name` begins that
-    /// sentence.
+    /// Runs the failing plan again to store it, and prints how to shrink it. An interrupted run is
+    /// not offered, because it is incomplete.
     pub(super) fn store(
         &mut self,
         name: &str,
@@ -127,22 +121,13 @@ impl FailureSummary {
         format: Format,
     ) -> Result<(), CliError> {
         let is_interrupted = || signals::cancel().signal().is_some();
-        let bar = Bar::new("sweep", None, "stores a failure");
+        let bar = Bar::new("sweep", None, "storing a failed run");
         let stored = (!is_interrupted()).then(|| settings.record(plan)).transpose()?;
         drop(bar);
         let Some(report) = stored.filter(|_| !is_interrupted()) else { return Ok(()) };
         self.0.insert("directory", Value::string(report.directory.to_string_lossy()));
         let directory = shell::path(&report.directory);
         let shrink = shell::own(&format!("shrink {directory}"));
-        Ok(format.print_prose(&format!("{name} is in {directory}\n  {shrink}\n"))?)
-    }
-}
-
-/// The verdict on all seeds of a report.
-pub(crate) fn validity(report: &Report) -> Validity {
-    match report.verdict() {
-        Verdict::Valid => Validity::Valid,
-        Verdict::Invalid => Validity::Invalid,
-        Verdict::Unknown => Validity::Unknown,
+        Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n"))?)
     }
 }

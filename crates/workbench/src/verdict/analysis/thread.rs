@@ -7,31 +7,31 @@ use std::thread::{Builder, JoinHandle};
 
 use glomers_check::{Interrupt, Mode};
 
-use super::checkers::{Checkers, Judged, Seen};
+use super::checkers::{Checked, Checkers, Input};
 use crate::run::CheckedPlan;
 
 /// How many events are handed over at once.
 const BATCH_EVENTS: usize = 1024;
 /// An operation that comes this long after the first of its batch is the last, so that at the end
-/// of a slow run nearly everything has been seen.
+/// of a slow run nearly everything has been input.
 const BATCH_AGE_NS: u64 = 10_000_000;
 /// How many batches may wait before the run waits too. Bounds the memory of a run that is faster
 /// than its checkers.
 const WAITING_BATCHES: usize = 64;
 
 /// The checkers' thread, and the batch that is being filled for it.
-pub(super) struct Beside {
+pub(super) struct CheckerThread {
     /// None once the run has ended.
-    batches: Option<SyncSender<Vec<Seen>>>,
+    batches: Option<SyncSender<Vec<Input>>>,
     /// Memory that the thread gives back.
-    spare: Receiver<Vec<Seen>>,
-    thread: JoinHandle<Judged>,
-    batch: Vec<Seen>,
+    spare: Receiver<Vec<Input>>,
+    thread: JoinHandle<Checked>,
+    batch: Vec<Input>,
     /// The time of the batch's first operation.
-    begun_ns: Option<u64>,
+    first_ns: Option<u64>,
 }
 
-impl Beside {
+impl CheckerThread {
     /// Starts the thread.
     ///
     /// # Errors
@@ -41,40 +41,40 @@ impl Beside {
         let (used, spare) = channel();
         let plan = plan.clone();
         // Checkers stay on the thread that made them: they need not be `Send`.
-        let thread = Builder::new().name("checkers".into()).spawn(move || {
-            judge(Checkers::of(&plan, mode, Interrupt::default()), &waiting, &used)
-        })?;
-        Ok(Self { batches: Some(batches), spare, thread, batch: Vec::new(), begun_ns: None })
+        let thread = Builder::new()
+            .name("checkers".into())
+            .spawn(move || run(Checkers::of(&plan, mode, Interrupt::default()), &waiting, &used))?;
+        Ok(Self { batches: Some(batches), spare, thread, batch: Vec::new(), first_ns: None })
     }
 
-    pub(super) fn take(&mut self, seen: Seen) {
+    pub(super) fn push(&mut self, input: Input) {
         let mut is_last = self.batch.len() + 1 >= BATCH_EVENTS;
-        if let Seen::Operation(operation) = &seen {
-            let begun_ns = *self.begun_ns.get_or_insert(operation.time_ns);
-            is_last |= operation.time_ns.saturating_sub(begun_ns) >= BATCH_AGE_NS;
+        if let Input::Operation(operation) = &input {
+            let first_ns = *self.first_ns.get_or_insert(operation.time_ns);
+            is_last |= operation.time_ns.saturating_sub(first_ns) >= BATCH_AGE_NS;
         }
-        self.batch.push(seen);
+        self.batch.push(input);
         if is_last {
-            self.hand_over();
+            self.flush();
         }
     }
 
     /// Lets the checkers compute their verdicts while the run's processes are stopped.
     pub(super) fn end(&mut self) {
-        self.hand_over();
+        self.flush();
         self.batches = None;
     }
 
     /// Waits for the verdicts. A panic of the thread continues here.
-    pub(super) fn finish(mut self) -> Judged {
+    pub(super) fn finish(mut self) -> Checked {
         self.end();
         self.thread.join().unwrap_or_else(|panic| resume_unwind(panic))
     }
 
-    fn hand_over(&mut self) {
+    fn flush(&mut self) {
         let spare = self.spare.try_recv().unwrap_or_default();
         let batch = std::mem::replace(&mut self.batch, spare);
-        self.begun_ns = None;
+        self.first_ns = None;
         if let Some(batches) = &self.batches {
             // This fails only if the thread has panicked, which `finish` reports.
             let _ = batches.send(batch);
@@ -82,13 +82,13 @@ impl Beside {
     }
 }
 
-fn judge(
+fn run(
     mut checkers: Checkers,
-    batches: &Receiver<Vec<Seen>>,
-    used: &Sender<Vec<Seen>>,
-) -> Judged {
+    batches: &Receiver<Vec<Input>>,
+    used: &Sender<Vec<Input>>,
+) -> Checked {
     for mut batch in batches {
-        batch.iter().for_each(|seen| checkers.take(seen));
+        batch.iter().for_each(|input| checkers.observe_input(input));
         batch.clear();
         // At the end of the run it is not needed any more.
         let _ = used.send(batch);

@@ -1,37 +1,41 @@
-//! Whether a run tested enough to say something about its nodes.
+//! Runs that say too little about their nodes.
 //!
-//! A seed may draw a short test in which the only client waits for a dead node. Correct nodes look
-//! broken in it, and broken ones correct.
+//! A seed may choose a short test in which the only client waits for a dead node. Correct nodes
+//! look broken in such a run, and broken ones look correct.
 
 use glomers_check::{Validity, Value, is_meant_to_succeed};
 
-use crate::text::count;
-use crate::verdict::Conclusion;
+use crate::verdict::{Conclusion, recovery};
 
 /// The minimum number of operations for judging a function, or a whole run.
 const ENOUGH: u64 = 10;
 
-/// Why a run tested too little for a verdict, in a sentence; `None` if it tested enough.
-pub(crate) fn tested_too_little(conclusion: &Conclusion) -> Option<String> {
+/// Whether too few operations were tried, or succeeded, for the verdict to mean anything.
+pub(crate) fn is_inconclusive(conclusion: &Conclusion) -> bool {
     let counts = &conclusion.counts;
     let is_hardly_tried = || was_hardly_tried(&conclusion.results);
-    let (is_too_little, sentence) = match conclusion.validity {
-        Validity::Valid => {
-            let sentence = format!("Only {} succeeded.", count(counts.ok, "operation"));
-            (is_scarce(counts.ok, counts.invoked), sentence)
-        }
+    match conclusion.validity {
+        Validity::Valid => is_scarce(counts.ok, counts.invoked),
         Validity::Unknown => {
-            (counts.invoked < ENOUGH || is_hardly_tried(), conclusion.sentence.clone())
+            counts.invoked < ENOUGH || is_hardly_tried() || has_headline(conclusion, recovery::KIND)
         }
         Validity::Invalid => {
-            // Without faults, correct nodes answer from the first operation on.
+            // Without faults, correct nodes reply from the first operation on.
             let has_faults = !conclusion.faults.text().is_empty();
             let is_about_functions =
-                conclusion.failure.as_ref().is_some_and(|it| it.signs() == ["stats"]);
-            (has_faults && is_about_functions && is_hardly_tried(), conclusion.sentence.clone())
+                conclusion.failure.as_ref().is_some_and(|failure| failure.signs() == ["stats"]);
+            has_faults && is_about_functions && is_hardly_tried()
         }
-    };
-    is_too_little.then_some(sentence)
+    }
+}
+
+/// Whether the run has no verdict because final reads failed.
+pub(crate) fn lacks_final_reads(conclusion: &Conclusion) -> bool {
+    conclusion.validity == Validity::Unknown && has_headline(conclusion, "no-final-read")
+}
+
+fn has_headline(conclusion: &Conclusion, kind: &str) -> bool {
+    conclusion.headline.as_ref().is_some_and(|headline| headline.kind.as_deref() == Some(kind))
 }
 
 /// Whether `ok` successes out of `invoked` operations are too few to call a run valid. If all
@@ -63,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_that_was_to_be_short_is_long_enough() {
+    fn a_short_run_counts_if_every_operation_succeeded() {
         assert!(!is_scarce(4, 4) && !is_scarce(10, 30));
         assert!(is_scarce(4, 9));
     }

@@ -13,19 +13,19 @@ use glomers_world::{MessageEnd, MessageEvent, World, services};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::{Deserialize, Serialize};
 
-use crate::text::{count, grouped};
+use crate::text::count;
 
 /// The features of a run, as hashes. A feature is the types of three consecutive messages that one
 /// node sent or received, regardless of node and time. A restart shows as the `init` between them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Behaviour {
+pub struct Behavior {
     features: BTreeSet<u64>,
 }
 
 /// A handle on the features seen so far in a watched world.
 #[derive(Debug, Clone, Default)]
-pub struct BehaviourHandle(Rc<RefCell<Observer>>);
+pub struct BehaviorHandle(Rc<RefCell<Observer>>);
 
 #[derive(Debug, Default)]
 struct Observer {
@@ -34,10 +34,10 @@ struct Observer {
     recent: FxHashMap<NodeId, [u64; 2]>,
 }
 
-impl Behaviour {
+impl Behavior {
     /// Watches a world from now on.
-    pub fn watch(world: &mut World) -> BehaviourHandle {
-        let handle = BehaviourHandle::default();
+    pub fn watch(world: &mut World) -> BehaviorHandle {
+        let handle = BehaviorHandle::default();
         let observer = Rc::clone(&handle.0);
         world.watch(move |event| observer.borrow_mut().observe(event));
         handle
@@ -54,10 +54,10 @@ impl Behaviour {
     }
 }
 
-impl BehaviourHandle {
+impl BehaviorHandle {
     /// Returns the features so far, and clears them.
-    pub fn take(&self) -> Behaviour {
-        Behaviour { features: std::mem::take(&mut self.0.borrow_mut().features) }
+    pub fn take(&self) -> Behavior {
+        Behavior { features: std::mem::take(&mut self.0.borrow_mut().features) }
     }
 }
 
@@ -109,25 +109,25 @@ pub(super) struct Features(FxHashMap<u64, Runs>);
 #[derive(Debug, Clone, Copy)]
 struct Runs {
     first_seed: u64,
-    is_one: bool,
+    is_single: bool,
 }
 
 impl Features {
     /// Adds a run, and strips its redundant features: those that two earlier runs had, one of them
     /// with a lower seed.
-    pub(super) fn keep_news(&mut self, seed: u64, run: &mut Behaviour) {
+    pub(super) fn keep_new(&mut self, seed: u64, run: &mut Behavior) {
         run.features.retain(|feature| match self.0.entry(*feature) {
             Entry::Vacant(entry) => {
-                entry.insert(Runs { first_seed: seed, is_one: true });
+                entry.insert(Runs { first_seed: seed, is_single: true });
                 true
             }
             Entry::Occupied(mut entry) => {
                 let runs = entry.get_mut();
-                let is_news = seed < runs.first_seed || (runs.is_one && seed != runs.first_seed);
-                if is_news {
-                    *runs = Runs { first_seed: runs.first_seed.min(seed), is_one: false };
+                let is_new = seed < runs.first_seed || (runs.is_single && seed != runs.first_seed);
+                if is_new {
+                    *runs = Runs { first_seed: runs.first_seed.min(seed), is_single: false };
                 }
-                is_news
+                is_new
             }
         });
     }
@@ -140,7 +140,7 @@ impl Features {
         Coverage {
             runs: runs as u64,
             features: self.0.len() as u64,
-            seen_once: count(&|runs| runs.is_one),
+            seen_once: count(&|runs| runs.is_single),
             new_in_last_tenth: count(&|runs| runs.first_seed >= last_tenth),
         }
     }
@@ -156,41 +156,15 @@ impl Coverage {
     }
 }
 
+/// Whether more seeds are likely to show anything new.
 impl fmt::Display for Coverage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { runs, features, seen_once, new_in_last_tenth } = self;
-        if *runs == 0 {
-            return Ok(());
-        }
-        if *features == 0 {
-            return writeln!(
-                formatter,
-                "No behaviour was seen (three messages in a row at a node)."
-            );
-        }
-        writeln!(
-            formatter,
-            "{} of behaviour seen (three messages in a row at a node), {} of them new in the last \
-             tenth of the runs.",
-            count(*features, "kind"),
-            grouped(*new_in_last_tenth)
-        )?;
-        // A rate, not a time to wait: new features come in bursts, with a seed that draws an
-        // unusual run.
-        let rare =
-            format!("{} occurred in only one run, so expect on average", count(*seen_once, "kind"));
         match self.runs_to_next_new() {
-            Some(1) => {
-                let rate = *seen_once as f64 / *runs as f64;
-                writeln!(formatter, "{rare} {rate:.1} new ones a seed: try many more.")
+            Some(1) => writeln!(formatter, "Runs still show new behavior; try more seeds."),
+            Some(runs) => {
+                writeln!(formatter, "New behavior appears about once in {}.", count(runs, "seed"))
             }
-            Some(more) => writeln!(formatter, "{rare} a new one every {}.", count(more, "seed")),
-            None => writeln!(
-                formatter,
-                "Every one was seen in at least two runs, so the next new one is expected after \
-                 more than {}.",
-                count(*runs, "more seed")
-            ),
+            None => writeln!(formatter, "More seeds are unlikely to show new behavior."),
         }
     }
 }

@@ -1,0 +1,219 @@
+//! The report on a sweep: its failures in groups, and its verdict.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+use std::thread;
+
+use glomers_check::Validity;
+use glomers_protocol::text::{escape, list};
+
+use super::behavior::Features;
+use super::{Coverage, Goals, SeedResult, Verdict};
+use crate::text::count;
+use crate::verdict::{Failure, Tally, headline};
+
+/// How many groups are shown with an example. The others take one line each.
+const MAX_DETAILED: usize = 3;
+/// With fewer runs, the estimate of unseen behavior means nothing.
+const MIN_RUNS_FOR_COVERAGE: u64 = 10;
+
+/// The outcome of a sweep.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Report {
+    results: Vec<SeedResult>,
+    groups: Vec<Group>,
+    coverage: Coverage,
+    goals: Goals,
+    /// The number of planned seeds without a result.
+    skipped: u64,
+}
+
+/// Runs that failed in the same way, sorted by number of operations, so that the first is the
+/// quickest to repeat.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Group {
+    /// How they failed.
+    pub failure: Failure,
+    /// Their seeds.
+    pub seeds: Vec<u64>,
+    /// The verdict on the first of them, in one sentence.
+    pub sentence: String,
+    /// The variation that the first of them drew.
+    pub variation: String,
+    /// The number of operations in the first of them.
+    pub operations: u64,
+}
+
+impl Report {
+    /// The report on these results, which are sorted by seed.
+    pub(super) fn new(results: Vec<SeedResult>, features: &Features, goals: Goals) -> Self {
+        let mut by_failure: BTreeMap<&Failure, Vec<&SeedResult>> = BTreeMap::new();
+        for result in &results {
+            if let Some(failure) = &result.failure {
+                by_failure.entry(failure).or_default().push(result);
+            }
+        }
+        let mut groups: Vec<Group> =
+            by_failure.into_iter().map(|(failure, runs)| Group::new(failure, runs)).collect();
+        // Too few successes are weaker evidence than a safety violation, so such groups come last.
+        groups.sort_by_key(|group| {
+            (group.failure.is_about_success(), group.operations, group.seeds[0])
+        });
+        let last_tenth = results.len() - results.len().div_ceil(10);
+        let coverage =
+            features.coverage(results.len(), results.get(last_tenth).map_or(0, |run| run.seed));
+        Self { results, groups, coverage, goals, skipped: 0 }
+    }
+
+    /// Records that this many planned seeds have no result. Such a sweep is not valid.
+    #[must_use]
+    pub fn with_skipped(self, skipped: u64) -> Self {
+        Self { skipped, ..self }
+    }
+
+    /// The results, by seed, without their behaviour.
+    pub fn results(&self) -> &[SeedResult] {
+        &self.results
+    }
+
+    /// The failures, the quickest to repeat first.
+    pub fn groups(&self) -> &[Group] {
+        &self.groups
+    }
+
+    /// How much of the nodes' behaviour was seen.
+    pub fn coverage(&self) -> &Coverage {
+        &self.coverage
+    }
+
+    /// The nodes' assertions that must hold in at least one run, and whether they did.
+    pub fn goals(&self) -> &Goals {
+        &self.goals
+    }
+
+    /// The seeds, counted by result.
+    pub fn tally(&self) -> Tally {
+        let mut tally = Tally::default().skipped(self.skipped);
+        for result in &self.results {
+            match result.tested_too_little {
+                true => tally.inconclusive += 1,
+                false => tally.add(result.validity.into()),
+            }
+        }
+        tally
+    }
+
+    /// The verdict on all runs; see [`Tally::validity`].
+    pub fn verdict(&self) -> Verdict {
+        self.tally().validity().into()
+    }
+
+    /// The verdict and the counts, in one line.
+    pub fn summary(&self) -> String {
+        let (tally, seeds) = (self.tally(), self.results.len() as u64);
+        let seeds = count(seeds.saturating_add(self.skipped), "seed");
+        format!("{} {seeds}: {tally}", headline(tally.validity()))
+    }
+
+    /// The failures, the undecided seeds and the unmet goals, each followed by an empty line. Text
+    /// from nodes is escaped.
+    pub fn details(&self) -> String {
+        let mut text = String::new();
+        for (index, group) in self.groups.iter().enumerate() {
+            text += &group.describe(&format!("failed with {}", group.failure.quoted()), index);
+        }
+        let is_invalid = !self.groups.is_empty();
+        let validity = self.tally().validity();
+        for is_inconclusive in [false, true] {
+            let unknown = self.results.iter().filter(|run| run.validity == Verdict::Unknown);
+            let runs: Vec<_> =
+                unknown.filter(|run| run.tested_too_little == is_inconclusive).collect();
+            let outcome = match (is_inconclusive, runs.len()) {
+                (_, 0) => continue,
+                (false, _) => "had no verdict",
+                (true, 1) => "was inconclusive",
+                (true, _) => "were inconclusive",
+            };
+            // Next to a failure, these seeds are of little interest.
+            let rank = if is_invalid { MAX_DETAILED } else { 0 };
+            text += &Group::new(&Failure::default(), runs).describe(outcome, rank);
+        }
+        let unmet: Vec<&str> = self.goals.not_seen().collect();
+        if !unmet.is_empty() {
+            let (unmet_count, all) = (unmet.len(), self.goals.len());
+            let _ = writeln!(
+                text,
+                "{unmet_count} of {all} `sometimes` and `reachable` assertions never held:"
+            );
+            text.extend(unmet.iter().map(|goal| format!("  {}\n", escape(goal))));
+            text.push('\n');
+        }
+        if validity == Validity::Valid && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE {
+            let _ = writeln!(text, "{}", self.coverage);
+        }
+        text
+    }
+
+    /// How many runs had this verdict.
+    pub fn count(&self, validity: Verdict) -> usize {
+        self.results.iter().filter(|result| result.validity == validity).count()
+    }
+
+    /// Returns the report if no run is invalid.
+    ///
+    /// # Panics
+    /// If one is, with all failures and the command that repeats the quickest of them.
+    #[track_caller]
+    pub fn assert_none_invalid(&self) -> &Self {
+        let Some(group) = self.groups.first() else { return self };
+        let package =
+            std::env::var("CARGO_PKG_NAME").map(|name| format!(" -p {name}")).unwrap_or_default();
+        let test = thread::current().name().unwrap_or_default().to_owned();
+        panic!(
+            "{self}\nTo replay seed {seed} alone:\n  GLOMERS_FIRST_SEED={seed} GLOMERS_SEEDS=1 \
+             cargo test{package} {test} -- --exact\n",
+            seed = group.seeds[0]
+        );
+    }
+}
+
+impl Group {
+    fn new(failure: &Failure, mut runs: Vec<&SeedResult>) -> Self {
+        runs.sort_by_key(|run| (run.operations, run.seed));
+        let first = runs[0];
+        Self {
+            failure: failure.clone(),
+            seeds: runs.iter().map(|run| run.seed).collect(),
+            sentence: first.sentence.clone(),
+            variation: first.variation.clone(),
+            operations: first.operations,
+        }
+    }
+
+    /// The group as a paragraph of the report. `rank` counts the groups above it.
+    fn describe(&self, outcome: &str, rank: usize) -> String {
+        const MAX_SEEDS: usize = 5;
+        let Self { seeds, sentence, variation, operations, .. } = self;
+        let mut sorted = seeds.clone();
+        sorted.sort_unstable();
+        let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
+        let (number, sorted) = (count(seeds.len() as u64, "seed"), list(sorted, MAX_SEEDS));
+        let mut text = format!("{number} {outcome} ({noun} {sorted})");
+        if rank >= MAX_DETAILED {
+            return text + ".\n\n";
+        }
+        let operations = count(*operations, "operation");
+        let _ = writeln!(text, ":\n  seed {}, {operations}: {}", seeds[0], escape(sentence));
+        if !variation.is_empty() {
+            let _ = writeln!(text, "  options: {}", escape(variation));
+        }
+        text + "\n"
+    }
+}
+
+/// The [details](Report::details), then the [summary](Report::summary).
+impl fmt::Display for Report {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(formatter, "{}{}", self.details(), self.summary())
+    }
+}

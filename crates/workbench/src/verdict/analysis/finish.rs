@@ -1,0 +1,209 @@
+//! Combines the verdicts of all checkers into the results of a run.
+
+use glomers_check::{Mode, Validity, Value, Verdict};
+
+use super::checkers::{Checked, Observers};
+use super::{Analysis, Location};
+use crate::plan::Plan;
+use crate::run::Ending;
+use crate::text;
+use crate::verdict::cut_short::{metrics_so_far, verdict_so_far};
+use crate::verdict::findings::{Combined, MAX_SENTENCE_BYTES, bounded};
+use crate::verdict::results::{Results, bound_errors, network};
+use crate::verdict::run_facts::{OperationCounts, RunFacts};
+use crate::verdict::warnings::{self, Warning, WarningKind};
+use crate::verdict::{last_errors, nodes, properties};
+
+/// The verdicts that make up the verdict on a run.
+struct Parts {
+    nodes: Verdict,
+    assertions: Option<Verdict>,
+    workload: Verdict,
+    recovery: Option<Verdict>,
+    availability: Verdict,
+    stats: Verdict,
+    exceptions: Verdict,
+    /// Whether `stats` shows a function that is broken regardless of faults.
+    has_broken_function: bool,
+}
+
+impl Analysis {
+    /// The results, once the run has ended.
+    pub fn finish(self, facts: &RunFacts<'_>) -> Results {
+        let Self { location, mut counts, ending, last_errors, plan, mode, has_death, .. } = self;
+        let (is_early, is_strict) = (ending.is_early(), mode == Mode::Strict);
+        if is_early {
+            // Operations in progress at an early end had no chance to complete.
+            counts.invoked = counts.ok + counts.failed + counts.unknown;
+        }
+        let checked = match location {
+            Location::Inline(checkers) => checkers.finish(),
+            Location::Thread(thread) => thread.finish(),
+        };
+        let needs_the_end = plan.definition().checker.needs_the_end;
+        let (mut parts, observers) =
+            Parts::judge(checked, &plan, mode, is_early, needs_the_end, facts);
+        let entries = parts.entries(is_strict, network(facts.network, observers.invoked));
+        parts.drop_consequences(facts, &counts);
+        let Combined { tally, mut findings, failure, mut doubts, mut warnings } =
+            parts.combine(is_early || (is_strict && counts.invoked == 0));
+        let mut validity = tally.validity();
+        last_errors::report(&last_errors, validity, &mut findings, &mut warnings);
+        if matches!(ending, Ending::Interrupted { .. }) {
+            // An interrupted run is always unknown, even if a violation was already found.
+            validity = Validity::Unknown;
+            doubts.clear();
+        }
+        if validity == Validity::Invalid {
+            // Once there is a violation, undecided parts are only warnings.
+            warnings.extend(doubts.drain(..).map(Warning::of_finding));
+        }
+        warnings.extend(warnings::of_replies(facts.replies, plan.has_faults()));
+        warnings.extend(nodes::warnings(facts));
+        if !is_early {
+            warnings.extend(warnings::of_counts(&counts));
+            warnings.extend(observers.overlap.warnings());
+            if validity != Validity::Invalid {
+                warnings.extend(observers.visibility.warnings(facts.network.servers.send_count));
+            }
+            // With a dead node, clients invoke fewer operations however fast the machine is.
+            if !has_death {
+                let invoked = Some(counts.invoked).filter(|_| facts.not_started.is_none());
+                warnings.extend(warnings::of_lateness(facts.lateness, &plan, invoked));
+            }
+        }
+        let notes = facts.notes.iter();
+        warnings.extend(notes.map(|note| Warning::new(WarningKind::NodeNote, 1, note.as_str())));
+        warnings.sort_by_key(|warning| warning.kind);
+        for warning in &mut warnings {
+            warning.sentence =
+                text::bounded(std::mem::take(&mut warning.sentence), MAX_SENTENCE_BYTES);
+        }
+        let listed = (!warnings.is_empty()).then(|| ("warnings", warnings::to_value(&warnings)));
+        let last = listed.into_iter().chain([("valid?", validity.to_value())]);
+        Results {
+            validity,
+            map: Value::record(entries.into_iter().chain(last)),
+            findings: bounded(findings),
+            doubts: bounded(doubts),
+            failure,
+            warnings,
+            is_aborted: !is_strict && (facts.not_started.is_some() || !facts.exits.is_empty()),
+            counts,
+            perf: observers.perf,
+        }
+    }
+}
+
+impl Parts {
+    /// Adjusts the checkers' verdicts to what the run covered, and adds those on the nodes.
+    fn judge(
+        checked: Checked,
+        plan: &Plan,
+        mode: Mode,
+        is_early: bool,
+        needs_the_end: bool,
+        facts: &RunFacts<'_>,
+    ) -> (Self, Observers) {
+        let Checked { exceptions, stats, availability, workload, observers, .. } = checked;
+        let mut parts = Self {
+            nodes: match mode {
+                Mode::Strict => nodes::judge(facts),
+                Mode::Compat => nodes::judge_as_maelstrom(facts),
+            },
+            assertions: None,
+            workload,
+            recovery: None,
+            availability,
+            stats,
+            exceptions,
+            has_broken_function: false,
+        };
+        if is_early {
+            parts.workload =
+                verdict_so_far(parts.workload, checked.has_violation || !needs_the_end);
+            parts.stats = metrics_so_far(parts.stats);
+            if !checked.is_unavailable {
+                parts.availability = metrics_so_far(parts.availability);
+            }
+        }
+        if mode == Mode::Compat {
+            return (parts, observers);
+        }
+        bound_errors(&mut parts.workload.results);
+        parts.assertions = properties::judge(facts.properties);
+        if !is_early {
+            let Observers { successes, recovery, phase, .. } = &observers;
+            successes.doubt(&mut parts.stats, plan.availability, plan.has_faults());
+            if plan.has_faults() {
+                successes.excuse(&mut parts.stats);
+            }
+            parts.has_broken_function = parts.stats.validity == Validity::Invalid
+                && !(plan.has_faults() && successes.is_outage());
+            // A dead node or a broken handler already explains why requests fail.
+            if parts.nodes.validity == Validity::Valid && !parts.has_broken_function {
+                parts.recovery = recovery.judge(plan, phase, facts.replies);
+            }
+        }
+        (parts, observers)
+    }
+
+    /// The entries of the results map, in Maelstrom's order.
+    fn entries(&self, is_strict: bool, net: Value) -> Vec<(&'static str, Value)> {
+        let valid = || Verdict::bare(Validity::Valid).results;
+        let graphs = [("latency-graph", valid()), ("rate-graph", valid()), ("valid?", true.into())];
+        let results = |part: &Verdict| part.results.clone();
+        let entries = [
+            ("perf", Some(Value::record(graphs))),
+            ("timeline", Some(valid())),
+            ("exceptions", Some(results(&self.exceptions))),
+            ("stats", Some(results(&self.stats))),
+            ("availability", Some(results(&self.availability))),
+            ("net", Some(net)),
+            ("workload", Some(results(&self.workload))),
+            // Maelstrom does not check its nodes beyond the operations.
+            ("nodes", is_strict.then(|| results(&self.nodes))),
+            ("assertions", self.assertions.as_ref().map(results)),
+            ("recovery", self.recovery.as_ref().map(results)),
+        ];
+        entries.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+    }
+
+    /// Drops the workload's findings if the checker had nothing to check, for a reason that another
+    /// part reports.
+    fn drop_consequences(&mut self, facts: &RunFacts<'_>, counts: &OperationCounts) {
+        let nothing_succeeded = counts.ok == 0
+            && self.stats.validity == Validity::Invalid
+            && self.workload.validity == Validity::Unknown;
+        if facts.not_started.is_some() || nothing_succeeded {
+            self.workload.findings.clear();
+        }
+    }
+
+    /// Combines the parts, causes before their effects: dead nodes and protocol violations, the
+    /// nodes' own assertions, a broken handler, and only then what the workload's checker found.
+    fn combine(self, is_incomplete: bool) -> Combined {
+        let (cause, effect) = match self.has_broken_function {
+            true => (Some(self.stats), None),
+            false => (None, Some(self.stats)),
+        };
+        // An exception is a reply that a client could not use, which does not decide the verdict.
+        let exceptions = Verdict { validity: Validity::Valid, ..self.exceptions };
+        let parts = [
+            ("nodes", Some(self.nodes)),
+            ("assertions", self.assertions),
+            ("stats", cause),
+            ("workload", Some(self.workload)),
+            ("recovery", self.recovery),
+            ("availability", Some(self.availability)),
+            ("stats", effect),
+            ("exceptions", Some(exceptions)),
+        ];
+        let mut combined = Combined::default();
+        for (name, part) in parts {
+            part.into_iter().for_each(|part| combined.add(name, part));
+        }
+        combined.tally = combined.tally.skipped(u64::from(is_incomplete));
+        combined.without_agreement()
+    }
+}
