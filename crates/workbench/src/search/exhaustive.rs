@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use glomers_check::Validity;
 use glomers_protocol::text::escape;
-use glomers_world::{DeliveryOrder, HostIndex, HostRole, Patience, Scheduler, Waiting};
+use glomers_world::{DelayBounds, DeliveryOrder, HostIndex, HostRole, Scheduler, Waiting};
 
 use crate::executor::{Cancel, ExecuteError, Executor, Job};
 use crate::plan::{Plan, PlannedDelay};
@@ -109,8 +109,8 @@ pub(crate) fn explore_with<E>(
         progress(&orders);
         let redundant = cancel.child();
         let scheduler = Explorer { search: Rc::clone(&search), redundant: redundant.clone() };
-        let patience = Patience { least: Duration::from_nanos(1), most: Duration::from_micros(1) };
-        let order = DeliveryOrder::Scheduled(Box::new(scheduler), patience);
+        let delays = DelayBounds { least: Duration::from_nanos(1), most: Duration::from_micros(1) };
+        let order = DeliveryOrder::Scheduled(Box::new(scheduler), delays);
         let conclusion =
             if cancel.is_canceled() { None } else { run(replay.checked(), order, &redundant)? };
         if cancel.is_canceled() {

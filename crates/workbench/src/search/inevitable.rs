@@ -15,7 +15,7 @@ use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
 
 use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::{FreshChance, Plan};
+use crate::plan::{Plan, Reseed};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::script::{self, Start};
 use crate::run::replay::Replay;
@@ -214,7 +214,7 @@ fn reseeded(plan: &CheckedPlan, after: Option<Duration>, seed: u64) -> Plan {
         Start::At(time) => after.is_none_or(|after| time > after),
         Start::When { .. } => after.is_none(),
     });
-    let fresh_chance = Some(FreshChance { after: after.unwrap_or_default(), seed });
+    let fresh_chance = Some(Reseed { after: after.unwrap_or_default(), seed });
     Plan { fresh_chance, ..plan.clone().with_faults(faults).into_plan() }
 }
 

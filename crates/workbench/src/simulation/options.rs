@@ -166,6 +166,13 @@ impl Simulation {
         self
     }
 
+    /// The number of messages between nodes per virtual second at which the run is stopped as a
+    /// message storm. By default it scales with the cluster.
+    pub fn message_limit(mut self, messages: u64) -> Self {
+        self.plan.message_limit = Some(messages);
+        self
+    }
+
     /// Ends the run at the first violation that a checker sees during the run.
     pub fn fail_fast(mut self) -> Self {
         self.plan.fail_fast = true;

@@ -7,6 +7,7 @@ mod thread;
 
 use glomers_check::{Interrupt, Mode, Operation};
 use glomers_node::Time;
+use glomers_world::Traffic;
 
 use self::checkers::{Checkers, Input};
 use self::thread::CheckerThread;
@@ -26,6 +27,7 @@ pub struct Analysis {
     ready_at: Time,
     ending: Ending,
     last_errors: Vec<LastError>,
+    traffic: Traffic,
     plan: CheckedPlan,
     mode: Mode,
 }
@@ -78,6 +80,7 @@ impl Analysis {
             ready_at: Time::ZERO,
             ending: Ending::Complete,
             last_errors: Vec::new(),
+            traffic: Traffic::default(),
             plan: plan.clone(),
             mode,
         }
@@ -108,9 +111,15 @@ impl Analysis {
     }
 
     /// Records how the run ended. Without this call, the run counts as complete.
-    pub(crate) fn end_with(&mut self, ending: &Ending, last_errors: Vec<LastError>) {
+    pub(crate) fn end_with(
+        &mut self,
+        ending: &Ending,
+        last_errors: Vec<LastError>,
+        traffic: Traffic,
+    ) {
         self.ending = ending.clone();
         self.last_errors = last_errors;
+        self.traffic = traffic;
         if let Location::Thread(thread) = &mut self.location {
             thread.end();
         }

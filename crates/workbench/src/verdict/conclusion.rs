@@ -78,7 +78,11 @@ impl Conclusion {
             Ending::NotStarted { node, reason } => (Some(node), Some(reason.as_str())),
             _ => (None, None),
         };
-        analysis.end_with(&ending, last_errors::find(&world, &replies, not_ready));
+        analysis.end_with(
+            &ending,
+            last_errors::find(&world, &plan.nodes, &replies, not_ready),
+            world.traffic(),
+        );
         let finished = world.finish()?;
         exits.extend(finished.exits);
         exits.iter_mut().for_each(|exit| exit.time = analysis.in_run(exit.time));
@@ -98,10 +102,9 @@ impl Conclusion {
         let expectations = expectations::judge_all(limits, &mut results);
         let mut findings = std::mem::take(&mut results.findings);
         findings.append(&mut results.doubts);
-        let mut headline = if sentence::quotes_finding(&results) {
-            sentence::take_headline(&mut findings)
-        } else {
-            None
+        let mut headline = match results.validity {
+            Validity::Valid => None,
+            Validity::Unknown | Validity::Invalid => sentence::take_headline(&mut findings),
         };
         if let Some(headline) = &mut headline {
             headline.errors = warnings::error_texts(&replies);

@@ -63,6 +63,11 @@ impl Failure {
         self.kinds.first().is_some_and(|kind| kind.starts_with(WORKLOAD))
     }
 
+    /// Whether the nodes flooded each other with messages.
+    pub(super) fn is_flood(&self) -> bool {
+        self.kinds.iter().any(|kind| kind == "too-many-messages" || kind == "endless-exchange")
+    }
+
     /// The most important kind as a short lowercase phrase, such as `lost values`. It may quote a
     /// node's assertion.
     pub fn summary(&self) -> String {
@@ -71,6 +76,7 @@ impl Failure {
             WORKLOAD => "the checker found a violation",
             "assertion" => "an assertion failed",
             "availability" => "too few operations succeeded",
+            "cpu-limit" => "a node exceeded the CPU limit",
             "limit" => "a limit was missed",
             "lost" | "lost-write" => "lost values",
             "node-exited" => "a node exited",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use glomers_check::{Finding, Validity, Verdict, upstream_sentence};
+use glomers_check::{Finding, Validity, Verdict};
 
 use super::failure::Failure;
 use super::tally::Tally;
@@ -26,28 +26,26 @@ pub(super) struct Combined {
 }
 
 impl Combined {
-    /// Adds the part with this name.
-    pub(super) fn add(&mut self, name: &str, part: Verdict) {
-        self.tally.add(part.validity);
-        match part.validity {
-            Validity::Invalid => {
-                self.failure.add(name, &part.findings);
-                self.findings.extend(part.findings);
-            }
-            Validity::Unknown => self.doubts.extend(part.findings),
-            Validity::Valid => {
-                self.warnings.extend(part.findings.into_iter().map(Warning::of_finding));
+    /// Combines the named parts of a verdict, in order. An incomplete run is never valid.
+    pub(super) fn new(parts: Vec<(&str, Verdict)>, is_incomplete: bool) -> Self {
+        let tally = Tally::from_iter(parts.iter().map(|(_, part)| part.validity));
+        let mut combined = Self { tally: tally.skipped(is_incomplete.into()), ..Self::default() };
+        let validity = combined.tally.validity();
+        for (name, mut part) in parts {
+            // Maelstrom's verdict is of interest only where it differs.
+            part.findings.retain(|finding| finding.upstream_validity() != Some(validity));
+            match part.validity {
+                Validity::Invalid => {
+                    combined.failure.add(name, &part.findings);
+                    combined.findings.extend(part.findings);
+                }
+                Validity::Unknown => combined.doubts.extend(part.findings),
+                Validity::Valid => {
+                    combined.warnings.extend(part.findings.into_iter().map(Warning::of_finding));
+                }
             }
         }
-    }
-
-    /// Removes the remark about upstream's verdict if it agrees with this verdict.
-    pub(super) fn without_agreement(mut self) -> Self {
-        let agreement = upstream_sentence(self.tally.validity());
-        self.findings.retain(|finding| finding.sentence != agreement);
-        self.doubts.retain(|doubt| doubt.sentence != agreement);
-        self.warnings.retain(|warning| warning.sentence != agreement);
-        self
+        combined
     }
 }
 
@@ -90,17 +88,5 @@ mod tests {
         assert_eq!(bounded[1].operations, [1]);
         assert!(bounded.iter().all(|finding| finding.sentence.len() < MAX_SENTENCE_BYTES + 100));
         assert_eq!(bounded[MAX_FINDINGS].sentence, "… and 9,134 more.");
-    }
-
-    #[test]
-    fn maelstroms_verdict_is_omitted_if_it_agrees() {
-        let verdict = |validity, upstream| {
-            Verdict::bare(validity).with_finding(Finding::new(upstream_sentence(upstream), []))
-        };
-        let mut combined = Combined::default();
-        combined.add("workload", verdict(Validity::Unknown, Validity::Invalid));
-        combined.add("stats", verdict(Validity::Invalid, Validity::Valid));
-        let combined = combined.without_agreement();
-        assert_eq!((combined.doubts.len(), combined.findings.len()), (0, 1));
     }
 }

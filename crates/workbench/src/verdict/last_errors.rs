@@ -3,7 +3,7 @@
 
 use glomers_check::{Finding, RemarkKind, Validity};
 use glomers_protocol::NodeId;
-use glomers_world::{ProtocolViolations, ViolationKind, World};
+use glomers_world::{LoggedError, ProtocolViolations, ViolationKind, World};
 
 use super::warnings::{Warning, WarningKind};
 use crate::text::listed;
@@ -13,27 +13,29 @@ use crate::workloads::clients::ReplyLog;
 #[derive(Debug)]
 pub(crate) struct LastError {
     node: NodeId,
-    /// Free of control characters.
-    lines: Vec<String>,
+    error: LoggedError,
+    /// Whether the node left requests unanswered, did not get ready, or closed a stream.
+    is_unresponsive: bool,
 }
 
-/// The last errors of the nodes that left requests unanswered, did not get ready, or closed a
-/// stream.
+/// The last error of each running node that logged one, those of unresponsive nodes first.
 pub(crate) fn find(
     world: &World,
+    nodes: &[NodeId],
     replies: &ReplyLog,
     not_ready: Option<&NodeId>,
 ) -> Vec<LastError> {
     let silent = replies.requests().iter().flat_map(|request| request.timed_out_by_node.keys());
-    let mut nodes: Vec<&NodeId> = not_ready.into_iter().chain(silent).collect();
-    nodes.extend(closed(world.protocol_violations()));
-    nodes.sort();
-    nodes.dedup();
+    let mut unresponsive: Vec<&NodeId> = not_ready.into_iter().chain(silent).collect();
+    unresponsive.extend(closed(world.protocol_violations()));
+    unresponsive.sort();
+    unresponsive.dedup();
+    let others = nodes.iter().filter(|node| !unresponsive.contains(node));
     let error = |node: &NodeId| {
-        let lines = world.last_error(world.find(node)?);
-        (!lines.is_empty()).then(|| LastError { node: node.clone(), lines })
+        let error = world.logged_error(world.find(node)?)?;
+        Some(LastError { node: node.clone(), error, is_unresponsive: unresponsive.contains(&node) })
     };
-    nodes.into_iter().filter_map(error).collect()
+    unresponsive.iter().copied().chain(others).filter_map(error).collect()
 }
 
 fn closed(violations: &ProtocolViolations) -> impl Iterator<Item = &NodeId> {
@@ -52,23 +54,26 @@ fn closed(violations: &ProtocolViolations) -> impl Iterator<Item = &NodeId> {
         .map(|violation| &violation.node)
 }
 
-/// Reports the first error, as a finding if the run is invalid and otherwise as a warning. Names
-/// all nodes that have one.
+/// Quotes the first error and names all nodes that logged one. In an invalid run, this is a
+/// finding. Otherwise it is a warning, and only for unresponsive nodes.
 pub(super) fn report(
     errors: &[LastError],
     validity: Validity,
     findings: &mut Vec<Finding>,
     warnings: &mut Vec<Warning>,
 ) {
-    let Some(LastError { node, lines }) = errors.first() else { return };
+    let is_relevant = |error: &&LastError| validity == Validity::Invalid || error.is_unresponsive;
+    let errors: Vec<&LastError> = errors.iter().filter(is_relevant).collect();
+    let Some(LastError { node, error, .. }) = errors.first() else { return };
+    let LoggedError { summary, lines, .. } = error;
     let mut sentence = match errors.len() {
-        1 => format!("Node {node} wrote an error to stderr and is still running:"),
+        1 => format!("Node {node} logged an error and kept running: {summary}"),
         _ => {
             let nodes = listed(errors.iter().map(|error| &error.node));
-            format!("Nodes {nodes} wrote errors to stderr and are still running. That of {node}:")
+            format!("Nodes {nodes} logged errors and kept running. On {node}: {summary}")
         }
     };
-    for line in lines {
+    for line in lines.iter().filter(|_| lines.len() > 1) {
         sentence.push_str("\n    ");
         sentence.push_str(line);
     }

@@ -5,21 +5,22 @@ use std::fmt;
 
 use glomers_check::{Finding, Pen, Text, Validity, Value, Verdict, text};
 use glomers_protocol::NodeId;
-use glomers_world::{ExitReport, ProtocolViolation, ProtocolViolations, ViolationKind};
+use glomers_world::{ExitReport, ProtocolViolation, ProtocolViolations, Traffic, ViolationKind};
 
 use super::overload;
 use super::run_facts::RunFacts;
 use super::warnings::{Warning, WarningKind};
 use crate::diagnosis::trail;
+use crate::run::Ending;
 use crate::text::{count, listed};
 
 /// `:nodes` of the results.
-pub(super) fn judge(facts: &RunFacts<'_>) -> Verdict {
+pub(super) fn judge(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Verdict {
     let mut findings = exits(facts);
     findings.extend(facts.failures.iter().map(|(node, reason)| {
         Finding::of("not-ready", reason.as_str(), []).of_node(node.as_str())
     }));
-    let flood = overload::flood(facts);
+    let flood = overload::flood(facts, ending, traffic);
     let is_flood = flood.is_some();
     findings.extend(flood);
     findings.extend(violations(facts.violations, is_flood));
@@ -38,7 +39,17 @@ pub(super) fn warnings(facts: &RunFacts<'_>) -> Vec<Warning> {
         Warning::new(WarningKind::SecondReply, repeated.values().sum(), sentence)
             .with_hint("if the node's library replies to `init`, your handler must not.")
     });
-    Vec::from_iter(second_init_reply)
+    let mut warnings = Vec::from_iter(second_init_reply);
+    // An overloaded machine is the reason for the verdict, not a warning.
+    let is_warning = |kind: &ViolationKind| kind.is_warning() && *kind != ViolationKind::Overloaded;
+    for (first, others) in by_rule(facts.violations, &is_warning) {
+        let sentence = match others.is_empty() {
+            true => format!("{first:#}"),
+            false => format!("{first:#} The same happened on {}.", listed(others.iter().copied())),
+        };
+        warnings.push(Warning::new(WarningKind::NodeNote, 1 + others.len() as u64, sentence));
+    }
+    warnings
 }
 
 /// Like `judge`, by Maelstrom's rules: a run in which a node died or did not answer init has no
@@ -78,28 +89,28 @@ fn verdict(findings: Vec<Finding>) -> Verdict {
 /// the rule; then the total count. In a flood of messages, the overflows of individual nodes are
 /// omitted.
 fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
-    let mut rules: Vec<(&ProtocolViolation, BTreeSet<&NodeId>)> = Vec::new();
-    for violation in violations.kept() {
-        let rule = std::mem::discriminant(&violation.kind);
-        match rules.iter_mut().find(|(first, _)| std::mem::discriminant(&first.kind) == rule) {
-            Some((first, others)) if first.node != violation.node => {
-                others.insert(&violation.node);
-            }
-            Some(_) => {}
-            None => rules.push((violation, BTreeSet::new())),
-        }
-    }
+    let rules = by_rule(violations, &|kind| !kind.is_warning());
     let reported = rules.iter().map(|(_, others)| 1 + others.len() as u64).sum::<u64>();
     let finding = |(first, others): &(&ProtocolViolation, BTreeSet<&NodeId>)| {
         let text = naming(&first.node, |formatter, node| first.write(formatter, node));
         let text = match others.is_empty() {
             true => text,
-            false => text!("{} The same happened on {}.", text, listed(others.iter().copied())),
+            false => {
+                let others = listed(others.iter().copied());
+                // A hint stays on its own line.
+                match text.split_line() {
+                    (line, Some(hint)) => {
+                        text!("{} The same happened on {others}.\n{}", line, hint)
+                    }
+                    (line, None) => text!("{} The same happened on {others}.", line),
+                }
+            }
         };
         Finding::of(kind(first), text, []).of_node(first.node.as_str())
     };
     let is_reported = |(first, _): &&(&ProtocolViolation, BTreeSet<&NodeId>)| {
-        !(is_flood && first.kind.is_overflow())
+        let is_storm = matches!(first.kind, ViolationKind::EndlessExchange { .. });
+        !(is_flood && (is_storm || first.kind.is_overflow()))
     };
     let mut findings: Vec<Finding> = rules.iter().filter(is_reported).map(finding).collect();
     let broken: u64 = violations.count_by_node().values().sum();
@@ -113,6 +124,25 @@ fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
         findings.push(Finding::new(sentence, []));
     }
     findings
+}
+
+/// The first violation of each selected rule, and the other nodes that violated the rule.
+fn by_rule<'a>(
+    violations: &'a ProtocolViolations,
+    is_selected: &dyn Fn(&ViolationKind) -> bool,
+) -> Vec<(&'a ProtocolViolation, BTreeSet<&'a NodeId>)> {
+    let mut rules: Vec<(&ProtocolViolation, BTreeSet<&NodeId>)> = Vec::new();
+    for violation in violations.kept().iter().filter(|violation| is_selected(&violation.kind)) {
+        let rule = std::mem::discriminant(&violation.kind);
+        match rules.iter_mut().find(|(first, _)| std::mem::discriminant(&first.kind) == rule) {
+            Some((first, others)) if first.node != violation.node => {
+                others.insert(&violation.node);
+            }
+            Some(_) => {}
+            None => rules.push((violation, BTreeSet::new())),
+        }
+    }
+    rules
 }
 
 /// Captures the output of `write` as structured text in which the node's name is marked.
@@ -137,15 +167,16 @@ impl<F: Fn(&mut fmt::Formatter<'_>) -> fmt::Result> fmt::Display for Written<F> 
 
 fn kind(violation: &ProtocolViolation) -> &'static str {
     match violation.kind {
-        ViolationKind::NotUtf8 | ViolationKind::NotAMessage(_) => "not-a-message",
+        ViolationKind::NotUtf8
+        | ViolationKind::NotAMessage(_)
+        | ViolationKind::MalformedMessage(_) => "not-a-message",
         ViolationKind::UnknownDestination { .. } => "unknown-destination",
-        ViolationKind::UnanswerableRequest { .. } => "unanswerable-request",
         ViolationKind::LineTooLong { .. } => "line-too-long",
         ViolationKind::MissingNewline | ViolationKind::UnfinishedLine => "unfinished-line",
         ViolationKind::InputOverflow { .. } | ViolationKind::InputClosed => "input-not-read",
         ViolationKind::NetworkOverflow { .. } => "too-many-messages",
         ViolationKind::OutputClosed => "output-closed",
-        ViolationKind::LogFull { .. } | ViolationKind::LogUnwritable { .. } => "log-cut-short",
+        ViolationKind::CpuLimit { .. } => "cpu-limit",
         ViolationKind::Restless { .. } => "never-waits",
         ViolationKind::EndlessExchange { .. } => "endless-exchange",
         _ => "protocol-violation",

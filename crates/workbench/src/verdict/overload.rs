@@ -1,17 +1,31 @@
-//! Detects nodes that flood each other with messages.
+//! Nodes that flood each other with messages, and runs that reach a resource limit.
 
-use glomers_check::Finding;
-use glomers_world::ViolationKind;
+use glomers_check::{Finding, Validity, Verdict};
+use glomers_protocol::text::list;
+use glomers_world::{Traffic, ViolationKind};
 
 use super::run_facts::RunFacts;
-use crate::text::{excerpt, grouped};
+use super::warnings::{Warning, WarningKind};
+use crate::run::Ending;
+use crate::text::{count, excerpt, grouped, listed};
 
-/// At this many messages between nodes per client message, the nodes are taken to be answering each
-/// other endlessly.
+/// If queues overflow at this many messages between nodes per client message, the cause is a flood
+/// and not a slow reader.
 const FLOOD_PER_CLIENT_MESSAGE: u64 = 100;
+/// A run gets a warning from this many messages between nodes per operation, and this many in
+/// total. Heartbeats and gossip stay far below the rate, except in runs with few operations.
+const MANY_PER_OPERATION: u64 = 1_000;
+const MANY_IN_TOTAL: u64 = 5_000;
 
-/// One finding for all nodes, if a flood made queues overflow.
-pub(super) fn flood(facts: &RunFacts<'_>) -> Option<Finding> {
+/// One finding for all nodes, if they exceeded the message limit or made queues overflow.
+pub(super) fn flood(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Option<Finding> {
+    if let Ending::MessageStorm(storm) = ending {
+        return Some(Finding::of(
+            "endless-exchange",
+            format!("{storm}\nhint: {}", storm.hint()),
+            [],
+        ));
+    }
     let receiver = facts.violations.kept().iter().find_map(|violation| match &violation.kind {
         ViolationKind::InputOverflow { .. } => Some(violation.node.as_str()),
         ViolationKind::NetworkOverflow { dest, .. } => Some(dest),
@@ -22,13 +36,44 @@ pub(super) fn flood(facts: &RunFacts<'_>) -> Option<Finding> {
         return None;
     }
     let sentence = format!(
-        "The nodes drown in messages: they sent {} among themselves and {} to and from clients. {} \
-         were dropped because too many waited for their receiver, such as {}. Usual cause: a node \
-         passes on what it has passed on before, or repeats a message without a pause.",
-        grouped(servers),
-        grouped(clients),
-        grouped(facts.violations.dropped_count()),
+        "The nodes flooded each other with messages: {}. The queue of {} overflowed, and {} were \
+         dropped.",
+        describe(traffic, servers),
         excerpt(receiver, 80),
+        count(facts.violations.dropped_count(), "message"),
     );
     Some(Finding::of("too-many-messages", sentence, []))
+}
+
+/// An unknown verdict that says which limit stopped the run, if one did.
+pub(super) fn stopped(facts: &RunFacts<'_>, ending: &Ending) -> Option<Verdict> {
+    let finding = match ending {
+        Ending::MessageStorm(_) => flood(facts, ending, &Traffic::default())?,
+        Ending::CpuLimit { node, .. } | Ending::Overloaded { node } => {
+            let violation = facts.violations.kept().iter().find(|violation| {
+                let kind = &violation.kind;
+                violation.node == *node
+                    && matches!(kind, ViolationKind::CpuLimit { .. } | ViolationKind::Overloaded)
+            })?;
+            Finding::new(violation.to_string(), []).of_node(node.as_str())
+        }
+        _ => return None,
+    };
+    Some(Verdict::bare(Validity::Unknown).with_finding(finding))
+}
+
+/// A warning if the nodes sent an extreme number of messages per operation.
+pub(super) fn warning(traffic: &Traffic, sent: u64, operations: u64) -> Option<Warning> {
+    (sent >= MANY_IN_TOTAL.max(MANY_PER_OPERATION.saturating_mul(operations))).then(|| {
+        let sentence =
+            format!("{} for only {}.", describe(traffic, sent), count(operations, "operation"));
+        Warning::new(WarningKind::ManyMessages, sent, sentence)
+    })
+}
+
+/// ``n0 and n1 sent 12,000 messages (12,000 `outbid`)``.
+fn describe(traffic: &Traffic, sent: u64) -> String {
+    let senders = listed(traffic.senders.iter().map(|(node, _)| node));
+    let types = traffic.types.iter().map(|(name, count)| format!("{} `{name}`", grouped(*count)));
+    format!("{senders} sent {} ({})", count(sent, "message"), list(types, 3))
 }

@@ -12,7 +12,7 @@ use crate::workloads::assignment::Assignment;
 /// The state of a run at the latest entry of its history.
 #[derive(Debug)]
 pub(super) struct Phase {
-    assignment: Assignment,
+    pub(super) assignment: Assignment,
     concurrency: u64,
     active_faults: usize,
     /// When a fault last began or ended; `None` before the first fault.

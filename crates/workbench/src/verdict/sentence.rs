@@ -1,23 +1,14 @@
 //! The verdict in one sentence.
 
-use glomers_check::{Finding, RemarkKind, Validity};
+use glomers_check::{Finding, RemarkKind, Validity, text};
 
 use super::results::Results;
 use crate::plan::Plan;
 use crate::run::Ending;
-use crate::text::{self, count, grouped};
+use crate::text::{bounded, count, grouped};
 
 /// The maximum length of the line that the sentence quotes.
 const MAX_BYTES: usize = 1200;
-
-/// Whether the verdict's sentence quotes the first finding.
-pub(super) fn quotes_finding(results: &Results) -> bool {
-    match results.validity {
-        Validity::Invalid => true,
-        Validity::Unknown => results.counts.invoked > 0,
-        Validity::Valid => false,
-    }
-}
 
 /// Removes and returns the finding that the verdict's sentence quotes. Text that the sentence omits
 /// stays in `findings` as a remark.
@@ -25,11 +16,16 @@ pub(super) fn take_headline(findings: &mut Vec<Finding>) -> Option<Finding> {
     if findings.is_empty() {
         return None;
     }
-    let headline = findings.remove(0);
+    let mut headline = findings.remove(0);
+    let is_count =
+        |next: &Finding| next.remark == Some(RemarkKind::More) && !next.names_something();
+    if findings.first().is_some_and(is_count) && !headline.sentence.contains('\n') {
+        let text = text!("{} {}", headline.text(), findings.remove(0).text());
+        headline = headline.with_text(text);
+    }
     let is_shortened = first_line(&headline).len() > MAX_BYTES;
-    let left_out =
-        if is_shortened { Some(headline.text()) } else { headline.text().split_line().1 };
-    if let Some(text) = left_out {
+    let omitted = if is_shortened { Some(headline.text()) } else { headline.text().split_line().1 };
+    if let Some(text) = omitted {
         findings.insert(0, Finding::remark(text, []).containing(RemarkKind::Details));
     }
     Some(headline)
@@ -53,7 +49,7 @@ pub(super) fn verdict(
     let some_ok = || format!("{operations}, {} of them ok", grouped(counts.ok));
     let is_interrupted = matches!(ending, Ending::Interrupted { .. });
     let verdict = match (results.validity, headline) {
-        (_, Some(headline)) => text::bounded(first_line(headline).to_owned(), MAX_BYTES),
+        (_, Some(headline)) => bounded(first_line(headline).to_owned(), MAX_BYTES),
         (_, None) if counts.invoked == 0 && is_interrupted => {
             return "The run was interrupted before any operation completed.".to_owned();
         }

@@ -16,13 +16,15 @@ pub(crate) const LEAVING: &str = "leaving";
 pub struct Assignment {
     members: Vec<NodeId>,
     by_thread: Vec<NodeId>,
+    /// Whether a change of membership has moved clients.
+    has_moved: bool,
 }
 
 impl Assignment {
     /// The initial assignment: threads go to the nodes round-robin.
     pub fn new(plan: &Plan) -> Self {
         let by_thread = plan.nodes.iter().cycle().take(plan.concurrency).cloned().collect();
-        Self { members: plan.nodes.clone(), by_thread }
+        Self { members: plan.nodes.clone(), by_thread, has_moved: false }
     }
 
     /// The nodes that have clients.
@@ -33,6 +35,13 @@ impl Assignment {
     /// The node to which a thread's client talks from now on.
     pub fn node(&self, thread: usize) -> &NodeId {
         &self.by_thread[thread]
+    }
+
+    /// The node to which a client sent all its requests so far, by its process number. `None` once
+    /// clients have moved between nodes.
+    pub fn node_of(&self, process: u64) -> Option<&NodeId> {
+        let thread = process.checked_rem(self.by_thread.len() as u64)?;
+        (!self.has_moved).then(|| self.node(thread as usize))
     }
 
     /// Processes the next entry of the history. Returns whether clients have to move.
@@ -53,6 +62,7 @@ impl Assignment {
             }
             has_changed = true;
         }
+        self.has_moved |= has_changed;
         has_changed
     }
 
@@ -111,18 +121,20 @@ mod tests {
     }
 
     #[test]
-    fn clients_follow_the_members_and_no_more_of_them_move_than_have_to() {
+    fn only_the_necessary_clients_move_when_members_change() {
         let mut plan = Plan::new("echo", 0);
         (plan.nodes, plan.concurrency) = (crate::plan::numbered_nodes(3), 6);
         let mut assignment = Assignment::new(&plan);
         assert_eq!(nodes(&assignment), "n0 n1 n2 n0 n1 n2");
         assert_eq!(after(&mut assignment, "n3", "joining"), "n0 n1 n2 n0 n1 n2");
         assert_eq!(after(&mut assignment, "n3", JOINED), "n0 n1 n2 n0 n1 n3");
+        assert_eq!(Assignment::new(&plan).node_of(7), Some(&NodeId::from("n1")));
+        assert_eq!(assignment.node_of(7), None);
         assert_eq!(after(&mut assignment, "n0", LEAVING), "n2 n1 n2 n3 n1 n3");
         for node in ["n1", "n2", "n3"] {
             after(&mut assignment, node, LEAVING);
         }
-        assert_eq!(nodes(&assignment), "n3 n3 n3 n3 n3 n3", "somebody has to answer");
+        assert_eq!(nodes(&assignment), "n3 n3 n3 n3 n3 n3", "the last member keeps the clients");
     }
 
     #[test]

@@ -11,6 +11,7 @@ use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
 use glomers_workbench::plan::FaultScript;
 use glomers_workbench::regressions::fails;
+use glomers_workbench::run::nemeses::script;
 use glomers_workbench::run::replay::{Replay, story};
 use glomers_workbench::run::{CheckedPlan, PlanError};
 use glomers_workbench::verdict::Conclusion;
@@ -147,14 +148,12 @@ fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
     const MAX_FAULTS_BYTES: u64 = 16 << 20;
     let faults =
         reading::read_text(&path.join(files::FAULTS), MAX_FAULTS_BYTES).unwrap_or_default();
-    if faults.is_empty() && run.plan.has_faults() {
-        return Err(cannot_replay(
-            path,
-            format!("its faults are not known: it has no {}", files::FAULTS),
-        ));
-    }
-    Replay::of_recorded_run(&plan, &history, &FaultScript::new(faults)).map_err(|error| match error
-    {
+    // A killed run never wrote its faults, but its history has them.
+    let faults = match faults.is_empty() {
+        true => script::of_history(&plan, &history),
+        false => FaultScript::new(faults),
+    };
+    Replay::of_recorded_run(&plan, &history, &faults).map_err(|error| match error {
         // Users are invited to edit this file.
         PlanError::Script(error) => {
             let advice = "`glomers explain nemesis-script` describes the syntax";

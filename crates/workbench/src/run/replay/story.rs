@@ -8,7 +8,7 @@ use glomers_world::LinkDelay;
 
 use crate::plan::Plan;
 use crate::plan::span::Span;
-use crate::run::CheckedPlan;
+use crate::run::{CheckedPlan, nemeses};
 use crate::text;
 use crate::workloads::assignment::Assignment;
 use crate::workloads::clients::is_timeout;
@@ -102,6 +102,9 @@ fn outcome(completion: &Operation, argument: &Value) -> String {
 
 /// Describes a fault by its statement in the plan's script, or else by its entries.
 fn fault(plan: Option<&CheckedPlan>, request: &Operation, result: &Operation) -> String {
+    if let Some(description) = nemeses::describe(result) {
+        return description;
+    }
     let mut statements = plan.map(CheckedPlan::faults).unwrap_or_default().iter();
     let statement =
         statements.find(|statement| request.value.as_str() == Some(&statement.to_string()));
@@ -111,7 +114,6 @@ fn fault(plan: Option<&CheckedPlan>, request: &Operation, result: &Operation) ->
     let nodes = result.value.as_map().unwrap_or_default().iter();
     let nodes = text::joined(nodes.filter_map(|(node, _)| node.as_str()), ", ");
     match (result.f.as_str(), result.f.strip_prefix("stop-")) {
-        (_, Some("partition")) => "the partition heals".to_owned(),
         (_, Some(name)) => format!("the fault `{name}` ends"),
         ("start", _) => format!("restart {nodes}"),
         (f, _) => format!("{f} {nodes}").trim_end().to_owned(),

@@ -117,13 +117,17 @@ impl Checkers {
     }
 
     pub(super) fn finish(self) -> Checked {
+        let has_violation = self.workload.has_violation();
+        let mut workload = self.workload.finish();
+        let assignment = &self.observers.phase.assignment;
+        workload.name_nodes(&|process| assignment.node_of(process).map(ToString::to_string));
         Checked {
-            has_violation: self.workload.has_violation(),
+            has_violation,
             is_unavailable: self.availability.has_violation(),
             exceptions: self.exceptions.finish(),
             stats: self.stats.finish(),
             availability: self.availability.finish(),
-            workload: self.workload.finish(),
+            workload,
             observers: self.observers,
         }
     }

@@ -1,22 +1,24 @@
 //! Combines the verdicts of all checkers into the results of a run.
 
 use glomers_check::{Mode, Validity, Value, Verdict};
+use glomers_world::Traffic;
 
 use super::checkers::{Checked, Observers};
 use super::{Analysis, Location};
-use crate::plan::Plan;
-use crate::run::Ending;
+use crate::run::{CheckedPlan, Ending};
 use crate::text;
 use crate::verdict::cut_short::{metrics_so_far, verdict_so_far};
 use crate::verdict::findings::{Combined, MAX_SENTENCE_BYTES, bounded};
 use crate::verdict::results::{Results, bound_errors, network};
 use crate::verdict::run_facts::{OperationCounts, RunFacts};
 use crate::verdict::warnings::{self, Warning, WarningKind};
-use crate::verdict::{last_errors, nodes, properties};
+use crate::verdict::{last_errors, nodes, overload, properties};
 
 /// The verdicts that make up the verdict on a run.
 struct Parts {
     nodes: Verdict,
+    /// Why a limit stopped the run, unless the nodes are to blame.
+    stopped: Option<Verdict>,
     assertions: Option<Verdict>,
     workload: Verdict,
     recovery: Option<Verdict>,
@@ -30,7 +32,9 @@ struct Parts {
 impl Analysis {
     /// The results, once the run has ended.
     pub fn finish(self, facts: &RunFacts<'_>) -> Results {
-        let Self { location, mut counts, ending, last_errors, plan, mode, has_death, .. } = self;
+        let Self {
+            location, mut counts, ending, last_errors, traffic, plan, mode, has_death, ..
+        } = self;
         let (is_early, is_strict) = (ending.is_early(), mode == Mode::Strict);
         if is_early {
             // Operations in progress at an early end had no chance to complete.
@@ -40,11 +44,9 @@ impl Analysis {
             Location::Inline(checkers) => checkers.finish(),
             Location::Thread(thread) => thread.finish(),
         };
-        let needs_the_end = plan.definition().checker.needs_the_end;
-        let (mut parts, observers) =
-            Parts::judge(checked, &plan, mode, is_early, needs_the_end, facts);
+        let (mut parts, observers) = Parts::judge(checked, &plan, mode, &ending, &traffic, facts);
         let entries = parts.entries(is_strict, network(facts.network, observers.invoked));
-        parts.drop_consequences(facts, &counts);
+        parts.drop_consequences(&counts);
         let Combined { tally, mut findings, failure, mut doubts, mut warnings } =
             parts.combine(is_early || (is_strict && counts.invoked == 0));
         let mut validity = tally.validity();
@@ -60,11 +62,15 @@ impl Analysis {
         }
         warnings.extend(warnings::of_replies(facts.replies, plan.has_faults()));
         warnings.extend(nodes::warnings(facts));
+        let sent = facts.network.servers.send_count;
+        if !failure.is_flood() {
+            warnings.extend(overload::warning(&traffic, sent, observers.invoked));
+        }
         if !is_early {
             warnings.extend(warnings::of_counts(&counts));
             warnings.extend(observers.overlap.warnings());
             if validity != Validity::Invalid {
-                warnings.extend(observers.visibility.warnings(facts.network.servers.send_count));
+                warnings.extend(observers.visibility.warnings(sent));
             }
             // With a dead node, clients invoke fewer operations however fast the machine is.
             if !has_death {
@@ -99,18 +105,21 @@ impl Parts {
     /// Adjusts the checkers' verdicts to what the run covered, and adds those on the nodes.
     fn judge(
         checked: Checked,
-        plan: &Plan,
+        plan: &CheckedPlan,
         mode: Mode,
-        is_early: bool,
-        needs_the_end: bool,
+        ending: &Ending,
+        traffic: &Traffic,
         facts: &RunFacts<'_>,
     ) -> (Self, Observers) {
         let Checked { exceptions, stats, availability, workload, observers, .. } = checked;
+        let (is_early, needs_the_end) =
+            (ending.is_early(), plan.definition().checker.needs_the_end);
         let mut parts = Self {
             nodes: match mode {
-                Mode::Strict => nodes::judge(facts),
+                Mode::Strict => nodes::judge(facts, ending, traffic),
                 Mode::Compat => nodes::judge_as_maelstrom(facts),
             },
+            stopped: None,
             assertions: None,
             workload,
             recovery: None,
@@ -119,6 +128,9 @@ impl Parts {
             exceptions,
             has_broken_function: false,
         };
+        if parts.nodes.validity == Validity::Valid {
+            parts.stopped = overload::stopped(facts, ending);
+        }
         if is_early {
             parts.workload =
                 verdict_so_far(parts.workload, checked.has_violation || !needs_the_end);
@@ -171,11 +183,11 @@ impl Parts {
 
     /// Drops the workload's findings if the checker had nothing to check, for a reason that another
     /// part reports.
-    fn drop_consequences(&mut self, facts: &RunFacts<'_>, counts: &OperationCounts) {
+    fn drop_consequences(&mut self, counts: &OperationCounts) {
         let nothing_succeeded = counts.ok == 0
             && self.stats.validity == Validity::Invalid
             && self.workload.validity == Validity::Unknown;
-        if facts.not_started.is_some() || nothing_succeeded {
+        if counts.invoked == 0 || nothing_succeeded {
             self.workload.findings.clear();
         }
     }
@@ -191,6 +203,7 @@ impl Parts {
         let exceptions = Verdict { validity: Validity::Valid, ..self.exceptions };
         let parts = [
             ("nodes", Some(self.nodes)),
+            ("stopped", self.stopped),
             ("assertions", self.assertions),
             ("stats", cause),
             ("workload", Some(self.workload)),
@@ -199,11 +212,7 @@ impl Parts {
             ("stats", effect),
             ("exceptions", Some(exceptions)),
         ];
-        let mut combined = Combined::default();
-        for (name, part) in parts {
-            part.into_iter().for_each(|part| combined.add(name, part));
-        }
-        combined.tally = combined.tally.skipped(u64::from(is_incomplete));
-        combined.without_agreement()
+        let parts = parts.into_iter().filter_map(|(name, part)| Some((name, part?)));
+        Combined::new(parts.collect(), is_incomplete)
     }
 }

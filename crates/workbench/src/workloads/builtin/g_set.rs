@@ -48,7 +48,9 @@ fn build(plan: &Plan) -> Workload {
         Value::from(count - 1)
     };
     let client = AddAndRead { add: &ADD, read: &READ };
-    // Maelstrom does not mark these reads as final.
-    let reads = EachThread::new(OperationRequest::new(0, "read", ()));
+    // Maelstrom does not mark these reads as final, so it checks only the very last one. Stored
+    // plans of revision 0 replay with unmarked reads too.
+    let read = OperationRequest::new(0, "read", ());
+    let reads = EachThread::new(if plan.revision > 0 { read.with("final?", true) } else { read });
     Workload::new(repeat(adds_and_reads::values("add", elements)), client).ending_with(reads)
 }
