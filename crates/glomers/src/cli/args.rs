@@ -5,7 +5,7 @@
 //!
 //! - [`sources`] ranks the sources that can set an option, and merges them into the struct;
 //! - [`words`], [`runs`] and [`config`] read bare words, the names of runs, and `glomers.toml`;
-//! - [`plan`], [`program`], [`store`] and [`workload`] are shared groups of options, and [`values`]
+//! - [`plan`], [`program`], [`run_limits`], [`store`] and [`workload`] are shared groups of options, and [`values`]
 //!   has their parsers;
 //! - [`ignored`] lists the options that a command only accepts for compatibility.
 
@@ -13,6 +13,7 @@ mod config;
 pub(super) mod ignored;
 pub(super) mod plan;
 pub(super) mod program;
+pub(super) mod run_limits;
 pub(super) mod runs;
 mod sources;
 pub(super) mod store;

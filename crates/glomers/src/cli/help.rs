@@ -16,17 +16,18 @@ const GROUPS: [(&str, &str); 4] = [
 ];
 
 /// The commands with too many options for one screen, and the options that their `-h` shows.
-const COMMON_OPTIONS: [(&str, &str); 4] = [
+const COMMON_OPTIONS: [(&str, &str); 5] = [
+    ("challenge", "explain hint bin time-limit seed virtual format quiet verbose"),
     ("test", "bin workload node-count time-limit rate latency nemesis virtual seed quiet"),
     ("sweep", "bin workload node-count time-limit nemesis seeds fixed jobs stop-at-first quiet"),
     ("diff", "workload node-count time-limit rate nemesis seeds jobs markdown format"),
-    ("check", "workload checker time-limit initial compat format otlp"),
+    ("check analyze", "test workload checker time-limit initial compat format otlp"),
 ];
 
 /// Applies the layout to the definition of the command line.
 pub(super) fn arrange(root: Command) -> Command {
     let root = root.mut_subcommands(|command| {
-        let common = COMMON_OPTIONS.iter().find(|(name, _)| *name == command.get_name());
+        let common = COMMON_OPTIONS.iter().find(|(names, _)| has_word(names, command.get_name()));
         shorten(command, common.map(|(_, options)| *options))
     });
     let heading = *root.get_styles().get_header();
@@ -107,8 +108,9 @@ mod tests {
         for name in GROUPS.iter().flat_map(|(_, names)| names.split(' ')) {
             assert!(root.find_subcommand(name).is_some(), "{name}");
         }
-        for (name, options) in COMMON_OPTIONS {
-            let command = root.find_subcommand(name).expect(name);
+        for (names, options) in COMMON_OPTIONS {
+            // The last command of a row has all of its options.
+            let command = root.find_subcommand(names.rsplit(' ').next().expect(names)).expect(names);
             for option in options.split(' ') {
                 assert!(
                     command.get_arguments().any(|it| it.get_long() == Some(option)),

@@ -18,11 +18,8 @@ fn commands_work_in_a_directory_with_a_latin_1_name() {
     fs::write(project.join("glomers.toml"), "[store]\ndirectory = 'runs'").expect("writable");
     let (glomers, node) = (project.join("glomers"), project.join("node"));
     symlink(workbench_program(), &glomers).expect("writable");
-    // The run stores the path with all links resolved, so the node must really be here.
-    let hostile = program("hostile");
-    fs::hard_link(&hostile, &node)
-        .or_else(|_| fs::copy(&hostile, &node).map(drop))
-        .expect("writable");
+    sandbox.write_program("node", &format!("#!/bin/sh\nexec {} \"$@\"\n", program("hostile")));
+    fs::rename(sandbox.path().join("node"), &node).expect("writable");
     let test = "echo ../node -n 1 --time-limit 0.2 --rate 20";
     for (line, status) in [
         (&*format!("test {test} --virtual --seed 1 -- wrong-echo"), 1),

@@ -306,6 +306,19 @@ fn the_options_of_the_demonstration_have_an_effect() {
 }
 
 #[test]
+fn the_cpu_limit_ends_an_endless_loop() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write_program("spin", "#!/bin/sh\nwhile :; do :; done\n");
+    let ended = sandbox.glomers("test echo ./spin -n 1 --virtual --cpu-limit 0.1");
+    ended.expect_code(1).expect_said(&["CPU"]);
+    let plan = RunFile::read(&sandbox.run_directory()).expect("it is stored").plan;
+    assert_eq!(plan.cpu_limit, Some(Duration::from_millis(100)));
+}
+
+#[test]
 fn a_comparison_does_not_depend_on_the_number_of_jobs() {
     if !has_virtual_time() {
         return;

@@ -92,11 +92,29 @@ fn runs_open_and_are_judged_as_before() {
 }
 
 #[test]
-fn the_command_of_a_kafka_run_with_transactions_still_sends_them() {
+fn the_command_of_an_old_run_still_describes_the_same_test() {
     let sandbox = Sandbox::new();
     copy(&kept("stores/4ed5946/kafka"), &sandbox.store().join("kafka"));
     let shown = sandbox.glomers("store show kafka/20261223T092816.052Z");
-    shown.expect_code(0).expect_said(&[" --txn --max-txn-length 4 "]);
+    shown.expect_code(0).expect_said(&[" --txn --revision 0 -- kafka"]);
+}
+
+#[test]
+fn the_metrics_of_a_stored_run_keep_their_keys() {
+    let sandbox = Sandbox::new();
+    copy(&kept("stores/4ed5946/kafka"), &sandbox.store().join("kafka"));
+    let shown = sandbox.glomers("store show kafka/20261223T092816.052Z --format json");
+    let shown: Value = serde_json::from_str(&shown.expect_code(0).stdout).unwrap();
+    for key in [
+        "share of operations that succeeded",
+        "messages",
+        "messages between servers",
+        "messages with clients",
+        "messages per operation",
+        "messages between servers per operation",
+    ] {
+        assert!(shown["figures"][key].is_number(), "{key}");
+    }
 }
 
 #[test]

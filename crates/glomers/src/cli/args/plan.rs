@@ -17,10 +17,13 @@ use glomers_workbench::run::{CheckedPlan, PlanError, nemeses};
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 
 use self::registered::RegisteredArguments;
+use super::ignored::obeys;
+use super::run_limits::RunLimitArguments;
 use super::sources::Sources;
 use super::values;
 use super::workload::WorkloadArguments;
 use crate::cli::error::CliError;
+use crate::platform::system::HAS_PROCESSES;
 
 /// The options of a plan.
 #[derive(Debug, Args)]
@@ -28,7 +31,7 @@ pub(crate) struct PlanArguments {
     #[command(flatten)]
     workload: WorkloadArguments,
 
-    /// Number of nodes, named n0, n1, and so on. The default is five nodes, named n1 to n5.
+    /// Number of nodes [default: 5]. They are named n0, n1 and so on, or n1 to n5 by default.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=1000))]
     node_count: Option<u16>,
 
@@ -44,7 +47,7 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "FILE")]
     nodes_file: Option<PathBuf>,
 
-    /// How long clients send requests. In seconds, or with a unit such as 500ms.
+    /// How long clients send requests, in seconds. Accepts a unit, such as 500ms.
     #[arg(long, value_name = "TIME", default_value = "60", value_parser = values::seconds)]
     time_limit: Duration,
 
@@ -125,6 +128,13 @@ pub(crate) struct PlanArguments {
     fail_fast: bool,
 
     #[command(flatten)]
+    limits: RunLimitArguments,
+
+    /// Revision of the simulation's rules, for rerunning a test of an earlier version.
+    #[arg(long, value_name = "NUMBER", hide = true, default_value_t = Plan::REVISION)]
+    revision: u32,
+
+    #[command(flatten)]
     registered: RegisteredArguments,
 }
 
@@ -187,6 +197,9 @@ impl PlanArguments {
         if self.latency.is_zero() && self.latency_dist != Distribution::Constant {
             sources.warn_unused(&["latency-dist"], "without a --latency above 0");
         }
+        if HAS_PROCESSES && obeys(sources, "virtual") && !sources.has("virtual") {
+            sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
+        }
         if self.node_count.is_some() {
             sources.warn_unused(&["node", "nodes", "nodes-file"], "with --node-count");
         }
@@ -217,6 +230,9 @@ impl PlanArguments {
             recovery: self.recovery_time,
             fail_fast: self.fail_fast,
             expectations: self.expect.clone(),
+            message_limit: self.limits.message_limit,
+            cpu_limit: self.limits.cpu_limit,
+            revision: self.revision,
             ..workload_plan
         })
     }

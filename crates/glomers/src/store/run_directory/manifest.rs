@@ -204,21 +204,27 @@ impl RunFile {
     }
 }
 
-/// Adds `--txn` to the command line of a kafka run that sent transactions because of
-/// `--max-txn-length` alone, as an earlier version did. Without it, the command would rerun a
-/// weaker test.
+/// Adds the options that the command line of an earlier version needs to rerun the same test:
+///
+/// - `--txn`, if a kafka run sent transactions because of `--max-txn-length` alone;
+/// - `--revision 0`, if a run under virtual time has a plan without a revision.
 fn upgrade_argv(run: &mut serde_json::Value) {
-    let length = run["plan"]["settings"]["max-txn-length"].as_str().and_then(|it| it.parse().ok());
-    if run["plan"]["workload"] != "kafka" || length.is_none_or(|length: u64| length < 2) {
+    let plan = &run["plan"];
+    let length = plan["settings"]["max-txn-length"].as_str().and_then(|it| it.parse::<u64>().ok());
+    let has_transactions = plan["workload"] == "kafka" && length > Some(1);
+    let is_first_revision = plan["revision"].is_null() && run["clock"] == "virtual";
+    let Some(argv) = run.get_mut("argv").and_then(serde_json::Value::as_array_mut) else { return };
+    // The other commands take their plan from a stored run.
+    if !argv.get(1).is_some_and(|command| command == "test" || command == "sweep") {
         return;
     }
-    let Some(argv) = run["argv"].as_array_mut() else { return };
-    let position = |option: &str| {
-        let mut options = argv.iter().take_while(|word| *word != "--");
-        options.position(|word| word.as_str().and_then(|it| it.split('=').next()) == Some(option))
-    };
-    if let (Some(index), None) = (position("--max-txn-length"), position("--txn")) {
-        argv.insert(index, "--txn".into());
+    let added: [(bool, &[&str]); 2] =
+        [(has_transactions, &["--txn"]), (is_first_revision, &["--revision", "0"])];
+    for (is_needed, words) in added {
+        let end = argv.iter().position(|word| word == "--").unwrap_or(argv.len());
+        if is_needed && !argv[..end].iter().any(|word| word == words[0]) {
+            argv.splice(end..end, words.iter().map(|&word| word.into()));
+        }
     }
 }
 

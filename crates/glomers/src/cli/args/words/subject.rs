@@ -129,7 +129,7 @@ fn not_a_subject(text: &str) -> CliError {
         ),
         None => format!(
             "{text:?} is not a workload, a challenge or a file. Pass a workload or a challenge, \
-             and your program, for example:\n  {}\nArguments for the nodes follow after `--`.",
+             and your program, for example:\n  {}\nArguments for the nodes go after `--`.",
             example("echo")
         ),
     })
