@@ -1,7 +1,7 @@
 //! Executes a plan, and stores its journal, results and reports in a run directory.
 //!
-//! - [`run`] executes a [`Request`]; [`status`] reports its progress, and [`history`] and
-//!   [`publish`] write its files;
+//! - [`run`] executes a [`Request`], which `recorder` observes; [`status`] reports its progress,
+//!   and [`history`] and [`publish`] write its files;
 //! - `virtual_run` executes plans without a run directory, for searches; `shard` splits a sweep;
 //! - `diff`, `determinism` and `node_replay` compare runs;
 //! - `bundled` hosts the bundled nodes; `leftovers` finds files that outlive a run.
@@ -15,32 +15,30 @@ mod independent;
 mod leftovers;
 pub(crate) mod node_replay;
 pub mod publish;
+mod recorder;
 pub(crate) mod shard;
 pub mod status;
 pub(crate) mod virtual_run;
 
-use std::cell::RefCell;
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_check::{Mode, Operation, Validity, edn};
+use glomers_check::{Mode, Validity, edn};
 use glomers_node::Time;
-use glomers_protocol::text;
 use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::{CheckedPlan, Ended, Event, Observer, RunError, Runner};
-use glomers_workbench::verdict::{self, Analysis, Conclusion};
-use glomers_world::{ClockKind, Journal, MessageEnd, MessageEvent, World};
+use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
+use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
+use glomers_world::{ClockKind, Journal, World};
 
 use self::history::HistoryFollower;
 use self::publish::PublishError;
-use self::status::{Activity, Progress, Status};
+use self::recorder::Recorder;
+use self::status::{Progress, Status};
 use crate::platform::{clock, signals};
 use crate::report::page::one_file;
 use crate::report::why::{self, Call};
 use crate::store::run_directory::journal::Journal as ReadJournal;
-use crate::store::run_directory::log::{Follower, Log};
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
 use crate::store::run_directory::{RunDirectory, StoreError, files};
 use crate::store::summary::State;
@@ -48,6 +46,10 @@ use crate::store::summary::State;
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
 /// takes seconds; `glomers why` does it on request.
 const MAX_EXPLAINED: u64 = 200_000;
+
+/// The warning for [`lacks_txn_option`].
+pub(crate) const KAFKA_WITHOUT_TXN: &str =
+    "--max-txn-length has no effect with -w kafka, which sends transactions only with --txn";
 
 /// What to run, where to store it, and what to show during the run.
 #[derive(Debug, Clone, Copy)]
@@ -220,32 +222,15 @@ fn run_in(
     let real_time = stopwatch.elapsed();
     let (analysis, mut log) = recorder.close()?;
     let mut conclusion = Conclusion::draw(plan, ended, analysis).map_err(RunError::Journal)?;
+    if lacks_txn_option(request) {
+        let sentence = format!("{KAFKA_WITHOUT_TXN}.");
+        conclusion.add_warning(Warning::new(WarningKind::IgnoredOption, 1, sentence));
+    }
+    // A failure to produce the explanation or a report does not change the verdict.
+    let mut problems = Vec::new();
+    let excerpt = explain(&mut conclusion, request.mode, directory, &mut problems);
     if let Some(remark) = leftovers::remark(&leftovers, &conclusion) {
         conclusion.add_explanation(remark);
-    }
-    // A failure to produce the trail or a report does not change the verdict.
-    let mut problems = Vec::new();
-    let mut excerpt = Vec::new();
-    if conclusion.statistics.all.msg_count <= MAX_EXPLAINED {
-        // A journal that can't be read is no reason to hide the verdict.
-        match ReadJournal::open(directory.path()) {
-            Ok(journal) => {
-                let ((), damage) = journal.read(|journal| {
-                    conclusion.explain(|| journal.records(), request.mode);
-                    if let (Validity::Invalid, Some(finding)) =
-                        (conclusion.validity, conclusion.all_findings().next())
-                    {
-                        excerpt = why::calls(journal, finding);
-                    }
-                });
-                problems.extend(
-                    damage.map(|damage| format!("the explanation is incomplete: {damage}")),
-                );
-            }
-            Err(error) => {
-                problems.push(format!("can't open the journal to explain the result: {error}"));
-            }
-        }
     }
     directory.write(files::RESULTS_EDN, format!("{}\n", edn::pretty(&conclusion.results)))?;
     directory.write(files::RESULTS_JSON, format!("{}\n", conclusion.results.to_json_pretty()))?;
@@ -281,6 +266,41 @@ fn run_in(
     })
 }
 
+/// Adds the trail of the first finding to the conclusion, and returns the finding's operations.
+fn explain(
+    conclusion: &mut Conclusion,
+    mode: Mode,
+    directory: &RunDirectory,
+    problems: &mut Vec<String>,
+) -> Vec<Call> {
+    if conclusion.statistics.all.msg_count > MAX_EXPLAINED {
+        return Vec::new();
+    }
+    let journal = match ReadJournal::open(directory.path()) {
+        Ok(journal) => journal,
+        Err(error) => {
+            problems.push(format!("can't open the journal to explain the result: {error}"));
+            return Vec::new();
+        }
+    };
+    let (excerpt, damage) = journal.read(|journal| {
+        conclusion.explain(|| journal.records(), mode);
+        match (conclusion.validity, conclusion.all_findings().next()) {
+            (Validity::Invalid, Some(finding)) => why::calls(journal, finding),
+            _ => Vec::new(),
+        }
+    });
+    problems.extend(damage.map(|damage| format!("the explanation is incomplete: {damage}")));
+    excerpt
+}
+
+/// Whether the command line sets the length of kafka's transactions without enabling them. An
+/// earlier version sent transactions in that case, so the test is weaker than its author may think.
+fn lacks_txn_option(request: &Request<'_>) -> bool {
+    let has = |name| request.argv.iter().take_while(|word| *word != "--").any(|word| word == name);
+    request.plan.workload == "kafka" && has("--max-txn-length") && !has("--txn")
+}
+
 /// Starts the nodes and executes the plan.
 fn run_nodes(
     request: &Request<'_>,
@@ -290,7 +310,7 @@ fn run_nodes(
     let plan = request.plan;
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
     let mut world = World::new(plan.world_options(request.clock), journal);
-    watch_messages(&mut world, request, &recorder.message_lines);
+    recorder.watch_messages(&mut world, request);
     // It is removed when the run is over, so that no run finds another's files.
     let scratch = virtual_run::scratch_directory(plan)?;
     let logs = directory.file(files::NODE_LOGS);
@@ -308,157 +328,4 @@ fn run_nodes(
     let ended = Runner::of(plan, request.mode, world, hosting, recorder, signal).run()?;
     // The nodes still run, and have their files open.
     Ok((ended, history, leftovers::find(scratch.path())))
-}
-
-/// Observes the run: checks, logs and displays it.
-struct Recorder<'a> {
-    analysis: Analysis,
-    activity: Activity,
-    shows_operations: bool,
-    log: Log,
-    screen: &'a mut dyn Screen,
-    directory: &'a RunDirectory,
-    follower: Option<Follower>,
-    /// The lines of `--log-net-send` and `--log-net-recv` since the last turn.
-    message_lines: Rc<RefCell<Vec<String>>>,
-    /// The first write error. It is returned after the run's teardown.
-    failure: Option<StoreError>,
-}
-
-impl<'a> Recorder<'a> {
-    fn new(
-        request: &Request<'_>,
-        directory: &'a RunDirectory,
-        screen: &'a mut dyn Screen,
-    ) -> Result<Self, StoreError> {
-        let plan = request.plan;
-        Ok(Self {
-            analysis: match request.clock {
-                ClockKind::Real => Analysis::beside(plan, request.mode),
-                ClockKind::Virtual => Analysis::of(plan, request.mode),
-            },
-            activity: Activity::new(plan),
-            shows_operations: request.show_operations,
-            log: Log::create(directory)?,
-            screen,
-            directory,
-            follower: request.log_stderr.then(Follower::default),
-            message_lines: Rc::default(),
-            failure: None,
-        })
-    }
-
-    /// Shows the nodes' last output, and returns the analysis and the log.
-    fn close(mut self) -> Result<(Analysis, Log), StoreError> {
-        self.follow_logs();
-        if let Some(follower) = self.follower {
-            follower.finish(&mut |line| self.screen.line(line));
-        }
-        match self.failure {
-            Some(failure) => Err(failure),
-            None => Ok((self.analysis, self.log)),
-        }
-    }
-
-    /// Shows the nodes' new stderr output, with `--log-stderr`.
-    fn follow_logs(&mut self) {
-        if let Some(follower) = &mut self.follower {
-            for node in self.activity.members() {
-                follower.add(self.directory.node_log(node.as_str()));
-            }
-            follower.follow(&mut |line| self.screen.line(line));
-        }
-    }
-
-    fn flush(&mut self) {
-        if let Err(error) = self.log.flush() {
-            self.failure.get_or_insert(error);
-        }
-    }
-
-    fn announce(&mut self, line: &str) {
-        self.screen.event(line);
-        self.write(line);
-    }
-
-    fn write(&mut self, line: &str) {
-        if let Err(error) = self.log.write(line) {
-            self.failure.get_or_insert(error);
-        }
-    }
-
-    fn progress(&self, world: &World, elapsed: Time) -> Progress {
-        Progress {
-            elapsed,
-            operations: self.analysis.counts(),
-            messages: world.network_statistics().all.msg_count,
-            complaints: world.protocol_violations().count_by_node().values().sum(),
-        }
-    }
-}
-
-impl Observer for Recorder<'_> {
-    fn event(&mut self, event: &Event<'_>) {
-        self.analysis.observe_event(event);
-        self.activity.observe_event(event);
-        self.announce(&event.to_string());
-        self.flush();
-    }
-
-    fn operation(&mut self, operation: Operation) {
-        self.activity.observe(&operation);
-        if self.shows_operations {
-            let seconds = operation.time_ns as f64 / 1e9;
-            self.screen.line(&format!(
-                "{seconds:.3} s  {}",
-                text::escape(&operation.to_text_line().replace('\t', "  "))
-            ));
-        }
-        self.analysis.take(operation);
-    }
-
-    fn has_failed(&self) -> bool {
-        self.analysis.has_failed()
-    }
-
-    fn turn(&mut self, world: &World, elapsed: Time) {
-        for line in self.message_lines.take() {
-            self.screen.line(&line);
-            self.write(&line);
-        }
-        if self.screen.is_status_wanted() {
-            let status = self.activity.status(world, self.progress(world, elapsed));
-            self.screen.status(&status);
-        }
-        if self.screen.is_due(elapsed) {
-            self.flush();
-            self.screen.progress(&self.progress(world, elapsed));
-            self.follow_logs();
-        }
-    }
-}
-
-/// Collects the lines of `--log-net-send` and `--log-net-recv`.
-fn watch_messages(
-    world: &mut World,
-    request: &Request<'_>,
-    message_lines: &Rc<RefCell<Vec<String>>>,
-) {
-    let (log_sent, log_received) = (request.log_sent, request.log_received);
-    if !log_sent && !log_received {
-        return;
-    }
-    let message_lines = Rc::clone(message_lines);
-    world.watch(move |event| {
-        let word = match event.end {
-            MessageEnd::Sent if log_sent => "send",
-            MessageEnd::Delivered if log_received => "recv",
-            MessageEnd::Sent | MessageEnd::Delivered => return,
-        };
-        let MessageEvent { message, src, dest, body, .. } = event;
-        let line = format!(
-            "{word} {{\"id\":{message},\"src\":\"{src}\",\"dest\":\"{dest}\",\"body\":{body}}}"
-        );
-        message_lines.borrow_mut().push(text::escape_lines(&line));
-    });
 }

@@ -5,8 +5,8 @@
 //!
 //! - [`sources`] ranks the sources that can set an option, and merges them into the struct;
 //! - [`words`], [`runs`] and [`config`] read bare words, the names of runs, and `glomers.toml`;
-//! - [`plan`], [`program`], [`run_limits`], [`store`] and [`workload`] are shared groups of options, and [`values`]
-//!   has their parsers;
+//! - [`plan`], [`program`], [`run_limits`], [`store`] and [`workload`] are shared groups of
+//!   options, and [`values`] has their parsers;
 //! - [`ignored`] lists the options that a command only accepts for compatibility.
 
 mod config;

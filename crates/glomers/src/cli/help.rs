@@ -110,7 +110,8 @@ mod tests {
         }
         for (names, options) in COMMON_OPTIONS {
             // The last command of a row has all of its options.
-            let command = root.find_subcommand(names.rsplit(' ').next().expect(names)).expect(names);
+            let command =
+                root.find_subcommand(names.rsplit(' ').next().expect(names)).expect(names);
             for option in options.split(' ') {
                 assert!(
                     command.get_arguments().any(|it| it.get_long() == Some(option)),

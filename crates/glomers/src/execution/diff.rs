@@ -8,7 +8,7 @@ use glomers_protocol::NodeId;
 use glomers_protocol::text::{count, escape, escape_lines, excerpt};
 use glomers_workbench::simulation::records;
 use glomers_workbench::trace;
-use glomers_workbench::verdict::Conclusion;
+use glomers_workbench::verdict::{Conclusion, Tally};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -184,13 +184,12 @@ impl Comparison {
         }
     }
 
-    /// The verdict on the second program, which is the changed one.
-    pub(crate) fn validity(&self) -> Validity {
-        match &self.programs[1] {
-            Metrics { invalid: 1.., .. } => Validity::Invalid,
-            Metrics { unknown: 0, valid: 1.., .. } => Validity::Valid,
-            _ => Validity::Unknown,
-        }
+    /// The verdict on the second program, which is the changed one, if `planned` seeds were to run.
+    pub(crate) fn validity(&self, planned: u64) -> Validity {
+        let Metrics { valid, invalid, unknown, .. } = self.programs[1];
+        let mut tally = Tally::default().skipped(planned.saturating_sub(self.seeds));
+        (tally.valid, tally.invalid, tally.unknown) = (valid, invalid, unknown);
+        tally.validity()
     }
 
     pub(crate) fn to_json(&self) -> String {
@@ -338,16 +337,17 @@ mod tests {
 
     #[test]
     fn the_new_program_determines_the_verdict() {
-        let verdict = |validity| {
+        let verdict = |validity, planned| {
             let seed = SeedComparison {
                 seed: 1,
                 runs: [run(&[1], Validity::Invalid), run(&[1], validity)],
                 difference: None,
             };
-            Comparison::new("echo", ["a".to_owned(), "b".to_owned()], vec![seed]).validity()
+            Comparison::new("echo", ["a".to_owned(), "b".to_owned()], vec![seed]).validity(planned)
         };
         for validity in [Validity::Valid, Validity::Invalid, Validity::Unknown] {
-            assert_eq!(verdict(validity), validity);
+            assert_eq!(verdict(validity, 1), validity);
         }
+        assert_eq!(verdict(Validity::Valid, 2), Validity::Unknown, "a seed was not run");
     }
 }

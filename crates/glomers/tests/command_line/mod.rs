@@ -21,7 +21,8 @@ fn echo_test(options: &str) -> String {
 /// The commands that a help page lists.
 fn subcommands(help: &str) -> Vec<&str> {
     let sections = help.split("\n\n").filter(|section| !section.starts_with("Options"));
-    let has_commands = help.lines().any(|line| line.starts_with("Usage:") && line.ends_with("<COMMAND>"));
+    let has_commands =
+        help.lines().any(|line| line.starts_with("Usage:") && line.ends_with("<COMMAND>"));
     let rows = sections.filter(|_| has_commands).flat_map(str::lines);
     let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
     names.filter(|name| !name.is_empty() && *name != "help").collect()

@@ -81,3 +81,19 @@ fn an_option_without_effect_is_reported_even_in_a_quiet_run() {
     let ended = sandbox.glomers(hostile("none", "-q --virtual"));
     assert_eq!(ended.expect_code(0).stderr, "");
 }
+
+#[test]
+#[cfg(feature = "nodes")]
+fn a_kafka_run_without_txn_warns_in_its_results() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let glomers = crate::support::workbench_program().display();
+    for (option, has_warning) in [("", true), ("--txn", false)] {
+        let options = format!("-q --virtual -n 1 --time-limit 0.5 --max-txn-length 4 {option}");
+        let ended = sandbox.glomers(format!("test kafka {glomers} {options} -- node kafka"));
+        assert_eq!(ended.stderr.contains("--txn"), has_warning, "{}", ended.stderr);
+        assert_eq!(sandbox.read("results.json").contains("ignored-option"), has_warning);
+    }
+}

@@ -56,11 +56,6 @@ pub(crate) fn resolve(path: &Path, arguments: &[String]) -> Result<NodeProgram, 
     Ok(program)
 }
 
-/// Like [`resolve`].
-pub(crate) fn check(path: &Path, _: &str, arguments: &[String]) -> Result<NodeProgram, CliError> {
-    resolve(path, arguments)
-}
-
 /// Warns if a program is older than its source code.
 pub(crate) fn warn_if_stale(program: &NodeProgram) {
     if system::HAS_PROCESSES

@@ -70,7 +70,9 @@ fn bare_words_set_the_corresponding_options() {
         ),
         (
             "test 3e ./node -n 1 --expect stats.count<1",
-            "test -w broadcast --time-limit 20 --rate 100 --latency 100 --bin ./node -n 1 --expect net.servers.msgs-per-op<20 --expect stable-latency.p50<1s --expect stable-latency.max<2s --expect stats.count<1",
+            "test -w broadcast --time-limit 20 --rate 100 --latency 100 --bin ./node -n 1 --expect \
+             net.servers.msgs-per-op<20 --expect stable-latency.p50<1s --expect \
+             stable-latency.max<2s --expect stats.count<1",
         ),
         ("diff echo ./node ./node", "diff -w echo ./node ./node"),
         ("diff echo kafka -w echo", "diff echo kafka -w echo"),

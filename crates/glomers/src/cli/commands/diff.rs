@@ -94,7 +94,7 @@ impl DiffArguments {
             PlainFormat::Human => output::print(&comparison.to_text())?,
         }
         executor.check()?;
-        Ok(ExitStatus::of(comparison.validity()))
+        Ok(ExitStatus::of(comparison.validity(self.seeds.end - self.seeds.start)))
     }
 }
 

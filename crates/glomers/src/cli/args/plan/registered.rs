@@ -7,8 +7,9 @@ use glomers_workbench::plan::Plan;
 use glomers_workbench::run::registry;
 use glomers_workbench::run::registry::SettingOwner;
 
-use crate::cli::args::sources::Sources;
+use crate::cli::args::sources::{Sources, warn};
 use crate::cli::error::CliError;
+use crate::execution::KAFKA_WITHOUT_TXN;
 
 /// The settings on the command line: name and value as typed.
 #[derive(Debug, Clone, Default)]
@@ -58,9 +59,13 @@ impl RegisteredArguments {
             if is_typed {
                 registry::owners(name)[0].setting.check(value)?;
             }
-            let advice = if lacks_txn { ", unless you add --txn" } else { "" };
-            sources.warn_unused(&[name], &format!("{with_workload}{advice}"));
-            sources.remove(name);
+            if lacks_txn {
+                // It stays on the stored command line, so that the results have the warning too.
+                warn(KAFKA_WITHOUT_TXN);
+            } else {
+                sources.warn_unused(&[name], &with_workload);
+                sources.remove(name);
+            }
         }
         Ok(used)
     }
