@@ -10,19 +10,25 @@ use crate::support::{behavior, run, waiting, within_limit};
 
 /// Runs a program, and checks its output and that it succeeds without notices.
 fn assert_prints(name: &'static str, expected: &'static str) {
+    assert_prints_with(name, &[], expected);
+}
+
+fn assert_prints_with(name: &'static str, notices: &'static [Notice], expected: &'static str) {
     within_limit(move || {
         let run = run(&waiting(name));
         assert_eq!(run.stdout, expected);
         assert!(run.status.is_some_and(|status| status.success()), "{run:?}");
-        assert_eq!(run.notices, []);
+        assert_eq!(run.notices, notices);
         assert_eq!(run.counters.kernel_waits, 0);
     });
 }
 
 #[test]
 fn sockets_have_their_timeouts() {
-    assert_prints(
+    assert_prints_with(
         "sockets",
+        // It binds a Unix socket.
+        &[Notice::OpenedNetworkSocket],
         "read -1 EAGAIN 0.100000\n\
          recv -1 EAGAIN 0.200000\n\
          recvmsg -1 EAGAIN 0.300000\n\

@@ -79,7 +79,9 @@ fn a_panic_fails_its_own_batch_and_no_other() {
     [13, 1].into_iter().for_each(|number| send(&mut harness, number));
     let failed = harness.advance(Duration::from_millis(10));
     assert!(
-        failed[0].contains(r#""in_reply_to":13,"code":13,"text":"the handler panicked: the batch"#),
+        failed[0].contains(
+            r#""in_reply_to":13,"code":13,"text":"the handler panicked: this request's batch"#
+        ),
         "{failed:?}"
     );
     assert_eq!(harness.advance(Duration::from_millis(10)), [reply(1)]);

@@ -198,9 +198,7 @@ fn init_is_answered_once() {
         send(&mut harness, r#"{"type":"init","msg_id":5,"node_id":"n7","node_ids":["n7"]}"#);
     assert_eq!(
         replies,
-        [
-            r#"{"type":"error","in_reply_to":5,"code":22,"text":"n1 has had its init message already: init is sent once"}"#
-        ]
+        [r#"{"type":"error","in_reply_to":5,"code":22,"text":"n1 has already received `init`"}"#]
     );
     assert_eq!(harness.core().id().unwrap(), &"n1");
 }

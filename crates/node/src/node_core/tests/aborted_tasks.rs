@@ -13,8 +13,7 @@ fn a_busy_loop_is_aborted_and_explained() {
     });
     let replies = send(&mut harness, r#"{"type":"who","msg_id":1}"#);
     assert!(
-        replies[0]
-            .contains(r#""code":13,"text":"the handler panicked: a task went on 100000 times"#),
+        replies[0].contains(r#""code":13,"text":"the handler panicked: busy loop: "#),
         "{replies:?}"
     );
     assert!(harness.core().is_idle());
