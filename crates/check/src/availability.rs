@@ -10,7 +10,7 @@ use crate::{Checker, Finding, Operation, Requirement, Validity, Value, Verdict};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AvailabilityGoal {
-    /// Any share will do.
+    /// No goal: any share is accepted.
     #[default]
     None,
     /// Every operation must succeed.

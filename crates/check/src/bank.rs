@@ -54,7 +54,7 @@ enum Fault {
 }
 
 impl Bank {
-    /// A checker in this mode.
+    /// Creates a checker in this mode.
     pub fn new(mode: Mode) -> Self {
         Self {
             mode,

@@ -8,7 +8,7 @@ use crate::scope::Scope;
 use crate::well_formed::{Before, WellFormedness};
 use crate::{Finding, History, Operation, Requirement, Stats, Validity, Verdict};
 
-/// Observes every operation as it happens, and gives a verdict at the end.
+/// Observes every operation as it happens, and returns a verdict at the end.
 ///
 /// A checker sees each entry once, in history order, so that its verdict can be ready when the test
 /// ends. It uses no clock, randomness or I/O: the same history always gets the same verdict.
@@ -34,7 +34,7 @@ pub trait Checker {
         None
     }
 
-    /// Gives the verdict on everything that was observed.
+    /// Returns the verdict on all observed operations.
     fn finish(self: Box<Self>) -> Verdict;
 }
 
@@ -60,14 +60,14 @@ impl Checker for Box<dyn Checker> {
     }
 }
 
-/// Whose verdict a checker gives: ours or Maelstrom's.
+/// Selects the strict verdict or Maelstrom's.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
     /// Checks the guarantee in full. If Maelstrom would accept a history that this mode rejects, a
     /// finding says so.
     #[default]
     Strict,
-    /// Maelstrom's verdict exactly, its leniencies included.
+    /// Reproduces Maelstrom's verdict exactly, including its leniencies.
     Compat,
 }
 
@@ -94,7 +94,7 @@ pub fn check(history: &History, checker: impl Checker + 'static) -> Verdict {
     Box::new(guarded).finish()
 }
 
-/// The stage in front of every checker. It copies the invocation's value to the completion of a
+/// Wraps a checker and validates its input. It copies the invocation's value to the completion of a
 /// write or other update. A client that continues after an operation of unknown outcome counts as a
 /// new process from then on, since that operation may still take effect. The verdict is `unknown`
 ///
@@ -125,7 +125,7 @@ pub fn check(history: &History, checker: impl Checker + 'static) -> Verdict {
 /// assert!(
 ///     verdict.findings[0]
 ///         .sentence
-///         .contains("ends an operation of process 7 (:write) that never began")
+///         .contains("client 7's write completes at index 0, but has no invocation")
 /// );
 /// ```
 pub struct Guarded {
@@ -156,7 +156,7 @@ impl Guarded {
 
     /// Reconstructs the invocation of the first completion that lacks one.
     fn missing_beginning_of(&self, history: &History) -> Option<Operation> {
-        let mut stage = self.well_formedness.as_ref()?.anew();
+        let mut stage = self.well_formedness.as_ref()?.restarted();
         let fault = |operation| Some((stage.observe(operation).err()?, operation));
         let (malformed, end) = history.operations().iter().find_map(fault)?;
         match malformed.before(end) {
@@ -268,7 +268,7 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
 /// ```
 /// use glomers_check::txn::{Options, RwRegister, VersionOrders};
 /// use glomers_check::{Compared, History, Mode, Operation, OperationKind, check, edn};
-/// // A read of a message that nobody wrote.
+/// // A read of a value that was never written.
 /// let options = |mode| Options { mode, ..Options::default() };
 /// let read = Operation::invoke(0, "txn", edn::read("[[:r :x nil]]")?);
 /// let answer = read.completed(OperationKind::Ok, edn::read("[[:r :x 7]]")?);

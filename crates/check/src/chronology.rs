@@ -8,7 +8,7 @@ use rustc_hash::FxHashMap;
 
 use crate::{Name, Operation, Process};
 
-/// Where an entry keeps the file's name for its process.
+/// The extra field that stores the process name from the file.
 pub(crate) const PROCESS_NAME: Name = Name::from_static("process-name");
 
 /// How far an entry's time may precede those above it and still count as in order: a thread reads
@@ -160,9 +160,9 @@ fn overlap(operations: &[Operation], group: &mut [usize]) {
     });
 }
 
-/// Lets clients continue as new processes where several of them complete an operation and begin the
-/// next at one time. Any order of these entries would claim that one client's operation ended
-/// before another client's began. Returns whether there was such a time.
+/// Splits clients into new processes wherever several of them complete one operation and invoke the
+/// next at the same timestamp. Any order of these entries would imply that one client's operation
+/// ended before another client's began. Returns whether any client was split.
 pub(crate) fn split_tied_sessions(operations: &mut [Operation]) -> bool {
     let mut successors = Successors::after(operations.iter().map(|entry| entry.process));
     let mut splits = vec![false; operations.len()];
@@ -225,14 +225,14 @@ mod tests {
     }
 
     #[test]
-    fn operations_written_at_their_end_are_put_in_order() {
+    fn operations_logged_on_completion_are_sorted() {
         let pairs = "{:type :invoke :process 0 :f :write :value 1 :time 1} {:type :ok :process 0 :f :write :value 1 :time 10}
              {:type :invoke :process 1 :f :read :time 2} {:type :ok :process 1 :f :read :time 12}";
         assert_eq!(sorted(pairs), Some(vec![0, 2, 1, 3]));
     }
 
     #[test]
-    fn logs_one_after_the_other_are_merged() {
+    fn concatenated_logs_are_merged() {
         let logs = "{:type :invoke :process 0 :f :read :time 5000000} {:type :invoke :process 1 :f :read :time 6000000}
              {:type :ok :process 1 :f :read :time 7000000} {:type :ok :process 0 :f :read :time 9000000}
              {:type :invoke :process 2 :f :read :time 1000000} {:type :ok :process 2 :f :read :time 2000000}";
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn jitter_is_no_contradiction() {
+    fn jitter_is_not_a_contradiction() {
         let jitter =
             "{:type :invoke :process 0 :f :read :time 1000} {:type :invoke :process 1 :f :read :time 2000}
              {:type :ok :process 0 :f :read :time 30000} {:type :invoke :process 0 :f :read :time 29000}
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn times_that_go_back_within_a_process_are_no_order() {
+    fn times_that_decrease_within_a_process_are_ignored() {
         let restarted =
             "{:type :invoke :process 0 :f :read :time 5000000} {:type :ok :process 0 :f :read :time 9000000}
              {:type :invoke :process 0 :f :read :time 1000000} {:type :ok :process 0 :f :read :time 2000000}";
@@ -258,7 +258,7 @@ mod tests {
 
     /// Operations that touch in time are ordered only if they belong to the same process.
     #[test]
-    fn what_happens_at_one_time_overlaps() {
+    fn operations_with_equal_times_overlap() {
         let coarse =
             "{:type :invoke :process 0 :f :read :time 1} {:type :ok :process 0 :f :read :time 5}
              {:type :invoke :process 1 :f :read :time 2} {:type :ok :process 1 :f :read :time 5}

@@ -63,7 +63,7 @@ struct Read {
     value: Value,
 }
 
-/// The most uncertain additions per read for which the exact set of sums is computed.
+/// The maximum number of uncertain additions per read for which the exact set of sums is computed.
 const UNCERTAIN_LIMIT: usize = 64;
 
 impl Counter {

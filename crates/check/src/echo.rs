@@ -1,4 +1,4 @@
-//! Checks that every echo came back unchanged.
+//! Checks that every echo is returned unchanged.
 
 use std::collections::VecDeque;
 
@@ -11,7 +11,7 @@ use crate::{
 /// How many requests are remembered, to find the one that a wrong reply belongs to.
 const RECENT_LIMIT: usize = 64;
 
-/// Compares the payload of every `echo` with the one that came back.
+/// Compares the payload of every `echo` with that of its reply.
 ///
 /// In strict mode, a successful operation must return the payload, either under `:echo` as
 /// Maelstrom records it or as its value. A failed operation is neither right nor wrong. A history

@@ -66,12 +66,11 @@ pub enum Format {
     /// Jepsen's `history.edn`: maps, with or without the tag `#jepsen.history.Op`, one after the
     /// other or in one vector, as Knossos keeps them.
     ///
-    /// Where `:index` is missing, the entries are counted; where `:time` is missing, it is 0. If
-    /// some times have fractions, all are in seconds. A process that has a name instead of a number
-    /// gets a number from 1,000,000,000 on, and its entries keep the name as `:process-name`; a
-    /// number in quotes is that number. A transaction may leave out its `:f`, as Elle's own
-    /// histories do; one that has ended may also leave out its `:process`, and then gets a process
-    /// of its own.
+    /// If `:index` is missing, entries are numbered consecutively; if `:time` is missing, it is 0.
+    /// If some times have fractions, all are in seconds. A named process is assigned a number of
+    /// 1,000,000,000 or more, and its entries keep the name as `:process-name`; a quoted number is
+    /// read as that number. A transaction may omit `:f`, as Elle's histories do. A completed
+    /// transaction may also omit `:process`, and is then assigned its own process.
     Edn,
     /// The same maps as JSON objects, one after the other or in one array. Keywords may keep their
     /// colon.
@@ -79,17 +78,17 @@ pub enum Format {
     /// Here and in EDN the fields may have other names and cases, such as `client` and `op`, and a
     /// record may be a whole operation, with the times of its `call` and its `return`.
     Json,
-    /// Columns of process, type, function and value, as in `history.txt`, in `jepsen.log`, and in
-    /// what Jepsen shows on a terminal. Other lines are skipped; see [`Reader::notes`].
+    /// Columns of process, type, function and value, as in `history.txt`, `jepsen.log` and Jepsen's
+    /// terminal output. Other lines are skipped; see [`Reader::notes`].
     ///
     /// A table with a header is read too, separated by commas, semicolons, tabs or bars: its
     /// columns are those of [`Format::Json`], in any order.
     Log,
     /// AWDIT's steps of transactions, by session.
     Awdit,
-    /// Steps of transactions as Plume, PolySI and IsoVista have them:
-    /// `r(KEY,VALUE,SESSION,TRANSACTION)` and `w(…)`. A key that nothing was written to reads as 0,
-    /// and steps of transaction `-1` were aborted.
+    /// Transaction steps in the format of Plume, PolySI and IsoVista:
+    /// `r(KEY,VALUE,SESSION,TRANSACTION)` and `w(…)`. An unwritten key reads as 0, and the steps of
+    /// transaction `-1` were aborted.
     Plume,
 }
 
@@ -122,7 +121,8 @@ impl Format {
     }
 
     fn detect(beginning: &[u8], options: &LayoutOptions) -> Option<Self> {
-        // The beginning may end within a character; what came before it is text nevertheless.
+        // The prefix may end in the middle of a character. The bytes before that are still valid
+        // text.
         let text = skip_gaps(beginning.utf8_chunks().next()?.valid());
         let (is_sequence, element) = match text.strip_prefix(['[', '(']) {
             Some(elements) => (true, skip_gaps(elements)),
@@ -161,12 +161,12 @@ fn foreign(beginning: &[u8]) -> Option<HistoryError> {
         map.starts_with("\"resourceSpans\"") || map.starts_with("\"resource_spans\"")
     });
     is_trace.then_some(HistoryError::Foreign {
-        format: "a trace of OpenTelemetry",
+        format: "an OpenTelemetry trace",
         advice: "read it with `glomers check --otlp` or formats::otlp",
     })
 }
 
-/// Skips blanks, commas and comments.
+/// Skips whitespace, commas and comments.
 fn skip_gaps(text: &str) -> &str {
     let rest =
         text.trim_start_matches(|character: char| character.is_whitespace() || character == ',');
@@ -186,7 +186,7 @@ impl fmt::Display for Format {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
-    /// The line that it is about, from 1.
+    /// The line number, from 1.
     pub line: usize,
     /// The description of the line, which may quote it.
     pub sentence: String,
@@ -245,7 +245,7 @@ impl<R: BufRead> Reader<R> {
         Self::with_layout(source, &LayoutOptions::default())
     }
 
-    /// Like [`Reader::new`], with parts of the layout given.
+    /// Like [`Reader::new`], but overrides parts of the layout.
     ///
     /// # Errors
     /// As [`Reader::new`].
@@ -284,7 +284,7 @@ impl<R: BufRead> Reader<R> {
         Self { format, entries, notes: Notes::default(), has_failed: false }
     }
 
-    /// The format that was recognised from the beginning of the text.
+    /// The format that was detected from the beginning of the text.
     pub fn format(&self) -> Format {
         self.format
     }
@@ -310,7 +310,7 @@ impl<R: BufRead> Reader<R> {
     /// let note = reader.notes()[0].to_string();
     /// assert_eq!(
     ///     note,
-    ///     "Line 2 is passed over, although it looks like a damaged operation: \
+    ///     "Line 2 was skipped, but it looks like a damaged operation: \
     ///      \"x :ok :write 1\"."
     /// );
     /// # Ok::<(), glomers_check::HistoryError>(())

@@ -14,7 +14,7 @@ pub(crate) type ElementId = u32;
 /// No element has this number.
 pub(crate) const NO_ELEMENT: ElementId = u32::MAX;
 
-/// A value in sixteen bytes: nearly all keys and elements are integers.
+/// A compact value of sixteen bytes. Nearly all keys and elements are integers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Atom {
     Integer(i64),
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_goes_by_the_number_of_values_and_not_by_their_size() {
+    fn memory_depends_on_the_number_of_values_and_not_their_magnitude() {
         let mut interner = Interner::default();
         for power in 0..63 {
             interner.key(&Value::from(1_i64 << power));

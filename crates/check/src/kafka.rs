@@ -1,4 +1,4 @@
-//! Checks that logs keep all messages, in one order, and show them to pollers.
+//! Checks that logs keep all messages in one order, and that polls return them.
 
 mod anomaly;
 mod contents;
@@ -29,7 +29,7 @@ use crate::{Checker, Mode, Operation, OperationKind, Pairing, Requirement, Stats
 /// - `lost-write`: an acknowledged message that was never polled, though a later one of its key
 ///   was.
 /// - `unseen`: an acknowledged message that was never polled.
-/// - `G1a`: a poll of a message whose sending failed.
+/// - `G1a`: a poll of a message whose send failed.
 /// - `inconsistent-offsets`: two messages at one offset.
 /// - `duplicate`: one message at two offsets.
 /// - `poll-skip`, `nonmonotonic-poll`: a process whose next poll skipped messages, or did not
@@ -95,7 +95,7 @@ use crate::{Checker, Mode, Operation, OperationKind, Pairing, Requirement, Stats
 ///     anomalies(&[&SENT, lines].concat())
 /// }
 ///
-/// // All is well: gaps between offsets are nothing.
+/// // Gaps between offsets are allowed.
 /// assert_eq!(after_sends(&["1 ok poll [[:poll {:x [[0 1] [10 2] [20 3]]}]]"]), "()");
 /// // Message 2 is never polled, though 3 was, and the poll jumped over it.
 /// assert_eq!(
@@ -139,7 +139,7 @@ use crate::{Checker, Mode, Operation, OperationKind, Pairing, Requirement, Stats
 ///     ]),
 ///     "(:nonmonotonic-send)"
 /// );
-/// // A message whose sending failed, and one that nobody sent.
+/// // A message whose send failed, and one that was never sent.
 /// assert_eq!(
 ///     after_sends(&[
 ///         "0 fail send [[:send :x 4]]",

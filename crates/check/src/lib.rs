@@ -4,12 +4,11 @@
 //! decides whether such a history meets the system's guarantees. It knows nothing about networks or
 //! processes, so anything that can produce a history can use it.
 //!
-//! - For calls in types of your own, use [`linear::Calls`]: do they fit one order?
-//! - For transactions in types of your own, use [`txn::Transactions`]: which isolation level do
-//!   they keep?
-//! - For a file of Jepsen, Maelstrom, Elle, Porcupine or others, use [`History::read`], then a
-//!   checker of the [`registry`].
-//! - For operations as they happen, use a checker of the [`registry`], which is a [`Checker`].
+//! - To check calls in your own types for linearizability, use [`linear::Calls`].
+//! - To check transactions in your own types against an isolation level, use [`txn::Transactions`].
+//! - To check a file from Jepsen, Maelstrom, Elle, Porcupine or another tool, use
+//!   [`History::read`], then a checker from the [`registry`].
+//! - To check operations as they happen, use a [`Checker`] from the [`registry`].
 //!
 //! ```
 //! use glomers_check::registry::{self, CheckOptions};

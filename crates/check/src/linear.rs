@@ -1,11 +1,10 @@
-//! Linearizability: do concurrent operations look as if they had happened one after the other, each
-//! at a moment between its beginning and its end?
+//! Linearizability: each operation appears to take effect atomically, at some point between its
+//! invocation and its completion.
 //!
-//! [`Calls`] decides it for calls in types of your own, given a [`Specification`] of the object:
-//! what it does when one thing happens at a time. For a [`History`](crate::History) the
-//! [`registry`](crate::registry) has checkers of the common objects. Definition: Maurice Herlihy
-//! and Jeannette Wing, *Linearizability: A Correctness Condition for Concurrent Objects*, TOPLAS
-//! 12(3), 1990.
+//! [`Calls`] decides it for calls in your own types, given a sequential [`Specification`] of the
+//! object. For a [`History`](crate::History), the [`registry`](crate::registry) has checkers for
+//! common objects. Definition: Maurice Herlihy and Jeannette Wing, *Linearizability: A Correctness
+//! Condition for Concurrent Objects*, TOPLAS 12(3), 1990.
 //!
 //! An operation that succeeded took effect between its beginning and its end. One that failed never
 //! did. One whose outcome is unknown took effect at any moment after its beginning, or never.
@@ -33,12 +32,13 @@
 //!
 //! # In reading order
 //!
-//! `checker` feeds the `object_checker` of each key, which holds events back until outcomes are
-//! known (`delayed_events`) and hands them to the `component` of the state that they concern. That
-//! is decided by a `monitor` or by a `search`: `depth_first`, then the `frontier` of
-//! `configuration`s, both over the `pending` operations, of which `twins` have the same action.
-//! Searches see a model as an `automaton` of numbers. `finish` decides in parallel what is left at
-//! the end, `explain` puts outcomes into words, and `maelstrom` into Maelstrom's results.
+//! `checker` feeds the `object_checker` of each key, which buffers events until their outcomes are
+//! known (`delayed_events`) and passes them to the `component` of the state that they concern. A
+//! component is decided by a `monitor` or by a `search`: first `depth_first`, then the `frontier`
+//! of `configuration`s. Both work on the `pending` operations, where `twins` groups those with the
+//! same action, and see a model as an `automaton` of numbers. `finish` decides the remaining
+//! components in parallel, `explain` produces the findings, and `maelstrom` produces Maelstrom's
+//! results.
 
 #[doc(hidden)]
 pub mod models;

@@ -90,8 +90,8 @@ impl LongFork {
             // only the greater one.
             let mut seen: BTreeMap<(&Value, &Value), Sides<'_>> = BTreeMap::new();
             for read in reads {
-                for (place, (key, value)) in read.keys.iter().enumerate() {
-                    for (other, other_value) in &read.keys[place + 1..] {
+                for (index, (key, value)) in read.keys.iter().enumerate() {
+                    for (other, other_value) in &read.keys[index + 1..] {
                         if value.is_nil() != other_value.is_nil() {
                             let side = usize::from(value.is_nil());
                             seen.entry((key, other)).or_default()[side].get_or_insert(read);

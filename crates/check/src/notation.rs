@@ -5,7 +5,7 @@ use compact_str::CompactString;
 /// Why a string literal is invalid, and at which byte.
 #[derive(Debug)]
 pub(crate) struct StringError {
-    pub(crate) place: usize,
+    pub(crate) offset: usize,
     pub(crate) reason: &'static str,
 }
 
@@ -25,7 +25,10 @@ pub(crate) fn string(
         let is_special =
             |byte: &u8| matches!(byte, b'"' | b'\\') || (*byte < b' ' && !allows_controls);
         let Some(plain) = rest.as_bytes().iter().position(is_special) else {
-            return Err(StringError { place: text.len(), reason: "the text ends within a string" });
+            return Err(StringError {
+                offset: text.len(),
+                reason: "the text ends inside a string",
+            });
         };
         position += plain;
         if position == plain && rest.as_bytes()[plain] == b'"' {
@@ -36,14 +39,15 @@ pub(crate) fn string(
         match rest.as_bytes()[plain] {
             b'"' => return Ok((string, position + 1)),
             b'\\' => {
-                let (character, length) = escape(&rest[plain..])
-                    .map_err(|(place, reason)| StringError { place: position + place, reason })?;
+                let (character, length) = escape(&rest[plain..]).map_err(|(offset, reason)| {
+                    StringError { offset: position + offset, reason }
+                })?;
                 string.push(character);
                 position += length;
             }
             _ => {
-                let reason = "a control character in a string has to be escaped";
-                return Err(StringError { place: position, reason });
+                let reason = "a control character in a string must be escaped";
+                return Err(StringError { offset: position, reason });
             }
         }
     }
@@ -52,7 +56,7 @@ pub(crate) fn string(
 /// Decodes an escape sequence into its character and its length. The error is a position and a
 /// reason.
 fn escape(text: &str) -> Result<(char, usize), (usize, &'static str)> {
-    const HALF: &str = "half of a surrogate pair stands alone";
+    const HALF: &str = "unpaired surrogate";
     let character = match text.as_bytes().get(1) {
         Some(b'"') => '"',
         Some(b'\\') => '\\',
@@ -76,7 +80,12 @@ fn escape(text: &str) -> Result<(char, usize), (usize, &'static str)> {
                 _ => Err((6, HALF)),
             };
         }
-        _ => return Err((0, "a backslash in a string is followed by none of \" \\ / n t r b f u")),
+        _ => {
+            return Err((
+                0,
+                "a backslash in a string must be followed by one of \" \\ / n t r b f u",
+            ));
+        }
     };
     Ok((character, 2))
 }
@@ -91,9 +100,9 @@ fn code_unit(text: &str) -> Option<u32> {
 /// Finds an item that occurs twice. Small collections, which are nearly all, are compared pairwise.
 pub(crate) fn repeated<'a, T: Ord>(items: impl Iterator<Item = &'a T> + Clone) -> Option<&'a T> {
     if items.clone().nth(16).is_none() {
-        let stands_before =
+        let appears_earlier =
             |(index, item): &(usize, &T)| items.clone().take(*index).any(|other| other == *item);
-        return items.clone().enumerate().find(stands_before).map(|(_, item)| item);
+        return items.clone().enumerate().find(appears_earlier).map(|(_, item)| item);
     }
     let mut sorted: Vec<&T> = items.collect();
     sorted.sort_unstable();

@@ -214,7 +214,7 @@ impl Operation {
         const USUAL_BYTES: usize = 128;
         let mut line = String::with_capacity(USUAL_BYTES);
         write!(line, "{}\t:{}\t:{}\t{}", self.process, self.kind, self.f, self.value)
-            .expect("a string takes any text");
+            .expect("writing to a string cannot fail");
         match &self.error {
             None => {}
             // Upstream prints a string error without quotes.

@@ -34,11 +34,11 @@ pub struct Entry {
     pub takes_models: bool,
     /// Whether it infers the order of a register's versions.
     pub takes_version_orders: bool,
-    /// Whether it can judge each key by itself.
+    /// Whether it can check each key separately.
     pub takes_keys: bool,
     /// Whether it accepts an initial value.
     pub takes_initial: bool,
-    /// Whether a truncated history can look wrong to it, because elements are still missing.
+    /// Whether it needs the complete history, because a truncated one can appear to have lost data.
     pub needs_the_end: bool,
     /// The functions that it knows, if it would skip others.
     functions: &'static [&'static str],
@@ -69,7 +69,7 @@ impl Entry {
         }
     }
 
-    /// Makes the checker. It is [`Guarded`]: a malformed history is `unknown`.
+    /// Builds the checker. It is [`Guarded`]: a malformed history is `unknown`.
     pub fn build(&self, options: &CheckOptions) -> Guarded {
         let is_single = self.is_single && !(self.takes_keys && options.keys != Keys::None);
         // Maelstrom and Jepsen skip what they do not know.
@@ -134,40 +134,40 @@ pub const ALL: &[Entry] = &[
     entry(
         "register",
         &[Takes::Keys, Takes::Initial],
-        "Linearizable reads, writes and compare-and-sets of one value. A read of nil says that the \
-         value was nil.",
+        "Linearizable reads, writes and compare-and-sets of one value. A read of nil means that \
+         there was no value.",
         register,
     ),
     entry(
         "cas-register",
         &[Takes::Keys, Takes::Initial],
-        "The same, judged as Knossos does: a read of nil says nothing, and failed operations are \
-         ignored.",
+        "A register as Knossos checks it: a read of nil matches any value, and failed operations \
+         are ignored.",
         |options| linear(Register::new(options.initial.clone(), Mode::Compat), options),
     ),
     entry(
         "multi-register",
         &[Takes::Initial],
         "Linearizable transactions that read and write several registers. Decided by search, so \
-         for short histories only.",
+         only for short histories.",
         |options| Box::new(search(MultiRegister::new(options.initial.clone()), options)),
     ),
     entry("mutex", &[Takes::Keys], "A linearizable lock: acquire and release.", |options| {
         linear(Mutex, options)
     }),
-    entry("set", &[Takes::Keys], "A linearizable set: add, and read of all elements.", |options| {
-        linear(Set, options)
-    }),
     entry(
-        "queue",
+        "set",
         &[Takes::Keys],
-        "A linearizable queue, first in, first out: enqueue and dequeue.",
-        |options| linear(Queue, options),
+        "A linearizable set: add one element, and read all of them.",
+        |options| linear(Set, options),
     ),
+    entry("queue", &[Takes::Keys], "A linearizable FIFO queue: enqueue and dequeue.", |options| {
+        linear(Queue, options)
+    }),
     entry(
         "log",
         &[Takes::Keys],
-        "A linearizable append-only log: append, and read or get of the whole.",
+        "A linearizable append-only log: append one item, and read or get all of them.",
         |options| linear(Log, options),
     ),
     entry(
@@ -212,23 +212,23 @@ pub const ALL: &[Entry] = &[
     ),
     entry(
         "set-full",
-        &[Takes::TheEnd, Takes::Object(&["add", "read"])],
-        "A set that may be stale but must not lose elements: what was acknowledged, or read once, \
-         is still read at the end.",
+        &[Takes::WholeHistory, Takes::Object(&["add", "read"])],
+        "An eventually consistent set: every element that was acknowledged or read is present at \
+         the end.",
         |options| {
             Box::new(SetFull::new(options.mode).with_unmarked_final_reads(options.is_workload))
         },
     ),
     entry(
         "broadcast",
-        &[Takes::TheEnd, Takes::Object(&["broadcast", "read"])],
-        "The same as set-full, where elements are added by broadcast.",
+        &[Takes::WholeHistory, Takes::Object(&["broadcast", "read"])],
+        "Like set-full, but the function that adds an element is broadcast.",
         |options| Box::new(SetFull::new(options.mode).adding_with("broadcast")),
     ),
     entry(
         "pn-counter",
-        &[Takes::TheEnd, Takes::Object(&["add", "read"])],
-        "Final reads equal the sum of what was added.",
+        &[Takes::WholeHistory, Takes::Object(&["add", "read"])],
+        "An eventually consistent counter: final reads equal the sum of the adds.",
         |options| Box::new(PnCounter::new(options.mode)),
     ),
     entry(
@@ -240,7 +240,7 @@ pub const ALL: &[Entry] = &[
     entry(
         "kafka",
         &[
-            Takes::TheEnd,
+            Takes::WholeHistory,
             Takes::Functions(&[
                 "send",
                 "poll",
@@ -251,14 +251,14 @@ pub const ALL: &[Entry] = &[
                 "debug-topic-partitions",
             ]),
         ],
-        "Logs with send and poll: acknowledged messages are neither lost nor duplicated, and \
-         everyone polls them in the same order.",
+        "Logs with send and poll: acknowledged messages are neither lost nor duplicated, and all \
+         clients poll them in the same order.",
         |options| Box::new(Kafka::new(options.mode)),
     ),
     entry(
         "counter",
         &[Takes::Object(&["add", "read"])],
-        "Jepsen's counter, strictly: additions and reads of the sum are linearizable.",
+        "A strict version of Jepsen's counter: adds and reads are linearizable.",
         |options| Box::new(Counter::new(options.mode).with_interrupt(options.interrupt.clone())),
     ),
     entry(
@@ -287,7 +287,7 @@ pub const ALL: &[Entry] = &[
     ),
     entry(
         "total-queue",
-        &[Takes::TheEnd, Takes::Object(&["enqueue", "dequeue", "drain"])],
+        &[Takes::WholeHistory, Takes::Object(&["enqueue", "dequeue", "drain"])],
         "Jepsen's total queue: every element that was enqueued is dequeued exactly once, if the \
          queue is drained at the end.",
         |options| Box::new(TotalQueue::new(options.mode)),
@@ -298,7 +298,7 @@ pub const ALL: &[Entry] = &[
     entry(
         "exceptions",
         &[],
-        "Lists the replies that clients could not understand. Always valid.",
+        "Lists the malformed replies that clients received. Always valid.",
         |_| Box::<Exceptions>::default(),
     ),
 ];
@@ -311,7 +311,7 @@ enum Takes {
     Keys,
     Initial,
     /// A history that is not truncated.
-    TheEnd,
+    WholeHistory,
     /// Only these functions, on one object.
     Object(&'static [&'static str]),
     /// Only these functions, on any number of objects.
@@ -325,18 +325,18 @@ const fn entry(
     new: fn(&CheckOptions) -> Box<dyn Checker>,
 ) -> Entry {
     let mut entry = Entry::new(name, doc, new);
-    let mut place = 0;
-    while place < takes.len() {
-        match takes[place] {
+    let mut index = 0;
+    while index < takes.len() {
+        match takes[index] {
             Takes::Models => entry.takes_models = true,
             Takes::VersionOrders => entry.takes_version_orders = true,
             Takes::Keys => (entry.takes_keys, entry.is_single) = (true, true),
             Takes::Initial => entry.takes_initial = true,
-            Takes::TheEnd => entry.needs_the_end = true,
+            Takes::WholeHistory => entry.needs_the_end = true,
             Takes::Object(functions) => (entry.functions, entry.is_single) = (functions, true),
             Takes::Functions(functions) => entry.functions = functions,
         }
-        place += 1;
+        index += 1;
     }
     entry
 }
@@ -352,12 +352,12 @@ pub fn find(name: &str) -> Option<&'static Entry> {
 /// If there is no such checker.
 #[doc(hidden)]
 pub const fn named(name: &str) -> &'static Entry {
-    let mut place = 0;
-    while place < ALL.len() {
-        if are_equal(ALL[place].name, name) {
-            return &ALL[place];
+    let mut index = 0;
+    while index < ALL.len() {
+        if are_equal(ALL[index].name, name) {
+            return &ALL[index];
         }
-        place += 1;
+        index += 1;
     }
     panic!("there is no checker of that name")
 }

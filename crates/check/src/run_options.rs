@@ -87,9 +87,9 @@ impl RunOptions {
         let options: Vec<&str> =
             self.arguments.iter().map(String::as_str).take_while(|word| *word != "--").collect();
         let mut found = None;
-        for (place, word) in options.iter().enumerate() {
+        for (index, word) in options.iter().enumerate() {
             if names.contains(word) {
-                found = options.get(place + 1).copied().or(found);
+                found = options.get(index + 1).copied().or(found);
             } else if let Some((name, value)) = word.split_once('=')
                 && names.contains(&name)
             {
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_test_map_tells_what_the_command_line_does_not() {
+    fn the_test_map_supplies_options_that_the_command_line_lacks() {
         let log = "INFO [main] jepsen.core: Command line:\n\
             lein run test --bin \"a b\" -- -w no\n\
             INFO [main] jepsen.core: Running test:\n\

@@ -17,14 +17,14 @@ pub(crate) struct Scope {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Uncovered {
     #[error(
-        "Operation {index} is {function}, but {checker} knows only {}. If it is one of these under \
-         another name, add --functions {function}=NAME.",
+        "Operation {index} is {function}, but {checker} supports only {}. If it is one of these \
+         under another name, add --functions {function}=NAME.",
         .known.join(", ")
     )]
     Function { index: u64, function: Name, checker: &'static str, known: &'static [&'static str] },
     #[error(
         "Operation {index} has key {}, and an earlier one has key {}, but {checker} would treat \
-         them as one object. Check each key in a file of its own, or add --fields ignore=key if \
+         them as one object. Check each key in a separate file, or add --fields ignore=key if \
          the keys do not name objects.",
         .keys.1,
         .keys.0

@@ -1,5 +1,4 @@
-//! Whether a set kept what was added to it: the elements that are lost, stale, duplicated, or came
-//! from nowhere.
+//! Checks a set for elements that are lost, stale, duplicated or never added.
 
 mod outcome;
 mod recent_reads;
@@ -17,8 +16,8 @@ use crate::{
     Checker, Mode, Name, Operation, OperationKind, Pairing, Requirement, Stats, Value, Verdict,
 };
 
-/// Follows every element of a set from its addition to the last read, as the workloads g-set and
-/// broadcast demand.
+/// Follows every element of a set from its addition to the last read, for the g-set and broadcast
+/// workloads.
 ///
 /// An element is *known* once its addition was acknowledged, or a read found it. Then, of the reads
 /// that succeeded:
@@ -82,11 +81,11 @@ pub struct SetFull {
 /// recovery period before the final reads is longer.
 const FINAL_READ_GAP_NS: u64 = 1_000_000_000;
 
-/// How many values of reads are kept for the results, in all. Beyond them, a read is shown with one
-/// element.
+/// The total number of read values that are kept for the results. Beyond it, a read is shown with
+/// only one element.
 const KEPT_VALUES: usize = 1 << 20;
 
-/// The most distinct unexpected elements that are kept, and the most answers that are not lists.
+/// The maximum number of unexpected elements that are kept, and of replies that are not lists.
 const UNEXPECTED_LIMIT: usize = 4096;
 
 /// An element that one read contained several times.

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-/// The most separate ranges to track before giving up: geometrically growing terms double their
-/// number each time.
+/// The maximum number of separate ranges. Geometrically growing terms double their number each
+/// time.
 const RANGE_LIMIT: usize = 1 << 16;
 
 /// The sums that are possible, as closed ranges in ascending order that neither overlap nor touch.
@@ -59,8 +59,8 @@ impl Sums {
 
     /// Whether this sum is possible.
     pub(crate) fn contains(&self, sum: i128) -> bool {
-        let place = self.ranges.partition_point(|&(_, upper)| upper < sum);
-        self.ranges.get(place).is_some_and(|&(lower, _)| lower <= sum)
+        let index = self.ranges.partition_point(|&(_, upper)| upper < sum);
+        self.ranges.get(index).is_some_and(|&(lower, _)| lower <= sum)
     }
 
     /// The ranges, in ascending order, both ends included.

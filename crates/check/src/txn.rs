@@ -1,7 +1,7 @@
 //! Transactional isolation: what a history of transactions says about the order in which they were
 //! executed.
 //!
-//! [`Transactions`] records transactions in types of your own, and decides whether they satisfy an
+//! [`Transactions`] records transactions in your own types, and decides whether they satisfy an
 //! isolation level. For a [`History`](crate::History), the [`registry`](crate::registry) has two
 //! checkers, which find the same anomalies:
 //!
@@ -27,7 +27,7 @@
 //! order of writes where none is known; `exact` decides the weak levels; `explain` and `report`
 //! produce the findings and results.
 //!
-//! # The catalogue
+//! # The catalog
 //!
 //! Some anomalies do not depend on the order of the transactions, such as a read of a failed write.
 //! The others are cycles. A transaction precedes another if the other overwrote (`ww`) or read
@@ -146,7 +146,7 @@
 //!     ),
 //!     "(:lost-update)"
 //! );
-//! // duplicate-elements: what was appended once stands twice.
+//! // duplicate-elements: an element that was appended once appears twice.
 //! assert_eq!(
 //!     lists("read-uncommitted", &["ok [[:append :x 1]]", "ok [[:r :x [1 1]]]"]),
 //!     "(:duplicate-elements)"
@@ -239,12 +239,12 @@
 //!
 //! // -- Only in the strict mode.
 //!
-//! // unwritten-read: a value out of nowhere.
+//! // unwritten-read: a value that was never written.
 //! assert_eq!(
 //!     registers("read-uncommitted", &["ok [[:w :x 1]]", "ok [[:r :x 7]]", "ok [[:r :x 1]]"]),
 //!     "(:unwritten-read)"
 //! );
-//! // reply-mismatch: the answer to another question. A reply has the request's micro-operations,
+//! // reply-mismatch: a reply that does not match its request. A reply has the request's micro-operations,
 //! // with the reads filled in.
 //! let request = Operation::invoke(0, "txn", edn::read("[[:r :x nil] [:append :y 1]]")?);
 //! let reply = request.completed(OperationKind::Ok, edn::read("[[:r :x [1]]]")?).at(1, 1_000);

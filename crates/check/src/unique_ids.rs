@@ -171,10 +171,10 @@ impl Checker for UniqueIds {
 
     fn finish(self: Box<Self>) -> Verdict {
         let upstream = Validity::from(self.duplicates.is_empty());
-        let nothing_to_judge = self.mode == Mode::Strict && self.acknowledged_count == 0;
-        let validity = if nothing_to_judge { Validity::Unknown } else { upstream };
+        let is_unchecked = self.mode == Mode::Strict && self.acknowledged_count == 0;
+        let validity = if is_unchecked { Validity::Unknown } else { upstream };
         let mut findings = self.findings();
-        if nothing_to_judge {
+        if is_unchecked {
             findings.push(Finding::new("No id was generated, so nothing was checked.", []));
             findings.extend(upstream_finding(validity, upstream.max(self.stats.validity())));
         }

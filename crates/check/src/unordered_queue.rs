@@ -27,8 +27,8 @@ pub struct UnorderedQueue {
     queue: Contents,
 }
 
-/// Checks that what goes in comes out: every element that was acknowledged is dequeued, by a
-/// `dequeue` or a `drain`, and nothing else is.
+/// Checks that every acknowledged element is dequeued, by a `dequeue` or a `drain`, and that
+/// nothing else is.
 ///
 /// In strict mode, an element may come out once for each enqueue of it that has begun and did not
 /// fail. Missing elements make the verdict invalid only if they must have been lost: the queue was
@@ -56,7 +56,7 @@ struct Contents {
     /// The invocation time of the last operation that found or left the queue empty.
     last_emptied: Option<u64>,
     /// Acknowledged enqueues and successful dequeues, each element of a drain counted.
-    judged_count: u64,
+    success_count: u64,
     clock: u64,
 }
 
@@ -119,7 +119,7 @@ impl Contents {
                 match kind {
                     OperationKind::Ok => {
                         enqueue.end = Some((clock, at));
-                        self.judged_count += 1;
+                        self.success_count += 1;
                     }
                     OperationKind::Fail => enqueue.has_failed = true,
                     OperationKind::Info | OperationKind::Invoke => {}
@@ -153,7 +153,7 @@ impl Contents {
     }
 
     fn dequeue(&mut self, element: &Value, dequeue: Dequeue) {
-        self.judged_count += 1;
+        self.success_count += 1;
         match self.elements.get_mut(element) {
             Some(known) => known.dequeues.push(dequeue),
             None => {
@@ -232,7 +232,7 @@ impl Checker for UnorderedQueue {
         let (unmatched, validity, findings) = match self.mode {
             Mode::Strict => {
                 let unmatched = self.queue.unmatched(false, true);
-                let (validity, mut findings) = self.queue.dequeues_judged(&unmatched);
+                let (validity, mut findings) = self.queue.check_dequeues(&unmatched);
                 findings.extend(jepsen_finding(validity, jepsen));
                 (unmatched, validity, findings)
             }
@@ -240,7 +240,7 @@ impl Checker for UnorderedQueue {
                 let findings = if compat.is_empty() {
                     Vec::new()
                 } else {
-                    self.queue.dequeues_judged(&compat).1
+                    self.queue.check_dequeues(&compat).1
                 };
                 (compat, jepsen, findings)
             }
@@ -334,7 +334,7 @@ impl Checker for TotalQueue {
             true => Validity::Unknown,
             false => Validity::from(totals.lost.is_empty() && totals.unexpected.is_empty()),
         };
-        let (validity, findings) = self.queue.totally_judged(&totals);
+        let (validity, findings) = self.queue.check_totals(&totals);
         let (validity, findings) = match self.mode {
             Mode::Strict => {
                 let differs = jepsen_finding(validity, jepsen);
@@ -353,7 +353,7 @@ impl Checker for TotalQueue {
 
 impl Contents {
     /// The verdict on the dequeues, given those without a matching enqueue.
-    fn dequeues_judged(&self, unmatched: &[Unmatched<'_>]) -> (Validity, Vec<Finding>) {
+    fn check_dequeues(&self, unmatched: &[Unmatched<'_>]) -> (Validity, Vec<Finding>) {
         let mut findings = Vec::new();
         report_first(
             &mut findings,
@@ -361,7 +361,7 @@ impl Contents {
             ["dequeued value was not in the queue", "dequeued values were not in the queue"],
             Unmatched::finding,
         );
-        if self.judged_count == 0 {
+        if self.success_count == 0 {
             findings
                 .push(Finding::new("No enqueue or dequeue succeeded, so nothing was checked.", []));
             return (Validity::Unknown, findings);
@@ -370,9 +370,9 @@ impl Contents {
     }
 
     /// The strict verdict on a queue from which every element must come out.
-    fn totally_judged(&self, totals: &Totals<'_>) -> (Validity, Vec<Finding>) {
-        let (mut validity, mut findings) = self.dequeues_judged(&self.unmatched(false, true));
-        if self.judged_count == 0 || totals.lost.is_empty() {
+    fn check_totals(&self, totals: &Totals<'_>) -> (Validity, Vec<Finding>) {
+        let (mut validity, mut findings) = self.check_dequeues(&self.unmatched(false, true));
+        if self.success_count == 0 || totals.lost.is_empty() {
             return (validity, findings);
         }
         // Elements that were certainly in the queue when the last operation that emptied it began.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::Name;
 
-/// How deeply values that come from outside may be nested.
+/// The maximum nesting depth of values that are parsed.
 ///
 /// Values are dropped, compared and printed by recursion, so the limit is set where they are read:
 /// JSON, EDN and the serde form all refuse what is nested more deeply.
@@ -51,7 +51,7 @@ pub enum Value {
     /// A symbol, such as the name of a class. A character literal is kept as a symbol too, with its
     /// backslash.
     Symbol(Name),
-    /// A list, written in round brackets.
+    /// A list, written in parentheses.
     List(Vec<Value>),
     /// A vector, written in square brackets: JSON's array.
     Vector(Vec<Value>),
@@ -142,8 +142,8 @@ impl Value {
     /// Takes the entry under a keyword out of a map, and returns its value.
     pub fn remove(&mut self, keyword: &str) -> Option<Self> {
         let Self::Map(entries) = self else { return None };
-        let place = entries.iter().position(|(key, _)| key.as_keyword() == Some(keyword))?;
-        Some(entries.remove(place).1)
+        let index = entries.iter().position(|(key, _)| key.as_keyword() == Some(keyword))?;
+        Some(entries.remove(index).1)
     }
 
     /// Whether this is nil.

@@ -22,7 +22,7 @@ pub enum Validity {
     /// The history is correct.
     #[default]
     Valid,
-    /// The checker crashed, gave up, ran out of its budget, or had nothing to judge.
+    /// The checker crashed, gave up, exceeded its budget, or had nothing to check.
     Unknown,
     /// The history violates a guarantee.
     Invalid,
@@ -99,8 +99,7 @@ pub struct Finding {
     pieces: Text,
     /// The indices of the operations that the sentence is about, in the history's order.
     pub operations: Vec<u64>,
-    /// The values that the sentence is about: an element that was lost, an id that came twice, two
-    /// records of a log.
+    /// The values that the sentence is about, such as a lost element or a duplicated id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub subjects: Vec<Subject>,
     /// The node that the sentence is about, if it concerns a single node.
@@ -147,12 +146,12 @@ pub struct Subject {
 }
 
 impl Finding {
-    /// A finding about these operations, in plain words. It has no kind.
+    /// Creates a remark about these operations, from plain text.
     pub fn new(sentence: impl Into<String>, operations: impl Into<Vec<u64>>) -> Self {
         Self::remark(sentence.into(), operations)
     }
 
-    /// A finding of a kind about these operations.
+    /// Creates a finding of this kind about these operations.
     ///
     /// ```
     /// use glomers_check::{Finding, Piece, text};
@@ -255,7 +254,7 @@ impl Subject {
     }
 }
 
-/// A checker's answer.
+/// The result of a checker.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Verdict {
     /// Whether the history is correct.
@@ -284,7 +283,7 @@ impl Verdict {
         Self { validity, results: Value::record(first.chain(rest)), findings: Vec::new() }
     }
 
-    /// A verdict with nothing but a validity.
+    /// Creates a verdict whose results contain only `:valid?`.
     pub fn bare(validity: Validity) -> Self {
         Self::new::<Value>(validity, [])
     }

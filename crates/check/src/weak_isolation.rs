@@ -84,6 +84,6 @@ impl Checker for WeakIsolation {
 fn held(strongest: Option<Level>) -> String {
     match strongest {
         Some(level) => format!("The strongest level that holds is {level}."),
-        None => format!("Not even {} holds.", Level::ReadCommitted),
+        None => format!("The history does not even satisfy {}.", Level::ReadCommitted),
     }
 }

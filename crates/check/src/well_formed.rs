@@ -1,4 +1,4 @@
-//! What makes a history well formed.
+//! Checks that a history is well formed.
 //!
 //! Checkers pair an invocation with its completion by process, and assume that entries are in event
 //! order. A history can break these assumptions: concatenated logs, two clients sharing a process,
@@ -109,7 +109,7 @@ impl WellFormedness {
     }
 
     /// A fresh stage with the same requirement.
-    pub(crate) fn anew(&self) -> Self {
+    pub(crate) fn restarted(&self) -> Self {
         Self::of(self.requirement)
     }
 
@@ -163,8 +163,7 @@ impl WellFormedness {
         }
     }
 
-    /// Whether the outcome of any client's operation is known: without one there is nothing to
-    /// judge.
+    /// Whether the outcome of any client operation is known. Without one there is nothing to check.
     pub(crate) fn has_outcome(&self) -> bool {
         self.has_outcome
     }
@@ -173,9 +172,9 @@ impl WellFormedness {
     pub(crate) fn into_remark(self) -> Option<Finding> {
         let (process, successor, index) = self.first_successor?;
         let sentence = format!(
-            "Process {process} goes on at index {index}, although the outcome of its last \
-             operation is unknown. That operation may still be executed, so the process counts as \
-             another one from there on: {successor}."
+            "Client {process} continues at index {index}, although the outcome of its last \
+             operation is unknown. That operation may still take effect, so the client counts as \
+             client {successor} from there on."
         );
         Some(Finding::new(sentence, [index]))
     }

@@ -1,4 +1,4 @@
-//! Small histories in, results out.
+//! The results of the general checkers on small histories.
 
 use glomers_check::{
     Availability, AvailabilityGoal, Checker, Echo, Exceptions, History, HistoryError, Mode,
@@ -110,7 +110,7 @@ fn a_history_may_be_lines_or_one_vector() {
 }
 
 #[test]
-fn a_line_that_is_no_operation_is_named_with_what_was_expected() {
+fn a_line_that_is_not_an_operation_is_reported() {
     let error = |text: &str| History::from_edn(text).unwrap_err();
     assert!(matches!(error("{:type :ok}\n"), HistoryError::NotAnOperation { line: 1, .. }));
     insta::assert_snapshot!(error("{:type :ok, :process 0, :f :read}\n\n{:type :done, :process 0, :f :read}"), @"line 3 of the history is not an operation: :type is :done; expected, for example, {:type :invoke, :process 0, :f :read, :value nil}");

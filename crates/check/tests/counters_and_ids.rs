@@ -15,7 +15,7 @@ fn ids(mode: Mode, lines: &[&str]) -> Verdict {
 }
 
 #[test]
-fn a_counter_may_count_what_is_unknown_and_nothing_else() {
+fn a_counter_may_include_unknown_adds_but_not_failed_ones() {
     let lines = |read: &'static str| {
         [
             "0 invoke add 5",
@@ -80,7 +80,7 @@ fn an_addition_that_never_ended_may_have_happened() {
 }
 
 #[test]
-fn sums_that_cannot_be_told_are_unknown() {
+fn sums_that_cannot_be_computed_are_unknown() {
     let no_integer = ["0 invoke add nil", "0 ok add nil", "0 invoke final nil", "0 ok final 2"];
     assert_eq!(counter(Mode::Strict, &no_integer).validity, Validity::Unknown);
     let mut scattered: Vec<String> = Vec::new();

@@ -12,7 +12,7 @@ fn read(text: &str) -> Result<Vec<String>, String> {
 }
 
 #[test]
-fn every_format_is_told_from_its_beginning() {
+fn every_format_is_detected_from_its_beginning() {
     for (text, format) in [
         ("#jepsen.history.Op{:type :ok", Format::Edn),
         ("; a comment {\n ( ; another\n {:type :ok", Format::Edn),
@@ -25,7 +25,7 @@ fn every_format_is_told_from_its_beginning() {
     ] {
         assert_eq!(Format::of(text.as_bytes()), Some(format), "{text}");
     }
-    for text in ["", "  ", "r 1", "name,place\nok,1", "\u{fffd}"] {
+    for text in ["", "  ", "r 1", "name,index\nok,1", "\u{fffd}"] {
         assert_eq!(Format::of(text.as_bytes()), None, "{text}");
     }
 }
@@ -59,15 +59,15 @@ fn sessions_become_processes_and_steps_transactions() {
 }
 
 #[test]
-fn what_makes_no_sense_is_named_by_its_line() {
+fn invalid_entries_are_reported_with_their_line() {
     insta::assert_snapshot!(read("r 1 1\nr 1 x\n").unwrap_err(), @r#"line 2 of the history is "r 1 x"; expected `r KEY VALUE`, `w KEY VALUE`, `-----` or `=====`"#);
     insta::assert_snapshot!(read("3 :invoke :read nil\n3 :ok :read [\n").unwrap_err(), @r#"line 2 of the history is "3 :ok :read ["; expected process, type, function and value, such as `3 :ok :read 5`"#);
     insta::assert_snapshot!(read("\n{\"type\": \"ok\",\n \"process\": }").unwrap_err(), @"the history is not JSON: line 3, column 13: expected a value");
     insta::assert_snapshot!(read("[{:type :ok, :process 0, :f :read}\n {:type 3}]").unwrap_err(), @"line 2 of the history is not an operation: :type is 3; expected, for example, {:type :invoke, :process 0, :f :read, :value nil}");
-    insta::assert_snapshot!(read("<html>").unwrap_err(), @r#"the text resembles no history: it begins with "<html>"; expected EDN or JSON maps of :type, :process, :f and :value, a table with such a header, a Jepsen log, AWDIT's text format, or Plume's"#);
+    insta::assert_snapshot!(read("<html>").unwrap_err(), @r#"the format is not recognized: it begins with "<html>"; expected EDN or JSON maps of :type, :process, :f and :value, a table with such a header, a Jepsen log, AWDIT's text format, or Plume's"#);
 }
 
-/// What every reader has to make of a history that writes 1 and reads it.
+/// The expected operations of a history that writes 1 and reads it.
 fn assert_reads(text: &str, expected: &[&str]) {
     assert_eq!(read(text).unwrap_or_else(|error| panic!("{text}: {error}")), expected, "{text}");
 }
@@ -108,7 +108,7 @@ fn edn_may_have_what_clojure_prints() {
 }
 
 #[test]
-fn discards_stand_anywhere_between_entries() {
+fn discards_may_appear_anywhere_between_entries() {
     let entry = "{:type :invoke, :process 0, :f :read}";
     let expected = ["0\t:invoke\t:read\tnil"];
     for text in [
@@ -122,7 +122,7 @@ fn discards_stand_anywhere_between_entries() {
 }
 
 #[test]
-fn a_byte_order_mark_costs_no_operation() {
+fn a_byte_order_mark_is_skipped() {
     for text in [
         "{:type :ok, :process 0, :f :read, :value 1}",
         "0 :ok :read 1",
@@ -153,7 +153,7 @@ fn jepsens_log_is_read_behind_any_preamble() {
 }
 
 #[test]
-fn a_damaged_line_of_a_log_is_told() {
+fn a_damaged_line_of_a_log_is_reported() {
     let text = "0 :invoke :write 1\n0x :ok :write 1\nWARN all is well\n0 :ok :write 1\n";
     let mut reader = Reader::new(text.as_bytes()).unwrap();
     assert_eq!(reader.by_ref().map(Result::unwrap).count(), 2);
@@ -166,7 +166,7 @@ fn a_damaged_line_of_a_log_is_told() {
 }
 
 #[test]
-fn what_comes_before_a_cut_is_read() {
+fn a_truncated_file_is_read_up_to_the_cut() {
     for (whole, cut) in [
         ("{:type :ok, :process 0, :f :read, :value 1}\n", "{:type :ok, :proc"),
         ("[{:type :ok, :process 0, :f :read, :value 1}\n", ""),
@@ -233,7 +233,7 @@ fn a_record_may_be_a_whole_operation() {
         "1\t:ok\t:write\t5",
     ];
     for text in [
-        // Porcupine's own names, with the records of a model in them.
+        // Porcupine's field names, with a model's records nested in them.
         r#"[{"ClientId":2,"Input":{"Op":"read"},"Call":20,"Output":{"Value":5},"Return":30},
             {"ClientId":1,"Input":{"Op":"write","Value":5},"Call":10,"Output":{"Value":""},"Return":40}]"#,
         r#"{"client":1.0,"op":"write","value":5,"start":1.5,"end":2.5,"status":"ok"}
@@ -353,7 +353,7 @@ fn a_repeated_key_or_a_number_without_a_double_is_refused_in_json() {
     let error = |text: &str| read(text).unwrap_err();
     assert_eq!(
         error("{\"type\":\"ok\",\"process\":0,\n\"f\":\"read\",\"value\":1,\"value\":2}"),
-        "the history is not JSON: line 2, column 31: the key \"value\" stands twice in one object"
+        "the history is not JSON: line 2, column 31: the key \"value\" appears twice in one object"
     );
     assert!(
         error(r#"{"type":"ok","process":0,"f":"read","value":1e400}"#)
@@ -407,7 +407,7 @@ fn a_file_is_read_in_whichever_format_it_is_and_named_if_it_is_wrong() {
     std::fs::write(&path, "once upon a time").unwrap();
     let error = glomers_check::History::read(&path).unwrap_err().to_string();
     std::fs::remove_dir_all(&directory).unwrap();
-    assert!(error.contains("history.txt: the text resembles no history"), "{error}");
+    assert!(error.contains("history.txt: the format is not recognized"), "{error}");
 }
 
 /// A history without an end, in one vector.
@@ -422,7 +422,7 @@ impl Read for Endless {
 }
 
 #[test]
-fn a_vector_is_read_as_it_comes() {
+fn a_vector_is_streamed() {
     let source = BufReader::new(b"[".chain(Endless));
     let operations = Reader::new(source).unwrap().take(10_000);
     assert!(

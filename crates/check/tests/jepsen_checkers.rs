@@ -13,26 +13,27 @@ use proptest::sample::Index;
 
 use crate::support::orders::{Interval, some_order_fits};
 
-/// An operation of a small history: what it does, how it ends, and where, as shares of the history.
+/// An operation of a small history: its action, its outcome, and its interval as fractions of the
+/// history.
 #[derive(Clone, Debug)]
 struct Call {
     f: &'static str,
     asked: Value,
     answered: Value,
     kind: OperationKind,
-    places: (Index, Index),
+    positions: (Index, Index),
 }
 
-/// A call with its place in time, which has no end where the outcome is unknown.
+/// A call with its interval, which has no end if the outcome is unknown.
 type Timed<'a> = (&'a Call, Interval);
 
-/// Puts the calls in an order that their places choose, each of a process of its own.
+/// Orders the calls by their intervals, each in its own process.
 fn history(calls: &[Call]) -> (History, Vec<Timed<'_>>) {
     let mut events: Vec<(usize, bool)> = Vec::new();
     for (number, call) in calls.iter().enumerate() {
-        let begin = call.places.0.index(events.len() + 1);
+        let begin = call.positions.0.index(events.len() + 1);
         events.insert(begin, (number, true));
-        let end = begin + 1 + call.places.1.index(events.len() - begin);
+        let end = begin + 1 + call.positions.1.index(events.len() - begin);
         events.insert(end, (number, false));
     }
     let operations = events.iter().enumerate().map(|(index, &(number, is_begin))| {
@@ -42,13 +43,13 @@ fn history(calls: &[Call]) -> (History, Vec<Timed<'_>>) {
             if is_begin { invoke } else { invoke.completed(call.kind, call.answered.clone()) };
         operation.at(index as u64, index as u64)
     });
-    let place = |wanted| {
+    let position = |wanted| {
         events.iter().position(|event| *event == wanted).expect("each call has both") as u64
     };
     let timed = calls.iter().enumerate().filter(|(_, call)| call.kind != OperationKind::Fail).map(
         |(number, call)| {
-            let end = (call.kind == OperationKind::Ok).then(|| place((number, false)));
-            (call, (place((number, true)), end))
+            let end = (call.kind == OperationKind::Ok).then(|| position((number, false)));
+            (call, (position((number, true)), end))
         },
     );
     (History::new(operations.collect()), timed.collect())
@@ -73,12 +74,12 @@ fn kind() -> impl Strategy<Value = OperationKind> {
 }
 
 fn call(f: &'static str, asked: Value, answered: Value) -> impl Strategy<Value = Call> {
-    (kind(), any::<(Index, Index)>()).prop_map(move |(kind, places)| Call {
+    (kind(), any::<(Index, Index)>()).prop_map(move |(kind, positions)| Call {
         f,
         asked: asked.clone(),
         answered: answered.clone(),
         kind,
-        places,
+        positions,
     })
 }
 
@@ -183,7 +184,7 @@ proptest! {
     }
 
     #[test]
-    fn reads_are_valid_if_and_only_if_they_show_beginnings_of_one_order(
+    fn reads_are_valid_if_and_only_if_they_are_prefixes_of_one_order(
         reads in prop::collection::vec(
             prop::collection::vec(prop::option::of(any::<bool>()), 4),
             1..6,
@@ -223,7 +224,7 @@ proptest! {
     }
 
     #[test]
-    fn a_bank_that_moves_money_is_valid_until_it_makes_some(
+    fn a_bank_is_valid_until_it_creates_money(
         transfers in prop::collection::vec((0..4_usize, 0..4_usize, 1..6_i64), 1..20),
         amount in prop_oneof![-5..0_i64, 1..6_i64],
         wrong in any::<Index>(),
@@ -319,7 +320,7 @@ fn assert_verdicts<C: Checker + 'static>(
     assert!(strict == Valid || !ours.findings.is_empty());
 }
 
-/// Operations one after the other: process, function, what was asked, type and what was answered.
+/// Sequential operations: process, function, argument, type and result.
 fn calls(calls: &[(u64, &str, &str, &str, &str)]) -> String {
     let mut text = String::new();
     for (process, f, asked, kind, answered) in calls {
@@ -330,7 +331,7 @@ fn calls(calls: &[(u64, &str, &str, &str, &str)]) -> String {
 }
 
 #[test]
-fn what_a_counter_must_not_show() {
+fn counter_violations() {
     let add = (0, "add", "2", "ok", "2");
     for (then, strict, compat) in [
         (("read", "2"), Valid, Valid),
@@ -345,7 +346,7 @@ fn what_a_counter_must_not_show() {
             compat,
         );
     }
-    // A failed addition is in no sum, and one of unknown outcome may be.
+    // A failed addition is never in the sum, and one of unknown outcome may be.
     let read = |value| (2, "read", "nil", "ok", value);
     assert_verdicts(
         &calls(&[(0, "add", "2", "fail", "2"), read("2")]),
@@ -378,7 +379,7 @@ fn what_a_counter_must_not_show() {
 }
 
 #[test]
-fn what_a_bank_must_not_show() {
+fn bank_violations() {
     let read = |value| (0, "read", "nil", "ok", value);
     for (value, strict, compat) in [
         ("{0 50, 1 50}", Valid, Valid),
@@ -401,7 +402,7 @@ fn what_a_bank_must_not_show() {
 }
 
 #[test]
-fn what_long_fork_must_not_show() {
+fn long_fork_violations() {
     let writes = [
         (0, "write", "[[:w 1 1]]", "ok", "[[:w 1 1]]"),
         (0, "write", "[[:w 2 1]]", "ok", "[[:w 2 1]]"),
@@ -411,7 +412,8 @@ fn what_long_fork_must_not_show() {
     let (only_first, only_second) = (read("[[:r 1 1] [:r 2 nil]]"), read("[[:r 1 nil] [:r 2 1]]"));
     assert_verdicts(&with(&[only_first, only_first]), LongFork::new, Valid, Valid);
     assert_verdicts(&with(&[only_first, only_second]), LongFork::new, Invalid, Invalid);
-    // A fork that reads of other keys hide from Jepsen, which believes any value.
+    // Jepsen misses this fork, because it compares only reads of the same keys and trusts every
+    // value.
     let three = read("[[:r 1 nil] [:r 2 1] [:r 3 nil]]");
     assert_verdicts(&with(&[only_first, three]), LongFork::new, Invalid, Unknown);
     assert_verdicts(&with(&[read("[[:r 1 7] [:r 2 nil]]")]), LongFork::new, Invalid, Valid);
@@ -420,7 +422,7 @@ fn what_long_fork_must_not_show() {
 }
 
 #[test]
-fn what_comments_must_not_show() {
+fn comments_violations() {
     let write = |value| (0, "write", value, "ok", value);
     let read = |value| (1, "read", "nil", "ok", value);
     assert_verdicts(&calls(&[write("1"), write("2"), read("#{1 2}")]), Comments::new, Valid, Valid);
@@ -443,7 +445,7 @@ fn what_comments_must_not_show() {
 }
 
 #[test]
-fn what_queues_must_not_do() {
+fn queue_violations() {
     let enqueue = |value, kind| (0, "enqueue", value, kind, value);
     let dequeue = |value| (1, "dequeue", "nil", "ok", value);
     let drain = |value| (1, "drain", "nil", "ok", value);

@@ -103,7 +103,7 @@ fn assigned_keys_are_followed_and_others_forgotten() {
 }
 
 #[test]
-fn who_subscribes_may_be_given_anything_next() {
+fn a_subscriber_may_skip_or_repeat_messages() {
     let lines = [
         "1 ok subscribe [:x]",
         "1 ok poll [[:poll {:x [[0 1]]}]]",
@@ -116,7 +116,7 @@ fn who_subscribes_may_be_given_anything_next() {
 }
 
 #[test]
-fn keys_that_changed_hands_within_an_operation_have_no_order_in_it() {
+fn rebalanced_keys_have_no_order_within_an_operation() {
     let text = |log: &str| {
         format!(
             "{{:type :ok, :process 0, :f :txn, :value [[:send :x [0 1]] [:send :x [1 2]]]}}
@@ -143,7 +143,7 @@ fn sends_go_back_across_an_assignment_strictly() {
 }
 
 #[test]
-fn a_message_that_nobody_sent_is_where_upstream_gives_up() {
+fn upstream_gives_up_on_a_message_that_was_never_sent() {
     let lines = ["0 ok send [[:send :x [0 1]]]", "1 ok poll [[:poll {:x [[0 1] [1 9]]}]]"];
     let verdict = judge(Mode::Strict, &lines);
     assert_eq!(verdict.validity, Validity::Invalid);
@@ -160,7 +160,7 @@ fn without_messages_there_is_nothing_to_judge() {
 }
 
 #[test]
-fn what_is_no_step_is_named() {
+fn a_malformed_step_is_reported() {
     for value in [
         "[[:send :x]]",
         "[[:poll 3]]",
@@ -181,7 +181,7 @@ fn what_is_no_step_is_named() {
 }
 
 #[test]
-fn causes_of_unknown_outcomes_are_told_once() {
+fn causes_of_unknown_outcomes_are_listed_once() {
     let text = "{:type :info, :process 0, :f :send, :value [[:send :x 1]], :error :net-timeout}
         {:type :info, :process 1, :f :poll, :value [[:poll]], :error :net-timeout}
         {:type :info, :process 2, :f :crash, :value nil}";
@@ -247,8 +247,8 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// A log that works, and its history: sends of unknown outcome happen or not, and in the end every
-/// process polls all.
+/// Simulates a correct log. Sends of unknown outcome may take effect, and every process finally
+/// polls all messages.
 fn history_of(steps: &[Step]) -> Vec<Operation> {
     let mut logs: BTreeMap<u64, Vec<(i64, i64)>> = BTreeMap::new();
     let mut followed: BTreeMap<u64, BTreeMap<u64, usize>> = BTreeMap::new();
@@ -367,17 +367,17 @@ proptest! {
         fault in 0..4,
     ) {
         let changed = with_last_poll(history_of(&steps), |pairs| {
-            let place = which.index(pairs.len() - 1);
+            let index = which.index(pairs.len() - 1);
             match fault {
-                0 => pairs.swap(place, place + 1),
-                1 => pairs.insert(place, pairs[place].clone()),
-                2 => pairs[place] = Value::Vector(vec![
-                    pairs[place].as_sequence().expect("a pair")[0].clone(),
+                0 => pairs.swap(index, index + 1),
+                1 => pairs.insert(index, pairs[index].clone()),
+                2 => pairs[index] = Value::Vector(vec![
+                    pairs[index].as_sequence().expect("a pair")[0].clone(),
                     Value::from(-1),
                 ]),
-                _ => pairs[place + 1] = Value::Vector(vec![
-                    pairs[place + 1].as_sequence().expect("a pair")[0].clone(),
-                    pairs[place].as_sequence().expect("a pair")[1].clone(),
+                _ => pairs[index + 1] = Value::Vector(vec![
+                    pairs[index + 1].as_sequence().expect("a pair")[0].clone(),
+                    pairs[index].as_sequence().expect("a pair")[1].clone(),
                 ]),
             }
         });

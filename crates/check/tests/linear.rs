@@ -1,4 +1,4 @@
-//! Recorded verdicts on linearizability: ours are the same.
+//! Our verdicts on linearizability match the recorded ones.
 
 use std::path::Path;
 

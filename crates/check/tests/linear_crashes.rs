@@ -35,7 +35,7 @@ fn stale_reads_among_hundreds_of_crashed_operations_are_found() {
 /// The first search gives up in the middle of each of these. Starting over would exceed the budget
 /// of steps.
 #[test]
-fn what_an_order_was_found_for_is_not_searched_again() {
+fn a_prefix_with_a_valid_order_is_not_searched_again() {
     let budget = Budget::default().with_depth_first_steps(40_000);
     let judge = |history: &History, budget| {
         check(

@@ -51,13 +51,13 @@ struct Call {
     output: Option<u8>,
 }
 
-/// Whether some order of the calls, which begin and end in the order of these events, leads from
-/// state to state.
+/// Whether some order of the calls is valid, given that they begin and end in the order of these
+/// events.
 fn fits(table: &Table, calls: &[Call], events: &[(usize, bool)]) -> bool {
-    let place =
+    let index =
         |event| events.iter().position(|other| *other == event).expect("each call has both") as u64;
     let interval = |(number, call): (usize, &Call)| {
-        (place((number, false)), call.output.map(|_| place((number, true))))
+        (index((number, false)), call.output.map(|_| index((number, true))))
     };
     let intervals: Vec<crate::support::orders::Interval> =
         calls.iter().enumerate().map(interval).collect();
@@ -86,19 +86,19 @@ fn random_tables_have_the_verdicts_of_the_definition() {
                 Call { input: random(INPUTS.into()) as u8, output }
             })
             .collect();
-        let mut told = Calls::new(table.clone());
+        let mut recorded = Calls::new(table.clone());
         for &(number, is_end) in &events {
             let (client, Call { input, output }) = (number as u64, calls[number]);
             let result = match output {
-                _ if !is_end => told.begin(client, input),
-                Some(output) => told.ok(client, output),
-                None => told.info(client),
+                _ if !is_end => recorded.begin(client, input),
+                Some(output) => recorded.ok(client, output),
+                None => recorded.info(client),
             };
             result.expect("each client has one call");
         }
         let expected = fits(&table, &calls, &events);
         counts[usize::from(expected)] += 1;
-        let found = told.decide().validity();
+        let found = recorded.decide().validity();
         assert!(
             found == Validity::from(expected),
             "it is {expected}, and not {found}: GLOMERS_FIRST_CASE={case} GLOMERS_CASES=1: \

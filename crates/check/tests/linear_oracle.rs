@@ -1,5 +1,5 @@
-//! Verdicts on small random histories agree with the definition of linearizability, tried out by
-//! brute force on objects that share no code with the models.
+//! Verdicts on small random histories agree with a brute-force check of linearizability, on objects
+//! that share no code with the models.
 
 use glomers_check::linear::models::{Keyed, Log, MultiRegister, Mutex, Queue, Register, Set};
 use glomers_check::linear::{Budget, Linearizability, Model};
@@ -44,7 +44,7 @@ fn expected(history: &History, fits: bool, adds_only: bool) -> Validity {
     if is_judged { Validity::from(fits) } else { Validity::Unknown }
 }
 
-/// Whether some operation succeeded, and all that did added to a set.
+/// Whether some operation succeeded, and every successful one added to a set.
 fn adds_only(history: &History) -> bool {
     let mut succeeded = history.operations().iter().filter(|entry| entry.is_ok()).peekable();
     succeeded.peek().is_some() && succeeded.all(|entry| entry.f == "add")
@@ -69,7 +69,7 @@ fn as_upstream_sees_it(history: &History) -> History {
             || (entry.f == "read" && entry.is_ok() && entry.value.is_nil());
         let mut entry = entry.clone();
         if tells_nothing {
-            // A read whose outcome is unknown tells nothing either.
+            // A read of unknown outcome carries no information either.
             (entry.kind, entry.error) = (OperationKind::Info, None);
         }
         entry
@@ -116,7 +116,7 @@ fn registers_to_which_no_value_is_written_twice() {
 }
 
 #[test]
-fn registers_most_of_whose_clients_never_learn_what_happened() {
+fn registers_with_mostly_unknown_outcomes() {
     try_cases(2_000, drawn(10), |mut drawn| {
         drawn.iter_mut().for_each(|drawn| drawn.fate %= 3);
         let object = SimpleRegister(Value::from(0));
@@ -185,7 +185,7 @@ fn sets() {
     });
 }
 
-/// Appends, puts as often as wished, and reads; of texts or of numbers.
+/// Generates appends, reads and the requested share of puts, of strings or of numbers.
 fn log_history(drawn: &[Drawn], puts: bool, texts: bool, repeats: bool, keyed: bool) -> History {
     play(drawn, SimpleLogs::default(), |client, drawn| {
         let number = if repeats { drawn.value } else { client as u8 };
@@ -237,7 +237,7 @@ fn logs_by_key() {
 #[test]
 fn texts_that_begin_like_others_are_left_to_the_search() {
     try_cases(2_000, drawn(8), |drawn| {
-        // "a", "aa" and "aaa": a read of them can be cut in more than one way.
+        // "a", "aa" and "aaa": a read of them can be split in several ways.
         let history = play(&drawn, SimpleLogs::default(), |client, drawn| match drawn.choice % 3 {
             0 | 1 => asked("append", "aaaaaaaaaaaa"[..=client].to_owned(), None),
             _ => asked("get", (), None),

@@ -1,8 +1,8 @@
 //! Pruning the search changes no verdict: random automata with true hints, against their tables.
 //!
-//! Each automaton is a table of steps, over one or two components of a state. Its hints are worked
-//! out from the table, and some are withheld. The definition of linearizability is tried out by
-//! brute force on the table. The rules' numbers are those of `linear/frontier.rs`.
+//! Each automaton is a transition table over one or two components of a state. Its hints are
+//! derived from the table, and some are withheld. Linearizability is checked by brute force on the
+//! table. The rule numbers are those of `linear/frontier.rs`.
 
 use std::fmt;
 
@@ -104,7 +104,8 @@ impl Random {
         Automaton { rows, effects, decomposes, names_components }
     }
 
-    /// Rows as objects have them: reads, blind writes, compare-and-sets, and anything else.
+    /// Rows that resemble real objects: reads, blind writes, compare-and-sets, and arbitrary
+    /// transitions.
     fn row(&mut self, states: u8) -> Row {
         let target = self.below(u64::from(states)) as u8;
         let rarely = |random: &mut Self| random.below(3) == 0;
@@ -396,7 +397,7 @@ fn rule_6_spares_a_crashed_put_only_for_what_always_leads_there() {
         {:type :ok, :process 2, :f :read, :value [1]} {:type :ok, :process 1, :f :append, :value 1}
         {:type :invoke, :process 2, :f :read} {:type :ok, :process 2, :f :read, :value [1 1]}";
     assert_eq!(log(repeated), Validity::Valid);
-    // Of the crashed write and the compare-and-set each may serve, and they are two.
+    // The crashed write and the compare-and-set are distinct operations, and either can be used.
     let both =
         "{:type :invoke, :process 0, :f :write, :value 1} {:type :info, :process 0, :f :write, :value 1}
         {:type :invoke, :process 1, :f :cas, :value [0 1]} {:type :invoke, :process 2, :f :read}

@@ -1,4 +1,4 @@
-//! Texts that several clients append to and read, as key-value stores that only grow are tested.
+//! Strings that several clients append to and read, as in tests of append-only key-value stores.
 
 use glomers_check::linear::models::{Keyed, Log};
 use glomers_check::linear::{Budget, Linearizability};

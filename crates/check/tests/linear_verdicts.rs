@@ -186,7 +186,7 @@ fn a_crashed_write_takes_effect_once() {
 }
 
 #[test]
-fn what_is_no_operation_of_the_object_makes_the_verdict_unknown_and_is_named() {
+fn an_unsupported_operation_is_reported_as_unknown() {
     let verdict =
         verdict(register().by_key(), "{:index 4, :type :invoke, :process 0, :f :write, :value 1}");
     assert_eq!(verdict.validity, Validity::Unknown);
@@ -209,7 +209,7 @@ fn all_at_once(clients: u64, operation: impl Fn(u64) -> (&'static str, Value)) -
 }
 
 #[test]
-fn any_number_of_operations_may_be_open_at_the_same_time() {
+fn any_number_of_operations_may_be_concurrent() {
     let locks =
         all_at_once(500, |client| (["acquire", "release"][client as usize % 2], Value::Nil));
     assert_eq!(check(&History::new(locks), Linearizability::new(Mutex)).validity, Validity::Valid);
@@ -222,7 +222,7 @@ fn any_number_of_operations_may_be_open_at_the_same_time() {
         let f = ["read", "write"][client as usize % 2];
         (f, Value::from(client % 6))
     };
-    // Reads see 0, 2 and 4, which only the writes of clients that are not there would leave.
+    // Reads return 0, 2 and 4, which no client in this history writes.
     let mixed = check(&History::new(all_at_once(500, values)), register());
     assert_eq!(mixed.validity, Validity::Invalid);
     let values =
@@ -299,14 +299,14 @@ fn the_verdict_is_the_same_whether_fed_online_or_at_once() {
         {:type :invoke, :process 1, :f :read, :value nil}
         {:type :ok,     :process 1, :f :read, :value nil}";
     let history = History::from_edn(text).unwrap();
-    // The write never ends in this history: it is as if its client had crashed.
+    // The write never completes, so it counts as crashed.
     let mut online: Box<dyn Checker> = Box::new(register());
     history.operations().iter().for_each(|operation| online.observe(operation));
     assert_eq!(online.finish().validity, Validity::Invalid);
 }
 
 #[test]
-fn values_written_over_each_other_in_a_circle_were_never_written() {
+fn values_that_overwrite_each_other_in_a_cycle_were_never_written() {
     let mut register = DistinctRegister::new();
     register.add(DistinctAction::CompareAndSet(1, 2), 0, Some(1)).unwrap();
     register.add(DistinctAction::CompareAndSet(2, 1), 2, Some(3)).unwrap();
@@ -343,7 +343,7 @@ fn changes_alone_are_linearizable_but_a_set_is_judged_by_its_reads() {
 }
 
 #[test]
-fn what_a_client_notes_of_a_reply_is_not_what_it_added() {
+fn the_reply_to_an_add_is_not_its_argument() {
     let verdict = |noted: &str, read: &str| {
         let history = History::from_edn(&format!(
             "{{:type :invoke, :process 0, :f :add, :value 3}} {{:type :ok, :process 0, :f :add, :value {noted}}}

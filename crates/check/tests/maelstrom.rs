@@ -1,4 +1,4 @@
-//! Runs recorded with Maelstrom: our results are theirs, as values and as text.
+//! Our results for recorded Maelstrom runs match Maelstrom's, as values and as text.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,7 @@ fn goal(run: &Path) -> AvailabilityGoal {
     }
 }
 
-/// Errors are listed in the order of a hash table upstream: as a value, the list is a bag.
+/// Upstream lists errors in hash table order, so the list is compared as a multiset.
 fn with_sorted_errors(mut results: Value) -> Value {
     let errors = results.get("errors").and_then(Value::as_sequence).map(|errors| {
         let mut errors = errors.to_vec();
@@ -114,7 +114,7 @@ fn sets_counters_and_ids_have_upstreams_results() {
     assert!(count > 0, "no run of these workloads at {}", root.display());
 }
 
-/// A list of errors whose order upstream leaves to its hash tables and threads, as a bag.
+/// Sorts a list of errors whose upstream order depends on hash tables and threads.
 fn as_bag(errors: &Value) -> Vec<Value> {
     let mut errors = errors.as_sequence().expect("a list").to_vec();
     errors.sort();

@@ -1,8 +1,7 @@
-//! Histories with random damage: whatever a file holds, readers and checkers come to an end and do
-//! not panic.
+//! Readers and checkers terminate without panicking on randomly damaged histories.
 //!
-//! `GLOMERS_CASES` says how many files there are, and `GLOMERS_FILES` may name a directory of
-//! further histories to damage.
+//! `GLOMERS_CASES` sets the number of files, and `GLOMERS_FILES` may name a directory of additional
+//! histories to damage.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -91,7 +90,7 @@ const TOKENS: &[&str] = &[
     "\u{1f600}",
 ];
 
-/// Into how many parts the checkers are divided.
+/// The number of groups into which the checkers are divided.
 const PARTS: usize = 8;
 
 fn mutated(rng: &mut ChaCha8Rng, seeds: &[Vec<u8>]) -> Vec<u8> {
@@ -181,7 +180,7 @@ fn no_damage_makes_a_reader_or_a_checker_panic() {
     let mut outcomes: BTreeMap<&str, u64> = BTreeMap::new();
     for case in 0..cases {
         let bytes = mutated(&mut ChaCha8Rng::seed_from_u64(case), &seeds);
-        // Each checker sees a part of the files, which takes a part of the time.
+        // Each checker sees only some of the files, to save time.
         let checkers = every_checker::all().into_iter().skip(case as usize % PARTS).step_by(PARTS);
         let outcome =
             std::panic::catch_unwind(AssertUnwindSafe(|| read(&bytes, checkers.collect())));

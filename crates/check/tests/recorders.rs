@@ -21,7 +21,7 @@ fn register_history(drawn: &[Drawn]) -> Vec<Operation> {
         1 => asked("write", drawn.value, None),
         _ => asked("cas", vec![Value::from(drawn.value), Value::from(drawn.other)], None),
     });
-    let at = |(place, entry): (u64, &Operation)| entry.clone().at(0, (place + 1) * 2_000_000);
+    let at = |(index, entry): (u64, &Operation)| entry.clone().at(0, (index + 1) * 2_000_000);
     (0..).zip(history.operations()).map(at).collect()
 }
 
@@ -99,7 +99,7 @@ fn any_format() -> impl Strategy<Value = usize> {
 }
 
 #[test]
-fn operations_written_when_they_end_are_judged_by_time() {
+fn operations_logged_on_completion_are_ordered_by_time() {
     try_cases(300, (drawn(7), any_format()), |(drawn, format)| {
         let entries = register_history(&drawn);
         let mut pairs = Vec::new();
@@ -112,7 +112,7 @@ fn operations_written_when_they_end_are_judged_by_time() {
 }
 
 #[test]
-fn logs_of_clients_one_after_the_other_are_judged_by_time() {
+fn concatenated_client_logs_are_ordered_by_time() {
     try_cases(300, (drawn(7), any_format()), |(drawn, format)| {
         let entries = register_history(&drawn);
         let mut by_client = entries.clone();
@@ -122,7 +122,7 @@ fn logs_of_clients_one_after_the_other_are_judged_by_time() {
 }
 
 #[test]
-fn clients_that_go_on_after_an_unknown_outcome_are_judged() {
+fn clients_that_continue_after_an_unknown_outcome_are_checked() {
     try_cases(300, (drawn(7), any_format()), |(drawn, format)| {
         let entries = register_history(&drawn);
         agree(&by_few_clients(&entries), expected(&entries), format)
@@ -132,11 +132,11 @@ fn clients_that_go_on_after_an_unknown_outcome_are_judged() {
 /// A missing invocation makes no correct history invalid, and leaves no violation unknown that does
 /// not depend on it.
 #[test]
-fn what_lacks_a_beginning_is_blamed_only_for_what_came_before() {
+fn a_missing_invocation_leaves_only_earlier_violations_certain() {
     try_cases(300, (drawn(7), any::<prop::sample::Index>()), |(drawn, lost)| {
         let entries = register_history(&drawn);
         let begins: Vec<usize> =
-            (0..entries.len()).filter(|&place| entries[place].is_invoke()).collect();
+            (0..entries.len()).filter(|&index| entries[index].is_invoke()).collect();
         let lost = begins[lost.index(begins.len())];
         let end = entries
             .iter()

@@ -69,7 +69,7 @@ fn an_element_is_known_by_a_read_too() {
 }
 
 #[test]
-fn what_is_lost_may_be_found_again_and_is_only_stale() {
+fn an_element_that_reappears_is_only_stale() {
     let lines =
         after_add(&["1 invoke read nil", "1 ok read []", "1 invoke read nil", "1 ok read [7]"]);
     let verdict = strict(&lines);
@@ -101,7 +101,7 @@ fn reads_that_failed_and_elements_of_unknown_outcome_do_not_count() {
 }
 
 #[test]
-fn an_element_twice_in_one_read_is_invalid_strictly() {
+fn a_duplicate_in_one_read_is_invalid_in_strict_mode() {
     let lines = after_add(&["1 invoke read nil", "1 ok read [7 7 7]"]);
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
@@ -111,7 +111,7 @@ fn an_element_twice_in_one_read_is_invalid_strictly() {
 }
 
 #[test]
-fn an_element_that_nobody_added_is_invalid_strictly() {
+fn an_element_that_was_never_added_is_invalid_in_strict_mode() {
     let lines =
         after_add(&["1 invoke read nil", "1 ok read [7 9]", "0 invoke add 9", "0 ok add 9"]);
     let verdict = strict(&lines);
@@ -122,7 +122,7 @@ fn an_element_that_nobody_added_is_invalid_strictly() {
 }
 
 #[test]
-fn an_element_whose_addition_failed_is_invalid_strictly() {
+fn an_element_whose_add_failed_is_invalid_in_strict_mode() {
     let lines =
         after_add(&["0 invoke add 9", "1 invoke read nil", "1 ok read [7 9]", "0 fail add 9"]);
     let verdict = strict(&lines);
@@ -132,7 +132,7 @@ fn an_element_whose_addition_failed_is_invalid_strictly() {
 }
 
 #[test]
-fn an_answer_that_is_no_list_is_invalid_strictly() {
+fn a_read_that_is_not_a_list_is_invalid_in_strict_mode() {
     let lines =
         after_add(&["1 invoke read nil", "1 ok read [7]", "1 invoke read nil", "1 ok read 7"]);
     let verdict = strict(&lines);
@@ -191,8 +191,10 @@ fn random_history(steps: Vec<Step>) -> Vec<Operation> {
             }
             Step::End(process, kind, bits) => {
                 let Some(begun) = open.remove(&process) else { continue };
-                let chosen =
-                    added.iter().enumerate().filter(|(place, _)| bits >> (place % 32) & 1 == 1);
+                let chosen = added
+                    .iter()
+                    .enumerate()
+                    .filter(|(position, _)| bits >> (position % 32) & 1 == 1);
                 let value = if begun.f == "add" {
                     begun.value.clone()
                 } else {

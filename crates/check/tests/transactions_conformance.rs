@@ -29,12 +29,12 @@ fn options(given: &Value) -> Options {
 
 fn orders(given: &Value) -> VersionOrders {
     let is_on = |name| given.get(name).and_then(Value::as_bool).unwrap_or(false);
-    let places = given.get("transaction-order").and_then(Value::as_map).map(|places| {
+    let indices = given.get("transaction-order").and_then(Value::as_map).map(|indices| {
         let number = |value: &Value| value.as_int().expect("a number");
-        places.iter().map(|(index, place)| (number(index) as u64, number(place))).collect()
+        indices.iter().map(|(index, position)| (number(index) as u64, number(position))).collect()
     });
     VersionOrders {
-        transactions: places,
+        transactions: indices,
         writes_follow_reads: is_on("wfr-keys?"),
         sequential_keys: is_on("sequential-keys?"),
         linearizable_keys: is_on("linearizable-keys?"),

@@ -1,4 +1,4 @@
-//! The lattice of consistency models as a law, and the levels against their definitions, on random
+//! Checks the lattice of consistency models, and each level against its definition, on random
 //! histories.
 
 use std::collections::BTreeMap;
@@ -34,7 +34,7 @@ fn written(history: &[Operation]) -> String {
     history.iter().map(|operation| format!("{operation}\n")).collect()
 }
 
-/// Small histories over lists or registers, well formed and otherwise as wrong as can be.
+/// Small histories over lists or registers that are well formed but otherwise arbitrary.
 fn histories(
     max_transactions: usize,
     repeats: impl Strategy<Value = bool>,
@@ -68,7 +68,7 @@ fn histories(
 /// What is valid at a level is not invalid at a weaker one; it is unknown there only if there is no
 /// order in which the transactions depend on each other.
 #[test]
-fn what_holds_at_a_level_holds_at_each_weaker_one() {
+fn a_valid_history_is_valid_at_each_weaker_level() {
     let models: Vec<Model> = {
         let models = Model::names().into_iter().map(model);
         models.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
@@ -128,10 +128,10 @@ fn a_level_has_one_verdict_whichever_checker_is_asked() {
 /// A model with its definition.
 type Definition = (&'static str, fn(&Transactions) -> bool);
 
-/// Levels that do not judge what a transaction reads of its own writes, or not alone.
+/// Levels that ignore a transaction's reads of its own writes, or check more than these.
 const WEAKER: [Definition; 8] = [
     ("read-uncommitted", Transactions::are_written_in_order),
-    ("read-committed", |transactions| transactions.are_seen(Sees::Nobody, Keeps::Nothing)),
+    ("read-committed", |transactions| transactions.are_seen(Sees::Nothing, Keeps::Nothing)),
     ("monotonic-atomic-view", |transactions| transactions.are_seen(Sees::Earlier, Keeps::Nothing)),
     ("read-atomic", |transactions| transactions.are_seen(Sees::Direct, Keeps::Nothing)),
     ("causal", |transactions| transactions.are_seen(Sees::Causes, Keeps::Sessions)),
@@ -153,7 +153,7 @@ const STRONGER: [Definition; 9] = [
     ("serializable", |transactions| transactions.are_serializable(Keeps::Nothing)),
     ("strong-session-serializable", |transactions| transactions.are_serializable(Keeps::Sessions)),
     ("strict-serializable", |transactions| transactions.are_serializable(Keeps::RealTime)),
-    // What is explained so keeps these too.
+    // A history that satisfies the level satisfies these too.
     ("linearizable", |transactions| transactions.are_serializable(Keeps::RealTime)),
     ("sequential", |transactions| transactions.are_serializable(Keeps::Sessions)),
     ("view-serializable", |transactions| transactions.are_serializable(Keeps::Nothing)),
@@ -186,11 +186,11 @@ fn agree(data: Data, history: &[Operation], repeats: bool) -> Result<(), TestCas
 }
 
 #[test]
-fn a_level_holds_just_if_its_definition_does() {
+fn a_level_holds_exactly_if_its_definition_does() {
     try_cases(1_000, histories(5, Just(false)), |(data, history)| agree(data, &history, false));
 }
 
 #[test]
-fn what_is_written_twice_makes_no_level_hold_that_does_not() {
+fn duplicate_writes_never_make_a_violated_level_valid() {
     try_cases(300, histories(5, Just(true)), |(data, history)| agree(data, &history, true));
 }

@@ -80,7 +80,7 @@ fn where_upstream_would_pass_a_history_a_finding_says_so() {
 }
 
 #[test]
-fn a_mismatch_says_what_was_asked_and_what_came() {
+fn a_mismatch_shows_the_request_and_the_reply() {
     let verdict = lists(Mode::Strict, "[[:r :x nil] [:append :y 1]]", "[[:r :x [1]]]");
     insta::assert_snapshot!(verdict.findings[0].sentence, @r#"reply-mismatch: the reply to transaction 3 does not match its request: the request was [["r", "x", null], ["append", "y", 1]], and the reply was [["r", "x", [1]]]."#);
     assert_eq!(verdict.findings[0].operations, [2, 3]);
@@ -107,7 +107,7 @@ fn a_value_that_appears_between_two_reads_passes_upstream_and_not_here() {
 }
 
 #[test]
-fn a_value_that_nobody_wrote_passes_upstream_and_not_here() {
+fn an_unwritten_value_passes_upstream_but_not_here() {
     assert_eq!(
         types(&registers(Mode::Strict, "[[:r :x nil]]", "[[:r :x 7]]")),
         "(:unwritten-read)"
@@ -120,13 +120,13 @@ fn a_value_that_nobody_wrote_passes_upstream_and_not_here() {
 }
 
 #[test]
-fn a_cycle_is_told_in_words() {
+fn a_cycle_is_explained() {
     let verdict = lists(Mode::Strict, "[[:r :x nil]]", "[[:r :x []]]");
     insta::assert_snapshot!(verdict.findings[0].sentence, @r#"G-single-item-realtime (stale read, in real-time order): transactions 1 and 3 form a dependency cycle: transaction 1 completed before transaction 3 began; transaction 3 missed transaction 1's append of 1 to key "x"."#);
 }
 
 #[test]
-fn what_cannot_be_judged_is_unknown_and_says_why() {
+fn an_unusable_history_is_unknown_with_a_reason() {
     for (asked, reason) in [
         ("[[:append :x 1]]", "a second time"),
         ("[[:add :x 2]]", "is not a transaction"),
@@ -141,7 +141,7 @@ fn what_cannot_be_judged_is_unknown_and_says_why() {
 }
 
 #[test]
-fn what_may_have_happened_may_be_read() {
+fn a_write_of_unknown_outcome_may_be_read() {
     let crashed = Operation::invoke(0, "txn", read("[[:append :x 1]]"));
     let reader = Operation::invoke(1, "txn", read("[[:r :x nil]]"));
     let entries = [

@@ -107,7 +107,7 @@ proptest! {
     }
 
     #[test]
-    fn the_compact_form_gives_the_same_operation_back(operation in operation()) {
+    fn an_operation_survives_the_compact_form(operation in operation()) {
         let bytes = postcard::to_stdvec(&operation).unwrap();
         prop_assert_eq!(postcard::from_bytes::<Operation>(&bytes).unwrap(), operation);
     }
@@ -132,8 +132,7 @@ proptest! {
         a in "-?[1-9][0-9]{0,45}",
         b in "-?[1-9][0-9]{0,45}",
     ) {
-        // Padded digits, with the digits of negative numbers turned round, are in the order of the
-        // numbers.
+        // Zero-padded digits sort numerically once the digits of negative numbers are complemented.
         let padded = |text: &str| match text.strip_prefix('-') {
             Some(digits) => (
                 false,
@@ -146,7 +145,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_written_as_json_is_json(value in value()) {
+    fn json_output_is_valid_json(value in value()) {
         prop_assert!(
             serde_json::from_str::<serde_json::Value>(&value.to_json()).is_ok(),
             "{}",
@@ -178,14 +177,14 @@ fn deep_nesting_is_refused_by_every_reader() {
     assert!(edn::read(&"#_".repeat(100_000)).is_err());
     assert!(edn::read(&"#a ".repeat(100_000)).is_err());
 
-    // In the compact form a vector of one vector is its tag and its length.
+    // In the compact form, each level of nesting is a tag and a length.
     let vector = postcard::to_stdvec(&Value::Vector(vec![Value::Nil])).unwrap();
     let deep = vector[..2].repeat(100_000);
     assert!(postcard::from_bytes::<Value>(&deep).is_err());
 }
 
 #[test]
-fn control_characters_have_no_place_in_names() {
+fn control_characters_are_rejected_in_names() {
     for text in ["a\u{1b}[31m", ":a\u{7}", "\\\u{1b}", "#a\u{1b} 1"] {
         let error = edn::read(text).unwrap_err();
         assert!(error.reason.contains("control character"), "{error}");
@@ -193,7 +192,7 @@ fn control_characters_have_no_place_in_names() {
 }
 
 #[test]
-fn numbers_of_an_entry_beyond_64_bits_are_marked_as_edn_asks_for_it() {
+fn entry_numbers_beyond_64_bits_get_the_edn_suffix() {
     let line = Operation::invoke(u64::MAX, "read", ()).at(u64::MAX, u64::MAX).to_string();
     assert_eq!(edn::read(&line).unwrap().to_string(), line);
 }
@@ -214,7 +213,7 @@ fn edn_and_json_read_the_same_escapes() {
     for text in [r#""\\ \" \n \t \r \b \f \u00e9 \ud83d\ude00""#, r#""a\/b""#] {
         assert_eq!(edn::read(text).unwrap(), Value::from_json(text).unwrap(), "{text}");
     }
-    // Half of a pair is no character: read as one, two different texts would be the same.
+    // An unpaired surrogate is not a character. Accepting it would make different strings equal.
     for text in [
         r#""\ud800\u0041""#,
         r#""\ud800""#,

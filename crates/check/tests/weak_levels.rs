@@ -86,10 +86,10 @@ fn operations(sessions: &[Vec<Transaction>]) -> Vec<Operation> {
         .collect()
 }
 
-/// The definition of a level that also keeps the order of each session, but for the weakest.
+/// The definition of each level. All but the weakest also keep the order of each session.
 fn by_definition(transactions: &Transactions, level: Level) -> bool {
     match level {
-        Level::ReadCommitted => transactions.are_seen(Sees::Nobody, Keeps::Nothing),
+        Level::ReadCommitted => transactions.are_seen(Sees::Nothing, Keeps::Nothing),
         Level::MonotonicAtomicView => transactions.are_seen(Sees::Earlier, Keeps::Sessions),
         Level::ReadAtomic => transactions.are_seen(Sees::Direct, Keeps::Sessions),
         Level::Causal => transactions.are_seen(Sees::Causes, Keeps::Sessions),
@@ -100,7 +100,8 @@ fn tiny() -> impl Strategy<Value = Vec<Vec<Transaction>>> {
     let step = (0_u64..3, 0_usize..6, any::<bool>());
     let transaction = prop::collection::vec(step, 1..4);
     prop::collection::vec(prop::collection::vec(transaction, 1..3), 1..4).prop_map(|sessions| {
-        // Writes are numbered apart; a read picks one of its key's writes, or the initial state.
+        // Each write has a unique value. A read picks one of its key's writes, or the initial
+        // state.
         let mut next = 0;
         let mut written: Vec<(u64, u64)> = Vec::new();
         for (key, _, is_write) in sessions.iter().flatten().flatten() {
@@ -130,7 +131,7 @@ fn tiny() -> impl Strategy<Value = Vec<Vec<Transaction>>> {
 }
 
 #[test]
-fn a_level_holds_just_if_a_commit_order_exists() {
+fn a_level_holds_exactly_if_a_commit_order_exists() {
     try_cases(2_000, tiny(), |history| {
         let mut sessions = Sessions::new();
         for list in &history {

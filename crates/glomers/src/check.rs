@@ -31,7 +31,7 @@ use self::examination::Examination;
 use self::functions::Names;
 use self::pass::{Operations, Pass};
 use self::recognition::Recognition;
-use self::source::Told;
+use self::source::Metadata;
 pub(crate) use self::source::function_names;
 pub use self::source::{OpenError, Source};
 pub use self::watch::Watch;
@@ -42,7 +42,7 @@ const BEGINNING: usize = 1_000;
 /// The most entries read if the first ones are not enough for a guess.
 const LONG_BEGINNING: usize = 200_000;
 
-/// What is known about a history from the command line. The rest is recognised.
+/// What is known about a history from the command line. The rest is recognized.
 #[derive(Clone)]
 pub struct Question {
     /// The workload that produced the history.
@@ -103,13 +103,13 @@ enum Retry {
 /// A text is read again if its times contradict the order of its lines, or if several layouts fit
 /// it. If their verdicts differ, the answer is `unknown` and names two of them.
 pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) -> Answer {
-    let Source { mut origin, options, mut told } = source;
+    let Source { mut origin, options, mut metadata } = source;
     let settled = settle(&options, |options| {
         let (mut options, mut missing) = (options.clone(), None);
         loop {
-            let mut pass = origin.pass(&options, told.unfinished, watch);
-            told.format = pass.format();
-            match examine(path, &mut pass, &told, question, watch, missing.as_deref()) {
+            let mut pass = origin.pass(&options, metadata.unfinished, watch);
+            metadata.format = pass.format();
+            match examine(path, &mut pass, &metadata, question, watch, missing.as_deref()) {
                 Ok(answer) => {
                     let validity = answer.validity;
                     return Reading::new(answer, validity, pass.layout().cloned());
@@ -127,9 +127,9 @@ pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) ->
             answer
         }
         Err(_) if watch.interrupt().is_raised() => {
-            undecided(path, "The check was interrupted.", told.seed)
+            undecided(path, "The check was interrupted.", metadata.seed)
         }
-        Err(ambiguity) => undecided(path, &ambiguity.to_string(), told.seed),
+        Err(ambiguity) => undecided(path, &ambiguity.to_string(), metadata.seed),
     }
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn check_at(
 fn examine(
     path: &Path,
     pass: &mut Pass,
-    told: &Told,
+    metadata: &Metadata,
     question: &Question,
     watch: &Watch,
     missing: Option<&Operation>,
@@ -170,7 +170,7 @@ fn examine(
     }
     let mut beginning = Vec::new();
     let mut damage = None;
-    let mut recognition = Recognition::new(told.format);
+    let mut recognition = Recognition::new(metadata.format);
     while damage.is_none()
         && (beginning.len() < BEGINNING
             || beginning.len() < LONG_BEGINNING && recognition.is_open())
@@ -185,25 +185,24 @@ fn examine(
             None => break,
         }
     }
-    let names = usual_names(&beginning, &mut recognition, question, told);
+    let names = usual_names(&beginning, &mut recognition, question, metadata);
     beginning.iter_mut().for_each(|operation| names.rename(operation));
     let chosen = if beginning.is_empty() {
-        Err(damage
-            .take()
-            .filter(|reason| told.unfinished != Some(reason))
-            .unwrap_or_else(|| "It contains no operations, so nothing was checked.".to_owned()))
+        Err(damage.take().filter(|reason| metadata.unfinished != Some(reason)).unwrap_or_else(
+            || "The history contains no operations, so nothing was checked.".to_owned(),
+        ))
     } else {
-        choice::choose(question, told, &recognition, watch)
+        choice::choose(question, metadata, &recognition, watch)
     };
     // Maelstrom does not check its nodes beyond the operations.
-    let nodes = told.nodes.clone().filter(|_| question.mode == Mode::Strict);
+    let nodes = metadata.nodes.clone().filter(|_| question.mode == Mode::Strict);
     let mut examination = match chosen {
         Ok(mut choice) => {
             choice.reason.push_str(&names.explanation());
             Examination::new(choice, recognition.keys(), nodes)
         }
-        // If the damage comes so early that nothing can be recognised, report the damage.
-        Err(reason) => return Ok(undecided(path, &damage.unwrap_or(reason), told.seed)),
+        // If the damage comes so early that nothing can be recognized, report the damage.
+        Err(reason) => return Ok(undecided(path, &damage.unwrap_or(reason), metadata.seed)),
     };
     missing.into_iter().for_each(|operation| examination.workload.observe(operation));
     beginning.iter().for_each(|operation| examination.observe(operation));
@@ -237,7 +236,7 @@ fn examine(
         return Err(Retry::KeepSessions);
     }
     if let Some(beginning) = examination.workload.missing_beginning()
-        && told.format.is_some()
+        && metadata.format.is_some()
         && missing.is_none()
     {
         return Err(Retry::Missing(Box::new(beginning.clone())));
@@ -246,14 +245,14 @@ fn examine(
     // Operations that were still open when the recording stopped may be missing, even from the
     // beginning.
     examination.needs_the_end |= layout.is_some_and(Layout::is_by_time);
-    let mut answer = examination.finish(path, damage, refuted, told.seed);
+    let mut answer = examination.finish(path, damage, refuted, metadata.seed);
     let indices = layout.map_or(&[][..], Layout::recorded_indices);
     if !indices.is_sorted() {
         let note = as_recorded(answer.findings.first(), indices);
         records::annotate_first(&mut answer.findings, note);
     }
     if let Some(first) = answer.findings.first()
-        && let Some(spans) = spans_of(first, &told.spans)
+        && let Some(spans) = spans_of(first, &metadata.spans)
     {
         let note = Finding::new(spans, first.operations.clone());
         records::annotate_first(&mut answer.findings, note);
@@ -264,9 +263,9 @@ fn examine(
 /// A note that the history was sorted by time, with the positions in the file of the first
 /// finding's operations.
 fn as_recorded(first: Option<&Finding>, indices: &[u64]) -> Finding {
-    let mut sentence = "The order of its lines is not that of :time, as where operations are \
-        written down when they have ended. It was read in the order of time, and its operations \
-        are numbered in that order."
+    let mut sentence = "The lines are not sorted by :time, which happens when operations are \
+        logged on completion. The history was sorted by time, and its operations are numbered in \
+        that order."
         .to_owned();
     let operations = first.map_or(&[][..], |first| &first.operations);
     let recorded = operations.iter().filter_map(|&index| indices.get(usize::try_from(index).ok()?));
@@ -287,17 +286,18 @@ fn usual_names(
     beginning: &[Operation],
     recognition: &mut Recognition,
     question: &Question,
-    told: &Told,
+    metadata: &Metadata,
 ) -> Names {
-    let is_told = question.workload.or(told.workload.map(|(workload, _)| workload)).is_some();
-    if is_told && question.checker.is_none()
+    let has_workload =
+        question.workload.or(metadata.workload.map(|(workload, _)| workload)).is_some();
+    if has_workload && question.checker.is_none()
         || question.checker.is_none() && recognition.kind().is_ok()
     {
         return Names::default();
     }
     let guesses: Vec<Names> = Names::guesses(recognition.functions()).collect();
     for names in guesses {
-        let mut renamed = Recognition::new(told.format);
+        let mut renamed = Recognition::new(metadata.format);
         for operation in beginning {
             let mut operation = operation.clone();
             names.rename(&mut operation);
@@ -319,7 +319,7 @@ fn usual_names(
     Names::default()
 }
 
-/// Drops the first transaction, and replaces its values in the others by nil, the initial value.
+/// Drops the first transaction, and replaces its values in the others with nil, the initial value.
 fn after_initial_transaction(mut operations: Operations<'_>) -> Operations<'_> {
     let (invoke, completed) = match (operations.next(), operations.next()) {
         (Some(Ok(invoke)), Some(Ok(completed))) => (invoke, completed),
@@ -331,16 +331,16 @@ fn after_initial_transaction(mut operations: Operations<'_>) -> Operations<'_> {
     let is_alone = invoke.is_invoke() && invoke.process == completed.process;
     let initial = match InitialTransaction::of(if is_alone { &completed } else { &invoke }) {
         Ok(initial) => initial,
-        Err(reason) => return Box::new(std::iter::once(Err(capitalised(&reason)))),
+        Err(reason) => return Box::new(std::iter::once(Err(capitalized(&reason)))),
     };
     Box::new(operations.map(move |operation| {
         let mut operation = operation?;
-        initial.apply(&mut operation).map_err(|reason| capitalised(&reason))?;
+        initial.apply(&mut operation).map_err(|reason| capitalized(&reason))?;
         Ok(operation)
     }))
 }
 
-fn capitalised(sentence: &str) -> String {
+fn capitalized(sentence: &str) -> String {
     let mut characters = sentence.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }

@@ -1,5 +1,5 @@
-//! Histories in which others found bugs of databases, each at the level that its finders claim, and
-//! at the next weaker one.
+//! Published histories that expose database bugs, each checked at the claimed level and at the next
+//! weaker one.
 //!
 //! They are not part of the repository. The test reads `databases` in the folder of recorded
 //! verdicts, with files by these names:

@@ -5,12 +5,11 @@ use crate::support::{Ended, Sandbox};
 
 const TRACE: &str = include_str!("traces/shop.otlp.jsonl");
 
-/// What the spans of the store's clients look like.
+/// The options that select the spans of the store's clients.
 const MAPPING: &str = "--operation db.operation.name --functions GET=read,PUT=write,CAS=cas --key \
     kv.key --value kv.value --result kv.result";
 
-/// Options that the trace needs besides: what a read of nothing says, and which errors are
-/// definite.
+/// Further options for the trace: the result of an empty read, and which errors are definite.
 const MEANING: &str = "--absent nil --failures error.type=conflict";
 
 fn check(trace: &str, options: &str) -> Ended {
@@ -19,7 +18,7 @@ fn check(trace: &str, options: &str) -> Ended {
     sandbox.glomers(format!("check --otlp traces.json {options}"))
 }
 
-/// The trace with a text in it replaced by another.
+/// The trace with one string replaced.
 fn changed(from: &str, to: &str) -> String {
     assert!(TRACE.contains(from), "{from} is not in the trace");
     TRACE.replace(from, to)
@@ -30,7 +29,7 @@ fn the_spans_of_several_services_are_one_history() {
     let ended = check(TRACE, &format!("{MAPPING} {MEANING} --process service.instance.id"));
     ended.expect_code(0).expect_said(&[
         "register of each key",
-        // A conflict is a definite error; a time-out is not.
+        // A conflict is a definite error; a timeout is not.
         "10 (8 ok, 1 failed, 1 unknown)",
     ]);
 }
@@ -41,7 +40,7 @@ fn a_stale_read_is_found_by_its_span() {
     let trace = changed(stale, &stale.replace('4', "5"));
     check(&trace, &format!("{MAPPING} {MEANING}")).expect_code(1).expect_said(&[
         "cannot `read 5` of key \"stock:17\"",
-        // What it should have seen, and what it saw.
+        // The write that the read should have seen, and the read.
         "In the trace: the span \"CAS stock:17\" with the id \"eee19b7ec3c1b106\"; the span \"GET \
          stock:17\" with the id \"eee19b7ec3c1b109\".",
     ]);
@@ -50,7 +49,7 @@ fn a_stale_read_is_found_by_its_span() {
 }
 
 #[test]
-fn a_failure_that_is_not_said_to_be_definite_may_have_happened() {
+fn a_failure_that_is_not_declared_definite_may_have_happened() {
     // Only the write that timed out can have put 2 there.
     check(TRACE, &format!("{MAPPING} --absent nil"))
         .expect_code(0)
@@ -61,7 +60,7 @@ fn a_failure_that_is_not_said_to_be_definite_may_have_happened() {
 }
 
 #[test]
-fn what_a_trace_lacks_is_said_with_its_line_and_id() {
+fn a_missing_attribute_is_reported_with_its_line_and_span_id() {
     let key = r#"{"key":"kv.key","value":{"stringValue":"cart:9"}}"#;
     let two_keys = changed(key, &format!("{key},{}", key.replace('9', "8")));
     let all = format!("{MAPPING} {MEANING}");
@@ -92,7 +91,7 @@ fn what_a_trace_lacks_is_said_with_its_line_and_id() {
         ),
         (TRACE, "--functions SELECT=read", &["None of the 12 spans", "\"CAS stock:17\""]),
         (&two_keys, &all, &["\"kv.key\" is ambiguous: it is \"cart:9\" and \"cart:8\""]),
-        // A trace that breaks off.
+        // A truncated trace.
         (&TRACE[..TRACE.len() - 100], &all, &["cut short", "line 3"]),
     ] {
         check(trace, options).expect_code(2).expect_said(said);
@@ -100,12 +99,12 @@ fn what_a_trace_lacks_is_said_with_its_line_and_id() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused() {
+fn contradictory_options_are_rejected() {
     let sandbox = Sandbox::new();
     sandbox.write("traces.json", TRACE);
     for (line, hint) in [
         ("--otlp traces.json --clock-error 5 --process service.name", "cannot be used with"),
-        ("--otlp traces.json --functions GET", "expected a name, = and what it means"),
+        ("--otlp traces.json --functions GET", "expected NAME=VALUE"),
         ("--otlp traces.json --absent {", "expected one EDN value"),
         ("--otlp traces.json --clock-error soon", "expected milliseconds"),
         ("--otlp .", "--otlp reads a file"),
@@ -114,5 +113,5 @@ fn what_makes_no_sense_is_refused() {
         sandbox.glomers(format!("check {line}")).expect_code(254).expect_noted(&[hint]);
     }
     let ended = sandbox.glomers("check traces.json");
-    ended.expect_code(2).expect_said(&["a trace of OpenTelemetry", "--otlp"]);
+    ended.expect_code(2).expect_said(&["an OpenTelemetry trace", "--otlp"]);
 }

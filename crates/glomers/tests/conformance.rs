@@ -64,11 +64,10 @@ fn key_paths(value: &Value, path: &str, out: &mut BTreeSet<String>) {
 
 /// Where the keys differ from upstream's, in which recorded run, and why.
 const EXCEPTIONS: &[(&str, &str)] = &[
-    // A monitor decides a key whose operations fit, and follows no configurations that could be
-    // listed.
+    // A monitor decides a valid key without tracking configurations, so none can be listed.
     ("lin-kv-ok-raft", ":workload :results KEY :linearizable :"),
     ("odd-availability", ":workload :results KEY :linearizable :"),
-    // Elle lists a cycle of this kind too; ours are of kinds that rule out as much.
+    // Elle also lists a cycle of this kind; ours rule out the same models.
     ("rw-hat-as-serializable", ":workload :anomalies :G-nonadjacent-item-realtime"),
 ];
 

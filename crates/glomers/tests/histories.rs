@@ -1,4 +1,4 @@
-//! Histories as people bring them, each with the verdict that `glomers check` has to give.
+//! Histories in many recorders' formats, each with the expected verdict of `glomers check`.
 
 use std::path::Path;
 use std::process::Command;

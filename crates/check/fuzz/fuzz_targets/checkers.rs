@@ -1,5 +1,5 @@
-//! Any small history, through every checker: none panics, each comes to a verdict, and the verdict
-//! can be written.
+//! Runs an arbitrary small history through every checker. None may panic, each must reach a
+//! verdict, and the verdict must be printable.
 
 #![no_main]
 
@@ -11,7 +11,7 @@ use libfuzzer_sys::fuzz_target;
 fuzz_target!(|bytes: &[u8]| {
     let Ok(history) = histories::history(&mut Unstructured::new(bytes)) else { return };
     for mut checker in checkers::all() {
-        // Without a guard: a panic is what is looked for.
+        // No guard, since the goal is to find panics.
         history.iter().for_each(|operation| checker.observe(operation));
         let verdict = checker.finish();
         let valid = verdict.results.get("valid?").and_then(Validity::from_value);

@@ -1,5 +1,5 @@
-//! Any bytes, as a history and as single values: nothing panics, and what was read and is written
-//! is read again as the same.
+//! Reads arbitrary bytes as a history and as single values. Nothing may panic, and every value must
+//! survive a round trip.
 
 #![no_main]
 

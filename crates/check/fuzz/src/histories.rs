@@ -1,4 +1,4 @@
-//! Histories out of arbitrary bytes.
+//! Builds histories from arbitrary bytes.
 
 use arbitrary::{Result, Unstructured};
 use glomers_check::{Name, Operation, OperationKind, Process, Value};
@@ -15,7 +15,7 @@ const FUNCTIONS: [&str; 15] = [
     "release", "echo", "crash", "rdq/f",
 ];
 
-/// Keywords, symbols and tags: such as the readers let through.
+/// Keywords, symbols and tags that the readers accept.
 const NAMES: [&str; 6] = ["a", "type", "net/timeout", "r", "append", "élan"];
 
 const ERRORS: [&str; 4] = ["key-does-not-exist", "precondition-failed", "timeout", "abort"];
@@ -27,7 +27,7 @@ pub fn history(bytes: &mut Unstructured<'_>) -> Result<Vec<Operation>> {
     let mut open: Vec<Option<Operation>> = vec![None; 6];
     let shape = bytes.int_in_range(0..=SHAPES - 1)?;
     let count = bytes.int_in_range(0..=MAX_ENTRIES)?;
-    for place in 0..count {
+    for index in 0..count {
         let process = bytes.int_in_range(0..=5_usize)?;
         let is_orderly = bytes.ratio(15, 16)?;
         let mut operation = match open[process].take() {
@@ -35,8 +35,8 @@ pub fn history(bytes: &mut Unstructured<'_>) -> Result<Vec<Operation>> {
             _ => begin(process as u64, shape, bytes)?,
         };
         if is_orderly {
-            let time_ns = place as u64 * 1_000;
-            operation = operation.at(place as u64, time_ns);
+            let time_ns = index as u64 * 1_000;
+            operation = operation.at(index as u64, time_ns);
             open[process] = operation.is_invoke().then(|| operation.clone());
         } else {
             disturb(&mut operation, bytes)?;
@@ -46,7 +46,7 @@ pub fn history(bytes: &mut Unstructured<'_>) -> Result<Vec<Operation>> {
     Ok(operations)
 }
 
-/// The kinds of object of which a history consists, and one of anything.
+/// The kind of object that a history operates on, or arbitrary operations.
 const SHAPES: u8 = 12;
 
 fn begin(process: u64, shape: u8, bytes: &mut Unstructured<'_>) -> Result<Operation> {
@@ -69,7 +69,7 @@ fn begin(process: u64, shape: u8, bytes: &mut Unstructured<'_>) -> Result<Operat
         6 | 7 => ("txn", transaction(if shape == 6 { "append" } else { "w" }, bytes)?),
         _ => (*bytes.choose(&FUNCTIONS)?, value(MAX_DEPTH, bytes)?),
     };
-    // With the odd shapes each value carries its key.
+    // For odd shape numbers, each value includes its key.
     let value = if shape == 1 { Value::Vector(vec![small(bytes)?, value]) } else { value };
     let mut operation = Operation::invoke(process, f, value);
     if bytes.ratio(1, 4)? {
@@ -104,8 +104,8 @@ fn end(begin: Operation, shape: u8, bytes: &mut Unstructured<'_>) -> Result<Oper
     Ok(end)
 }
 
-/// What no recorder would write down: an end without a beginning, a number that is used already,
-/// the nemesis.
+/// Entries that no recorder would write: a completion without an invocation, a repeated index, the
+/// nemesis.
 fn disturb(operation: &mut Operation, bytes: &mut Unstructured<'_>) -> Result<()> {
     operation.index = bytes.arbitrary()?;
     operation.time_ns = bytes.arbitrary()?;

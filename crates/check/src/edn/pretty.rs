@@ -11,9 +11,8 @@ const WIDTH_COLUMNS: usize = 70;
 
 /// Writes a value over several lines, without a newline at its end.
 ///
-/// A collection stays on one line where it fits; else each of its elements starts a line, aligned
-/// under the first. Each value is measured once, so that the cost is linear in the length of the
-/// output.
+/// A collection stays on one line if it fits. Otherwise each element starts a new line, aligned
+/// with the first. Each value is measured once, so the cost is linear in the length of the output.
 ///
 /// ```
 /// use glomers_check::{Value, edn};
@@ -91,7 +90,7 @@ impl Printer {
         self.text(close);
     }
 
-    /// Writes the value on this line if it has no parts or fits, and says whether it did.
+    /// Writes the value on the current line if it is a scalar or fits. Returns whether it did.
     fn fits(&mut self, value: &Value) -> bool {
         let has_parts = value.as_elements().is_some_and(|items| !items.is_empty())
             || value.as_map().is_some_and(|entries| !entries.is_empty())
@@ -99,7 +98,7 @@ impl Printer {
         let room = if has_parts { WIDTH_COLUMNS.saturating_sub(self.column) } else { usize::MAX };
         let mut line = Line { out: &mut self.out, room };
         let start = line.out.len();
-        // A line that is full stops the writing at once, which keeps the whole linear in practice.
+        // Writing stops as soon as the line is full, which keeps the total cost linear in practice.
         if write!(line, "{value}").is_ok() {
             self.column += self.out[start..].chars().count();
             true

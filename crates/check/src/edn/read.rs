@@ -5,7 +5,7 @@
 
 use crate::{MAX_DEPTH, Name, Value, notation};
 
-/// Why a text is not EDN.
+/// An EDN syntax error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {reason}")]
 pub struct ReadError {
@@ -13,11 +13,11 @@ pub struct ReadError {
     pub line: usize,
     /// The character within the line, from 1.
     pub column: usize,
-    /// What is wrong there.
+    /// The description of the error.
     pub reason: String,
 }
 
-/// Reads the one value that a text holds.
+/// Parses a text that contains exactly one value.
 ///
 /// Clojure's extensions that appear in histories are accepted: `##NaN`, namespaced maps, ratios,
 /// integers in another radix (`0x1f`, `2r101`, `017`), and numbers with the suffixes `N` and `M`.
@@ -38,15 +38,16 @@ pub struct ReadError {
 /// ```
 pub fn read(text: &str) -> Result<Value, ReadError> {
     let mut parser = Parser::new(text);
-    let value =
-        parser.form()?.ok_or_else(|| parser.error("a value was expected, and the text ends"))?;
+    let value = parser
+        .form()?
+        .ok_or_else(|| parser.error("expected a value, found the end of the text"))?;
     match parser.form()? {
         None => Ok(value),
-        Some(_) => Err(parser.error("the text goes on after its first value")),
+        Some(_) => Err(parser.error("unexpected text after the value")),
     }
 }
 
-/// Reads all the values that a text holds, one after the other.
+/// Parses a sequence of values.
 ///
 /// The iterator ends after its first error.
 pub fn read_forms(text: &str) -> impl Iterator<Item = Result<Value, ReadError>> {
@@ -60,13 +61,14 @@ pub fn read_forms(text: &str) -> impl Iterator<Item = Result<Value, ReadError>> 
     })
 }
 
-/// Reads a part of a text that was cut after a closing bracket: its one value, nothing if all of it
-/// is discarded, or [`Part::Open`] if a `#_` or a tag at its end belongs to what follows.
+/// Parses a fragment that ends after a closing bracket. The result is its single value, nothing if
+/// that value is discarded, or [`Part::Open`] if the fragment ends with a `#_` or a tag that
+/// applies to the next value.
 pub(crate) fn read_part(text: &str) -> Result<Part, ReadError> {
     let mut parser = Parser::new(text);
     let result = parser.form().and_then(|value| match parser.form()? {
         None => Ok(value),
-        Some(_) => Err(parser.error("the text goes on after its first value")),
+        Some(_) => Err(parser.error("unexpected text after the value")),
     });
     match result {
         Err(_) if parser.wants_more => Ok(Part::Open),
@@ -76,7 +78,7 @@ pub(crate) fn read_part(text: &str) -> Result<Part, ReadError> {
     }
 }
 
-/// What a part of a text holds.
+/// The contents of a fragment.
 pub(crate) enum Part {
     Value(Value),
     Nothing,
@@ -108,7 +110,7 @@ impl<'a> Parser<'a> {
             b'#' => self.dispatch()?,
             b'\\' => self.character()?,
             b')' | b']' | b'}' => {
-                return Err(self.error(format!("`{}` closes nothing", char::from(byte))));
+                return Err(self.error(format!("unmatched `{}`", char::from(byte))));
             }
             _ => self.token()?,
         }))
@@ -130,7 +132,9 @@ impl<'a> Parser<'a> {
                 [b'#', b'_', ..] => {
                     self.position += 2;
                     self.enter()?;
-                    self.prefixed(|| "`#_` discards a value, and the text ends".to_owned())?;
+                    self.prefixed(|| {
+                        "expected a value after `#_`, found the end of the text".to_owned()
+                    })?;
                     self.depth -= 1;
                 }
                 _ => return Ok(()),
@@ -196,7 +200,7 @@ impl<'a> Parser<'a> {
             entries.push((key, value));
         }
         if let Some(key) = notation::repeated(entries.iter().map(|(key, _)| key)) {
-            return Err(self.error(format!("the key {key} stands twice in one map")));
+            return Err(self.error(format!("the key {key} appears twice in one map")));
         }
         Ok(Value::Map(entries))
     }
@@ -206,7 +210,7 @@ impl<'a> Parser<'a> {
         if rest.starts_with("#{") {
             let items = self.nested(2, b'}')?;
             return match notation::repeated(items.iter()) {
-                Some(item) => Err(self.error(format!("{item} stands twice in one set"))),
+                Some(item) => Err(self.error(format!("{item} appears twice in one set"))),
                 None => Ok(Value::Set(items)),
             };
         }
@@ -224,7 +228,7 @@ impl<'a> Parser<'a> {
         self.position += 1;
         let tag = Name::new(self.token_text()?);
         if !tag.starts_with(char::is_alphabetic) {
-            return Err(self.error("`#` is followed by neither a set nor a tag"));
+            return Err(self.error("expected a set or a tag after `#`"));
         }
         self.enter()?;
         let value = self.prefixed(|| format!("the tag #{tag} has no value"))?;
@@ -242,9 +246,7 @@ impl<'a> Parser<'a> {
             || !namespace.starts_with(char::is_alphabetic)
         {
             self.position = start;
-            return Err(
-                self.error("`#:` is followed by no namespace: expected, for example, `#:a{:b 1}`")
-            );
+            return Err(self.error("expected a namespace after `#:`, as in `#:a{:b 1}`"));
         }
         self.skip_blanks()?;
         if self.peek() != Some(b'{') {
@@ -253,7 +255,7 @@ impl<'a> Parser<'a> {
         let Value::Map(entries) = self.map()? else { unreachable!("a map was read") };
         let within = |name: &Name| match name.split_once('/') {
             None => Name::new(format!("{namespace}/{name}")),
-            // Keep the prefix if the rest would not be a valid name by itself.
+            // Keep the prefix if the rest is not a valid name on its own.
             Some(("_", bare))
                 if bare.starts_with(char::is_alphabetic)
                     && !matches!(bare, "nil" | "true" | "false") =>
@@ -274,7 +276,7 @@ impl<'a> Parser<'a> {
             })
             .collect();
         match notation::repeated(entries.iter().map(|(key, _)| key)) {
-            Some(key) => Err(self.error(format!("the key {key} stands twice in one map"))),
+            Some(key) => Err(self.error(format!("the key {key} appears twice in one map"))),
             None => Ok(Value::Map(entries)),
         }
     }
@@ -287,7 +289,7 @@ impl<'a> Parser<'a> {
                 Ok(Value::String(string))
             }
             Err(error) => {
-                self.position += error.place;
+                self.position += error.offset;
                 Err(self.error(error.reason))
             }
         }
@@ -299,7 +301,7 @@ impl<'a> Parser<'a> {
         let Some(character) =
             rest[1..].chars().next().filter(|character| !character.is_whitespace())
         else {
-            return Err(self.error("a backslash is followed by no character"));
+            return Err(self.error("expected a character after the backslash"));
         };
         let first = 1 + character.len_utf8();
         let end = rest[first..].find(is_delimiter).map_or(rest.len(), |end| first + end);
@@ -315,7 +317,9 @@ impl<'a> Parser<'a> {
     fn take(&mut self, length: usize) -> Result<&'a str, ReadError> {
         let token = &self.text[self.position..self.position + length];
         if token.contains(char::is_control) {
-            return Err(self.error(format!("`{}` holds a control character", token.escape_debug())));
+            return Err(
+                self.error(format!("`{}` contains a control character", token.escape_debug()))
+            );
         }
         self.position += length;
         Ok(token)
@@ -338,7 +342,9 @@ impl<'a> Parser<'a> {
             self.position = start;
             let shown: String = token.chars().take(80).flat_map(char::escape_debug).collect();
             match is_numeric(token) {
-                true => self.error(format!("`{shown}` is not a number that can be kept exactly")),
+                true => {
+                    self.error(format!("`{shown}` is not a number that can be represented exactly"))
+                }
                 false => self.error(format!("`{shown}` is neither a number nor a name")),
             }
         })
@@ -361,7 +367,7 @@ fn is_numeric(token: &str) -> bool {
 }
 
 fn number(token: &str) -> Option<Value> {
-    // Nearly all numbers are integers in decimal digits.
+    // Fast path: nearly all numbers are decimal integers.
     if !token.starts_with('0') && token.bytes().all(|byte| byte.is_ascii_digit()) {
         return Value::integer(token);
     }

@@ -1,4 +1,4 @@
-//! Values on one line.
+//! Writes values as single-line EDN.
 
 use std::fmt::{self, Display, Formatter, Write};
 
@@ -7,7 +7,8 @@ use crate::Value;
 impl Display for Value {
     /// Writes EDN on one line, as upstream's histories are written.
     ///
-    /// Control characters in strings are escaped, so that what a node sent cannot steer a terminal.
+    /// Control characters in strings are escaped, so that a node's output cannot control a
+    /// terminal.
     fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Nil => formatter.write_str("nil"),
@@ -76,8 +77,8 @@ fn write_int(formatter: &mut Formatter<'_>, value: i128) -> fmt::Result {
     }
 }
 
-/// Floats look as Java prints them: always with a point, and with an exponent below 10⁻³ and from
-/// 10⁷ on.
+/// Formats floats as Java does: always with a decimal point, and with an exponent below 10⁻³ and
+/// from 10⁷ on.
 fn write_float(formatter: &mut Formatter<'_>, value: f64) -> fmt::Result {
     let magnitude = value.abs();
     if value.is_nan() {

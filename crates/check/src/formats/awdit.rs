@@ -29,7 +29,7 @@ impl StepFormat for Awdit {
     }
 }
 
-/// Whether a line is of this format.
+/// Whether a line has this format.
 pub(super) fn is_line(text: &str) -> bool {
     matches!(Line::of(text), Some(Line::Step(_) | Line::TransactionEnd | Line::SessionEnd))
 }

@@ -14,15 +14,15 @@ pub(super) struct Numbering {
     next_index: u64,
     named: FxHashMap<Name, u64>,
     unnamed_count: u64,
-    /// The processes without a name that have begun an operation, and have not ended it.
+    /// The unnamed processes that have an open operation.
     unnamed_open: Vec<u64>,
 }
 
-/// The number of the first process that has a name. Tests that number their processes never reach
+/// The number assigned to the first named process. Histories with numbered processes never reach
 /// it.
 const FIRST_NAMED_PROCESS: u64 = 1_000_000_000;
 
-/// The number of the first process of an entry that names none.
+/// The number assigned to the first entry without a process.
 const FIRST_UNNAMED_PROCESS: u64 = 2_000_000_000;
 
 impl Numbering {
@@ -37,8 +37,7 @@ impl Numbering {
         Ok(operation)
     }
 
-    /// The process with this name, and whether the name is a real name rather than a number in
-    /// quotes.
+    /// The process with this name, and whether the name is more than a quoted number.
     pub(super) fn process(&mut self, name: &str) -> (Process, bool) {
         if name == "nemesis" {
             return (Process::Nemesis, false);
@@ -79,20 +78,19 @@ impl Numbering {
 }
 
 impl Operation {
-    /// Reads an operation from its map, with or without a tag. What is missing is named in the
-    /// error.
+    /// Reads an operation from its map, with or without a tag.
     ///
     /// # Errors
-    /// A sentence that says which entry is missing or wrong.
+    /// A message that names the missing or invalid field.
     pub fn from_value(value: Value) -> Result<Self, HistoryError> {
-        let unfit = |error: RecordError| HistoryError::NotAnOperation {
+        let not_an_operation = |error: RecordError| HistoryError::NotAnOperation {
             line: 1,
             reason: error.to_string(),
         };
-        let mut records = [Record::new(1, value).map_err(unfit)?];
+        let mut records = [Record::new(1, value).map_err(not_an_operation)?];
         let mut layout = Layout::infer(&mut records, Notation::Edn, &LayoutOptions::default())?;
         let [record] = records;
-        Numbering::default().operation(record, &mut layout).map_err(unfit)
+        Numbering::default().operation(record, &mut layout).map_err(not_an_operation)
     }
 }
 
@@ -263,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn what_ends_without_a_process_is_the_only_one_that_is_open() {
+    fn a_completion_without_a_process_belongs_to_the_only_open_operation() {
         let mut numbering = Numbering::default();
         let mut process = |kind: &str| {
             next(&mut numbering, &format!("{{:type {kind}, :f :read}}")).map(|entry| entry.process)

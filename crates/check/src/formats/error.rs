@@ -17,7 +17,7 @@ pub enum HistoryError {
     File {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         error: Box<Self>,
     },
     /// An entry is not EDN.
@@ -30,61 +30,58 @@ pub enum HistoryError {
         line: usize,
         /// The byte within the line, from 1.
         column: usize,
-        /// What is wrong there.
+        /// The description of the error.
         reason: String,
     },
-    /// A line is not of the history's format.
+    /// A line does not have the history's format.
     #[error("line {line} of the history is {found:?}; expected {expected}")]
     Line {
         /// The line, from 1.
         line: usize,
         /// What the format expects.
         expected: &'static str,
-        /// What the line begins with.
+        /// The beginning of the line.
         found: String,
     },
-    /// An entry is not text.
-    #[error("line {line} of the history begins an entry that is not UTF-8: is the file damaged?")]
+    /// An entry is not valid UTF-8.
+    #[error("the entry on line {line} of the history is not valid UTF-8")]
     NotText {
         /// The line, from 1.
         line: usize,
     },
-    /// An entry is longer than any operation.
+    /// An entry exceeds the size limit.
     #[error(
-        "line {line} of the history begins an entry of more than {limit} bytes: is a bracket or a \
-         newline missing?"
+        "the entry on line {line} of the history exceeds {limit} bytes; check for a missing \
+         bracket or newline"
     )]
     TooLong {
         /// The line, from 1.
         line: usize,
-        /// How many bytes an entry may have.
+        /// The size limit of an entry, in bytes.
         limit: usize,
     },
     /// The text ends within an entry.
-    #[error(
-        "the history was cut short: the entry that begins on line {line} has no end; remove it to \
-         check what comes before"
-    )]
+    #[error("the history is truncated: the entry that begins on line {line} is incomplete")]
     CutShort {
         /// The line on which the entry begins, from 1.
         line: usize,
     },
     /// The text ends between two entries of a sequence.
     #[error(
-        "the sequence of entries begins on line {line} and never ends: the history was cut short"
+        "the history is truncated: the list of entries that begins on line {line} is not closed"
     )]
     Unclosed {
         /// The line of its opening bracket, from 1.
         line: usize,
     },
     /// Something follows the sequence of all entries.
-    #[error("line {line} of the history goes on after the sequence of its entries has ended")]
+    #[error("line {line} of the history has text after the list of entries")]
     AfterEnd {
         /// The line, from 1.
         line: usize,
     },
-    /// There is nothing in the text.
-    #[error("the history is empty: was the run cut short before its first operation?")]
+    /// The text is empty.
+    #[error("the history is empty")]
     Empty,
     /// A log in which no line is an operation.
     #[error(
@@ -96,7 +93,7 @@ pub enum HistoryError {
         lines: usize,
     },
     /// The file is in a known but unsupported format.
-    #[error("this is {format}, which is not read as it is: {advice}")]
+    #[error("this is {format}, which cannot be read directly: {advice}")]
     Foreign {
         /// The name of the format.
         format: &'static str,
@@ -105,7 +102,7 @@ pub enum HistoryError {
     },
     /// The text is in no known format.
     #[error(
-        "the text resembles no history: it begins with {beginning:?}; expected EDN or JSON maps of \
+        "the format is not recognized: it begins with {beginning:?}; expected EDN or JSON maps of \
          :type, :process, :f and :value, a table with such a header, a Jepsen log, AWDIT's text \
          format, or Plume's"
     )]
@@ -113,7 +110,7 @@ pub enum HistoryError {
         /// Its first line.
         beginning: String,
     },
-    /// A span of a trace should be an operation, and can't be one.
+    /// A span that the mapping selects cannot be converted to an operation.
     #[error("in the entry on line {line} of the trace, {reason}")]
     Span {
         /// The line on which the entry begins, from 1.
@@ -122,11 +119,11 @@ pub enum HistoryError {
         reason: String,
     },
     /// No span of a trace is an operation.
-    #[error("none of the {spans} spans of the trace is an operation: {reason}")]
+    #[error("no span of the trace ({spans} in total) is an operation: {reason}")]
     NoSpan {
         /// How many spans there are.
         spans: usize,
-        /// What the spans have instead.
+        /// The names that the spans do have, as a hint.
         reason: String,
     },
     /// The options name a field that the file does not have.
@@ -149,9 +146,9 @@ pub enum HistoryError {
     /// A form is EDN or JSON, but not an operation.
     #[error("line {line} of the history is not an operation: {reason}")]
     NotAnOperation {
-        /// The line on which it begins, from 1.
+        /// The line on which the form begins, from 1.
         line: usize,
-        /// What is missing or wrong, and what an operation looks like.
+        /// What is missing or invalid, with an example of an operation.
         reason: String,
     },
 }

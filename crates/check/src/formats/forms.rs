@@ -1,5 +1,4 @@
-//! One bracketed form of a text at a time, so that a history of any length is read in little
-//! memory.
+//! Splits a text into bracketed forms, so that a history of any length is read in bounded memory.
 
 use std::io::{self, BufRead};
 
@@ -9,20 +8,19 @@ use crate::HistoryError;
 /// Splits a text into its outermost maps, regardless of line breaks. A vector or array around all
 /// of them is stripped.
 ///
-/// EDN and JSON agree on everything that matters here: brackets, strings and their escapes. What is
-/// inside a form, and whether its brackets match, is left to their parsers; so is a form that the
-/// end of the text cuts short.
+/// EDN and JSON agree on everything that matters here: brackets, strings and escapes. Their parsers
+/// validate the contents of a form, including matching brackets and truncation.
 pub(super) struct Forms<R> {
     source: R,
     line: usize,
-    place: Place,
+    context: Context,
     text: Vec<u8>,
 }
 
-/// Where in the text the next byte is.
+/// The position of the next byte relative to the enclosing sequence.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
-    /// Nothing but blanks has come yet.
+enum Context {
+    /// Only whitespace has been read.
     Start,
     /// The forms are not enclosed in a sequence.
     Bare,
@@ -44,15 +42,15 @@ pub(super) struct Form<'a> {
 /// Where a form ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
-    /// Later.
+    /// Not at this byte.
     No,
     /// With this byte.
     Here,
-    /// Before this byte, which closes what is around the form.
+    /// Before this byte, which closes the enclosing sequence.
     Before,
 }
 
-/// What has been seen of a form.
+/// The state of the scan of one form.
 #[derive(Default)]
 struct Scan {
     depth: usize,
@@ -85,9 +83,9 @@ impl Scan {
 }
 
 impl<R: BufRead> Forms<R> {
-    /// Splits what this source holds.
+    /// Creates a splitter for `source`.
     pub(super) fn new(source: R) -> Self {
-        Self { source, line: 1, place: Place::Start, text: Vec::new() }
+        Self { source, line: 1, context: Context::Start, text: Vec::new() }
     }
 
     /// The next form.
@@ -108,13 +106,15 @@ impl<R: BufRead> Forms<R> {
                 break;
             }
             let mut count = buffer.len();
-            for (place, &byte) in buffer.iter().enumerate() {
+            for (context, &byte) in buffer.iter().enumerate() {
                 match scan.end_at(byte) {
                     End::No => continue,
-                    // The bracket is left for the sequence around the form, or for the parser to
-                    // complain of.
-                    End::Before if matches!(self.place, Place::Within { .. }) => count = place,
-                    End::Before | End::Here => count = place + 1,
+                    // Leave the bracket to the enclosing sequence, or to the parser, which reports
+                    // it.
+                    End::Before if matches!(self.context, Context::Within { .. }) => {
+                        count = context
+                    }
+                    End::Before | End::Here => count = context + 1,
                 }
                 is_whole = true;
                 break;
@@ -142,24 +142,24 @@ impl<R: BufRead> Forms<R> {
     fn skip_to_form(&mut self) -> Result<Option<u8>, HistoryError> {
         let mut comment = false;
         while let Some(byte) = self.next_byte()? {
-            match (byte, self.place) {
+            match (byte, self.context) {
                 (b'\n', _) => comment = false,
                 _ if comment => {}
                 (b';', _) => comment = true,
                 (b' ' | b'\t' | b'\r' | b',' | 0x0c, _) => {}
-                (b'[' | b'(', Place::Start) => self.place = Place::Within { line: self.line },
-                (b']' | b')', Place::Within { .. }) => self.place = Place::After,
-                (_, Place::After) => return Err(HistoryError::AfterEnd { line: self.line }),
-                (_, Place::Start) => {
-                    self.place = Place::Bare;
+                (b'[' | b'(', Context::Start) => self.context = Context::Within { line: self.line },
+                (b']' | b')', Context::Within { .. }) => self.context = Context::After,
+                (_, Context::After) => return Err(HistoryError::AfterEnd { line: self.line }),
+                (_, Context::Start) => {
+                    self.context = Context::Bare;
                     return Ok(Some(byte));
                 }
-                (_, Place::Bare | Place::Within { .. }) => return Ok(Some(byte)),
+                (_, Context::Bare | Context::Within { .. }) => return Ok(Some(byte)),
             }
         }
-        match self.place {
-            Place::Within { line } => Err(HistoryError::Unclosed { line }),
-            Place::Start | Place::Bare | Place::After => Ok(None),
+        match self.context {
+            Context::Within { line } => Err(HistoryError::Unclosed { line }),
+            Context::Start | Context::Bare | Context::After => Ok(None),
         }
     }
 
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_form_may_stand_on_several_lines_with_comments_and_characters() {
+    fn a_form_may_span_lines_and_contain_comments_and_characters() {
         let form = "{:a \\{ ; it's {\n :b 1}";
         assert_eq!(
             forms(&format!("; first\n{form} {{}}")),
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_short_is_given_to_the_parser_or_refused() {
+    fn truncated_input_is_passed_to_the_parser_or_rejected() {
         assert_eq!(forms("{:a 1}\n{:b "), [(1, "{:a 1}".to_owned()), (2, "{:b ".to_owned())]);
         assert!(split("[{:a 1}\n").unwrap_err().contains("begins on line 1 and never ends"));
         assert!(split("[{:a 1}]\n{:b 1}").unwrap_err().contains("line 2"));

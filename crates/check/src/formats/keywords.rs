@@ -2,7 +2,7 @@
 
 use crate::{Name, Value};
 
-/// A text as a keyword; anything else as it is.
+/// Converts a string to a keyword, and leaves other values unchanged.
 pub(super) fn keyword(value: Value) -> Value {
     let name = value.as_str().map(|text| text.strip_prefix(':').unwrap_or(text));
     match name.filter(|name| Name::is_plain(name)) {

@@ -27,9 +27,9 @@ const IGNORED_LIMIT: usize = 32;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notation {
     Edn,
-    /// It has no keywords.
+    /// JSON has no keywords.
     Json,
-    /// It has no keywords, and does not distinguish digits from numbers.
+    /// A table has no keywords, and does not distinguish numeric strings from numbers.
     Table,
 }
 
@@ -59,10 +59,10 @@ pub struct Layout {
     envelopes: Vec<Name>,
     fields: Vec<Field>,
     ignored: Vec<Name>,
-    /// The unit of the times whose field name states none.
+    /// The unit of time fields whose names do not include one.
     time_unit: TimeUnit,
     values: Values,
-    /// The decisions that the file leaves open, each with its choices. The first choice was taken.
+    /// The ambiguities of the file, each with its alternatives. The first alternative was chosen.
     questions: Vec<Vec<LayoutOptions>>,
     /// How the order of the entries read so far compares with their times.
     pub(super) chronology: Chronology,
@@ -77,22 +77,22 @@ pub struct Layout {
 struct Field {
     role: Role,
     name: Name,
-    /// The unit that the name of a time states.
+    /// The unit in the name of a time field.
     unit: Option<TimeUnit>,
     /// Whether the field is a time that is written as a date.
     is_date: bool,
 }
 
-/// What the file's values are like.
+/// Properties of the file's values.
 #[derive(Clone, Debug, Default)]
 struct Values {
     /// Whether reads report their result as output, so that their `value` is not the result.
     reads_have_output: bool,
-    /// Whether a read can return a text.
+    /// Whether a read can return a string.
     may_be_texts: bool,
     /// The written values that look like outcomes.
     written_words: Vec<Value>,
-    /// Whether digits are texts, because they are appended to each other.
+    /// Whether digits are strings, because operations concatenate them.
     are_digits_texts: bool,
 }
 

@@ -13,7 +13,7 @@ pub(super) struct Lines<R> {
 }
 
 impl<R: BufRead> Lines<R> {
-    /// Reads what this source holds.
+    /// Creates a reader of the lines of `source`.
     pub(super) fn new(source: R) -> Self {
         Self { source, line: 0, text: Vec::new() }
     }
@@ -28,7 +28,7 @@ impl<R: BufRead> Lines<R> {
         !self.text.ends_with(b"\n")
     }
 
-    /// The next line without its end, and its number, from 1.
+    /// The next line without its terminator, and its number, from 1.
     ///
     /// # Errors
     /// The source cannot be read, or the line is too long or not UTF-8.

@@ -53,7 +53,7 @@ impl<R: BufRead> LogReader<R> {
                 if looks_damaged(text) {
                     notes.add(line, || {
                         format!(
-                            "is passed over, although it looks like a damaged operation: {:?}",
+                            "was skipped, but it looks like a damaged operation: {:?}",
                             excerpt(text)
                         )
                     });

@@ -1,4 +1,4 @@
-//! From maps to operations, whichever notation the maps are in.
+//! Converts maps to operations, independently of their notation.
 
 use std::collections::VecDeque;
 
@@ -9,7 +9,7 @@ use super::record::{Record, RecordError, text_of};
 use super::whole::WholeOperations;
 use crate::{HistoryError, Operation, Sorted, Value, chronology};
 
-/// From how many entries their layout is inferred. Whole operations are all read first.
+/// The number of entries from which the layout is inferred. Whole operations are all read first.
 const SAMPLE: usize = 1_000;
 
 /// Accepted names for the list of all operations.
@@ -88,7 +88,7 @@ impl Maps {
                 let line = record.line;
                 whole
                     .add(record, layout)
-                    .map_err(|error| unfit(self.notation, true, line, &error))?;
+                    .map_err(|error| not_an_operation(self.notation, true, line, &error))?;
             }
             let mut entries = whole.into_entries();
             layout.has_split_sessions =
@@ -130,7 +130,7 @@ impl Maps {
         };
         let line = record.line;
         let entry = self.numbering.operation(record, layout);
-        let entry = entry.map_err(|error| unfit(self.notation, false, line, &error))?;
+        let entry = entry.map_err(|error| not_an_operation(self.notation, false, line, &error))?;
         if entry.is_client() {
             layout.chronology.observe(&entry);
         }
@@ -152,7 +152,8 @@ impl Maps {
                     match Record::new(line, map) {
                         Ok(record) => return Some(record),
                         Err(error) => {
-                            self.end = Some(Err(unfit(self.notation, false, line, &error)));
+                            self.end =
+                                Some(Err(not_an_operation(self.notation, false, line, &error)));
                         }
                     }
                 }
@@ -164,7 +165,12 @@ impl Maps {
 }
 
 /// The error for a record that is not an operation, with an example of one that is.
-fn unfit(notation: Notation, is_whole: bool, line: usize, error: &RecordError) -> HistoryError {
+fn not_an_operation(
+    notation: Notation,
+    is_whole: bool,
+    line: usize,
+    error: &RecordError,
+) -> HistoryError {
     let example = match (notation, is_whole) {
         (Notation::Edn, false) => "{:type :invoke, :process 0, :f :read, :value nil}",
         (Notation::Edn, true) => "{:process 0, :f :read, :value 5, :call 12, :return 30}",

@@ -46,7 +46,7 @@ use super::forms::Forms;
 use super::source::{self, Text};
 use crate::{HistoryError, Operation, OperationKind, Value};
 
-/// Says which spans are operations, and which attributes hold their parts.
+/// Selects the spans that are operations, and the attributes that hold their fields.
 ///
 /// Most fields name attributes of a span, or of its resource where the span has none of that name.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -64,9 +64,9 @@ pub struct Mapping {
     pub value: Option<String>,
     /// The attribute that holds the result. If a span lacks it, the result is the value.
     pub result: Option<String>,
-    /// The answer of an operation that succeeded and has neither attribute, such as nil for a read
-    /// of a missing key. If it is not set, that is an error, unless neither `value` nor `result` is
-    /// set.
+    /// The result of a successful operation that has neither attribute, such as nil for a read of a
+    /// missing key. If it is not set, such an operation is an error, unless neither `value` nor
+    /// `result` is set.
     pub absent: Option<Value>,
     /// The attributes that together name the process, which every operation must have. If there are
     /// none, operations that do not overlap may share a process, which adds no order beyond real
@@ -144,7 +144,8 @@ fn operations(
     mut spans: Vec<(usize, Span)>,
     clock_error_ns: u64,
 ) -> Result<Vec<(Operation, Arc<str>)>, HistoryError> {
-    // Between the end of one span and the start of another, both halves make the whole error.
+    // Each span is extended by half of the error, so the gap between two spans shrinks by all of
+    // it.
     let before_ns = clock_error_ns / 2;
     for (_, span) in &mut spans {
         span.start_ns = span.start_ns.saturating_sub(before_ns);
@@ -192,7 +193,7 @@ struct Last {
 
 impl Processes {
     fn of(&mut self, span: &Span) -> Result<u64, String> {
-        // A process whose operation is of unknown outcome does nothing more.
+        // A process is not reused after an operation of unknown outcome.
         let until = span.end_ns.filter(|_| span.outcome != OperationKind::Info);
         let Some(name) = &span.process else {
             let number = match self.free.peek() {
@@ -213,8 +214,8 @@ impl Processes {
                 let Last { ended_ns, label: before } = last;
                 return Err(format!(
                     "{label} starts at {start_ns} ns, and {before} of the same process, {name}, \
-                     ends at {ended_ns} ns; name what runs one operation at a time in `process`, \
-                     or nothing"
+                     ends at {ended_ns} ns; set `process` to attributes that identify a sequential \
+                     client, or leave it unset"
                 ));
             }
             // At equal times the two count as concurrent, so they can't share a process.
@@ -290,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn an_attribute_tells_what_did_not_happen() {
+    fn an_attribute_marks_definite_failures() {
         let conflict = attributed("cas", &[("error.type", "conflict")]);
         let mapping = Mapping {
             failures: vec![("error.type".to_owned(), "conflict".to_owned())],
@@ -302,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_ambiguous_is_named_with_the_span() {
+    fn a_missing_or_ambiguous_attribute_is_reported_with_its_span() {
         let some = |name: &str| Some(name.to_owned());
         let mapping =
             Mapping { key: some("k"), value: some("v"), result: some("r"), ..Mapping::default() };
@@ -346,7 +347,7 @@ mod tests {
         let mapping = Mapping { clock_error_ns: 3, ..Mapping::default() };
         let lines = trace(&spans, &mapping).unwrap();
         assert_eq!(lines[1], "1\t:invoke\t:b\tnil");
-        // They are further apart than the clocks can be.
+        // The gap between the spans exceeds the clock error.
         let apart = Mapping { clock_error_ns: 2, ..Mapping::default() };
         assert_eq!(trace(&spans, &apart).unwrap()[1], "0\t:ok\t:a\tnil");
     }

@@ -28,17 +28,15 @@ impl StepFormat for Plume {
             return Ok(());
         }
         let step = Step::of(line)
-            .ok_or("`r(KEY,VALUE,SESSION,TRANSACTION)` or `w(…)`, with numbers in them")?;
+            .ok_or("`r(KEY,VALUE,SESSION,TRANSACTION)` or `w(…)`, with numeric arguments")?;
         if step.is_write && step.value == 0 && self.beginnings.contains(&step.key) {
-            return Err(
-                "no write of 0 to a key that a line before this one read as 0, its beginning",
-            );
+            return Err("no write of 0 to a key whose initial value 0 was read on an earlier line");
         }
         if step
             .transaction
             .is_some_and(|transaction| self.ended.contains(&(step.session, transaction)))
         {
-            return Err("all lines of a transaction after one another");
+            return Err("the lines of a transaction to be consecutive");
         }
         self.add(&step, executed);
         Ok(())
@@ -83,7 +81,7 @@ impl Plume {
     }
 }
 
-/// Whether a line is of this format.
+/// Whether a line has this format.
 pub(super) fn is_line(text: &str) -> bool {
     Step::of(text).is_some()
 }
@@ -147,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn zero_is_the_beginning_unless_it_was_written() {
+    fn zero_is_the_initial_value_unless_it_was_written() {
         assert_eq!(read("w(1,0,0,0)\nr(1,0,1,1)\n").unwrap()[3], "1 :ok :txn [[:r 1 0]]");
         assert_eq!(read("r(1,0,1,1)\n").unwrap()[1], "1 :ok :txn [[:r 1 nil]]");
         let error = read("r(1,0,1,1)\nw(1,0,0,0)\n").unwrap_err();
@@ -155,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn aborted_writes_have_failed_and_aborted_reads_say_nothing() {
+    fn aborted_writes_fail_and_aborted_reads_are_ignored() {
         assert_eq!(
             read("w(1,2,0,-1)\nr(1,2,0,-1)\n").unwrap(),
             ["0 :invoke :txn [[:w 1 2]]", "0 :fail :txn [[:w 1 2]]"]
@@ -163,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_of_the_format_is_named_with_its_line() {
+    fn a_malformed_line_is_reported_with_its_number() {
         for (text, expected) in [
             ("w(1,2,0,0)\nw(1,2,0)\n", "line 2"),
             ("w(1,2,0,0,5)\n", "expected `r(KEY"),

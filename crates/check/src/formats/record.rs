@@ -1,4 +1,4 @@
-//! A map or a row of a file, before its fields have a meaning.
+//! A map or a row of a file, before roles are assigned to its fields.
 
 use crate::{Name, Value};
 
@@ -13,9 +13,9 @@ pub(crate) struct Record {
 /// Why a record is not an operation.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(crate) enum RecordError {
-    #[error("it is {}, and not a map", shown(.0))]
+    #[error("it is {}, which is not a map", shown(.0))]
     NotAMap(Value),
-    #[error("the key {} is not a text", shown(.0))]
+    #[error("the key {} is not a string", shown(.0))]
     Key(Value),
     #[error("{0} is missing")]
     Missing(&'static str),
@@ -27,22 +27,22 @@ pub(crate) enum RecordError {
         shown(.1)
     )]
     Time(Name, Value),
-    #[error("its outcome is {}, and not ok, fail or unknown", shown(.0))]
+    #[error("its outcome is {}, which is not ok, fail or unknown", shown(.0))]
     Outcome(Value),
     #[error("it returns at {return_ns} ns, before its call at {call_ns} ns")]
     Backwards { call_ns: i128, return_ns: i128 },
     #[error(
-        ":process is missing, and {0} operations are open, so that it is unclear which one ends \
+        ":process is missing, and {0} operations are open, so it is unclear which one completes \
          here"
     )]
     WhichProcess(usize),
     #[error(
-        "the layout was inferred from earlier entries, and none of them has the field {0}. Give \
-         its meaning with --fields"
+        "the layout was inferred from earlier entries, and none of them has the field {0}. Set its \
+         role with --fields"
     )]
     LateField(Name),
     #[error(
-        "{0} has a fraction, but the earlier times were read as nanoseconds. Give the unit with \
+        "{0} has a fraction, but the earlier times were read as nanoseconds. Set the unit with \
          --time-unit"
     )]
     LateFraction(Name),
@@ -107,7 +107,7 @@ pub(crate) fn function_of(value: &Value) -> Result<Name, RecordError> {
     }
 }
 
-/// The beginning of a value, short enough for a sentence to quote.
+/// A prefix of the value, short enough to quote in a message.
 fn shown(value: &Value) -> String {
     super::excerpt(&value.to_string())
 }

@@ -8,14 +8,14 @@ use crate::HistoryError;
 /// How many bytes are read first to detect the format.
 const BEGINNING_BYTES: usize = 8 << 10;
 
-/// How far a log's first operation is looked for, in bytes: Jepsen prints its whole configuration
-/// before it.
+/// How many bytes of a log are searched for its first operation: Jepsen prints its whole
+/// configuration first.
 const PREAMBLE_BYTES: usize = 4 << 20;
 
 /// A source with the bytes that were read for format detection put back.
 pub(super) type Begun<R> = Chain<Cursor<Vec<u8>>, R>;
 
-/// A file as the text that it holds.
+/// The text of a file, decompressed if necessary.
 pub(super) enum Text<R> {
     Plain(Begun<R>),
     Utf16(Box<BufReader<Utf16<Begun<R>>>>),
@@ -26,7 +26,7 @@ pub(super) enum Text<R> {
 }
 
 impl<R: BufRead> Text<R> {
-    /// Looks at the beginning of a file, and undoes its compression.
+    /// Detects the compression of a file, and decompresses it.
     ///
     /// # Errors
     /// The source cannot be read, or it is in a known but unsupported format.
@@ -66,7 +66,7 @@ fn zstd<R: BufRead>(begun: Begun<R>) -> Result<Text<R>, HistoryError> {
 #[cfg(not(feature = "compressed"))]
 fn gzip<R>(_: Begun<R>) -> Result<Text<R>, HistoryError> {
     Err(HistoryError::Foreign {
-        format: "a file compressed by gzip",
+        format: "a gzip file",
         advice: "decompress it with gunzip, or build glomers-check with the feature `compressed`",
     })
 }
@@ -74,7 +74,7 @@ fn gzip<R>(_: Begun<R>) -> Result<Text<R>, HistoryError> {
 #[cfg(not(feature = "compressed"))]
 fn zstd<R>(_: Begun<R>) -> Result<Text<R>, HistoryError> {
     Err(HistoryError::Foreign {
-        format: "a file compressed by zstd",
+        format: "a zstd file",
         advice: "decompress it with unzstd, or build glomers-check with the feature `compressed`",
     })
 }
@@ -84,42 +84,40 @@ fn foreign(bytes: &[u8]) -> Option<(&'static str, &'static str)> {
     Some(match bytes {
         [b'J', b'E', b'P', b'S', b'E', b'N', ..] => (
             "Jepsen's binary format (test.jepsen)",
-            "Jepsen writes the same operations to history.edn in the same directory; name that \
+            "Jepsen writes the same operations to history.edn in the same directory; check that \
              file or the directory",
         ),
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => {
-            ("a file compressed by xz", "decompress it with unxz")
-        }
-        [b'B', b'Z', b'h', ..] => ("a file compressed by bzip2", "decompress it with bunzip2"),
-        [b'P', b'K', 3, 4, ..] => ("a zip archive", "unpack it, and name the history in it"),
+        [0xfd, b'7', b'z', b'X', b'Z', ..] => ("an xz file", "decompress it with unxz"),
+        [b'B', b'Z', b'h', ..] => ("a bzip2 file", "decompress it with bunzip2"),
+        [b'P', b'K', 3, 4, ..] => ("a zip archive", "unpack it, and check the history file"),
         _ => return None,
     })
 }
 
-/// Reads the beginning of a text until `tell` recognizes it, then puts it back without its byte
+/// Reads the beginning of a text until `detect` recognizes it, then puts it back without its byte
 /// order mark.
 ///
 /// # Errors
 /// The source cannot be read.
 pub(super) fn beginning<R: BufRead, T>(
     mut text: R,
-    tell: impl Fn(&[u8]) -> Option<T>,
+    detect: impl Fn(&[u8]) -> Option<T>,
 ) -> io::Result<(Option<T>, Begun<R>)> {
     const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
     let mut bytes = Vec::new();
-    let mut told = None;
+    let mut detected = None;
     for limit in [BEGINNING_BYTES, PREAMBLE_BYTES] {
         let missing = limit.saturating_sub(bytes.len()) as u64;
         let count = text.by_ref().take(missing).read_to_end(&mut bytes)?;
         if bytes.starts_with(BYTE_ORDER_MARK) {
             bytes.drain(..BYTE_ORDER_MARK.len());
         }
-        told = tell(&bytes);
-        if told.is_some() || count == 0 {
+        detected = detect(&bytes);
+        if detected.is_some() || count == 0 {
             break;
         }
     }
-    Ok((told, Cursor::new(bytes).chain(text)))
+    Ok((detected, Cursor::new(bytes).chain(text)))
 }
 
 impl<R: BufRead> Read for Text<R> {

@@ -7,12 +7,12 @@ use super::excerpt;
 use super::lines::Lines;
 use crate::{HistoryError, Operation, OperationKind, Value};
 
-/// A format of such texts.
+/// A line-based format of transaction steps.
 pub(super) trait StepFormat: Default {
     /// Processes the next line. The error says what was expected instead.
     fn read(&mut self, line: &str, executed: &mut Executed) -> Result<(), &'static str>;
 
-    /// The text has ended.
+    /// Handles the end of the text.
     fn end(&mut self, executed: &mut Executed);
 }
 

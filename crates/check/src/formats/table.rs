@@ -142,7 +142,7 @@ fn unquoted(cell: &str) -> &str {
     cell.strip_prefix('"').and_then(|cell| cell.strip_suffix('"')).unwrap_or(cell)
 }
 
-/// A number, a collection, or a text; nil if the cell is empty.
+/// Parses a cell as a number, a collection or a string; nil if the cell is empty.
 fn value_of(cell: &str) -> Value {
     let cell = unquoted(cell);
     let is_plain_number = |number: &i128| number.to_string() == cell;

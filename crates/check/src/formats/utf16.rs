@@ -8,7 +8,7 @@ pub(super) struct Utf16<R> {
     is_little_endian: bool,
     /// A high surrogate whose low surrogate has not come yet.
     high: Option<u16>,
-    /// What was decoded and is yet to be read.
+    /// Decoded bytes that have not been read yet.
     decoded: Vec<u8>,
     given: usize,
 }

@@ -9,7 +9,7 @@ use super::record::{Record, RecordError, function_of};
 use crate::chronology::{PROCESS_NAME, Successors};
 use crate::{Name, Operation, OperationKind, Process, Value};
 
-/// Where an entry keeps the line of its operation in the file.
+/// The extra field that stores the operation's line number in the file.
 const LINE: Name = Name::from_static("recorded-line");
 
 /// The operations of a history, whose order is known when all of them have been read.

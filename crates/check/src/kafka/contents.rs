@@ -12,8 +12,8 @@ use crate::{Subject, Text, Value, text};
 /// How many duplicates, and how many offsets with several messages, the results show.
 const SHOWN_COUNT: usize = 32;
 
-/// How many offsets or messages the results name in one of these cases. A node that repeats itself
-/// would make them endless.
+/// How many offsets or messages the results list per case. A node that repeats messages could
+/// otherwise produce unbounded lists.
 const NAMED_LIMIT: usize = 1000;
 
 /// The operations behind two contradictory claims that a message is at an offset.
@@ -128,7 +128,7 @@ pub(super) fn inconsistent_offsets(evidence: &Evidence) -> Option<Anomaly> {
     Anomaly::new("inconsistent-offsets", cases)
 }
 
-/// Polls of messages whose sending failed.
+/// Polls of messages whose send failed.
 pub(super) fn aborted_reads(evidence: &Evidence) -> Option<Anomaly> {
     let ledger = &evidence.ledger;
     let case = |reader, message| {
@@ -245,7 +245,7 @@ pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
         }
     };
     let mut cases = Cases::up_to(SHOWN_LIMIT);
-    // For each key, the last of the slots at which messages that were polled first appeared.
+    // For each key, the highest slot at which a polled message first appears.
     let mut bounds: Vec<Option<u32>> = vec![None; ledger.key_count()];
     for message in
         (0..ledger.message_count() as Message).filter(|&message| evidence.is_read[message as usize])
@@ -260,7 +260,7 @@ pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
             let messages = logs.messages(slot).iter().copied();
             messages.filter(move |&message| logs.last_seen(message) == Some(slot))
         };
-        // Any of the messages at that place shows how far the key was polled.
+        // Any message in that slot shows how far the key was polled.
         let reader = last_at(bound).next().and_then(|message| evidence.reader(message));
         // For each slot, the first operation that polled a message beyond it: that one skipped the
         // lost message.

@@ -77,10 +77,10 @@ fn span(evidence: &Evidence, id: EntryId) -> Span {
 fn case(evidence: &Evidence, members: &[EntryId], name: &str, cycle: &Cycle) -> Case {
     let ids: Vec<EntryId> =
         cycle.steps.iter().map(|(vertex, _)| members[*vertex as usize]).collect();
-    let next = |place: usize| ids[(place + 1) % ids.len()];
+    let next = |position: usize| ids[(position + 1) % ids.len()];
     let (mut steps, mut reasons, mut subjects) = (Vec::new(), Vec::new(), Vec::new());
-    for (place, &(_, relation)) in cycle.steps.iter().enumerate() {
-        let (value, reason) = step(evidence, ids[place], next(place), relation);
+    for (position, &(_, relation)) in cycle.steps.iter().enumerate() {
+        let (value, reason) = step(evidence, ids[position], next(position), relation);
         if let (Some(key), Some(message)) = (value.get("key"), value.get("value")) {
             subjects.push(Subject::entry(key, message));
         }

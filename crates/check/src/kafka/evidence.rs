@@ -1,5 +1,4 @@
-//! What the whole history says of each message: who sent it, who polled it, and its position in the
-//! log.
+//! Indexes the history by message: its sender, its first poller, and its position in the log.
 
 use super::ledger::{Entry, EntryId, Ledger, Message};
 use super::logs::{Logs, has_proof};
@@ -7,7 +6,7 @@ use crate::moment::Moment;
 use crate::{OperationKind, Text};
 
 /// No operation.
-const NOBODY: EntryId = EntryId::MAX;
+const NO_ENTRY: EntryId = EntryId::MAX;
 
 /// The indexed history that is searched for anomalies.
 pub(super) struct Evidence {
@@ -16,8 +15,8 @@ pub(super) struct Evidence {
     /// For each message, the last operation that sent it, and the first that polled it.
     writer: Vec<EntryId>,
     reader: Vec<EntryId>,
-    /// For each message: whether a successful operation polled it, a successful one sent it, or a
-    /// failed one sent it.
+    /// For each message: whether it was polled successfully, whether its send was acknowledged, and
+    /// whether its send failed.
     pub(super) is_read: Vec<bool>,
     pub(super) is_acknowledged: Vec<bool>,
     pub(super) is_refused: Vec<bool>,
@@ -27,7 +26,7 @@ impl Evidence {
     /// Linear in the messages sent and polled, except for sorting them.
     pub(super) fn new(ledger: Ledger) -> Self {
         let count = ledger.message_count();
-        let (mut writer, mut reader) = (vec![NOBODY; count], vec![NOBODY; count]);
+        let (mut writer, mut reader) = (vec![NO_ENTRY; count], vec![NO_ENTRY; count]);
         let [mut is_read, mut is_acknowledged, mut is_refused] =
             [(); 3].map(|()| vec![false; count]);
         for (id, entry) in ledger.entries() {
@@ -84,5 +83,5 @@ impl Evidence {
 }
 
 fn known(id: EntryId) -> Option<EntryId> {
-    (id != NOBODY).then_some(id)
+    (id != NO_ENTRY).then_some(id)
 }

@@ -1,4 +1,4 @@
-//! How far polls were behind, in time.
+//! Measures how far polls lag behind sends.
 
 use rustc_hash::FxHashMap;
 
@@ -77,11 +77,11 @@ impl Frontiers {
         Self { steps }
     }
 
-    /// How long an offset had been there at this time.
+    /// The age of an offset at this time.
     fn age_ns(&self, key: KeyId, offset: i64, time_ns: u64) -> u64 {
         let steps = &self.steps[key as usize];
-        let place = steps.partition_point(|&(highest, _)| highest < offset);
-        steps.get(place).map_or(0, |&(_, since_ns)| time_ns.saturating_sub(since_ns))
+        let index = steps.partition_point(|&(highest, _)| highest < offset);
+        steps.get(index).map_or(0, |&(_, since_ns)| time_ns.saturating_sub(since_ns))
     }
 }
 
@@ -168,7 +168,7 @@ impl Follower {
         }
         self.poll_count += 1;
         self.last_poll_ns = entry.begun.moment.time_ns;
-        // The very first poll counts even where nothing lags.
+        // The first poll counts even if there is no lag.
         if search.worst.is_none()
             && let Some((&key, reached)) =
                 self.keys.first().and_then(|key| Some((key, self.reached.get(key)?)))

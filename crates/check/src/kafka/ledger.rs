@@ -63,7 +63,7 @@ pub(super) struct Entry {
     pub(super) function: Function,
     pub(super) kind: OperationKind,
     pub(super) begun: Beginning,
-    /// Its end; where it never ended, its beginning.
+    /// Its completion, or its invocation if it never completed.
     pub(super) ended: Moment,
     /// The position of its end in the order of all events.
     pub(super) event: u32,
@@ -83,11 +83,11 @@ struct Extras {
 /// A piece of an operation.
 #[derive(Clone, Copy, Debug)]
 enum Part {
-    /// A message is sent; the answer says at which offset it is.
+    /// A send, with the offset from its reply.
     Send { message: Message, offset: Option<i64>, is_answered: bool },
-    /// A poll without an answer.
+    /// A poll without a reply.
     Unanswered,
-    /// A poll, and the number of keys in its answer. Their batches follow.
+    /// A poll, and the number of keys in its reply. Their batches follow.
     Poll { batch_count: u32 },
     /// The messages polled from one key.
     Batch { key: KeyId, first: u32, end: u32 },
@@ -102,7 +102,7 @@ pub(super) struct Polled {
     pub(super) offset: Option<i64>,
 }
 
-/// All that was sent and polled.
+/// All sends and polls of a history.
 #[derive(Default)]
 pub(super) struct Ledger {
     pub(super) names: Interner,
@@ -232,7 +232,7 @@ impl Ledger {
 
     /// All operations that ended, in the order of their ends, and after them those that never did.
     pub(super) fn entries(&self) -> impl Iterator<Item = (EntryId, &Entry)> {
-        self.entries.iter().enumerate().map(|(place, entry)| (number(place), entry))
+        self.entries.iter().enumerate().map(|(index, entry)| (number(index), entry))
     }
 
     pub(super) fn entry(&self, id: EntryId) -> &Entry {

@@ -41,20 +41,21 @@ impl Logs {
     /// ones, and unknown ones with a polled message. Linear in the messages sent and polled, except
     /// for sorting them.
     pub(super) fn new(ledger: &Ledger, is_read: &[bool]) -> Self {
-        let mut places = Places { single: vec![None; ledger.message_count()], others: Vec::new() };
+        let mut offsets =
+            Offsets { single: vec![None; ledger.message_count()], others: Vec::new() };
         for (_, entry) in ledger.entries() {
             let has_happened = entry.is_ok() || has_proof(ledger, entry, is_read);
             if has_happened {
-                ledger.sends(entry).for_each(|(message, offset)| places.add(message, offset));
+                ledger.sends(entry).for_each(|(message, offset)| offsets.add(message, offset));
             }
-            ledger.polled(entry).for_each(|polled| places.add(polled.message, polled.offset));
+            ledger.polled(entry).for_each(|polled| offsets.add(polled.message, polled.offset));
         }
-        let mut seen: Vec<(KeyId, i64, Message)> = Vec::with_capacity(places.single.len());
-        let single = places.single.iter().enumerate();
+        let mut seen: Vec<(KeyId, i64, Message)> = Vec::with_capacity(offsets.single.len());
+        let single = offsets.single.iter().enumerate();
         let single = single.filter_map(|(message, offset)| Some((message as Message, (*offset)?)));
         seen.extend(
             single
-                .chain(places.others)
+                .chain(offsets.others)
                 .map(|(message, offset)| (ledger.names.key_of(message), offset, message)),
         );
         seen.sort_unstable();
@@ -96,8 +97,7 @@ impl Logs {
         self.first_slots[key as usize]..self.first_slots[key as usize + 1]
     }
 
-    /// The place of a slot in its key's log, from 0, not counting offsets at which nothing was
-    /// seen.
+    /// The index of a slot in its key's log, not counting offsets at which nothing was seen.
     pub(super) fn index(&self, key: KeyId, slot: u32) -> u32 {
         slot - self.first_slots[key as usize]
     }
@@ -117,7 +117,7 @@ impl Logs {
 
     /// A message's position in its key's order. Among several messages at one offset, the first one
     /// seen counts. A message at several offsets takes the last.
-    pub(super) fn place(&self, message: Message) -> Option<u32> {
+    pub(super) fn position(&self, message: Message) -> Option<u32> {
         known(self.order[message as usize])
     }
 
@@ -148,12 +148,12 @@ pub(super) fn has_proof(ledger: &Ledger, entry: &Entry, is_read: &[bool]) -> boo
 }
 
 /// The offsets of messages. Nearly every message has just one, which needs no search.
-struct Places {
+struct Offsets {
     single: Vec<Option<i64>>,
     others: Vec<(Message, i64)>,
 }
 
-impl Places {
+impl Offsets {
     fn add(&mut self, message: Message, offset: Option<i64>) {
         let Some(offset) = offset else { return };
         let single = self.single[message as usize].get_or_insert(offset);

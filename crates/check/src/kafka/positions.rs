@@ -1,5 +1,4 @@
-//! Orders that contradict the log: polls and sends that jump over messages, go back, or stay where
-//! they were.
+//! Finds polls and sends that skip messages, go backward, or repeat an offset.
 
 use rustc_hash::FxHashMap;
 
@@ -13,7 +12,7 @@ use crate::{Mode, OperationKind, Process, Subject, Text, Value, text};
 /// How many jumps the results show: the most severe ones.
 const SHOWN_COUNT: usize = 8;
 
-/// How many of the messages that were jumped over the results name.
+/// How many skipped messages the results list.
 const SKIPPED_LIMIT: usize = 1000;
 
 /// A step between two messages of a key that are not consecutive in the log.
@@ -41,7 +40,7 @@ impl Jumps {
         messages: (Message, Message),
     ) {
         let (Some(from), Some(to)) =
-            (evidence.logs.place(messages.0), evidence.logs.place(messages.1))
+            (evidence.logs.position(messages.0), evidence.logs.position(messages.1))
         else {
             return;
         };
@@ -67,7 +66,7 @@ struct Kind {
 pub(super) fn internal(evidence: &Evidence) -> Vec<Anomaly> {
     let ledger = &evidence.ledger;
     let (mut polls, mut sends) = (Jumps::default(), Jumps::default());
-    // The last message of each key that the operation at hand polled or sent.
+    // The last message of each key that the current operation polled or sent.
     let mut last: FxHashMap<KeyId, Message> = FxHashMap::default();
     for (id, entry) in ledger.entries() {
         last.clear();
@@ -206,8 +205,8 @@ fn found(evidence: &Evidence, kind: &Kind, mut jumps: Vec<Jump>) -> Option<Anoma
     jumps.sort_by_key(|jump| jump.delta);
     if kind.leads_ahead {
         // The jumps that skip the most come last.
-        let gravest = jumps.len().saturating_sub(SHOWN_COUNT);
-        jumps.rotate_left(gravest);
+        let most_severe = jumps.len().saturating_sub(SHOWN_COUNT);
+        jumps.rotate_left(most_severe);
     }
     let mut cases = Cases::up_to(SHOWN_COUNT);
     jumps.iter().for_each(|jump| cases.add(|| case(evidence, kind, jump)));
@@ -242,7 +241,7 @@ fn case(evidence: &Evidence, kind: &Kind, jump: &Jump) -> Case {
             true => vec![evidence.moment(earlier).index, evidence.moment(later).index],
             false => vec![evidence.moment(later).index],
         },
-        // A message that was skipped explains more than its neighbours.
+        // A skipped message explains more than its neighbors.
         subjects: skipped
             .first()
             .into_iter()
@@ -255,7 +254,8 @@ fn case(evidence: &Evidence, kind: &Kind, jump: &Jump) -> Case {
 /// The messages between the two, as the log has them.
 fn skipped(evidence: &Evidence, jump: &Jump) -> Vec<Value> {
     let logs = &evidence.logs;
-    let (Some(from), Some(to)) = (logs.place(jump.messages.0), logs.place(jump.messages.1)) else {
+    let (Some(from), Some(to)) = (logs.position(jump.messages.0), logs.position(jump.messages.1))
+    else {
         return Vec::new();
     };
     let between = (from + 1..to).take(SKIPPED_LIMIT);
@@ -269,7 +269,7 @@ fn sentence(
     (key, from, to): (&Value, &Value, &Value),
     skipped: &[Value],
 ) -> Text {
-    let located = |value: &Value, message| match evidence.logs.place(message) {
+    let located = |value: &Value, message| match evidence.logs.position(message) {
         Some(slot) => text!("value {} at offset {}", value, evidence.logs.offset(slot).to_string()),
         None => text!("value {}", value),
     };

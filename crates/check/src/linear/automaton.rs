@@ -114,7 +114,7 @@ impl<M: Model> Numbered<M> {
     }
 
     #[cold]
-    fn work_out(&mut self, state: u32, action: u32) -> u32 {
+    fn expand(&mut self, state: u32, action: u32) -> u32 {
         let after = self.model.step(&self.states[state as usize], &self.actions[action as usize]);
         let after = after.map_or(IMPOSSIBLE, |state| self.number_state(state));
         self.steps.insert(state, action, after);
@@ -128,7 +128,7 @@ impl<M: Model> Automaton for Numbered<M> {
     }
 
     fn step(&mut self, state: u32, action: u32) -> Option<u32> {
-        let after = self.steps.get(state, action).unwrap_or_else(|| self.work_out(state, action));
+        let after = self.steps.get(state, action).unwrap_or_else(|| self.expand(state, action));
         (after != IMPOSSIBLE).then_some(after)
     }
 

@@ -14,7 +14,7 @@ use super::search::Outcome;
 use super::{Call, Effect, Model, Unsuitable};
 use crate::{Process, Validity};
 
-/// A sequential specification in types of your own: the object's state, its inputs and its outputs.
+/// A sequential specification in your own types: the object's state, its inputs and its outputs.
 ///
 /// A counter that is incremented, and returns its new value:
 ///
@@ -117,10 +117,10 @@ pub struct Calls<S: Specification, K: Ord = ()> {
 #[non_exhaustive]
 pub enum Misuse {
     /// The client already has an open call; it may have only one at a time.
-    #[error("client {0} begins a call while another one of its calls is open")]
+    #[error("client {0} began a call while its previous call was open")]
     AlreadyOpen(u64),
     /// The client has no call open.
-    #[error("client {0} ends a call, but has none open")]
+    #[error("client {0} ended a call, but had none open")]
     NotOpen(u64),
     /// The interval ends before it begins.
     #[error("a call of client {0} ends before it begins")]
@@ -472,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_has_no_effect_and_what_is_open_may_have_one() {
+    fn failed_calls_have_no_effect_but_open_calls_may() {
         let ends = |end: fn(&mut Calls<Counter>)| {
             let mut calls = Calls::new(Counter);
             calls.begin(1, ()).unwrap();

@@ -4,7 +4,7 @@ use rustc_hash::FxHashMap;
 
 use super::budget::{Allowance, Budget};
 use super::delayed_events::{EventNumber, Span};
-use super::explain::{OfKey, in_words, verdict, verdict_by_key};
+use super::explain::{OfKey, described_outcome, verdict, verdict_by_key};
 use super::finish::outcomes;
 use super::object_checker::ObjectChecker;
 use super::{Call, Model, Unsuitable};
@@ -251,7 +251,8 @@ impl<M: Model> Checker for Linearizability<M> {
         let (keys, objects): (Vec<Value>, Vec<_>) =
             self.objects.into_iter().map(components).unzip();
         let outcomes = outcomes(objects, &self.allowance, self.threads);
-        let mut outcomes = outcomes.into_iter().map(|outcome| in_words(&self.model, outcome));
+        let mut outcomes =
+            outcomes.into_iter().map(|outcome| described_outcome(&self.model, outcome));
         if !self.keyed {
             return verdict(None, outcomes.next().expect("there is one object"));
         }

@@ -13,8 +13,8 @@ use crate::Interrupt;
 /// The step limit for the search that explains a violation found by the monitor.
 const EXPLAIN_STEPS: u64 = 20_000;
 
-/// Up to this many operations no monitor is kept: there may be a million keys with a few operations
-/// each.
+/// No monitor is kept for up to this many operations, since there may be a million keys with a few
+/// operations each.
 const FEW_OPERATIONS: usize = 4;
 
 /// What is known so far of one component's history.
@@ -191,8 +191,7 @@ impl<M: Model> Component<M> {
             },
             Err(None) => {
                 return Outcome::GaveUp(
-                    "the monitor and the search disagree, which is a fault of the checker"
-                        .to_owned(),
+                    "the monitor and the search disagree, which is a bug in the checker".to_owned(),
                 );
             }
         };
@@ -223,7 +222,7 @@ impl<M: Model> Searched<M> {
 
 /// A monitor that has admitted these operations.
 fn monitor_of<M: Model>(model: &M, operations: &[Begun<M::Action>]) -> Box<dyn Monitor<M::Action>> {
-    let mut monitor = model.monitor().expect("a model always has a monitor or never");
+    let mut monitor = model.monitor().expect("a model either always or never has a monitor");
     for operation in operations {
         monitor.admits(&operation.action);
     }
@@ -286,8 +285,10 @@ fn first_violation<A>(
         if verdict(ends[middle]) == Some(false) { high = middle } else { low = middle + 1 }
     }
     let end = ends[high];
-    let operation =
-        calls.iter().position(|call| call.end == Some(end)).expect("every end is some operation's");
+    let operation = calls
+        .iter()
+        .position(|call| call.end == Some(end))
+        .expect("every completion belongs to an operation");
     let is_exact = high == 0 || verdict(ends[high - 1]) == Some(true);
     Violation {
         operation: operation as u32,

@@ -1,4 +1,4 @@
-//! One possible situation of the object at a point in the history.
+//! One possible configuration of the object at a point in the history.
 
 use super::automaton::Action;
 use super::crashes::{Crashes, Used};

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use super::automaton::Action;
 
-/// Once the count vectors take this much memory, unused ones can be dropped.
+/// Unused count vectors are dropped once all vectors take this much memory.
 const FORGET_FROM_BYTES: usize = 4 << 20;
 
 /// Which crashed operations a configuration has used: the number of a vector of counts.
@@ -148,7 +148,7 @@ mod tests {
     use crate::linear::Effect;
 
     #[test]
-    fn what_is_used_is_compared_by_action() {
+    fn usage_is_compared_by_action() {
         let mut crashes = Crashes::new();
         for number in [7, 9] {
             crashes.add(Action { number, effect: Effect::Changes, component: None }, number * 10);
@@ -162,8 +162,8 @@ mod tests {
         let (_, mut both) = crashes.use_one(first, 1).unwrap();
         assert_eq!(both, crashes.use_one(second, 0).unwrap().1);
         assert!(crashes.at_most(second, both) && crashes.use_one(both, 1).is_none());
-        for place in 0..u32::from(u16::MAX) {
-            crashes.number(&[1, 2, 3, place]);
+        for index in 0..u32::from(u16::MAX) {
+            crashes.number(&[1, 2, 3, index]);
         }
         crashes.forget_all_but([&mut both].into_iter());
         assert_eq!((crashes.vectors.len(), &*crashes.vectors[both.0 as usize]), (2, &[1, 1][..]));

@@ -1,4 +1,4 @@
-//! Holds the events of a history back until it is known how their operations ended.
+//! Buffers the events of a history until the outcomes of their operations are known.
 //!
 //! When an operation begins, a search must already know what it saw and whether it happened at all.
 //! So an event waits until the outcomes of all operations that began before it are known. The
@@ -134,9 +134,8 @@ impl<A> DelayedEvents<A> {
     }
 
     fn resolve(&mut self, begin: EventNumber, event: Waiting<A>) {
-        let place =
-            usize::try_from(begin - self.first).expect("the events that wait fit in memory");
-        self.waiting[place] = event;
+        let index = usize::try_from(begin - self.first).expect("the buffered events fit in memory");
+        self.waiting[index] = event;
     }
 }
 
@@ -149,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn events_wait_for_the_outcome_of_what_began_before_them() {
+    fn events_wait_for_the_outcomes_of_earlier_operations() {
         let mut events = DelayedEvents::new();
         let (slow, quick, lost) = (events.begin(), events.begin(), events.begin());
         events.end(quick, 'q', span(1, Some(3)), 0);

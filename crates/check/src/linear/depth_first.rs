@@ -23,21 +23,21 @@ use crate::Interrupt;
 pub(super) struct GaveUp;
 
 /// Extra steps allowed per event.
-const STEPS_AN_EVENT: u64 = 4;
+const STEPS_PER_EVENT: u64 = 4;
 
 /// The base steps are granted again for every this many open operations: the frontier would take
 /// much longer.
-const OPEN_TO_GO_ON: u64 = 64;
+const OPEN_PER_STEP_GRANT: u64 = 64;
 
 /// The most configurations to generate for one completion. Crashed operations lead from each to
 /// many more.
-const WORK_AN_END: usize = 128;
+const WORK_PER_COMPLETION: usize = 128;
 
 /// After this many steps without new progress, the search backtracks over several choices at once,
 /// because the wrong one may be far back. The step count and the jump both double each time.
 const STEPS_TO_JUMP: u64 = 2_000;
 
-/// How many events back the next search starts when this one gives up: the wrong choice is seldom
+/// How many events the next search goes back when this one gives up. The wrong choice is rarely
 /// further back.
 const EVENTS_TO_GO_BACK: usize = 2_000;
 
@@ -141,8 +141,9 @@ impl DepthFirst {
     }
 
     fn is_out_of_steps(&self, recording: &Recording) -> bool {
-        let base_steps = self.base_steps.saturating_mul(1 + self.most_open as u64 / OPEN_TO_GO_ON);
-        self.steps > base_steps.saturating_add(STEPS_AN_EVENT * recording.events().len() as u64)
+        let base_steps =
+            self.base_steps.saturating_mul(1 + self.most_open as u64 / OPEN_PER_STEP_GRANT);
+        self.steps > base_steps.saturating_add(STEPS_PER_EVENT * recording.events().len() as u64)
     }
 
     /// Finds an order of all events that are recorded so far.
@@ -194,7 +195,7 @@ impl DepthFirst {
             if self.has_failed(self.at, &closed) {
                 return self.go_back(recording, automaton);
             }
-            self.go_on(closed);
+            self.advance_to(closed);
             return Ok(());
         }
         self.steps += 1;
@@ -218,7 +219,7 @@ impl DepthFirst {
     ) -> Result<(), GaveUp> {
         loop {
             while choice.ends == 2 * choice.work.len() {
-                if !self.work_out(&mut choice, automaton) {
+                if !self.expand(&mut choice, automaton) {
                     return self.go_back(recording, automaton);
                 }
                 if self.is_out_of_steps(recording) {
@@ -230,7 +231,7 @@ impl DepthFirst {
                 && !self.has_failed(choice.event, &next)
             {
                 self.choices.push(choice);
-                self.go_on(next);
+                self.advance_to(next);
                 return Ok(());
             }
         }
@@ -252,7 +253,7 @@ impl DepthFirst {
     }
 
     /// Advances past the next completion.
-    fn go_on(&mut self, closed: Configuration) {
+    fn advance_to(&mut self, closed: Configuration) {
         let Open { operation, slot, .. } = self.pending.end();
         self.ended.push((operation, slot));
         self.current = closed;
@@ -300,7 +301,8 @@ impl DepthFirst {
             self.at -= 1;
             self.steps += 1;
             if recording.events()[self.at] == Mark::End {
-                let (number, slot) = self.ended.pop().expect("every end that is behind was noted");
+                let (number, slot) =
+                    self.ended.pop().expect("every earlier completion was recorded");
                 self.pending.undo_end(number, recording.operation(number), slot);
             } else {
                 self.begun -= 1;
@@ -318,7 +320,7 @@ impl DepthFirst {
 
     /// Generates more configurations for a choice; false if there are no more. Crashed operations
     /// come last.
-    fn work_out(&mut self, choice: &mut Choice, automaton: &mut dyn Automaton) -> bool {
+    fn expand(&mut self, choice: &mut Choice, automaton: &mut dyn Automaton) -> bool {
         self.steps += 1;
         let ending = self.pending.front();
         // A read ends as soon as it can.
@@ -341,7 +343,7 @@ impl DepthFirst {
             return true;
         }
         let Some(from) = choice.work.get(choice.crashed).cloned() else { return false };
-        if choice.work.len() > WORK_AN_END {
+        if choice.work.len() > WORK_PER_COMPLETION {
             return false;
         }
         choice.crashed += 1;
@@ -355,7 +357,7 @@ impl DepthFirst {
         true
     }
 
-    /// Adds a configuration to the work, unless another one dominates it.
+    /// Adds a configuration to the work list, unless another one dominates it.
     fn consider(&mut self, choice: &mut Choice, after: Configuration) {
         self.steps += 1 + choice.work.len() as u64;
         if !choice.work.iter().any(|known| known.dominates(&after, &self.pending.crashes)) {

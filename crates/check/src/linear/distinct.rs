@@ -50,7 +50,7 @@ pub struct DistinctRegister {
 
 /// A value was written twice, so its reads do not identify their write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("value number {0} is written twice, and this register needs written values to differ")]
+#[error("value number {0} is written twice, but this register requires distinct values")]
 pub struct WrittenTwice(pub u32);
 
 /// The lifetime of a value, from its write to its replacement, with its reads.

@@ -15,12 +15,12 @@ pub(super) struct ActionText {
     text: String,
     /// The action in the past tense, if the model provides that.
     narration: Option<String>,
-    /// Whether it never changes the state.
+    /// Whether the action never changes the state.
     reads: bool,
 }
 
 /// The outcome with its actions and states in words.
-pub(super) fn in_words<M: Model>(
+pub(super) fn described_outcome<M: Model>(
     model: &M,
     outcome: Outcome<M::Action, M::State>,
 ) -> Outcome<ActionText, String> {
@@ -112,7 +112,7 @@ fn explain(counterexample: &Counterexample<ActionText, String>, object: &Text) -
         entries.push(("final-paths", Value::List(vec![Value::Vector(path.collect())])));
     }
     let mut verdict = Verdict::new(Validity::Invalid, entries);
-    // It should have seen the last preceding operation that changed the object.
+    // Also cite the last write before the operation, which it should have seen.
     let seen = order
         .iter()
         .rev()

@@ -11,7 +11,7 @@ use super::component::Component;
 use super::search::Outcome;
 
 /// The number of undecided events that justifies another thread.
-const EVENTS_A_THREAD: usize = 1024;
+const EVENTS_PER_THREAD: usize = 1024;
 
 /// The outcome of each object, given its components. 0 threads means one per processor.
 ///
@@ -27,11 +27,11 @@ pub(super) fn outcomes<M: Model>(
         0 => thread::available_parallelism().map_or(1, NonZero::get),
         threads => threads,
     };
-    let threads = threads.min(1 + events / EVENTS_A_THREAD);
+    let threads = threads.min(1 + events / EVENTS_PER_THREAD);
     for_each(&mut objects.iter_mut().flatten().collect::<Vec<_>>(), threads, |component| {
         component.judge();
     });
-    objects.iter_mut().for_each(keep_those_that_matter);
+    objects.iter_mut().for_each(keep_undecided);
     let undecided =
         objects.iter().flatten().filter(|component| component.undecided_events() > 0).count();
     let threads = threads.clamp(1, undecided.max(1));
@@ -55,27 +55,27 @@ pub(super) fn outcomes<M: Model>(
 /// Drops the components of an object that need no decision. Once a monitor finds a violation, the
 /// earliest violation known to the monitors is the object's, and the other components need no
 /// search.
-fn keep_those_that_matter<M: Model>(components: &mut Vec<Component<M>>) {
+fn keep_undecided<M: Model>(components: &mut Vec<Component<M>>) {
     if components.iter().any(Component::is_violated) {
         return;
     }
-    let ends = components.iter().enumerate().filter_map(|(place, component)| {
+    let ends = components.iter().enumerate().filter_map(|(index, component)| {
         let end = component.violated_at()?;
-        Some((end, place))
+        Some((end, index))
     });
-    let Some((_, place)) = ends.min() else { return };
-    let mut first = components.swap_remove(place);
+    let Some((_, index)) = ends.min() else { return };
+    let mut first = components.swap_remove(index);
     if components.iter().any(|other| other.undecided_events() > 0) {
         first.may_not_be_first();
     }
     *components = vec![first];
 }
 
-/// Does the work on each item, on several threads.
+/// Applies `work` to each item, on several threads.
 fn for_each<T: Send>(items: &mut [T], threads: usize, work: impl Fn(&mut T) + Sync) {
     let items: Vec<Mutex<&mut T>> = items.iter_mut().map(Mutex::new).collect();
-    in_parallel(items.len(), threads, &|place| {
-        work(&mut items[place].lock().unwrap_or_else(PoisonError::into_inner));
+    in_parallel(items.len(), threads, &|index| {
+        work(&mut items[index].lock().unwrap_or_else(PoisonError::into_inner));
     });
 }
 
@@ -86,10 +86,10 @@ fn in_parallel(count: usize, threads: usize, work: &(dyn Fn(usize) + Sync)) {
     }
     let next = AtomicUsize::new(0);
     let work_on = || {
-        while let Some(place) =
-            Some(next.fetch_add(1, Ordering::Relaxed)).filter(|&place| place < count)
+        while let Some(index) =
+            Some(next.fetch_add(1, Ordering::Relaxed)).filter(|&index| index < count)
         {
-            work(place);
+            work(index);
         }
     };
     thread::scope(|scope| {

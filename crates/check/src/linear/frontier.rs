@@ -124,7 +124,7 @@ pub(super) struct Frontier {
     /// dropped.
     forget_from_states: usize,
     forget_from_bytes: usize,
-    /// Scratch space of [`Frontier::end`], kept to spare allocations.
+    /// Scratch space of [`Frontier::end`], kept to avoid allocations.
     seen: Antichain,
     next: Antichain,
     work: Vec<Configuration>,
@@ -162,13 +162,14 @@ impl Frontier {
     }
 
     /// Continues from a waypoint, ignoring all other configurations at that point.
-    pub(super) fn go_on_from(&mut self, waypoint: Waypoint) {
+    pub(super) fn resume_from(&mut self, waypoint: Waypoint) {
         (self.is_late, self.is_truncated) = (true, true);
         (self.begun, self.pending) = (waypoint.begun, waypoint.pending);
         self.configurations = vec![waypoint.configuration];
     }
 
-    /// The width for the next attempt, which starts from the beginning, if this one gets lost.
+    /// The width for the next attempt, which starts from the beginning, if this one is
+    /// inconclusive.
     pub(super) fn next_width(&self) -> Width {
         if self.is_late { self.width } else { self.width.wider() }
     }

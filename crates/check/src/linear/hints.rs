@@ -57,9 +57,9 @@ fn reachable<M: Model>(model: &M, states: &[M::State], actions: &[M::Action]) ->
     let mut from = 0;
     for _ in 0..2 {
         let known = all.len();
-        for place in from..known {
+        for index in from..known {
             for action in actions {
-                let after = model.step(&all[place], action);
+                let after = model.step(&all[index], action);
                 all.extend(after.filter(|after| !all.contains(after)));
             }
         }
@@ -88,12 +88,12 @@ fn assert_effects<M: Model>(model: &M, states: &[M::State], actions: &[M::Action
             };
             assert!(
                 !refuted,
-                "{action:?} is said to be {effect:?}, but leads from {state:?} to {after:?}, and \
+                "{action:?} is declared as {effect:?}, but leads from {state:?} to {after:?}, and \
                  elsewhere to {only:?}"
             );
             assert!(
                 after.is_some() || model.is_refutable(action),
-                "{action:?} is said to be always possible, but is not in {state:?}"
+                "{action:?} is declared always possible, but is impossible in {state:?}"
             );
             only = only.or(after);
         }
@@ -124,8 +124,8 @@ fn assert_components<M: Model>(
                 assert!(
                     alone.is_some() == in_order.is_some()
                         && (alone.is_none() || swapped == in_order),
-                    "{first:?} and {second:?} are said to concern different components, but after \
-                     {state:?} their order matters"
+                    "{first:?} and {second:?} are declared to concern different components, but \
+                     after {state:?} their order matters"
                 );
             }
         }
@@ -138,10 +138,10 @@ fn assert_monitor<M: Model>(model: &M, actions: &[M::Action]) {
     let mut from = 0;
     for _ in 0..SEQUENCE {
         let known = sequences.len();
-        for place in from..known {
+        for index in from..known {
             for action in actions {
                 if sequences.len() < SEQUENCES {
-                    let longer = sequences[place].iter().copied().chain([action]).collect();
+                    let longer = sequences[index].iter().copied().chain([action]).collect();
                     sequences.push(longer);
                 }
             }
@@ -162,8 +162,8 @@ fn assert_monitor<M: Model>(model: &M, actions: &[M::Action]) {
         if let Some(verdict) = monitor.is_linearizable(&calls) {
             assert!(
                 verdict == last.is_some(),
-                "the monitor says {verdict} of {sequence:?}, one after the other, but the steps do \
-                 not"
+                "the monitor returns {verdict} for the sequence {sequence:?}, but the model's \
+                 steps disagree"
             );
         }
     }

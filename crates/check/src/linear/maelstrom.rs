@@ -69,8 +69,8 @@ fn violated<A>(history: &[Operation], counterexample: &Counterexample<A, String>
 /// The completion of an operation, or its invocation where it has none.
 fn entry(history: &[Operation], span: Span) -> Option<&Operation> {
     let index = span.end_index.unwrap_or(span.begin_index);
-    let place = history.binary_search_by_key(&index, |entry| entry.index).ok()?;
-    Some(&history[place])
+    let position = history.binary_search_by_key(&index, |entry| entry.index).ok()?;
+    Some(&history[position])
 }
 
 fn register(state: &str) -> Value {

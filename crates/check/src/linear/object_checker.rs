@@ -8,8 +8,8 @@ use super::component::Component;
 use super::delayed_events::{DelayedEvents, EventNumber, Span};
 use crate::Interrupt;
 
-/// Holds the events of one object's history back until outcomes are known, and hands each to the
-/// component of the state that it concerns.
+/// Buffers the events of one object's history until their outcomes are known, and passes each to
+/// the component of the state that it concerns.
 #[derive(Debug)]
 pub(super) struct ObjectChecker<M: Model> {
     model: M,
@@ -19,21 +19,21 @@ pub(super) struct ObjectChecker<M: Model> {
     /// One for each component of the state, if the model decomposes; else there is one.
     components: Vec<Component<M>>,
     /// The index in `components` of each component of the state, if the model decomposes.
-    places: Option<Box<FxHashMap<u64, usize>>>,
+    indices: Option<Box<FxHashMap<u64, usize>>>,
     /// Whether no order fits one of the components.
     is_violated: bool,
 }
 
 impl<M: Model> ObjectChecker<M> {
     pub(super) fn new(model: M, allowance: Allowance, interrupt: Interrupt) -> Self {
-        let places = model.decomposes().then(Box::default);
+        let indices = model.decomposes().then(Box::default);
         Self {
             model,
             allowance,
             interrupt,
             events: DelayedEvents::new(),
             components: Vec::new(),
-            places,
+            indices,
             is_violated: false,
         }
     }
@@ -80,15 +80,15 @@ impl<M: Model> ObjectChecker<M> {
                 continue;
             }
             let next = self.components.len();
-            let place =
-                self.places.as_mut().map_or(0, |places| *places.entry(number).or_insert(next));
-            if place == next {
+            let index =
+                self.indices.as_mut().map_or(0, |indices| *indices.entry(number).or_insert(next));
+            if index == next {
                 let (model, interrupt) = (self.model.clone(), self.interrupt.clone());
                 let component = Component::new(model, &self.allowance, interrupt);
-                self.components.reserve_exact(if self.places.is_none() { 1 } else { next.max(1) });
+                self.components.reserve_exact(if self.indices.is_none() { 1 } else { next.max(1) });
                 self.components.push(component);
             }
-            let component = &mut self.components[place];
+            let component = &mut self.components[index];
             component.follow(event, &self.allowance);
             self.is_violated = component.is_violated();
         }

@@ -123,7 +123,7 @@ impl Pending {
     /// Undoes the last beginning.
     pub(super) fn undo_begin(&mut self, operation: &Begun<Action>) {
         if let Some(end) = operation.end {
-            self.remove(self.place_of(end));
+            self.remove(self.position_of(end));
         } else if !operation.action.reads() {
             self.crashes.remove_last(operation.action);
         }
@@ -141,13 +141,13 @@ impl Pending {
     }
 
     /// The position in `order` for an operation that ends at `end`.
-    fn place_of(&self, end: EventNumber) -> usize {
+    fn position_of(&self, end: EventNumber) -> usize {
         self.order.partition_point(|&slot| self.operations[slot as usize].end < end)
     }
 
     fn insert(&mut self, new: Open) {
         let Open { end, action, slot, .. } = new;
-        self.order.insert(self.place_of(end), slot);
+        self.order.insert(self.position_of(end), slot);
         if self.operations.len() <= slot as usize {
             self.operations.resize(slot as usize + 1, new);
         }
@@ -165,8 +165,8 @@ impl Pending {
         }
     }
 
-    fn remove(&mut self, place: usize) -> Open {
-        let slot = self.order.remove(place).expect("the place is that of an open operation");
+    fn remove(&mut self, position: usize) -> Open {
+        let slot = self.order.remove(position).expect("the position belongs to an open operation");
         let operation = self.operations[slot as usize];
         let action = operation.action;
         self.taken_slots.remove(slot);

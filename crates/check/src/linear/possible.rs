@@ -81,8 +81,8 @@ impl<S: Ord> FromIterator<S> for PossibleStates<S> {
 
 impl<S: Ord + fmt::Display> fmt::Display for PossibleStates<S> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, state) in self.iter().enumerate() {
-            write!(formatter, "{}{state}", if place == 0 { "" } else { " or " })?;
+        for (index, state) in self.iter().enumerate() {
+            write!(formatter, "{}{state}", if index == 0 { "" } else { " or " })?;
         }
         Ok(())
     }

@@ -14,10 +14,10 @@ use super::frontier::{Frontier, Limits, Stop, Width};
 use super::recording::Recording;
 use crate::Interrupt;
 
-/// What to do about a search that gave up.
-const WHAT_HELPS: &str = ". It tries the orders in which operations that overlap or crashed can \
-    have happened: a shorter history, or fewer clients at once, has fewer of them, and operations \
-    that name their key are judged key by key";
+/// Advice for a search that gave up.
+const ADVICE: &str = ". Its cost grows with the number of concurrent and crashed operations. \
+    Record a shorter history, use fewer clients, or give each operation a key so that keys are \
+    checked separately";
 
 /// The outcome of a search. Actions have type `A` and states type `S`.
 #[derive(Clone, Debug)]
@@ -31,8 +31,8 @@ pub(super) enum Outcome<A, S> {
 }
 
 impl<A, S> Outcome<A, S> {
-    /// Sort key of outcomes: violations in the order of the history, then those whose place was not
-    /// found, then what was not judged.
+    /// Sort key of outcomes: located violations in history order, then violations that were not
+    /// located, then undecided outcomes.
     pub(super) fn rank(&self) -> (u8, Option<u64>) {
         match self {
             Self::Violated(Some(found)) => (0, found.operation.span.end_index),
@@ -149,7 +149,7 @@ impl Search {
             };
             self.allowance.use_steps(steps);
             if let Some(width) = next_width {
-                self.begin_anew(width, automaton);
+                self.restart_frontier(width, automaton);
             }
             let bytes = match &self.stage {
                 Stage::DepthFirst(search) => search.bytes(automaton),
@@ -162,7 +162,7 @@ impl Search {
 
     /// Starts a frontier: well before the point where the depth-first search gave up, or else at
     /// the beginning.
-    fn begin_anew(&mut self, width: Width, automaton: &mut dyn Automaton) {
+    fn restart_frontier(&mut self, width: Width, automaton: &mut dyn Automaton) {
         let frontier = Stage::frontier(width, automaton, &self.allowance, &self.interrupt);
         let former = std::mem::replace(&mut self.stage, frontier);
         self.followed = 0;
@@ -170,7 +170,7 @@ impl Search {
             && let Some(waypoint) = search.into_waypoint(&self.recording)
         {
             self.followed = waypoint.at;
-            frontier.go_on_from(waypoint);
+            frontier.resume_from(waypoint);
         }
     }
 
@@ -186,13 +186,13 @@ impl Search {
             Some(stop) => Outcome::GaveUp(match stop {
                 Stop::Steps => {
                     format!(
-                        "the search took all of its {} steps{WHAT_HELPS}",
+                        "the search reached its limit of {} steps{ADVICE}",
                         self.allowance.budget().steps
                     )
                 }
                 Stop::Memory => {
                     let mebibytes = self.allowance.budget().memory_bytes >> 20;
-                    format!("the search needed more than {mebibytes} MiB{WHAT_HELPS}")
+                    format!("the search needed more than {mebibytes} MiB{ADVICE}")
                 }
                 Stop::Interrupted | Stop::Lost | Stop::Violation => "it was interrupted".to_owned(),
             }),

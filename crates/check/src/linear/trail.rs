@@ -1,4 +1,4 @@
-//! How each configuration came about: the end of an order of operations that leads to it.
+//! Records how each configuration was reached: the last operations of an order that leads to it.
 
 /// How far back an order is remembered.
 const REMEMBERED: u32 = 64;
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_saw_stands_before_what_overwrote_it() {
+    fn an_unseen_write_precedes_the_write_that_overwrote_it() {
         let mut trail = Trail::new();
         let mut leaf = Trail::BEGINNING;
         for (operation, placement) in [
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trail_forgets_what_is_far_back_and_what_leads_nowhere() {
+    fn a_trail_drops_old_and_unreachable_nodes() {
         let mut trail = Trail::new();
         let (mut leaf, mut fork) = (Trail::BEGINNING, Trail::BEGINNING);
         for operation in 0..1_000 {

@@ -53,9 +53,9 @@ impl Twins {
 
     /// Adds an operation.
     pub(super) fn insert(&mut self, action: u32, slot: u32, end: EventNumber) {
-        let place = slot as usize;
-        if self.links.len() <= place {
-            self.links.resize(place + 1, Link { end: 0, before: NONE, after: NONE });
+        let index = slot as usize;
+        if self.links.len() <= index {
+            self.links.resize(index + 1, Link { end: 0, before: NONE, after: NONE });
         }
         let list = self.lists.entry(action).or_insert(List { first: NONE, last: NONE });
         let is_first = list.first != NONE && end < self.links[list.first as usize].end;
@@ -73,7 +73,7 @@ impl Twins {
         } else {
             self.links[after as usize].before = slot;
         }
-        self.links[place] = Link { end, before, after };
+        self.links[index] = Link { end, before, after };
     }
 
     /// Removes an operation.

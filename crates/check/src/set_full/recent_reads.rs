@@ -35,8 +35,8 @@ impl RecentReads {
 
     /// The latest-invoked read among those numbered `number` or higher in completion order.
     pub(super) fn last_begun_since(&self, number: u64) -> Option<&Rc<Operation>> {
-        let place = self.undominated.partition_point(|(ended, _)| *ended < number);
-        self.undominated.get(place).map(|(_, beginning)| beginning)
+        let index = self.undominated.partition_point(|(ended, _)| *ended < number);
+        self.undominated.get(index).map(|(_, beginning)| beginning)
     }
 }
 
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_begun_is_found_among_any_that_ended_last() {
+    fn the_latest_invoked_read_is_found_in_any_suffix() {
         let begun = [3_u64, 9, 5, 1, 7, 2];
         let mut reads = RecentReads::default();
         for index in begun {

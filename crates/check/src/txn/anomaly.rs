@@ -4,13 +4,13 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::LazyLock;
 
-use super::set::{Closure, Member, Set, place};
+use super::set::{Closure, Member, Set, index};
 
 /// A kind of anomaly, by the name that results use: `G1a`, `lost-update`, `G-single-item-realtime`.
 ///
 /// The names and their implications are those of Elle (Kingsbury and Alvaro, *Elle: Inferring
 /// Isolation Anomalies from Experimental Observations*, VLDB 2020), most of which are Adya's (*Weak
-/// Consistency*, MIT 1999). The catalogue on [`txn`](crate::txn) explains each by an example.
+/// Consistency*, MIT 1999). The catalog on [`txn`](crate::txn) explains each by an example.
 ///
 /// ```
 /// use glomers_check::txn::Anomaly;
@@ -25,7 +25,7 @@ pub struct Anomaly(u8);
 /// No anomaly has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "there is no anomaly named {name:?}; anomalies are named like G0, G1a, G-single-item, \
+    "there is no anomaly named {name:?}; examples are G0, G1a, G-single-item, \
      lost-update"
 )]
 pub struct UnknownAnomaly {
@@ -53,28 +53,26 @@ anomalies! {
         in one list.";
     INCOMPATIBLE_ORDER = "incompatible-order", "Two reads of a list, neither a prefix of the \
         other.";
-    CYCLIC_VERSIONS = "cyclic-versions", "The versions of a register cannot be brought into one \
-        order.";
-    UNWRITTEN_READ = "unwritten-read", "A transaction read a value that nobody ever tried to \
+    CYCLIC_VERSIONS = "cyclic-versions", "The versions of a register have no consistent order.";
+    UNWRITTEN_READ = "unwritten-read", "A transaction read a value that no transaction tried to \
         write.";
-    REPLY_MISMATCH = "reply-mismatch", "The reply's micro-operations are not those that were asked \
-        for.";
+    REPLY_MISMATCH = "reply-mismatch", "The reply's micro-operations do not match the request's.";
     EMPTY_TRANSACTION_GRAPH = "empty-transaction-graph", "No two transactions depend on each \
         other: nothing was tested.";
-    APPEND_ORDER = "append-order", "A transaction's appends to a key stand in another order than \
-        it made them, or only a later one is there.";
+    APPEND_ORDER = "append-order", "A transaction's appends to a key appear out of order, or a \
+        later one appears without an earlier one.";
     NO_MONOTONIC_VIEW_ORDER = "no-monotonic-view-order", "No commit order explains the reads under \
         monotonic atomic view.";
     NO_READ_ATOMIC_ORDER = "no-read-atomic-order", "No commit order explains the reads under read \
         atomic.";
     NO_CAUSAL_ORDER = "no-causal-order", "No commit order explains the reads under causal \
         consistency.";
-    NO_CAUSAL_ORDER_PROCESS = "no-causal-order-process", "The same, where each process executes \
-        its transactions in order.";
-    NO_SEQUENTIAL_KEY_ORDER = "no-sequential-key-order", "No order of a key's versions lets every \
-        process go forwards only.";
-    NO_LINEARIZABLE_KEY_ORDER = "no-linearizable-key-order", "No order of a key's versions keeps \
-        real time.";
+    NO_CAUSAL_ORDER_PROCESS = "no-causal-order-process", "No commit order explains the reads under \
+        causal consistency with session order.";
+    NO_SEQUENTIAL_KEY_ORDER = "no-sequential-key-order", "No order of a key's versions is \
+        monotonic for every process.";
+    NO_LINEARIZABLE_KEY_ORDER = "no-linearizable-key-order", "No order of a key's versions \
+        respects real time.";
 }
 
 impl Anomaly {
@@ -97,7 +95,7 @@ impl Anomaly {
 
     /// Looks up a name that is hard-coded in this crate.
     pub(crate) const fn known(name: &str) -> Self {
-        Self(place(Self::NAMES, name))
+        Self(index(Self::NAMES, name))
     }
 }
 
@@ -139,11 +137,11 @@ impl Member for Anomaly {
         "unwritten-read", "write-skew",
     ];
 
-    fn at(place: u8) -> Self {
-        Self(place)
+    fn at(index: u8) -> Self {
+        Self(index)
     }
 
-    fn place(self) -> u8 {
+    fn index(self) -> u8 {
         self.0
     }
 }

@@ -28,16 +28,16 @@ impl Component {
         edges: impl Iterator<Item = Edge>,
         transaction_count: usize,
     ) -> Vec<Self> {
-        let mut place = vec![(NO_VERTEX, 0_u32); transaction_count];
+        let mut index = vec![(NO_VERTEX, 0_u32); transaction_count];
         for (group, members) in groups.iter().enumerate() {
             for (vertex, &member) in members.iter().enumerate() {
-                place[member as usize] = (group as u32, vertex as u32);
+                index[member as usize] = (group as u32, vertex as u32);
             }
         }
         let mut inside: Vec<Vec<(u32, u32, Relation)>> = vec![Vec::new(); groups.len()];
         for edge in edges {
-            let (group, source) = place[edge.source as usize];
-            let (other, target) = place[edge.target as usize];
+            let (group, source) = index[edge.source as usize];
+            let (other, target) = index[edge.target as usize];
             if group == other && group != NO_VERTEX && source != target {
                 inside[group as usize].push((source, target, edge.relation));
             }

@@ -20,8 +20,8 @@ use super::relation::{Relation, Relations};
 use super::set::Set;
 use super::transactions::TransactionId;
 
-/// Edges that the search for a *shorter* cycle may walk, once one is known. Deterministic, unlike a
-/// time limit.
+/// How many edges the search for a *shorter* cycle may visit, once a cycle is known. Unlike a time
+/// limit, this is deterministic.
 const SHORTENING_EDGES: u64 = 3_000_000;
 
 /// The kinds of cycle by their data dependencies. G0 implies G1c. Among the three kinds with
@@ -35,7 +35,7 @@ pub(crate) enum Family {
     G2,
 }
 
-/// Which order besides the data a cycle needs. Each implies the next.
+/// The order that a cycle needs in addition to data dependencies. Each implies the next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Scope {
     Data,
@@ -79,7 +79,7 @@ impl Family {
 impl CycleKind {
     /// The prohibited kinds that no other prohibited kind exceeds in both family and scope. A
     /// single model has one.
-    pub(crate) fn subtlest(prohibited: Set<Anomaly>) -> Vec<Self> {
+    pub(crate) fn least_severe(prohibited: Set<Anomaly>) -> Vec<Self> {
         let mut kinds: Vec<Self> = Vec::new();
         for scope in [Scope::RealTime, Scope::Process, Scope::Data] {
             let mut all = Family::ALL.into_iter().map(|family| Self { family, scope });
@@ -345,7 +345,7 @@ impl<'a> Search<'a> {
         closed
     }
 
-    /// The shortest of the cycles that the starts lead to, within the budget.
+    /// The shortest cycle from any of the starts, within the budget.
     ///
     /// The first start yields a cycle, unless a more severe cycle without anti-dependencies cuts
     /// the walk short. So the budget limits only how short the result is.

@@ -1,4 +1,4 @@
-//! A cycle as a picture.
+//! Draws a dependency cycle.
 
 use std::f64::consts::TAU;
 use std::fmt::{self, Write as _};
@@ -12,7 +12,7 @@ const BOX_HALF_HEIGHT_PX: f64 = 26.0;
 /// How many characters of a transaction fit into its box.
 const LABEL_CHARACTERS: usize = 38;
 
-/// The colours of lines and text, for light and dark themes.
+/// The colors of lines and text, for light and dark themes.
 const STYLE: &str = "<style>.f-text { fill: #1c2330 } .s-muted { stroke: #667085 } .f-muted { \
     fill: #667085 } .f-paper { fill: #ffffff } .f-ww { fill: #c81d5f } .s-ww { stroke: #c81d5f } \
     .f-wr { fill: #2a78b8 } .s-wr { stroke: #2a78b8 } .f-rw { fill: #8a5a2b } .s-rw { stroke: \
@@ -51,7 +51,7 @@ pub fn draw_cycle(cycle: &Value) -> Option<String> {
     let radius_px = 110.0 + 34.0 * steps.len() as f64;
     let (center_x, center_y) =
         (radius_px * 1.2 + BOX_HALF_WIDTH_PX + 20.0, radius_px + BOX_HALF_HEIGHT_PX + 50.0);
-    let place = |position: usize| {
+    let center_of = |position: usize| {
         let angle = TAU * position as f64 / steps.len() as f64 - TAU / 4.0;
         (center_x + radius_px * 1.2 * angle.cos(), center_y + radius_px * angle.sin())
     };
@@ -71,14 +71,14 @@ pub fn draw_cycle(cycle: &Value) -> Option<String> {
     for (position, step) in steps.iter().enumerate() {
         arrow(
             &mut svg,
-            place(position),
-            place((position + 1) % steps.len()),
+            center_of(position),
+            center_of((position + 1) % steps.len()),
             (center_x, center_y),
             step,
         );
     }
     for (position, operation) in operations.iter().enumerate() {
-        transaction(&mut svg, place(position), position + 1, operation);
+        transaction(&mut svg, center_of(position), position + 1, operation);
     }
     svg.push_str("</svg>\n");
     Some(svg)
@@ -113,7 +113,7 @@ fn arrow(svg: &mut String, from: (f64, f64), to: (f64, f64), center: (f64, f64),
         bend.1 + away,
         Escaped(&shortened(&label)),
     );
-    debug_assert!(written.is_ok(), "a string grows without errors");
+    debug_assert!(written.is_ok(), "writing to a string cannot fail");
 }
 
 fn transaction(svg: &mut String, (x, y): (f64, f64), number: usize, operation: &Value) {
@@ -142,7 +142,7 @@ fn transaction(svg: &mut String, (x, y): (f64, f64), number: usize, operation: &
         y + 14.0,
         Escaped(&shortened(&value)),
     );
-    debug_assert!(written.is_ok(), "a string grows without errors");
+    debug_assert!(written.is_ok(), "writing to a string cannot fail");
 }
 
 /// Where the line from the middle of one box towards another leaves the box.
@@ -161,7 +161,7 @@ fn shortened(text: &str) -> String {
     }
 }
 
-/// A text as XML. Characters that XML forbids, or that reverse the direction of writing, are
+/// Escapes text for XML. Characters that XML forbids, or that reverse the writing direction, are
 /// replaced.
 struct Escaped<'a>(&'a str);
 
@@ -190,14 +190,14 @@ mod tests {
     use crate::edn;
 
     #[test]
-    fn what_a_node_wrote_cannot_leave_its_place() {
+    fn text_from_nodes_is_escaped() {
         let hostile = r#"{:cycle [{:index 1, :value [[:r "</text><script>" nil]]}], :steps ({:type :rw, :key "<b>\u0007"})}"#;
         let svg = draw_cycle(&edn::read(hostile).expect("EDN")).expect("a cycle");
         assert!(!svg.contains("<script>") && !svg.contains("<b>") && !svg.contains('\u{7}'));
     }
 
     #[test]
-    fn what_is_no_cycle_is_not_drawn() {
+    fn only_cycles_are_drawn() {
         assert_eq!(draw_cycle(&edn::read("{:cycle [], :steps ()}").expect("EDN")), None);
         assert_eq!(draw_cycle(&Value::Nil), None);
     }

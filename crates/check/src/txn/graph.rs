@@ -56,8 +56,8 @@ impl Digraph {
     /// `O(vertices + edges)`.
     pub(crate) fn components(&self) -> Components {
         let count = self.vertex_count();
-        // 0: not yet met. Otherwise the order of first visit, lowered to the least that the vertex
-        // can reach.
+        // 0 if not yet visited. Otherwise the order of the first visit, lowered to the lowest that
+        // the vertex can reach.
         let mut low = vec![0_u32; count];
         let mut component_of = vec![NO_VERTEX; count];
         let mut next_edge: Vec<u32> = self.offsets[..count].to_vec();
@@ -134,12 +134,12 @@ impl Components {
             if sizes[component as usize] < 2 {
                 continue;
             }
-            let place = &mut place_of[component as usize];
-            if *place == NO_VERTEX {
-                *place = cyclic.len() as u32;
+            let index = &mut place_of[component as usize];
+            if *index == NO_VERTEX {
+                *index = cyclic.len() as u32;
                 cyclic.push(Vec::new());
             }
-            cyclic[*place as usize].push(vertex as u32);
+            cyclic[*index as usize].push(vertex as u32);
         }
         cyclic
     }

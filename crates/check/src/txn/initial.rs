@@ -36,11 +36,11 @@ impl InitialTransaction {
     /// once.
     pub fn of(completed: &Operation) -> Result<Self, String> {
         let complain = |what: &str| {
-            Err(format!("the first operation can't have written the initial values: {what}"))
+            Err(format!("the first operation cannot be the initial transaction: {what}"))
         };
         let steps = match completed.value.as_sequence() {
             Some(steps) if completed.is_ok() && completed.f == "txn" => steps,
-            _ => return complain("it is no transaction that succeeded before others began"),
+            _ => return complain("it is not a transaction that succeeded before all others began"),
         };
         let mut values = FxHashMap::default();
         for step in steps {
@@ -52,7 +52,7 @@ impl InitialTransaction {
                         return complain(&format!("it writes key {key} twice"));
                     }
                 }
-                _ => return complain("it does not only write values"),
+                _ => return complain("it has steps other than writes of values"),
             }
         }
         Ok(Self { values })

@@ -6,7 +6,7 @@ use super::weak::Step;
 use crate::interner::ElementId;
 use crate::{Text, Value};
 
-/// The version order that a data type reveals or allows to infer, and its consequences.
+/// The version order that is observed or inferred for a data type, and its consequences.
 pub(crate) trait InferredOrder: Sized {
     type Data: DataType;
 

@@ -10,9 +10,9 @@
 //!   list,
 //! * `rw` from each transaction that read a list to the one that appended the next element.
 //!
-//! An element that no read shows came after all those that were shown. What a transaction saw of
-//! its own appends says nothing about their place among those of others. If several elements were
-//! never shown, the checker searches for a possible order of them.
+//! An element that no read returned comes after all elements that were read. A transaction's view
+//! of its own appends does not reveal their position among other appends. If several elements were
+//! never read, the checker searches for a possible order of them.
 //!
 //! The version orders accumulate while the history is observed, so that only the graph remains for
 //! the end: `O(elements read + edges)`, where a key contributes an edge for each read and each

@@ -6,16 +6,16 @@ use std::str::FromStr;
 use std::sync::LazyLock;
 
 use super::anomaly::Anomaly;
-use super::set::{Closure, Member, Set, place};
+use super::set::{Closure, Member, Set, index};
 use crate::Mode;
 
 /// A consistency model, such as `serializable` or `read-committed`.
 ///
-/// The lattice is Elle's, drawn from Adya (*Weak Consistency*), Bailis and others (*Highly
-/// Available Transactions*), Cerone, Bernardi and Gotsman (*A Framework for Transactional
-/// Consistency Models with Atomic Visibility*), Daudjee and Salem (*Lazy Database Replication with
-/// Snapshot Isolation*), and <https://jepsen.io/consistency>. Some models have two names, such as
-/// Adya's `PL-3` for `serializable`: both are parsed, and the friendlier one is printed.
+/// The lattice is Elle's, based on Adya (*Weak Consistency*), Bailis and others (*Highly Available
+/// Transactions*), Cerone, Bernardi and Gotsman (*A Framework for Transactional Consistency Models
+/// with Atomic Visibility*), Daudjee and Salem (*Lazy Database Replication with Snapshot
+/// Isolation*), and <https://jepsen.io/consistency>. Some models have two names, such as Adya's
+/// `PL-3` for `serializable`: both are parsed, and the friendlier one is printed.
 ///
 /// ```
 /// use glomers_check::txn::Model;
@@ -53,7 +53,7 @@ pub struct Boundary {
 
 impl Model {
     /// Maelstrom's default model.
-    pub const STRICT_SERIALIZABLE: Self = Self(place(Self::NAMES, "PL-SS"));
+    pub const STRICT_SERIALIZABLE: Self = Self(index(Self::NAMES, "PL-SS"));
 
     /// All accepted model names, sorted.
     pub fn names() -> Vec<&'static str> {
@@ -124,7 +124,7 @@ impl Model {
         let prohibited = (0..).zip(&Lattice::of(mode).prohibited);
         prohibited
             .filter(|(_, prohibited)| prohibited.intersects(anomalies))
-            .map(|(place, _)| Self(place))
+            .map(|(index, _)| Self(index))
             .collect()
     }
 
@@ -152,7 +152,7 @@ impl Model {
     /// Looks up a friendly or canonical name that is hard-coded in this crate.
     pub(crate) fn known(name: &str) -> Self {
         let canonical = CANONICAL_NAMES.iter().find(|(friendly, _)| *friendly == name);
-        Self(place(Self::NAMES, canonical.map_or(name, |(_, canonical)| canonical)))
+        Self(index(Self::NAMES, canonical.map_or(name, |(_, canonical)| canonical)))
     }
 }
 
@@ -195,11 +195,11 @@ impl Member for Model {
         "strong-snapshot-isolation", "update-atomic", "view-serializable", "writes-follow-reads",
     ];
 
-    fn at(place: u8) -> Self {
-        Self(place)
+    fn at(index: u8) -> Self {
+        Self(index)
     }
 
-    fn place(self) -> u8 {
+    fn index(self) -> u8 {
         self.0
     }
 }
@@ -370,7 +370,7 @@ const PROSCRIPTIONS: &Table = &[
     ("causal-cerone",               &["internal", "G1a", "no-causal-order"]),
     ("causal",                      &["no-causal-order-process"]),
     ("cursor-stability",            &["G1", "G-cursor", "lost-update"]),
-    // A transaction that saw another sees all of it from then on: what the exact level demands.
+    // Once a transaction has seen another, it sees all of its writes, as the exact level requires.
     ("monotonic-atomic-view",       &["no-monotonic-view-order"]),
     ("monotonic-view",              &["G1", "G-monotonic"]),
     ("monotonic-snapshot-read",     &["G1", "G-MSR"]),
@@ -381,8 +381,8 @@ const PROSCRIPTIONS: &Table = &[
     // Not `internal`, as in Elle's table: another transaction may commit between two steps of one.
     // Read atomic is the first model that forbids it.
     ("read-committed",              &["G1"]),
-    // Adya's histories have neither duplicates nor versions without a total order, so no model of
-    // theirs allows them. `unwritten-read` and `reply-mismatch` mean that a node makes things up,
+    // Adya's histories have neither duplicates nor versions without a total order, so none of his
+    // models allows them. `unwritten-read` and `reply-mismatch` mean that a node fabricated data,
     // which no model allows either.
     ("read-uncommitted",            &["G0", "duplicate-elements", "cyclic-versions",
                                       "unwritten-read", "reply-mismatch", "append-order"]),

@@ -14,7 +14,7 @@ use crate::Mode;
 /// ```
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Whether upstream's leniencies count as faults.
+    /// Selects the strict verdict or Elle's.
     pub mode: Mode,
     /// The models that must hold.
     pub models: Vec<Model>,

@@ -13,7 +13,7 @@ use crate::{Subject, Text, Value, text};
 /// A read, and what it saw.
 pub(crate) struct Read<R> {
     pub(crate) transaction: TransactionId,
-    /// Its place among the transaction's steps.
+    /// Its position among the transaction's steps.
     pub(crate) position: usize,
     pub(crate) key: KeyId,
     pub(crate) observed: R,

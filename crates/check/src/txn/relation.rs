@@ -26,7 +26,7 @@ pub enum Relation {
 }
 
 impl Relation {
-    /// Every relation, the one that says most about the data first.
+    /// All relations, the most informative first.
     pub const ALL: [Self; 5] =
         [Self::WriteWrite, Self::WriteRead, Self::ReadWrite, Self::Process, Self::RealTime];
 

@@ -204,17 +204,17 @@ impl TransactionChecker<Registers> {
         let mut orders = orders.clone();
         orders.writes_follow_reads |=
             self.options.mode == Mode::Strict && wanted.contains(Anomaly::known("G1c"));
-        let cyclic = versions.take_in(&self.transactions, &orders);
+        let cyclic = versions.add_orders(&self.transactions, &orders);
         if self.options.mode == Mode::Strict && wanted.contains(Anomaly::known("G1c")) {
             let sightings = versions.sightings(&self.transactions, false);
-            versions.take_in_pairs(&self.transactions, sightings);
+            versions.add_pairs(&self.transactions, sightings);
         }
         self.transactions.report_mismatches(&mut self.report);
         self.report_reads(&versions);
         for case in cyclic {
             self.report.add(Anomaly::CYCLIC_VERSIONS, || case);
         }
-        self.updates.retain(|version| versions.is_tellable(version));
+        self.updates.retain(|version| versions.has_unique_writer(version));
         std::mem::take(&mut self.updates).report(&self.transactions, &mut self.report);
         let promised = promised_orders(wanted).filter(|_| self.options.mode == Mode::Strict);
         match &promised {
@@ -260,7 +260,7 @@ impl TransactionChecker<Registers> {
         promised: &Promised,
     ) -> Result<(), Unusable> {
         let mut without = versions.order().clone();
-        let cyclic = versions.take_in(&self.transactions, &promised.orders);
+        let cyclic = versions.add_orders(&self.transactions, &promised.orders);
         let is_cyclic = !cyclic.is_empty();
         for case in cyclic {
             self.report.add(promised.anomaly, || case);
@@ -294,7 +294,7 @@ impl TransactionChecker<Registers> {
             return Ok(Decision::Unneeded);
         }
         let sightings = versions.sightings(&self.transactions, true);
-        versions.take_in_pairs(&self.transactions, sightings);
+        versions.add_pairs(&self.transactions, sightings);
         let mut known = versions.edges(&self.transactions, self.options.edge_limit)?;
         known.sort_unstable();
         let writes = versions.writes(&self.transactions);

@@ -70,8 +70,8 @@ pub(crate) fn needed_order(prohibited: Set<Anomaly>) -> Scope {
 
 /// Finds the cycles that the data dependencies and an order of execution make together.
 ///
-/// `preference` is the order in which upstream explains an edge that has several relations; its
-/// mode keeps only the first. `O(transactions + edges)` where there is no cycle.
+/// `preference` is the order in which upstream explains an edge that has several relations; compat
+/// mode keeps only the first. `O(transactions + edges)` if there is no cycle.
 pub(crate) fn cycles(
     spans: &[Span],
     data: &[Edge],

@@ -11,25 +11,25 @@ pub trait Member: Copy + PartialEq + fmt::Debug {
     const NAMES: &'static [&'static str];
 
     /// The value at this index of `NAMES`.
-    fn at(place: u8) -> Self;
+    fn at(index: u8) -> Self;
 
     /// The value's index in `NAMES`.
-    fn place(self) -> u8;
+    fn index(self) -> u8;
 }
 
 /// The index of `name` in `names`. In a constant, an unknown name is a compile error.
-pub(super) const fn place(names: &[&str], name: &str) -> u8 {
-    let mut place = 0;
-    while !are_equal(names[place], name) {
-        place += 1;
+pub(super) const fn index(names: &[&str], name: &str) -> u8 {
+    let mut index = 0;
+    while !are_equal(names[index], name) {
+        index += 1;
     }
-    place as u8
+    index as u8
 }
 
 /// A set of consistency models or of anomalies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Set<T> {
-    /// A bit for each member, by the place of its name.
+    /// One bit per member, at the index of its name.
     bits: u128,
     members: PhantomData<T>,
 }
@@ -46,7 +46,7 @@ impl<T: Member> Set<T> {
 
     /// The members, in ascending order.
     pub fn iter(self) -> impl Iterator<Item = T> {
-        (0..T::NAMES.len() as u8).filter(move |place| self.bits >> place & 1 == 1).map(T::at)
+        (0..T::NAMES.len() as u8).filter(move |index| self.bits >> index & 1 == 1).map(T::at)
     }
 
     /// The set of all values.
@@ -75,7 +75,7 @@ impl<T: Member> Default for Set<T> {
 
 impl<T: Member> From<T> for Set<T> {
     fn from(member: T) -> Self {
-        Self::new(1 << member.place())
+        Self::new(1 << member.index())
     }
 }
 
@@ -104,13 +104,13 @@ pub(super) struct Closure<T>(Vec<Set<T>>);
 impl<T: Member> Closure<T> {
     pub(super) fn new(steps: &[(T, T)]) -> Self {
         let mut closure =
-            Self((0..T::NAMES.len() as u8).map(|place| T::at(place).into()).collect());
+            Self((0..T::NAMES.len() as u8).map(|index| T::at(index).into()).collect());
         loop {
             let mut has_grown = false;
             for &(from, to) in steps {
                 let all = closure.of(from).union(closure.of(to));
                 has_grown |= all != closure.of(from);
-                closure.0[from.place() as usize] = all;
+                closure.0[from.index() as usize] = all;
             }
             if !has_grown {
                 return closure;
@@ -119,6 +119,6 @@ impl<T: Member> Closure<T> {
     }
 
     pub(super) fn of(&self, member: T) -> Set<T> {
-        self.0[member.place() as usize]
+        self.0[member.index() as usize]
     }
 }

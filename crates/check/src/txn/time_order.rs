@@ -105,9 +105,9 @@ pub(crate) fn real_time_edges(
     edges
 }
 
-/// Each committed transaction with the next one of its process. In the strict mode, the next may be
-/// of unknown outcome: it is the last of its process, and if it was executed, then after those
-/// before it.
+/// Pairs each committed transaction with the next one of its process. In strict mode, the next may
+/// have an unknown outcome: it is the last of its process, and if it was executed at all, it ran
+/// after the others.
 pub(crate) fn process_edges(spans: &[Span], mode: Mode) -> Vec<(TransactionId, TransactionId)> {
     let mut last: FxHashMap<Process, TransactionId> = FxHashMap::default();
     let mut edges = Vec::new();

@@ -32,7 +32,7 @@ pub(crate) enum Action<R> {
 
 /// How a data type names its micro-operations and reads its values.
 pub(crate) trait DataType {
-    /// What a read observed, in few bytes.
+    /// A compact representation of what a read observed.
     type Observed: Copy;
     /// The function that writes: `append` or `w`.
     const WRITE: &'static str;
@@ -120,7 +120,7 @@ struct Pending {
     steps: Vec<Asked>,
 }
 
-/// A micro-operation as it was asked for: the key, and the element if it writes one.
+/// A requested micro-operation: the key, and the element if it writes one.
 type Asked = (KeyId, Option<ElementId>);
 
 /// All transactions of a history, recorded as they complete.
@@ -375,7 +375,7 @@ impl<D: DataType> Transactions<D> {
             }
             let action = match (element, operation.kind, observed(step)) {
                 (Some(element), ..) => Action::Write(element),
-                // A client that does not know what became of its transaction has read nothing.
+                // A failed or indeterminate transaction has no read results.
                 (None, OperationKind::Fail, _) | (None, OperationKind::Info, Value::Nil) => {
                     Action::ReadUnknown
                 }

@@ -239,7 +239,7 @@ impl<S: Step> Transactions<S> {
         for (index, (time, is_end, number)) in (0..).zip(events) {
             numbers.insert(index, number);
             if is_end {
-                let reply = replies.remove(&number).expect("what ends has begun");
+                let reply = replies.remove(&number).expect("every completion has an invocation");
                 clients
                     .values_mut()
                     .filter(|client| client.open == Some(number))
@@ -303,7 +303,7 @@ pub struct Occurrence {
     pub anomaly: Anomaly,
     /// The numbers of the transactions that it is about, in ascending order.
     pub transactions: Vec<usize>,
-    /// What they saw or missed of each other, in a sentence.
+    /// The explanation, in one sentence.
     pub explanation: String,
 }
 
@@ -345,7 +345,7 @@ impl Isolation {
 impl fmt::Display for Isolation {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.sentences.is_empty() {
-            return write!(formatter, "The transactions are isolated as promised.");
+            return write!(formatter, "The transactions satisfy the isolation level.");
         }
         formatter.write_str(&self.sentences.join("\n"))
     }
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_aborted_must_not_be_seen_and_what_is_unknown_may_be() {
+    fn aborted_writes_must_not_be_read_but_indeterminate_ones_may_be() {
         let mut executed = Transactions::new();
         executed.fail(1, 0..=1, [Append("x", 1)]).unwrap();
         executed.ok(2, 2..=3, [Read("x", vec![1])]).unwrap();
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_counted_and_not_told_is_no_occurrence() {
+    fn cases_that_are_only_counted_are_not_occurrences() {
         let mut executed = Transactions::new();
         for key in 0..5 {
             executed.fail(1, 2 * key..=2 * key + 1, [Append(key, 1)]).unwrap();

@@ -102,7 +102,7 @@ fn search(
     prohibited: Set<Anomaly>,
 ) -> Result<Witness, Option<Vec<Conflict>>> {
     let step_limit = question.step_limit();
-    let kind = CycleKind::subtlest(prohibited).into_iter().max().ok_or(None)?;
+    let kind = CycleKind::least_severe(prohibited).into_iter().max().ok_or(None)?;
     let family = kind.family.max(Family::GNonadjacent);
     let stronger = [Scope::RealTime, Scope::Process, Scope::Data]
         .map(|scope| CycleKind { family, scope })

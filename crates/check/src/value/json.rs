@@ -16,7 +16,7 @@ pub struct JsonError {
     pub line: usize,
     /// The byte within the line, from 1.
     pub column: usize,
-    /// What is wrong there.
+    /// The description of the error.
     pub reason: String,
 }
 
@@ -70,7 +70,7 @@ impl Value {
     /// ```
     pub fn to_json(&self) -> String {
         serde_json::to_string(&AsJson(self))
-            .expect("a value has nothing that JSON refuses: keys are made strings")
+            .expect("every value is valid JSON once its keys are strings")
     }
 
     /// A wrapper that serializes as JSON. The value itself serializes in the compact form of
@@ -82,7 +82,7 @@ impl Value {
     /// The value as pretty-printed JSON.
     pub fn to_json_pretty(&self) -> String {
         serde_json::to_string_pretty(&AsJson(self))
-            .expect("a value has nothing that JSON refuses: keys are made strings")
+            .expect("every value is valid JSON once its keys are strings")
     }
 }
 
@@ -135,7 +135,7 @@ mod tests {
     use crate::MAX_DEPTH;
 
     #[test]
-    fn integers_stay_whole() {
+    fn large_integers_stay_exact() {
         let text = "[18446744073709551615,-9223372036854775808,0,1180591620717411303424,\
                     -999999999999999999999999999999999999999999999]";
         assert_eq!(Value::from_json(text).unwrap().to_json(), text);

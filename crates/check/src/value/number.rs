@@ -152,9 +152,9 @@ impl Value {
         let text = match exponent {
             0 => format!("{sign}{digits}M"),
             -30..=-1 => {
-                let places = usize::try_from(-exponent).ok()?;
-                let padded = format!("{digits:0>width$}", width = places + 1);
-                let (whole, fraction) = padded.split_at(padded.len() - places);
+                let indices = usize::try_from(-exponent).ok()?;
+                let padded = format!("{digits:0>width$}", width = indices + 1);
+                let (whole, fraction) = padded.split_at(padded.len() - indices);
                 format!("{sign}{whole}.{fraction}M")
             }
             _ => format!("{sign}{digits}E{exponent}M"),
@@ -185,8 +185,8 @@ impl Value {
             }
         }
         let mut text = String::from(if is_negative { "-" } else { "" });
-        for (place, limb) in limbs.iter().rev().enumerate() {
-            text += &if place == 0 { limb.to_string() } else { format!("{limb:09}") };
+        for (index, limb) in limbs.iter().rev().enumerate() {
+            text += &if index == 0 { limb.to_string() } else { format!("{limb:09}") };
         }
         if limbs.is_empty() {
             text.push('0');
@@ -270,7 +270,7 @@ impl<'de> Deserialize<'de> for Number {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = CompactString::deserialize(deserializer)?;
         Self::from_canonical(&text)
-            .ok_or_else(|| de::Error::custom(format_args!("{text:?} is no exact number")))
+            .ok_or_else(|| de::Error::custom(format_args!("{text:?} is not an exact number")))
     }
 }
 
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn digits_in_another_radix_are_converted_whole() {
+    fn digits_in_another_radix_are_converted_exactly() {
         assert_eq!(Value::radix_integer(true, "fF", 16), Some(Value::Int(-255)));
         let text =
             Value::radix_integer(false, &format!("1{}", "0".repeat(32)), 16).unwrap().to_string();

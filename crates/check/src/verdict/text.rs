@@ -159,8 +159,8 @@ impl Text {
     /// Joins texts with a separator.
     pub fn join(texts: impl IntoIterator<Item = Self>, separator: &str) -> Self {
         let mut joined = Self::default();
-        for (place, text) in texts.into_iter().enumerate() {
-            if place > 0 {
+        for (index, text) in texts.into_iter().enumerate() {
+            if index > 0 {
                 joined.push_str(separator);
             }
             joined.extend(text.0);
@@ -256,8 +256,8 @@ impl From<&Text> for Text {
 /// ```
 /// use glomers_check::{Piece, Value, text};
 /// let (value, count) = (Value::from(7), 2);
-/// let sentence = text!("{} stands {count} times in {}.", &value, Piece::operation(5));
-/// assert_eq!(sentence.to_string(), "7 stands 2 times in operation 5.");
+/// let sentence = text!("{} appears {count} times in {}.", &value, Piece::operation(5));
+/// assert_eq!(sentence.to_string(), "7 appears 2 times in operation 5.");
 /// assert!(sentence.names_operation(5));
 /// ```
 #[doc(hidden)]
@@ -314,7 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_knows_what_it_names_and_reads_like_any_other() {
+    fn a_text_keeps_its_references_and_displays_as_a_string() {
         let inner = text!("{} and {}", Piece::operation(3), &Value::from("a"));
         let text = text!("First {inner}, then {}: {}.", inner.clone(), "done");
         assert_eq!(
@@ -322,7 +322,7 @@ mod tests {
             "First operation 3 and \"a\", then operation 3 and \"a\": done."
         );
         let named = text.pieces().iter().filter(|piece| !matches!(piece, Piece::Text(_))).count();
-        assert_eq!((named, text.pieces().len()), (2, 5), "what stands in the braces is plain");
+        assert_eq!((named, text.pieces().len()), (2, 5), "a variable in braces is plain text");
         assert_eq!(text!(""), Text::default());
     }
 
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_are_plain_json_and_come_back() {
+    fn pieces_survive_a_json_round_trip() {
         let text = text!(
             "a {} {} {} {}",
             Piece::operation(3),

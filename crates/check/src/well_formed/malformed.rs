@@ -8,9 +8,8 @@ use crate::{Name, Operation, OperationKind, Process, Value};
 pub enum Malformed {
     /// The indices do not increase.
     #[error(
-        "the entry of index {index} (process {process}) comes after that of index {previous}, so \
-         that the order of the entries is in doubt. Sort them by :index; or leave :index out, \
-         where they stand in the order of the events"
+        "index {index} (client {process}) comes after index {previous}, so the order of the \
+         entries is unclear. Sort them by :index, or omit :index if they are already in event order"
     )]
     Index {
         /// The index that is not greater than the one before it.
@@ -22,9 +21,8 @@ pub enum Malformed {
     },
     /// An invocation's time is well before that of a completion listed above it.
     #[error(
-        "by :time, process {process} began its operation at index {index} {} before another \
-         operation ended, but the history has that end first. Did the recorder write operations \
-         when they had ended? Sort the entries by :time",
+        "by :time, client {process} invoked the operation at index {index} {} before another \
+         operation completed, but that completion is listed first. Sort the entries by :time",
         lapse(.gap_ns)
     )]
     Late {
@@ -37,9 +35,9 @@ pub enum Malformed {
     },
     /// The times and the entries put two operations in opposite orders.
     #[error(
-        "by :time, the operation of process {process} from index {begun} to {index} ended {} \
-         before another operation began, but the history has the other first. Are these two logs, \
-         one after the other? Sort the entries by :time",
+        "by :time, client {process}'s operation from index {begun} to {index} completed {} before \
+         another operation began, but the other operation is listed first. Sort the entries by \
+         :time",
         lapse(.gap_ns)
     )]
     Time {
@@ -54,8 +52,8 @@ pub enum Malformed {
     },
     /// A completion has no invocation.
     #[error(
-        "the entry of index {index} ends an operation of process {process} (:{f}) that never \
-         began. Is the beginning of the history missing?"
+        "client {process}'s {f} completes at index {index}, but has no invocation. Check that the \
+         start of the history is not missing"
     )]
     NoInvocation {
         /// The index of the completion.
@@ -67,9 +65,8 @@ pub enum Malformed {
     },
     /// A process begins an operation before its last one has ended.
     #[error(
-        "process {process} begins an operation at index {index}, before the one that it began at \
-         index {begun} has ended. A process does one thing at a time: give each client a process \
-         of its own"
+        "client {process} invokes an operation at index {index} while its operation from index \
+         {begun} is still open. Give each concurrent client its own process number"
     )]
     Overlap {
         /// The index of the second invocation.
@@ -81,8 +78,8 @@ pub enum Malformed {
     },
     /// An operation completes a second time, after an `:info`.
     #[error(
-        "process {process} ends an operation at index {index}, which had ended with :info at index \
-         {ended}. Record the outcome once: when it is known, or :info when the client gives up"
+        "client {process} completes an operation at index {index} that already completed with \
+         :info at index {ended}. Record each outcome only once"
     )]
     AfterInfo {
         /// The index of the second completion.
@@ -94,8 +91,7 @@ pub enum Malformed {
     },
     /// The completion has a different function than the invocation.
     #[error(
-        "process {process} began :{asked} at index {begun}, and ended :{found} at index {index}: \
-         which of them is it?"
+        "client {process} invoked {asked} at index {begun}, but completed {found} at index {index}"
     )]
     Function {
         /// The index of the invocation.
@@ -111,8 +107,8 @@ pub enum Malformed {
     },
     /// The completion has a different key or value than the invocation.
     #[error(
-        "process {process} asked for {asked} at index {begun}, and {found}, at index {index}, is \
-         no answer to that: the {part} differs"
+        "client {process} sent {asked} at index {begun}, but the completion at index {index} has \
+         {found}: the {part} differs"
     )]
     Answer {
         /// The index of the invocation.
@@ -136,7 +132,7 @@ pub(crate) enum Before {
     Certain,
     /// A violation among them counts unless this missing invocation explains it.
     Depends(Operation),
-    /// The entries before are in doubt too.
+    /// The earlier entries are unreliable too.
     Doubtful,
 }
 
@@ -151,7 +147,7 @@ impl Malformed {
             // An invocation after nothing but completions: the fault lies in the earlier entries.
             Self::NoInvocation { .. } if entry.is_invoke() => Before::Doubtful,
             Self::Overlap { .. } | Self::AfterInfo { .. } => Before::Certain,
-            // Whatever a read saw, it changed nothing.
+            // A read changes nothing, whatever it returned.
             _ if matches!(entry.f.as_str(), "read" | "get") => Before::Certain,
             Self::NoInvocation { .. } | Self::Function { .. } | Self::Answer { .. } => {
                 let kind = OperationKind::Invoke;

@@ -13,7 +13,7 @@ fn sentence(history: &str) -> String {
 }
 
 #[test]
-fn each_fault_is_named_with_its_place() {
+fn each_fault_is_reported_with_its_location() {
     insta::assert_snapshot!(sentence(
         "{:index 3 :type :invoke :process 0 :f :read} {:index 3 :type :ok :process 0 :f :read}"
     ), @r#"the entry of index 3 (process 0) comes after that of index 3, so that the order of the entries is in doubt. Sort them by :index; or leave :index out, where they stand in the order of the events"#);
@@ -50,7 +50,7 @@ fn each_fault_is_named_with_its_place() {
 }
 
 #[test]
-fn what_is_usual_is_well_formed() {
+fn ordinary_histories_are_well_formed() {
     for history in [
         "{:type :invoke :process 1 :f :write :value 1} {:type :ok :process 1 :f :write :value nil}",
         "{:type :invoke :process 1 :f :write :value 1} {:type :ok :process 1 :f :write :value \
@@ -79,7 +79,7 @@ fn what_is_usual_is_well_formed() {
 }
 
 #[test]
-fn a_client_that_goes_on_is_another_process() {
+fn a_client_that_continues_after_info_is_a_new_process() {
     let history = History::from_edn(
         "{:type :invoke :process 1 :f :read} {:type :info :process 1 :f :read} {:type :invoke :process 1 :f :read}
          {:type :info :process 1 :f :read} {:type :invoke :process 1 :f :read} {:type :ok :process 1 :f :read}",
@@ -98,7 +98,7 @@ fn a_client_that_goes_on_is_another_process() {
 }
 
 #[test]
-fn ends_alone_are_enough_for_some_but_not_beside_beginnings() {
+fn completions_alone_suffice_only_if_there_are_no_invocations() {
     let alone = "{:type :ok :process 1 :f :txn :value []} {:type :ok :process 1 :f :txn :value []}";
     assert_eq!(fault(Requirement::Completions, alone), None);
     assert!(matches!(

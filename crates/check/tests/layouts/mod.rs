@@ -84,7 +84,7 @@ fn a_refusal_names_the_options_that_decide() {
     let stale = r#"{"client":0,"op":"write","value":1,"start":1700000000000,"duration_ms":5}
         {"client":1,"op":"read","value":null,"start":1700000060000,"duration_ms":5}"#;
     let mut options = LayoutOptions::default();
-    insta::assert_snapshot!(checked(stale, "register", &options).unwrap_err(), @"Two layouts fit the file: it is invalid with `--time-unit ms`, and valid with `--time-unit ns`. Add the options that describe it.");
+    insta::assert_snapshot!(checked(stale, "register", &options).unwrap_err(), @"Two layouts fit the file: it is invalid with `--time-unit ms`, and valid with `--time-unit ns`. Add the options that match your file.");
     options.time_unit = Some(TimeUnit::Milliseconds);
     assert_eq!(checked(stale, "register", &options), Ok(Validity::Invalid));
 
@@ -108,7 +108,7 @@ fn lines_and_times_that_disagree_slightly_are_two_layouts() {
         invoke,1,read,,15\n\
         ok,1,read,,25\n";
     let mut options = LayoutOptions::default();
-    insta::assert_snapshot!(checked(text, "register", &options).unwrap_err(), @"Two layouts fit the file: it is invalid with `--order lines`, and valid with `--order time`. Add the options that describe it.");
+    insta::assert_snapshot!(checked(text, "register", &options).unwrap_err(), @"Two layouts fit the file: it is invalid with `--order lines`, and valid with `--order time`. Add the options that match your file.");
     for (order, expected) in [(Order::Lines, Validity::Invalid), (Order::Time, Validity::Valid)] {
         options.order = Some(order);
         assert_eq!(checked(text, "register", &options), Ok(expected));

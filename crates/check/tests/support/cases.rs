@@ -1,4 +1,4 @@
-//! Random cases, each from a seed of its own, so that one that fails can be run again by itself.
+//! Random cases, each with its own seed, so that a failing one can be rerun alone.
 
 use std::ops::Range;
 
@@ -10,10 +10,10 @@ use proptest::test_runner::{
 /// How many cases to try, instead of the test's own number.
 const CASES: &str = "GLOMERS_CASES";
 
-/// The seed of the first case; the next ones count on from there. It is 0 otherwise.
+/// The seed of the first case, 0 by default. Later cases use consecutive seeds.
 const FIRST_CASE: &str = "GLOMERS_FIRST_CASE";
 
-/// Tries `count` cases that the strategy draws. The first that fails is shrunk, and reported with
+/// Tries `count` cases that the strategy generates. The first failure is shrunk, and reported with
 /// its seed.
 pub(crate) fn try_cases<S: Strategy>(
     count: u64,
@@ -45,7 +45,7 @@ pub(crate) fn try_cases<S: Strategy>(
 pub(crate) fn numbers(count: u64) -> Range<u64> {
     let first = number(FIRST_CASE).unwrap_or(0);
     let count = number(CASES).unwrap_or(count);
-    #[expect(clippy::print_stdout, reason = "whoever shows what tests print wants to know")]
+    #[expect(clippy::print_stdout, reason = "the soak script reads this line")]
     {
         println!("{count} cases from {first}");
     }

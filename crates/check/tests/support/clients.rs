@@ -1,4 +1,4 @@
-//! Random histories of simulated objects, the same at every run.
+//! Deterministic pseudorandom histories of simulated objects.
 
 use std::cell::Cell;
 use std::cmp::Reverse;
@@ -6,7 +6,7 @@ use std::collections::{BinaryHeap, VecDeque};
 
 use glomers_check::{History, Operation, OperationKind, Value};
 
-/// A small generator of numbers (xorshift64*): such histories need neither a crate nor good
+/// A small random number generator (xorshift64*). These histories need neither a crate nor good
 /// statistics.
 pub(crate) struct Random(u64);
 
@@ -19,13 +19,13 @@ impl Random {
     }
 }
 
-/// Clients of an object that keep it busy, each doing one operation after the other.
+/// Clients that keep an object busy, each running one operation at a time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clients {
     pub(crate) clients: u64,
     pub(crate) operations: u64,
-    /// Of a thousand operations, how many end with an unknown outcome. A third of these has taken
-    /// effect by then, a third does so much later, and a third never does.
+    /// How many operations per thousand have an unknown outcome. A third of these have taken effect
+    /// by then, a third take effect much later, and a third never do.
     pub(crate) crashes_per_mille: u64,
     pub(crate) seed: u64,
 }
@@ -37,7 +37,7 @@ enum Moment {
     End,
 }
 
-/// An operation that has begun, as it will end.
+/// An open operation, with its eventual outcome.
 struct Underway {
     operation: Operation,
     end: OperationKind,
@@ -65,8 +65,8 @@ impl Clients {
             match moment {
                 Moment::Begin if underway.len() as u64 == self.operations => {}
                 Moment::Begin => {
-                    let place = underway.len();
-                    let operation = ask(&mut random, names[number], place as u64);
+                    let index = underway.len();
+                    let operation = ask(&mut random, names[number], index as u64);
                     operations.push(operation.clone().at(operations.len() as u64, now));
                     let effect = 1 + random.below(1_000);
                     let end = effect + 1 + random.below(1_000);
@@ -77,9 +77,9 @@ impl Clients {
                         _ => Some(effect),
                     };
                     queue.extend(
-                        effect.map(|effect| Reverse((now + effect, Moment::Effect, place))),
+                        effect.map(|effect| Reverse((now + effect, Moment::Effect, index))),
                     );
-                    queue.push(Reverse((now + end, Moment::End, place)));
+                    queue.push(Reverse((now + end, Moment::End, index)));
                     let end = if is_lost { OperationKind::Info } else { OperationKind::Ok };
                     underway.push(Underway { operation, end, client: number });
                 }
@@ -112,10 +112,9 @@ impl Clients {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RegisterClients {
     pub(crate) clients: Clients,
-    /// Values are drawn from this many; with 0, each is written once.
+    /// The number of distinct values. With 0, each value is written once.
     pub(crate) values: u64,
-    /// Of a thousand reads, how many see a value that was there some changes ago. Without them it
-    /// is linearizable.
+    /// How many reads per thousand return a stale value. With 0, the history is linearizable.
     pub(crate) stale_per_mille: u64,
 }
 
@@ -157,7 +156,7 @@ impl RegisterClients {
     }
 }
 
-/// What clients do to texts.
+/// The mix of operations on strings.
 #[derive(Clone, Copy)]
 pub(crate) struct TextOperations {
     pub(crate) keys: u64,
@@ -168,7 +167,7 @@ pub(crate) struct TextOperations {
     pub(crate) stale_read: Option<u64>,
 }
 
-/// Clients that append to texts, put them and read them, as key-value stores are tested.
+/// Clients that append to strings, put them and read them, as in tests of key-value stores.
 pub(crate) fn texts(clients: &Clients, operations: TextOperations) -> History {
     let mut texts = vec![Vec::<String>::new(); operations.keys as usize];
     let mut reads = 0;
@@ -206,8 +205,8 @@ pub(crate) fn texts(clients: &Clients, operations: TextOperations) -> History {
     )
 }
 
-/// Clients that append to texts and read them, as a key-value store that only grows is tested:
-/// seven of ten operations are appends, to one of ten keys. Linearizable.
+/// Clients that append to strings and read them: 70% of the operations are appends, to one of ten
+/// keys. Linearizable.
 pub(crate) fn logs(clients: u64, operations_each: u64) -> History {
     let clients =
         Clients { clients, operations: clients * operations_each, crashes_per_mille: 0, seed: 0 };

@@ -1,7 +1,8 @@
-//! Isolation levels by their definitions, for histories of a few transactions: every order in which
-//! they can have committed is tried. Serializability asks for one that can be executed, snapshot
-//! isolation for snapshots (Cerone and Gotsman, PODC 2016), and each weaker level for one in which
-//! no read misses what its transaction sees (Biswas and Enea, OOPSLA 2019).
+//! Brute-force definitions of the isolation levels, for histories of a few transactions: every
+//! possible commit order is tried. Serializability requires an order that can be executed serially,
+//! snapshot isolation one that can be executed on snapshots (Cerone and Gotsman, PODC 2016), and
+//! each weaker level one in which no read misses a write that its transaction sees (Biswas and
+//! Enea, OOPSLA 2019).
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,7 @@ pub(crate) enum Keeps {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sees {
     /// None: read committed.
-    Nobody,
+    Nothing,
     /// Those that it has read from before: monotonic atomic view.
     Earlier,
     /// Those that it reads from, or that come before it in its session: read atomic.
@@ -148,14 +149,14 @@ impl Transactions {
             let sources = order
                 .iter()
                 .enumerate()
-                .map(|(place, &this)| self.sources(this, &states[..=place]));
+                .map(|(position, &this)| self.sources(this, &states[..=position]));
             let Some(sources) = sources.collect::<Option<Vec<_>>>() else { return false };
             let mut seen = vec![vec![false; order.len()]; order.len()];
             for this in 0..order.len() {
                 for other in 0..this {
                     let overwrites = |key: &Value| {
                         let wrote =
-                            |&place: &usize| self.all[order[place]].writes.contains_key(key);
+                            |&position: &usize| self.all[order[position]].writes.contains_key(key);
                         (0..this).rev().find(wrote) == Some(other)
                     };
                     seen[this][other] = sources[this].contains(&Some(other))
@@ -164,7 +165,7 @@ impl Transactions {
                             && self.all[order[this]].writes.keys().any(overwrites);
                 }
                 if matches!(sees, Sees::Causes | Sees::Overwritten) {
-                    // Those before it see all that they ever will.
+                    // The transactions before it already see everything that they will ever see.
                     for other in
                         (0..this).rev().filter(|&other| seen[this][other]).collect::<Vec<_>>()
                     {
@@ -178,7 +179,7 @@ impl Transactions {
                     let mut later = source.map_or(0, |source| source + 1)..this;
                     !later.any(|other| {
                         let is_seen = match sees {
-                            Sees::Nobody => false,
+                            Sees::Nothing => false,
                             Sees::Earlier => sources[this][..position].contains(&Some(other)),
                             Sees::Direct | Sees::Causes | Sees::Overwritten => seen[this][other],
                         };
@@ -195,8 +196,8 @@ impl Transactions {
         self.any_order(Keeps::Nothing, &mut |order| {
             let last = self.states(order).pop().unwrap_or_default();
             self.all.iter().flat_map(|transaction| &transaction.reads).all(|(key, seen)| {
-                let is_new = |(place, element): (usize, &Value)| {
-                    self.attempted[key].contains(element) && !seen[..place].contains(element)
+                let is_new = |(position, element): (usize, &Value)| {
+                    self.attempted[key].contains(element) && !seen[..position].contains(element)
                 };
                 let among = |some: &State| -> State {
                     seen.iter().filter(|one| some.contains(one)).cloned().collect()
@@ -258,7 +259,7 @@ impl Transactions {
             .position(|state| state.get(key) == Some(seen))
         {
             _ if *seen == self.initial() => Some(None),
-            place => Some(Some(place? - 1)),
+            position => Some(Some(position? - 1)),
         };
         self.all[this].reads.iter().map(source).collect()
     }
@@ -291,16 +292,16 @@ impl Transactions {
         if left.is_empty() {
             return suits(order);
         }
-        for place in 0..left.len() {
-            let next = left[place];
+        for position in 0..left.len() {
+            let next = left[position];
             if left.iter().any(|&other| self.precedes(other, next, keeps)) {
                 continue;
             }
-            left.remove(place);
+            left.remove(position);
             order.push(next);
             let found = self.extend(order, left, keeps, suits);
             order.pop();
-            left.insert(place, next);
+            left.insert(position, next);
             if found {
                 return true;
             }

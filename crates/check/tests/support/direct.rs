@@ -1,9 +1,9 @@
-//! A checker without the stage in front of it: for histories of completions alone, which the
-//! checker understands and [`check`](glomers_check::check) refuses.
+//! Runs a checker without its guard, for histories of completions only, which the checker accepts
+//! but [`check`](glomers_check::check) rejects.
 
 use glomers_check::{Checker, History, Verdict};
 
-/// Shows a checker a history as it is.
+/// Feeds a history to a checker unchanged.
 pub(crate) fn observe(history: &History, checker: impl Checker + 'static) -> Verdict {
     let mut checker = Box::new(checker);
     history.operations().iter().for_each(|operation| checker.observe(operation));

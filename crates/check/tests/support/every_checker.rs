@@ -1,4 +1,4 @@
-//! Every checker, each with limits that end any search on a small history in time.
+//! Every checker, with limits that keep any search on a small history short.
 
 use glomers_check::linear::models::{Keyed, Log, MultiRegister, Mutex, Queue, Register, Set};
 use glomers_check::linear::{Budget, Linearizability, Model as Object};
@@ -59,7 +59,7 @@ pub fn all() -> Vec<Box<dyn Checker>> {
     checkers
 }
 
-/// An object by itself, by the key in each value, and by the key beside it.
+/// A model as a single object, keyed by the first item of each value, and keyed by `:key`.
 fn add_linear<M: Object + 'static>(checkers: &mut Vec<Box<dyn Checker>>, model: &M) {
     checkers.push(Box::new(
         Linearizability::new(model.clone()).with_budget(Budget::default().with_steps(STEPS)),

@@ -1,4 +1,4 @@
-//! Further objects as a program would have them.
+//! More reference implementations of objects.
 
 use std::collections::BTreeMap;
 

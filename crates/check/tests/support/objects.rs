@@ -1,12 +1,12 @@
-//! Small objects as a program would have them, random histories of them, and whether these are
-//! linearizable by definition. None of it shares code with the checkers.
+//! Reference implementations of small objects, random histories of them, and a brute-force check of
+//! linearizability. None of it shares code with the checkers.
 
 use std::hash::Hash;
 
 use glomers_check::{History, Name, Operation, OperationKind, Value};
 use proptest::prelude::*;
 
-/// An object that does one operation after the other.
+/// A sequential object.
 pub(crate) trait Object: Clone + Eq + Hash {
     /// Applies the operation and returns its value, or refuses it and stays unchanged.
     fn call(&mut self, operation: &Operation) -> Option<Value>;
@@ -16,25 +16,25 @@ pub(crate) trait Object: Clone + Eq + Hash {
         false
     }
 
-    /// Whether a client would take the one value for the other.
+    /// Whether a client cannot distinguish the two values.
     fn is_same(&self, seen: &Value, returned: &Value) -> bool {
         seen == returned
     }
 
-    /// Something else that might have been returned.
+    /// A different, plausible result.
     fn lie(&self, _returned: &Value, other: u8) -> Value {
         Value::from(other)
     }
 }
 
-/// One operation of a random history, on a line of time.
+/// One operation of a random history, with its timing.
 #[derive(Clone, Debug)]
 pub(crate) struct Drawn {
     pub(crate) begin: u8,
     /// Time from the beginning to the moment of effect, and from there to the end.
     pub(crate) before: u8,
     pub(crate) after: u8,
-    /// What to do: each test makes an operation of these.
+    /// Random parameters from which each test builds an operation.
     pub(crate) choice: u8,
     pub(crate) value: u8,
     pub(crate) other: u8,
@@ -75,8 +75,8 @@ pub(crate) fn asked(f: &'static str, value: impl Into<Value>, key: Option<u8>) -
     operation
 }
 
-/// Plays the drawn operations on an object, each at its moment of effect, and records what clients
-/// saw.
+/// Applies the generated operations to an object, each at its linearization point, and records what
+/// clients saw.
 pub(crate) fn play(
     drawn: &[Drawn],
     mut object: impl Object,
@@ -106,7 +106,7 @@ pub(crate) fn play(
             (None, _) => begin
                 .completed(OperationKind::Fail, begin.value.clone())
                 .with_error(refusal(&begin)),
-            // A lie about what was asked for would be an answer to something else.
+            // Falsify only results: a different argument would make the history malformed.
             (Some(result), _) if drawn.lie && (begin.value.is_nil() || begin.f == "txn") => {
                 begin.completed(OperationKind::Ok, object.lie(result, drawn.other))
             }

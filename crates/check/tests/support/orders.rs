@@ -1,4 +1,4 @@
-//! The definition of linearizability, tried out by brute force.
+//! A brute-force check of linearizability.
 
 use std::hash::Hash;
 
@@ -7,8 +7,8 @@ use rustc_hash::FxHashSet;
 /// When a call began, and when it ended. One without an end may be left out.
 pub(crate) type Interval = (u64, Option<u64>);
 
-/// Whether some order of the calls, each between its beginning and its end, leads from state to
-/// state. `step` has the states to which the call of this number can lead.
+/// Whether some order of the calls, each between its beginning and its end, is valid. `step`
+/// returns the states to which the call with this number can lead.
 pub(crate) fn some_order_fits<S: Clone + Eq + Hash, After: IntoIterator<Item = S>>(
     initial: &S,
     calls: &[Interval],

@@ -7,7 +7,7 @@ use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 use glomers_check::{Operation, OperationKind, Value};
 
-/// What the transactions are over.
+/// The data type of the keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Data {
     Lists,
@@ -17,7 +17,7 @@ pub(crate) enum Data {
 /// Stands for nil in the state of a register.
 const NIL: i64 = -1;
 
-/// How the history is made.
+/// The parameters of the generated history.
 #[derive(Clone, Copy)]
 pub(crate) struct Workload {
     pub(crate) data: Data,
@@ -26,15 +26,14 @@ pub(crate) struct Workload {
     pub(crate) keys: u64,
     pub(crate) max_writes_per_key: i64,
     pub(crate) max_steps: u64,
-    /// Of a hundred reads, how many see the state before the last write instead of the state.
+    /// The percentage of reads that return the state before the last write.
     pub(crate) stale_percent: u64,
-    /// Of a hundred reads, how many see any earlier state, elements in another order, or one out of
-    /// nowhere. With such reads, transactions that fail may have run, too.
+    /// The percentage of reads that return any earlier state, reordered elements, or a fabricated
+    /// element. If it is not zero, failed transactions may also have run.
     pub(crate) wrong_percent: u64,
     /// Whether values may be written twice or be nil.
     pub(crate) repeats: bool,
-    /// Of a hundred transactions, how many end without an answer, having run or not, and how many
-    /// fail.
+    /// The percentages of transactions that get no reply, whether or not they ran, and that fail.
     pub(crate) crash_percent: u64,
     pub(crate) fail_percent: u64,
     pub(crate) seed: u64,

@@ -1,12 +1,11 @@
-//! Chooses the checkers for a history: from the question, from the run, or from the look of its
-//! operations.
+//! Chooses the checkers for a history: from the command line, from the run, or from its operations.
 
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
 use glomers_check::{Availability, Checker, Exceptions, Stats};
 use glomers_workbench::workloads::Definition;
 
 use super::recognition::Recognition;
-use super::source::Told;
+use super::source::Metadata;
 use super::{Question, Watch};
 
 /// The checkers for a history, and the reason for choosing them.
@@ -43,16 +42,16 @@ impl Guess {
                 let found = found
                     .map_or_else(|reason| reason, |found| format!("The whole history is {found}."));
                 return Err(format!(
-                    "Its first operations look like {guessed}, but later ones do not. {found} \
-                     Choose with --checker."
+                    "The first operations look like {guessed}, but later ones do not. {found} \
+                     Select a checker with --checker."
                 ));
             }
         }
         match self.keys {
             Some(guessed) if guessed != all.keys() => Err(
-                "Its first operations name their keys in another way than later ones. Split it, or \
-                 give the key of every operation in the same way: in its value, [key value], or \
-                 under :key."
+                "The first operations specify their keys differently from later ones. Split the \
+                 history, or specify every key in the same way: as a [key, value] pair, or in a \
+                 key field."
                     .to_owned(),
             ),
             _ => Ok(()),
@@ -66,24 +65,24 @@ impl Guess {
 /// A sentence that lists what the operations could be, and how to choose.
 pub(super) fn choose(
     question: &Question,
-    told: &Told,
+    metadata: &Metadata,
     beginning: &Recognition,
     watch: &Watch,
 ) -> Result<Choice, String> {
     if let Some(name) = &question.checker {
         let entry =
             registry::find(name).ok_or_else(|| format!("There is no checker named {name:?}."))?;
-        return single(entry, None, beginning, question, told, "--checker says so", watch);
+        return single(entry, None, beginning, question, metadata, "selected by --checker", watch);
     }
     if let Some((workload, who)) =
-        question.workload.map(|workload| (workload, "--workload says so")).or(told.workload)
+        question.workload.map(|workload| (workload, "selected by --workload")).or(metadata.workload)
     {
-        return workload_choice(workload, who, question, told, watch);
+        return workload_choice(workload, who, question, metadata, watch);
     }
     let kind = beginning.kind()?;
     let entry = registry::find(kind.checker)
         .ok_or_else(|| format!("There is no checker named {:?}.", kind.checker))?;
-    single(entry, Some(kind.checker), beginning, question, told, &kind.reason, watch)
+    single(entry, Some(kind.checker), beginning, question, metadata, &kind.reason, watch)
 }
 
 /// A single checker.
@@ -92,7 +91,7 @@ fn single(
     guessed: Option<&'static str>,
     beginning: &Recognition,
     question: &Question,
-    told: &Told,
+    metadata: &Metadata,
     reason: &str,
     watch: &Watch,
 ) -> Result<Choice, String> {
@@ -100,17 +99,17 @@ fn single(
     let keys = if entry.takes_keys { beginning.keys() } else { Keys::None };
     Ok(Choice {
         guess: Guess { checker: guessed, keys: entry.takes_keys.then_some(keys) },
-        checked_as: name_with(entry, keys, question, told),
+        checked_as: name_with(entry, keys, question, metadata),
         reason: reason_with(reason, entry, question) + ignored_results(entry),
         general: Vec::new(),
-        checker: Box::new(entry.build(&options(keys, false, question, told, watch))),
+        checker: Box::new(entry.build(&options(keys, false, question, metadata, watch))),
         needs_the_end: entry.needs_the_end,
-        needs_sessions: needs_sessions(entry, question, told),
+        needs_sessions: needs_sessions(entry, question, metadata),
     })
 }
 
-fn needs_sessions(entry: &Entry, question: &Question, told: &Told) -> bool {
-    let models = models(question, told);
+fn needs_sessions(entry: &Entry, question: &Question, metadata: &Metadata) -> bool {
+    let models = models(question, metadata);
     let is_real_time = |name: &str| {
         name.starts_with("strong-") && !name.starts_with("strong-session-")
             || name.starts_with("strict-")
@@ -127,7 +126,7 @@ fn needs_sessions(entry: &Entry, question: &Question, told: &Told) -> bool {
 /// was always accepted.
 fn reason_with(reason: &str, entry: &Entry, question: &Question) -> String {
     let is_useless = question.initial.is_some() && !entry.takes_initial;
-    format!("{reason}{}", if is_useless { "; --initial has no effect on it" } else { "" })
+    format!("{reason}{}", if is_useless { "; --initial has no effect on this checker" } else { "" })
 }
 
 /// A note on the results that the checker ignores, although a history may record them.
@@ -148,8 +147,8 @@ fn require_use_of_options(entry: &Entry, question: &Question) -> Result<(), Stri
     match options.iter().find(|(_, is_useless)| *is_useless) {
         None => Ok(()),
         Some((option, _)) => Err(format!(
-            "It would be checked as {}, on which {option} has no effect. Leave the option out, or \
-             choose another --checker, such as rw-register.",
+            "{option} has no effect on the checker {}. Omit the option, or choose another \
+             --checker, such as rw-register.",
             entry.name
         )),
     }
@@ -160,7 +159,7 @@ fn workload_choice(
     workload: &Definition,
     who: &str,
     question: &Question,
-    told: &Told,
+    metadata: &Metadata,
     watch: &Watch,
 ) -> Result<Choice, String> {
     let entry = workload.checker;
@@ -169,16 +168,16 @@ fn workload_choice(
         workload.keys,
         workload.is_maelstroms(),
         question,
-        told,
+        metadata,
         watch,
     )));
     let checked_as =
-        format!("{} ({})", workload.name, name_with(entry, workload.keys, question, told));
+        format!("{} ({})", workload.name, name_with(entry, workload.keys, question, metadata));
     let mut general: Vec<(&'static str, Box<dyn Checker>)> = vec![
         ("exceptions", Box::<Exceptions>::default()),
         ("stats", Box::new(Stats::new(question.mode))),
     ];
-    if let Some(goal) = told.availability {
+    if let Some(goal) = metadata.availability {
         general.push(("availability", Box::new(Availability::new(goal))));
     }
     Ok(Choice {
@@ -188,7 +187,7 @@ fn workload_choice(
         general,
         checker,
         needs_the_end: entry.needs_the_end,
-        needs_sessions: needs_sessions(entry, question, told),
+        needs_sessions: needs_sessions(entry, question, metadata),
     })
 }
 
@@ -196,31 +195,32 @@ fn options(
     keys: Keys,
     is_workload: bool,
     question: &Question,
-    told: &Told,
+    metadata: &Metadata,
     watch: &Watch,
 ) -> CheckOptions {
     CheckOptions {
         mode: question.mode,
         keys,
         initial: question.initial.clone().unwrap_or_default(),
-        models: models(question, told).to_vec(),
+        models: models(question, metadata).to_vec(),
         version_orders: question.version_orders.clone(),
         is_workload,
         interrupt: watch.interrupt().clone(),
     }
 }
 
-fn models<'a>(question: &'a Question, told: &'a Told) -> &'a [glomers_check::txn::Model] {
-    if question.models.is_empty() { &told.models } else { &question.models }
+fn models<'a>(question: &'a Question, metadata: &'a Metadata) -> &'a [glomers_check::txn::Model] {
+    if question.models.is_empty() { &metadata.models } else { &question.models }
 }
 
-fn name_with(entry: &Entry, keys: Keys, question: &Question, told: &Told) -> String {
+fn name_with(entry: &Entry, keys: Keys, question: &Question, metadata: &Metadata) -> String {
     let mut name = entry.name.to_owned();
     if keys != Keys::None {
         name.push_str(" of each key");
     }
     if entry.takes_models {
-        let names: Vec<String> = models(question, told).iter().map(ToString::to_string).collect();
+        let names: Vec<String> =
+            models(question, metadata).iter().map(ToString::to_string).collect();
         let promised =
             if names.is_empty() { "strict-serializable".to_owned() } else { names.join(", ") };
         name.push_str(&format!(", {promised}"));

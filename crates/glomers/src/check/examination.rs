@@ -15,7 +15,7 @@ use super::types::Types;
 pub(super) struct Examination {
     checked_as: String,
     reason: String,
-    /// The checkers that apply to every workload. They can't judge a truncated history fairly.
+    /// The checkers that apply to every workload. They are unreliable on a truncated history.
     general: Vec<(&'static str, Guarded)>,
     pub(super) workload: Guarded,
     types: Types,
@@ -72,7 +72,7 @@ impl Examination {
         };
         // An element that is missing from a set might still be read in the lost part of the
         // history.
-        let is_hopeless = workload.validity == Validity::Invalid && !self.needs_the_end;
+        let is_certain = workload.validity == Validity::Invalid && !self.needs_the_end;
         let mut validity = workload.validity;
         let mut findings = workload.findings;
         if damage.is_some() && self.needs_the_end {
@@ -104,7 +104,7 @@ impl Examination {
                 "{}. Only the earlier operations were checked.",
                 reason.trim_end_matches('.')
             );
-            if is_hopeless {
+            if is_certain {
                 findings.push(Finding::new(sentence, []));
             } else {
                 validity = Validity::Unknown;
@@ -113,7 +113,7 @@ impl Examination {
         }
         if validity == Validity::Invalid
             && let Some(first) = findings.first()
-            && let Some(note) = self.records.place_of(first).or_else(|| indices_of(first))
+            && let Some(note) = self.records.location_of(first).or_else(|| indices_of(first))
         {
             annotate_first(&mut findings, note);
         }

@@ -88,7 +88,7 @@ impl Names {
     /// Describes the renamings. Empty if there are none.
     pub(super) fn explanation(&self) -> String {
         let names: Vec<String> =
-            self.0.iter().map(|(found, usual)| format!("{found} was taken for {usual}")).collect();
+            self.0.iter().map(|(found, usual)| format!("{found} was read as {usual}")).collect();
         if names.is_empty() {
             String::new()
         } else {
@@ -108,10 +108,10 @@ mod tests {
 
     #[test]
     fn functions_are_known_by_other_names() {
-        let registers = "; GET was taken for read, Set was taken for write (see --functions)";
+        let registers = "; GET was read as read, Set was read as write (see --functions)";
         assert_eq!(guesses(&["GET", "Set"])[1], registers);
-        assert_eq!(guesses(&["Read", "enqueue"]), ["; Read was taken for read (see --functions)"]);
-        let counters = "; get was taken for read, increment was taken for add (see --functions)";
+        assert_eq!(guesses(&["Read", "enqueue"]), ["; Read was read as read (see --functions)"]);
+        let counters = "; get was read as read, increment was read as add (see --functions)";
         assert_eq!(guesses(&["increment", "get"]), [counters]);
         assert_eq!(guesses(&["push", "pop"]), Vec::<String>::new());
     }

@@ -73,7 +73,7 @@ impl Pass {
         let operation = reader.next();
         match reader.notes().first() {
             Some(note) => Some(Err(format!(
-                "{note} What comes after it was not checked; fix the line, or remove it if it is \
+                "{note} The rest was not checked; fix the line, or remove it if it is \
                  not an operation."
             ))),
             None => operation.map(|operation| operation.map_err(|error| sentence(&error))),

@@ -1,4 +1,4 @@
-//! Recognises the kind of a history from its operations.
+//! Recognizes the kind of a history from its operations.
 //!
 //! A check begins before the whole history has been read, so the kind of history is guessed from
 //! the first operations. Counting continues to the end: if later operations contradict the guess,
@@ -24,7 +24,7 @@ pub(super) struct Recognition {
     /// Invocations whose value is a pair, those with nil as its second half (reads), and
     /// compare-and-sets.
     pair_count: u64,
-    question_count: u64,
+    read_pair_count: u64,
     cas_count: u64,
     /// Compare-and-sets whose second half is itself a pair.
     nested_cas_count: u64,
@@ -96,7 +96,7 @@ impl Recognition {
         let Some([_, second]) = operation.value.as_sequence() else { return };
         self.pair_count += 1;
         // A compare-and-set of a single register is a pair too, but it does not read a value.
-        self.question_count += u64::from(second.is_nil() && !is_cas);
+        self.read_pair_count += u64::from(second.is_nil() && !is_cas);
         self.nested_cas_count +=
             u64::from(is_cas && second.as_sequence().is_some_and(|pair| pair.len() == 2));
     }
@@ -108,7 +108,7 @@ impl Recognition {
             return Keys::Beside;
         }
         let has_keyed_cas = self.cas_count > 0 && self.nested_cas_count == self.cas_count;
-        let is_keyed = self.question_count > 0 || has_keyed_cas;
+        let is_keyed = self.read_pair_count > 0 || has_keyed_cas;
         if all(self.pair_count) && is_keyed { Keys::InValue } else { Keys::None }
     }
 
@@ -122,10 +122,10 @@ impl Recognition {
         let may_have_keys = self.pair_count == self.invocation_count
             && self.beside_count < self.invocation_count
             && self.keys() == Keys::None;
-        let may_be_lists = !self.transactions.has_others && !self.transactions.tell();
+        let may_be_lists = !self.transactions.has_others && !self.transactions.is_decisive();
         let only =
             |allowed: &[&str]| self.functions.iter().all(|function| allowed.contains(&&**function));
-        let may_be_set = only(&["add", "read"]) && !self.reads.tell();
+        let may_be_set = only(&["add", "read"]) && !self.reads.is_decisive();
         may_have_keys || may_be_lists || may_be_set
     }
 
@@ -145,10 +145,7 @@ impl Recognition {
         let any =
             |wanted: &[&str]| self.functions.iter().any(|function| wanted.contains(&&**function));
         if let Some(format @ (Format::Awdit | Format::Plume)) = self.format {
-            return kind(
-                "causal",
-                format!("{format} has sessions and no times, and this is decided exactly"),
-            );
+            return kind("causal", format!("{format} has sessions but no times"));
         }
         if let Some(checker) = self.transactions.checker() {
             let micro = self.transactions.functions.iter().copied().collect::<Vec<_>>().join(", ");
@@ -158,7 +155,7 @@ impl Recognition {
             return because("echo", "");
         }
         if only(&["read", "write", "cas", "delete"]) && any(&["write", "cas"]) {
-            return because("register", "; --initial sets its first value");
+            return because("register", "; --initial sets the initial value");
         }
         if only(&["broadcast", "read"]) && any(&["broadcast"]) {
             return because("broadcast", "");
@@ -168,12 +165,12 @@ impl Recognition {
                 Reads { has_integers: true, has_elements: false, has_others: false } => {
                     return because(
                         "pn-counter",
-                        ", and reads show numbers; --checker counter judges all reads, not only \
+                        ", and reads return numbers; --checker counter checks all reads, not only \
                          the final ones",
                     );
                 }
                 Reads { has_integers: false, has_elements: true, has_others: false } => {
-                    return because("set-full", ", and reads show elements");
+                    return because("set-full", ", and reads return lists");
                 }
                 _ => {}
             }
@@ -194,14 +191,14 @@ impl Recognition {
         }
         let has_texts = any(&["put"]) && !self.has_put_values;
         if only(&["append", "put", "get", "read"]) && (any(&["append"]) || has_texts) {
-            return because("log", ", as of a log or of a store of texts");
+            return because("log", ", as in a log or a string store");
         }
         let functions =
             if listed.is_empty() { "none by clients".to_owned() } else { listed.clone() };
         Err(format!(
-            "It is unclear what to check: its operations are {functions}. Choose a --checker or a \
-             --workload, which `glomers check --help` explains. If the checker has other names for \
-             the operations, add --functions push=enqueue,pop=dequeue."
+            "Cannot choose a checker: the history's operations are {functions}. Select one with \
+             --checker or --workload (see `glomers check --help`). If the checker uses other names \
+             for the operations, map them, as in --functions push=enqueue,pop=dequeue."
         ))
     }
 }
@@ -240,8 +237,8 @@ impl Transactions {
         }
     }
 
-    /// Whether it is certain if the transactions work on lists or on registers.
-    fn tell(&self) -> bool {
+    /// Whether the transactions are known to work on lists or on registers.
+    fn is_decisive(&self) -> bool {
         self.functions.len() > 1 || self.has_lists || self.has_values
     }
 
@@ -271,7 +268,7 @@ impl Reads {
         }
     }
 
-    fn tell(&self) -> bool {
+    fn is_decisive(&self) -> bool {
         self.has_integers || self.has_elements || self.has_others
     }
 }
@@ -282,7 +279,7 @@ mod tests {
 
     use super::*;
 
-    fn recognised(history: &str) -> Recognition {
+    fn recognized(history: &str) -> Recognition {
         let mut recognition = Recognition::default();
         let history = History::from_edn(history).expect("a history");
         history.operations().iter().for_each(|operation| recognition.observe(operation));
@@ -290,11 +287,11 @@ mod tests {
     }
 
     fn checker(history: &str) -> Option<&'static str> {
-        recognised(history).kind().ok().map(|kind| kind.checker)
+        recognized(history).kind().ok().map(|kind| kind.checker)
     }
 
     #[test]
-    fn what_reads_show_tells_a_set_from_a_counter() {
+    fn reads_distinguish_a_set_from_a_counter() {
         let history = |read: &str| {
             checker(&format!(
                 "{{:type :invoke, :process 0, :f :add, :value 3}} {{:type :ok, :process 0, :f :add, :value 3}}
@@ -307,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn what_reads_show_tells_lists_from_registers() {
+    fn reads_distinguish_lists_from_registers() {
         let read = |value: &str| {
             checker(&format!(
                 "{{:type :invoke, :process 0, :f :txn, :value [[:r 6 nil]]}} {{:type :ok, :process \
@@ -323,9 +320,9 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_told_by_questions_and_by_compare_and_sets() {
+    fn keys_are_detected_from_reads_and_compare_and_sets() {
         let keys = |value: &str, f: &str| {
-            recognised(&format!(
+            recognized(&format!(
                 "{{:type :invoke, :process 0, :f :write, :value [1 2]}} {{:type :invoke, :process \
                  1, :f {f}, :value {value}}}"
             ))

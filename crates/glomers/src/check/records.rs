@@ -13,11 +13,11 @@ const SHOWN: usize = 8;
 pub(super) struct Records {
     names: BTreeMap<u64, String>,
     /// By entry index, for entries with a line number or a process name.
-    places: BTreeMap<u64, Place>,
+    locations: BTreeMap<u64, Location>,
 }
 
 #[derive(Debug)]
-struct Place {
+struct Location {
     line: Option<i128>,
     /// The number of a process that has a name.
     process: Option<u64>,
@@ -38,20 +38,20 @@ impl Records {
             _ => None,
         };
         if line.is_some() || process.is_some() {
-            self.places.insert(operation.index, Place { line, process });
+            self.locations.insert(operation.index, Location { line, process });
         }
     }
 
     /// A note with the lines of a finding's operations and the names of their processes.
-    pub(super) fn place_of(&self, finding: &Finding) -> Option<Finding> {
-        let places = || finding.operations.iter().filter_map(|index| self.places.get(index));
+    pub(super) fn location_of(&self, finding: &Finding) -> Option<Finding> {
+        let locations = || finding.operations.iter().filter_map(|index| self.locations.get(index));
         // A file without line breaks has everything on one line.
-        let mut lines = self.places.values().map(|place| place.line);
+        let mut lines = self.locations.values().map(|location| location.line);
         let first = lines.next()?;
         let has_lines = lines.any(|line| line != first);
-        let lines = listed(places().filter_map(|place| place.line.filter(|_| has_lines)));
+        let lines = listed(locations().filter_map(|location| location.line.filter(|_| has_lines)));
         let lines = lines.into_iter().map(|line| format!("line {line}"));
-        let processes = listed(places().filter_map(|place| place.process));
+        let processes = listed(locations().filter_map(|location| location.process));
         let processes = processes
             .into_iter()
             .map(|number| format!("client {number} is {}", self.names[&number]));

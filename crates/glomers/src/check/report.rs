@@ -32,12 +32,12 @@ pub fn human(answers: &[Answer]) -> String {
 }
 
 fn describe(answer: &Answer, text: &mut String) {
-    let colour = match answer.validity {
+    let color = match answer.validity {
         Validity::Valid => AnsiColor::Green,
         Validity::Unknown => AnsiColor::Yellow,
         Validity::Invalid => AnsiColor::Red,
     };
-    let style = Style::new().bold().fg_color(Some(colour.into()));
+    let style = Style::new().bold().fg_color(Some(color.into()));
     let path = text::escape_lines(&answer.path.display().to_string());
     let _ = writeln!(
         text,

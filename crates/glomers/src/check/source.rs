@@ -25,12 +25,12 @@ use crate::store::run_directory::{archive, files, is_under_way, reading};
 pub struct Source {
     pub(super) origin: Origin,
     pub(super) options: LayoutOptions,
-    pub(super) told: Told,
+    pub(super) metadata: Metadata,
 }
 
 /// Metadata of a history: everything that is known without reading its operations.
 #[derive(Default)]
-pub(super) struct Told {
+pub(super) struct Metadata {
     /// The workload, and the source of that information.
     pub(super) workload: Option<(&'static Definition, &'static str)>,
     /// The text format; `None` for a journal or a trace.
@@ -53,8 +53,8 @@ pub(super) struct Told {
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// There is no such file.
-    #[error("{} does not exist. Name a history, such as history.edn, or the directory of a \
-        run.", path.display())]
+    #[error("{} does not exist. Specify a history, such as history.edn, or a run \
+        directory.", path.display())]
     Missing {
         /// The path as given.
         path: PathBuf,
@@ -71,8 +71,8 @@ pub enum OpenError {
     #[error(transparent)]
     Archive(#[from] ArchiveError),
     /// A zip file with several runs.
-    #[error("{} contains {count} runs, and one is checked at a time. Unpack it, and name the \
-        directories of the runs.", path.display())]
+    #[error("{} contains {count} runs, but only one can be checked. Unpack it, and specify the run \
+        directories.", path.display())]
     ManyRuns {
         /// The archive.
         path: PathBuf,
@@ -80,15 +80,15 @@ pub enum OpenError {
         count: usize,
     },
     /// A trace was expected, but the path is not a trace file.
-    #[error("{} is no file. --otlp reads a file of OpenTelemetry's spans, as the collector's file \
-        exporter writes it.", path.display())]
+    #[error("{} is not a file. --otlp reads a file of OpenTelemetry spans, as written by the \
+        collector's file exporter.", path.display())]
     NoTrace {
         /// The path as given.
         path: PathBuf,
     },
     /// A directory without a run in it.
     #[error(
-        "{} contains neither {} nor {}, so it is not the directory of a run.",
+        "{} contains neither {} nor {}, so it is not a run directory.",
         path.display(),
         files::HISTORY_EDN,
         files::JOURNAL
@@ -106,13 +106,13 @@ const JEPSEN_LOG: &str = "jepsen.log";
 const LOGS: [&str; 2] = [files::HISTORY_TEXT, JEPSEN_LOG];
 
 /// The location of a history that has been found but not yet read.
-enum Place {
+enum Location {
     StandardInput,
     Text(PathBuf),
     Journal(PathBuf),
 }
 
-impl Place {
+impl Location {
     fn of(path: &Path) -> Result<Self, OpenError> {
         if path == Path::new("-") {
             return Ok(Self::StandardInput);
@@ -143,25 +143,25 @@ impl Place {
 }
 
 impl Source {
-    /// Finds the history of that name, without reading it.
+    /// Checks that the history exists, without reading it.
     ///
     /// # Errors
     /// As [`Source::open`].
     pub fn find(path: &Path) -> Result<(), OpenError> {
-        match Place::of(path)? {
-            Place::StandardInput => Ok(()),
-            Place::Text(path) | Place::Journal(path) => require_readable(&path),
+        match Location::of(path)? {
+            Location::StandardInput => Ok(()),
+            Location::Text(path) | Location::Journal(path) => require_readable(&path),
         }
     }
 
-    /// Finds the trace of that name, without reading it.
+    /// Checks that the trace exists, without reading it.
     ///
     /// # Errors
     /// As [`Source::open_trace`].
     pub fn find_trace(path: &Path) -> Result<(), OpenError> {
-        match Place::of(path) {
-            Ok(Place::StandardInput) => Ok(()),
-            Ok(Place::Text(file)) if file == path => require_readable(path),
+        match Location::of(path) {
+            Ok(Location::StandardInput) => Ok(()),
+            Ok(Location::Text(file)) if file == path => require_readable(path),
             Ok(_) | Err(OpenError::NoRun { .. }) => {
                 Err(OpenError::NoTrace { path: path.to_owned() })
             }
@@ -169,7 +169,7 @@ impl Source {
         }
     }
 
-    /// Reads a trace of OpenTelemetry from a file or from standard input, which is `-`.
+    /// Reads an OpenTelemetry trace from a file, or from standard input if the path is `-`.
     ///
     /// # Errors
     /// As [`Source::open`], and a directory is refused too.
@@ -191,7 +191,7 @@ impl Source {
         Ok(match otlp::read(trace, mapping) {
             Ok(trace) => Self::operations(
                 Box::new(trace.operations.into_iter().map(Ok)),
-                Told { spans: trace.spans, ..Told::default() },
+                Metadata { spans: trace.spans, ..Metadata::default() },
             ),
             Err(error) => Self::unreadable(sentence(&error)),
         })
@@ -220,38 +220,38 @@ impl Source {
             // here.
             return Self::at(run);
         }
-        Ok(match Place::of(path)? {
-            Place::StandardInput => Self::text(Input::pipe(io::stdin()), Told::default()),
-            Place::Text(file) if file == path => {
+        Ok(match Location::of(path)? {
+            Location::StandardInput => Self::text(Input::pipe(io::stdin()), Metadata::default()),
+            Location::Text(file) if file == path => {
                 // The history file of a run is as truncated as the run.
                 let directory = path.parent().filter(|_| {
                     path.ends_with(files::HISTORY_EDN) || path.ends_with(files::HISTORY_TEXT)
                 });
                 let unfinished =
                     directory.and_then(|directory| unfinished(&run_file(directory)?, directory));
-                Self::text(Input::file(open(path)?), Told { unfinished, ..Told::default() })
+                Self::text(Input::file(open(path)?), Metadata { unfinished, ..Metadata::default() })
             }
-            Place::Text(file) => {
-                let mut told = told_by_run(path);
+            Location::Text(file) => {
+                let mut metadata = run_metadata(path);
                 // Jepsen writes its history files when the last operation has ended.
                 if file.ends_with(JEPSEN_LOG) {
-                    told.unfinished.get_or_insert(
+                    metadata.unfinished.get_or_insert(
                         "The run has a log but no history file, so it may not have finished",
                     );
                 }
-                Self::text(Input::file(open(&file)?), told)
+                Self::text(Input::file(open(&file)?), metadata)
             }
-            Place::Journal(file) => {
+            Location::Journal(file) => {
                 open(&file)?;
                 let directory = file.parent().unwrap_or(Path::new("."));
-                let told = told_by_run(directory);
+                let metadata = run_metadata(directory);
                 let mut operations = journal(&file).peekable();
                 let history = directory.join(files::HISTORY_EDN);
                 // Another version wrote the journal, or its beginning is damaged.
                 if matches!(operations.peek(), Some(Err(_))) && history.is_file() {
-                    return Ok(Self::text(Input::file(open(&history)?), told));
+                    return Ok(Self::text(Input::file(open(&history)?), metadata));
                 }
-                Self::operations(Box::new(operations), told)
+                Self::operations(Box::new(operations), metadata)
             }
         })
     }
@@ -288,33 +288,33 @@ impl Source {
                 })
             })
             .collect();
-        let told = Told {
-            workload: workload.map(|workload| (workload, "the exported run says so")),
+        let metadata = Metadata {
+            workload: workload.map(|workload| (workload, "from the exported run")),
             spans,
             seed: recorded.seed,
             models: promised_models(&recorded.arguments),
             nodes: recorded.nodes,
             availability: recorded.availability,
             unfinished: recorded.is_unfinished.then_some("The run did not finish"),
-            ..Told::default()
+            ..Metadata::default()
         };
-        Self::operations(Box::new(operations.into_iter()), told)
+        Self::operations(Box::new(operations.into_iter()), metadata)
     }
 
-    fn text(input: Input, told: Told) -> Self {
-        Self { origin: Origin::Text(input), options: LayoutOptions::default(), told }
+    fn text(input: Input, metadata: Metadata) -> Self {
+        Self { origin: Origin::Text(input), options: LayoutOptions::default(), metadata }
     }
 
-    fn operations(operations: Operations<'static>, told: Told) -> Self {
+    fn operations(operations: Operations<'static>, metadata: Metadata) -> Self {
         Self {
             origin: Origin::Operations(Some(operations)),
             options: LayoutOptions::default(),
-            told,
+            metadata,
         }
     }
 
     fn unreadable(reason: String) -> Self {
-        Self::operations(Box::new(std::iter::once(Err(reason))), Told::default())
+        Self::operations(Box::new(std::iter::once(Err(reason))), Metadata::default())
     }
 }
 
@@ -353,18 +353,18 @@ fn open_error(path: &Path, source: io::Error) -> OpenError {
 
 /// Reads the metadata from `run.json`, or else from Jepsen's log, or else from the name of the
 /// parent directory, which in Maelstrom's store is the workload.
-fn told_by_run(directory: &Path) -> Told {
+fn run_metadata(directory: &Path) -> Metadata {
     match run_file(directory) {
-        Some(run) => Told {
+        Some(run) => Metadata {
             models: promised_models(&run.argv),
             nodes: reading::recorded_nodes(directory),
-            workload: workloads::of(&run.plan).ok().map(|workload| (workload, "run.json says so")),
+            workload: workloads::of(&run.plan).ok().map(|workload| (workload, "from run.json")),
             seed: Some(run.plan.seed),
             availability: Some(run.plan.availability),
             unfinished: unfinished(&run, directory),
-            ..Told::default()
+            ..Metadata::default()
         },
-        None => told_by_jepsen(directory),
+        None => jepsen_metadata(directory),
     }
 }
 
@@ -385,7 +385,7 @@ fn unfinished(run: &RunFile, directory: &Path) -> Option<&'static str> {
 }
 
 /// Reads the metadata from `jepsen.log`, or else from the name of the parent directory.
-fn told_by_jepsen(directory: &Path) -> Told {
+fn jepsen_metadata(directory: &Path) -> Metadata {
     let log = File::open(directory.join(JEPSEN_LOG)).ok();
     let options = log
         .and_then(|log| RunOptions::from_log(BufReader::new(log)).ok().flatten())
@@ -397,11 +397,11 @@ fn told_by_jepsen(directory: &Path) -> Told {
     };
     let known = |name: Option<String>| workloads::find(&name?);
     let workload = known(options.workload())
-        .map(|workload| (workload, "jepsen.log says so"))
-        .or_else(|| known(parent()).map(|workload| (workload, "its directory is named after it")));
+        .map(|workload| (workload, "from jepsen.log"))
+        .or_else(|| known(parent()).map(|workload| (workload, "from the name of its directory")));
     let models =
         options.consistency_models().iter().filter_map(|model| model.parse().ok()).collect();
-    Told { workload, models, ..Told::default() }
+    Metadata { workload, models, ..Metadata::default() }
 }
 
 /// The consistency models on the command line of a run.

@@ -5,8 +5,8 @@ use glomers_check::registry::Keys;
 use glomers_check::{Finding, Operation, Value};
 use rustc_hash::FxHashMap;
 
-/// The most distinct values that are remembered. If types change on the way, they do so from the
-/// beginning.
+/// The maximum number of distinct values that are remembered. A recorder that changes types does so
+/// from the start.
 const REMEMBERED: usize = 10_000;
 
 /// Finds the first value that differs from a sent one only in its type.
@@ -47,9 +47,9 @@ impl Types {
                 let (sent, index) = self.sent.get(&(is_key, text))?.as_ref()?;
                 (sent != value).then(|| {
                     let sentence = format!(
-                        "Operation {} returned {value}, and operation {index} sent {sent}: the \
-                         same but for its type, which counts. If the recorder changed the type, \
-                         write both in one way.",
+                        "Operation {} returned {value}, and operation {index} sent {sent}. These \
+                         differ in type, so they are not equal. If the recorder changed the type, \
+                         record both in the same way.",
                         operation.index
                     );
                     Finding::new(sentence, [*index, operation.index])
@@ -129,8 +129,9 @@ mod tests {
     fn a_value_that_lost_its_type_is_named() {
         let sentence = finding(Keys::None, "1", "1.0").expect("a finding");
         assert!(
-            sentence
-                .starts_with("Operation 3 returned 1.0, and operation 0 sent 1: the same but for"),
+            sentence.starts_with(
+                "Operation 3 returned 1.0, and operation 0 sent 1. These differ in type"
+            ),
             "{sentence}"
         );
         assert!(

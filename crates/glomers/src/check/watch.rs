@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_read_is_counted() {
+    fn bytes_read_are_counted() {
         let watch = Watch::default();
         assert_eq!(watch.share_read(), None);
         let mut source = watch.counted(&b"history"[..], 14);

@@ -1,4 +1,4 @@
-//! Histories that break off, are malformed, or are no histories.
+//! Histories that are truncated or malformed, and files that are not histories.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::{reads, with_files};
 
 #[test]
-fn a_history_that_breaks_off_is_unknown_unless_it_is_invalid_already() {
+fn a_truncated_history_is_unknown_unless_it_is_already_invalid() {
     let broken = format!("{}{{:type :invoke, :proc", reads("1"));
     let hopeless = format!("{}{{:type :invoke, :proc", reads("2"));
     let sandbox = with_files(&[("broken.edn", &broken), ("hopeless.edn", &hopeless)]);
@@ -23,7 +23,7 @@ fn a_history_that_breaks_off_is_unknown_unless_it_is_invalid_already() {
 }
 
 #[test]
-fn what_is_missing_from_a_history_that_breaks_off_may_still_come() {
+fn a_value_missing_from_a_truncated_history_is_not_lost() {
     let lost = "{:type :invoke, :process 0, :f :broadcast, :value 1} {:type :ok, :process 0, :f :broadcast, :value 1}
         {:type :invoke, :process 0, :f :read, :value nil} {:type :ok, :process 0, :f :read, :value []}";
     let unseen = "{:type :invoke, :process 0, :f :send, :value [[:send \"k\" 1]]} {:type :ok, :process 0, :f :send, :value [[:send \"k\" [0 1]]]}
@@ -66,7 +66,7 @@ fn malformed_histories_are_named_by_line_and_reason() {
 }
 
 #[test]
-fn the_largest_index_and_operations_that_fit_no_checker_are_no_trouble() {
+fn the_largest_index_and_unsupported_operations_do_not_crash() {
     let sandbox = with_files(&[
         (
             "largest.edn",
@@ -87,7 +87,7 @@ fn the_largest_index_and_operations_that_fit_no_checker_are_no_trouble() {
 }
 
 #[test]
-fn what_a_node_sent_cannot_drive_the_terminal() {
+fn text_from_nodes_cannot_control_the_terminal() {
     let history = "{:type :invoke, :process 0, :f :echo, :value \"a\"}
         {:type :ok, :process 0, :f :echo, :value {:type \"echo_ok\", :echo \"\u{1b}[2J\"}}";
     let sandbox = with_files(&[("history.edn", history)]);
@@ -97,7 +97,7 @@ fn what_a_node_sent_cannot_drive_the_terminal() {
     }
 }
 
-/// What the library answers to a file of these bytes.
+/// The result of checking a file with these bytes.
 fn answer(bytes: &[u8]) -> Validity {
     let directory = tempfile::tempdir().expect("a scratch directory");
     let path = directory.path().join("history");
@@ -153,9 +153,9 @@ proptest! {
     ) {
         let mut bytes = reads("1").repeat(2).into_bytes();
         bytes.truncate(cut);
-        if let (Some((place, byte)), false) = (damage, bytes.is_empty()) {
-            let place = usize::from(place) % bytes.len();
-            bytes[place] = byte;
+        if let (Some((index, byte)), false) = (damage, bytes.is_empty()) {
+            let index = usize::from(index) % bytes.len();
+            bytes[index] = byte;
             answer(&bytes);
         } else {
             prop_assert_ne!(answer(&bytes), Validity::Invalid);

@@ -15,7 +15,7 @@ fn endless(sandbox: &Sandbox, options: &str) -> (Child, ChildStdin) {
     for number in 0..2_000 {
         for kind in ["invoke", "ok"] {
             let write = format!("{{:type :{kind}, :process 0, :f :write, :value {number}}}\n");
-            // On a slow machine its time may be over before it has read all.
+            // On a slow machine the time limit may pass before all input is read.
             if stdin.write_all(write.as_bytes()).is_err() {
                 return (child, stdin);
             }

@@ -1,4 +1,4 @@
-//! The layout of a file: how it is reported and overridden, and that pipes have the same.
+//! The layout of a file: how it is reported and overridden, also for pipes.
 
 use std::io::Write;
 use std::process::Stdio;

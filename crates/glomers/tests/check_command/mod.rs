@@ -47,7 +47,7 @@ fn reads(value: &str) -> String {
 }
 
 #[test]
-fn json_says_what_edn_says() {
+fn json_and_edn_results_agree() {
     let entries = [
         r#"{"index": 0, "time": 5, "type": "invoke", "process": 0, "f": "txn", "value": [["append", 1, 2], ["r", 1, null]]}"#,
         r#"{"index": 1, "time": 9, "type": "ok", "process": 0, "f": "txn", "value": [["append", 1, 2], ["r", 1, []]]}"#,
@@ -83,7 +83,7 @@ fn failures_of_json_histories_count_as_they_do_in_edn() {
 }
 
 #[test]
-fn the_worst_verdict_is_the_exit_status_and_each_file_is_told() {
+fn the_worst_verdict_is_the_exit_status_and_each_file_is_reported() {
     let files =
         [("valid.edn", &*reads("1")), ("invalid.edn", &reads("2")), ("unknown.edn", "[{:type")];
     let sandbox = with_files(&files);
@@ -99,7 +99,7 @@ fn the_worst_verdict_is_the_exit_status_and_each_file_is_told() {
 }
 
 #[test]
-fn what_cannot_be_asked_exits_with_254_and_says_why() {
+fn invalid_arguments_exit_with_254_and_a_reason() {
     let sandbox = with_files(&[("history.edn", &reads("1")), ("empty/notes.txt", "")]);
     for (line, hint) in [
         ("missing.edn", "does not exist"),
@@ -120,7 +120,7 @@ fn what_cannot_be_asked_exits_with_254_and_says_why() {
 
 #[test]
 fn functions_are_known_by_the_names_that_stores_have_for_them() {
-    // A key-value store of this value, read once as it should be and once not.
+    // A key-value store with this value, and a correct or an incorrect read of it.
     let history = |put: &str, get: &str, value: &str, seen: &str| {
         let entry = |kind: &str, process: u8, f: &str, value: &str| {
             format!(
@@ -161,7 +161,7 @@ fn functions_are_known_by_the_names_that_stores_have_for_them() {
     sandbox.glomers("check late.edn --functions 0=write,1=read").expect_code(0);
     sandbox.glomers("check h.json").expect_said(&[
         "the same but for its type",
-        "get was taken for read, put was taken for write (see --functions)",
+        "get was read as read, put was read as write (see --functions)",
     ]);
 }
 
@@ -242,7 +242,7 @@ fn a_run_is_checked_from_its_directory_and_from_its_journal_alone() {
         .glomers(format!("test -w echo --bin {echo} --node-count 1 --time-limit 1 --seed 42"))
         .expect_code(0);
     let is_read = || {
-        let said = ["echo", "run.json says so", "seed        42"];
+        let said = ["echo", "from run.json", "seed        42"];
         sandbox.glomers("check store/current").expect_code(0).expect_said(&said);
     };
     is_read();
@@ -260,7 +260,7 @@ fn a_run_is_checked_from_its_directory_and_from_its_journal_alone() {
     sandbox.write("run.otlp", sandbox.glomers("export store/current --to otlp").stdout);
     sandbox.glomers("check --otlp run.otlp").expect_code(2).expect_said(&["did not finish"]);
     sandbox.write("store/current/run.json", manifest);
-    // A journal of a later version: its number follows four letters.
+    // A journal of a later version: the version number follows a four-letter magic.
     let journal = fs::read(sandbox.run_directory().join("run.journal")).expect("there");
     let mut later = journal.clone();
     later[4] = 99;
@@ -274,7 +274,7 @@ fn a_run_is_checked_from_its_directory_and_from_its_journal_alone() {
 }
 
 #[test]
-fn what_nodes_did_on_the_side_counts_as_it_did_in_the_run() {
+fn protocol_violations_count_as_they_did_in_the_run() {
     let sandbox = Sandbox::new();
     sandbox.glomers(hostile("answer-init-twice", "")).expect_code(1);
     sandbox.glomers("check store/current").expect_code(1).expect_said(&["n0"]);
@@ -306,7 +306,7 @@ fn the_order_of_versions_is_inferred_as_asked() {
     let sandbox = with_files(&[("back.edn", &back.concat())]);
     let check = "check back.edn --checker rw-register --consistency-models read-committed";
     sandbox.glomers(check).expect_code(0);
-    // A list with blanks is one argument.
+    // A list with spaces is one argument.
     let milder = sandbox
         .run(sandbox.command(check).args(["--consistency-models", "read-committed , read-atomic"]));
     milder.expect_code(0);

@@ -21,7 +21,7 @@ fn checked(folder: &Path, table: &str, options: &str) -> Vec<(Vec<String>, Value
 }
 
 #[test]
-fn etcd_and_key_value_histories_have_their_recorded_verdicts_untold_what_they_are() {
+fn etcd_and_key_value_histories_are_recognized_and_have_their_recorded_verdicts() {
     let Some(folder) = recorded_verdicts("porcupine") else { return };
     for (row, result) in checked(&folder, "verdicts.tsv", "") {
         assert_eq!(validity(&result), Validity::from(row[2] == "true"), "{}", row[0]);

@@ -29,10 +29,10 @@ fn main() -> std::io::Result<()> {
     Ok(())
 }
 
-/// Bytes that differ from number to number and from place to place (SplitMix64).
+/// Pseudorandom bytes for each seed number (SplitMix64).
 fn bytes(number: u64) -> Vec<u8> {
-    let word = |place: u64| {
-        let mut mixed = (number << 32 | place).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    let word = |position: u64| {
+        let mut mixed = (number << 32 | position).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         (mixed ^ (mixed >> 27)).to_le_bytes()
     };

@@ -175,7 +175,7 @@ impl Layout {
         };
     }
 
-    /// Finds the fields that contain words for outcomes, although their names do not say so.
+    /// Finds the fields that contain outcome words, although their names do not suggest it.
     fn find_outcomes(&mut self, rows: &[Row<'_>]) {
         let is_output = |name: &&Name| {
             self.options.role_of(name).is_none() && names::role(name) == Some(Role::Output)
@@ -234,7 +234,8 @@ impl Layout {
         }
     }
 
-    /// Decides where reads have their results. If none has any, an ignored field may have them.
+    /// Finds the field with the results of reads. If there is none, an ignored field is a
+    /// candidate.
     fn locate_results(&mut self, rows: &[Row<'_>]) {
         let reads = || rows.iter().filter(|row| row.class == Class::Read && row.ends);
         let has = |role| {
@@ -254,7 +255,7 @@ impl Layout {
         }
     }
 
-    /// Asks about the boolean fields that may have another meaning.
+    /// Records an ambiguity for each boolean field that may have another meaning.
     fn ask_about_flags(&mut self, rows: &[Row<'_>]) {
         for name in self.inferred(Role::Success) {
             let any = |truth, test: fn(Class) -> bool| {
@@ -301,7 +302,7 @@ impl Layout {
         }
     }
 
-    /// The ignored fields that the options say nothing about.
+    /// The ignored fields that the options do not mention.
     fn undecided(&self) -> Vec<Name> {
         let is_open =
             |name: &&Name| self.options.role_of(name).is_none() && names::role(name).is_none();

@@ -131,13 +131,13 @@ impl Class {
         !matches!(self, Self::Read | Self::Other)
     }
 
-    /// Whether an answer of false means that nothing was changed.
+    /// Whether a result of false means that nothing changed.
     pub(super) fn is_conditional(self) -> bool {
         matches!(self, Self::Cas | Self::Lock)
     }
 }
 
-/// What a word for an outcome means.
+/// The meaning of an outcome word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Word {
     Ended(OperationKind),

@@ -17,7 +17,7 @@ pub enum Role {
     Process,
     /// The function, such as `read`.
     Function,
-    /// The object that the operation is about.
+    /// The key of the object that the operation accesses.
     Key,
     /// The argument of a write, and the result of a read.
     Value,
@@ -25,7 +25,7 @@ pub enum Role {
     Input,
     /// The result.
     Output,
-    /// The result, or a word for the outcome in its place.
+    /// Either the result, or an outcome word such as `ok`.
     Reply,
     /// The value that a compare-and-set expects.
     Expected,
@@ -132,7 +132,7 @@ impl Role {
 pub struct LayoutOptions {
     /// The meaning of fields. A nested field is written as `Input.Value`.
     pub fields: Vec<(Role, Name)>,
-    /// The unit of the times whose field name states none.
+    /// The unit of time fields whose names do not include one.
     pub time_unit: Option<TimeUnit>,
     /// What decides the order of entries.
     pub order: Option<Order>,

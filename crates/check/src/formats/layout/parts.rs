@@ -14,7 +14,7 @@ pub(crate) struct Parts {
     pub(crate) extra: Vec<(Name, Value)>,
 }
 
-/// What an operation asked, and what came of it.
+/// An operation's argument, result and outcome.
 pub(crate) struct Exchange {
     pub(crate) asked: Value,
     pub(crate) found: Value,
@@ -106,7 +106,7 @@ impl Layout {
         Ok(parts)
     }
 
-    /// Handles a field that the records from which the layout was inferred did not have.
+    /// Handles a field that did not appear in the records from which the layout was inferred.
     fn admit(&mut self, name: &Name) -> Result<(), RecordError> {
         match self.role_by_name(name) {
             None => self.ignore(name),
@@ -120,7 +120,7 @@ impl Layout {
         Ok(())
     }
 
-    /// The value with the types that the notation lacks.
+    /// Restores the types that the notation cannot express.
     fn typed(&self, role: Role, value: Value) -> Value {
         match (role, value) {
             (_, value) if self.notation == Notation::Edn => value,

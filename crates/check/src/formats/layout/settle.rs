@@ -42,12 +42,12 @@ impl fmt::Display for Ambiguity {
             Some(other) => write!(
                 formatter,
                 "Two layouts fit the file: it is {validity} with `{first}`, and {other} with \
-                 `{second}`. Add the options that describe it."
+                 `{second}`. Add the options that match your file."
             ),
             None => write!(
                 formatter,
                 "More than {READING_LIMIT} layouts fit the file, such as `{first}` and `{second}`. \
-                 Add the options that describe it."
+                 Add the options that match your file."
             ),
         }
     }
@@ -87,8 +87,8 @@ pub fn settle<T>(
     Ok(likely)
 }
 
-/// Adds the other choices of a reading's open questions to `pending`. Returns the choices that the
-/// reading took.
+/// Adds the alternatives of a reading's ambiguities to `pending`. Returns the choices that the
+/// reading made.
 fn branch<T>(
     reading: &Reading<T>,
     mut taken: LayoutOptions,

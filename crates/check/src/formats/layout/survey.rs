@@ -76,11 +76,12 @@ pub(super) fn envelopes(records: &[Record], options: &LayoutOptions) -> Vec<Name
         let maps = records.iter().filter_map(|record| record.get(outer)?.as_map());
         let mut inner = maps.flatten().filter_map(|(key, _)| names::role(text_of(key)?));
         // Stored objects often have a time, a type or an index of their own.
-        let is_telling = |role: Role| !role.is_time() && !matches!(role, Role::Type | Role::Index);
+        let is_distinctive =
+            |role: Role| !role.is_time() && !matches!(role, Role::Type | Role::Index);
         options.fields.iter().any(is_given)
             || options.role_of(outer).is_none()
                 && matches!(names::role(outer), Some(Role::Input | Role::Output))
-                && inner.any(is_telling)
+                && inner.any(is_distinctive)
     };
     field_names(records).into_iter().filter(is_envelope).collect()
 }

@@ -1,4 +1,4 @@
-//! Which fields are times, and in which unit.
+//! Infers which fields are times, and their unit.
 
 use std::ops::Range;
 
@@ -13,7 +13,7 @@ use crate::{Name, Value};
 const UNITS: [TimeUnit; 4] =
     [TimeUnit::Seconds, TimeUnit::Milliseconds, TimeUnit::Microseconds, TimeUnit::Nanoseconds];
 
-/// The years 2014 to 2103, in seconds since 1970. No clock shows more.
+/// The years 2014 to 2103, in seconds since 1970. Timestamps are assumed not to exceed this range.
 const PRESENT_SECONDS: Range<f64> = 1.4e9..4.2e9;
 
 impl Layout {
@@ -48,7 +48,7 @@ impl Layout {
         }
     }
 
-    /// Decides the unit of the times whose names state none.
+    /// Infers the unit of time fields whose names do not include one.
     pub(super) fn infer_time_unit(&mut self, rows: &[Row<'_>]) {
         for field in self.fields.iter_mut().filter(|field| field.role.is_time()) {
             let first = column(rows, &field.name).next();

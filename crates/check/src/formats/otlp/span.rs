@@ -87,7 +87,7 @@ impl<'a> Attributes<'a> {
     /// The value of an attribute.
     ///
     /// # Errors
-    /// It is there twice, with different values.
+    /// The attribute appears twice, with different values.
     fn get(&self, name: &str) -> Result<Option<Value>, String> {
         let mut found =
             self.pairs.iter().filter(|(key, _)| *key == name).map(|(_, value)| any_value(value));
@@ -149,8 +149,7 @@ fn operation(
     };
     if !Name::is_plain(&function) {
         return Err(format!(
-            "its operation {:?} can't be a function of a history; set `functions` to say which one \
-             it is",
+            "its operation {:?} is not a valid function name; map it to one with `functions`",
             excerpt(&function)
         ));
     }
@@ -178,14 +177,14 @@ fn operation(
             (None, None) => Value::Nil,
             (Some(name), None) | (None, Some(name)) => {
                 return Err(format!(
-                    "it succeeded and has no attribute {name:?}; if that has a meaning, set \
-                     `absent` to it"
+                    "it succeeded and has no attribute {name:?}; set `absent` to the result that \
+                     this stands for"
                 ));
             }
             (Some(value), Some(result)) => {
                 return Err(format!(
-                    "it succeeded and has neither the attribute {value:?} nor {result:?}; if that \
-                     has a meaning, set `absent` to it"
+                    "it succeeded and has neither the attribute {value:?} nor {result:?}; set \
+                     `absent` to the result that this stands for"
                 ));
             }
         },
@@ -256,7 +255,11 @@ fn time(span: &Value, names: &[&str]) -> Result<Option<u64>, String> {
         other => other.as_str().and_then(|text| text.parse().ok()),
     };
     number.map(Some).ok_or_else(|| {
-        format!("{} is {}, and no number of nanoseconds", names[0], excerpt(&value.to_string()))
+        format!(
+            "{} is {}, which is not a number of nanoseconds",
+            names[0],
+            excerpt(&value.to_string())
+        )
     })
 }
 

@@ -61,7 +61,7 @@ impl Frontier {
                 {
                     self.extend_trail(&from, &mut after, open.operation, open.action);
                     self.note_reached(open.action, after.state);
-                    self.go_on(after, ending);
+                    self.advance_to(after, ending);
                 }
             }
             // Overwrites come last, because they are skipped if another action reaches the same
@@ -98,7 +98,7 @@ impl Frontier {
         };
         self.extend_trail(from, &mut after, operation, action);
         self.note_reached(action, after.state);
-        self.go_on(after, ending);
+        self.advance_to(after, ending);
     }
 
     /// Remembers that an action which sets the state leads to this one.
@@ -110,7 +110,7 @@ impl Frontier {
 
     /// Keeps the result of an effect: in the next frontier if the ending read can now end, or else
     /// as more work.
-    fn go_on(&mut self, after: Configuration, ending: &Open) {
+    fn advance_to(&mut self, after: Configuration, ending: &Open) {
         if ending.action.reads() && after.settled.contains(ending.slot) {
             self.next.insert(after.closed(ending.slot), &self.pending.crashes);
         } else if self.work.len() >= self.width.work() {
@@ -130,7 +130,7 @@ impl Frontier {
         action: Action,
     ) {
         let Some(trail) = &mut self.trail else { return };
-        // Where every order leads to a new state, as with a log, no comparison counts this work.
+        // If every order leads to a new state, as with a log, no comparison accounts for this work.
         self.steps += 1;
         let placement = if action.overwrites() { Placement::Overwriting } else { Placement::Last };
         after.extend(trail, operation, action, placement);

@@ -76,14 +76,14 @@ impl<M: Model> Model for Keyed<M> {
 
     fn step(&self, state: &Self::State, (key, action): &Self::Action) -> Option<Self::State> {
         let initial = self.model.initial();
-        let place = state.0.binary_search_by(|(other, _)| other.cmp(key));
-        let after = self.model.step(place.map_or(&initial, |place| &state.0[place].1), action)?;
+        let index = state.0.binary_search_by(|(other, _)| other.cmp(key));
+        let after = self.model.step(index.map_or(&initial, |index| &state.0[index].1), action)?;
         let mut objects = state.0.clone();
-        match place {
-            Ok(place) if after == initial => drop(objects.remove(place)),
-            Ok(place) => objects[place].1 = after,
+        match index {
+            Ok(index) if after == initial => drop(objects.remove(index)),
+            Ok(index) => objects[index].1 = after,
             Err(_) if after == initial => {}
-            Err(place) => objects.insert(place, (key.clone(), after)),
+            Err(index) => objects.insert(index, (key.clone(), after)),
         }
         Some(KeyedState(objects))
     }

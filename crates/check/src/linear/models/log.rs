@@ -10,8 +10,8 @@ use crate::Value;
 use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 
 /// An append-only log: `:append` adds its value at the end, and `:read` or `:get` returns the whole
-/// log, as a vector of the items or, where these are texts, as one text. A `:put` replaces the log
-/// by one item.
+/// log, as a vector of the items or, if they are strings, as their concatenation. A `:put` replaces
+/// the log with one item.
 ///
 /// ```
 /// use glomers_check::linear::{Linearizability, models::Log};
@@ -38,7 +38,7 @@ pub struct Log;
 pub enum LogAction {
     /// Adds this item.
     Append(Value),
-    /// Replaces all items by this one.
+    /// Replaces all items with this one.
     Put(Value),
     /// Sees all items.
     Read(Value),
@@ -102,7 +102,7 @@ impl Model for Log {
             ("append" | "put" | "read" | "get", _) => Ok(None),
             (other, _) => Err(Unsuitable::new(
                 begin,
-                format!("a log has append, put and read, but no {other}"),
+                format!("a log supports append, put and read, but not {other}"),
             )),
         }
     }

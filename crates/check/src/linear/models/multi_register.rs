@@ -13,8 +13,8 @@ use crate::linear::{Call, Effect, Model, Unsuitable};
 /// `[:r key value]` and `[:w key value]`, in order. The completion's value holds the results of the
 /// reads. Registers begin at the initial value.
 ///
-/// Linearizability of transactions is strict serializability, decided by search: fit for short
-/// histories. For long ones use a checker of transactions.
+/// Linearizability of transactions is strict serializability. It is decided by search, which suits
+/// only short histories. For long ones, use a transaction checker.
 ///
 /// ```
 /// use glomers_check::linear::{Linearizability, models::MultiRegister};
@@ -68,7 +68,7 @@ impl fmt::Display for MultiRegisterState {
     }
 }
 
-/// Whether the answer has the requested micro-operations. A nil request matches any answer.
+/// Whether the reply has the requested micro-operations. A nil request matches any reply.
 fn answers(asked: &Value, answer: &Value) -> bool {
     let (Some(asked), Some(answer)) = (asked.as_sequence(), answer.as_sequence()) else {
         return asked.is_nil();
@@ -110,7 +110,7 @@ impl Model for MultiRegister {
         if let Call::Ok { begin, end } = call
             && !answers(&begin.value, &end.value)
         {
-            let reason = format!("its answer, {}, has other micro-operations", end.value);
+            let reason = format!("its reply, {}, has different micro-operations", end.value);
             return Err(Unsuitable::new(begin, reason));
         }
         let transaction: Option<Vec<MicroOperation>> =

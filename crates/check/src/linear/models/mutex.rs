@@ -61,7 +61,7 @@ impl Model for Mutex {
             "acquire" => MutexAction::Acquire,
             "release" => MutexAction::Release,
             other => {
-                let reason = format!("a mutex has acquire and release, but no {other}");
+                let reason = format!("a mutex supports acquire and release, but not {other}");
                 return Err(Unsuitable::new(call.begin(), reason));
             }
         };

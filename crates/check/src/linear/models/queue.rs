@@ -12,8 +12,8 @@ use super::stack::{self, Stack};
 use crate::Value;
 use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 
-/// A first-in-first-out queue: `:enqueue` adds its value, `:dequeue` removes the oldest and returns
-/// it; nil says that the queue was empty.
+/// A FIFO queue: `:enqueue` adds its value, and `:dequeue` removes and returns the oldest item, or
+/// nil if the queue is empty.
 ///
 /// ```
 /// use glomers_check::linear::{Linearizability, models::Queue};
@@ -163,7 +163,7 @@ impl Model for Queue {
             (other, _) => {
                 return Err(Unsuitable::new(
                     begin,
-                    format!("a queue has enqueue and dequeue, but no {other}"),
+                    format!("a queue supports enqueue and dequeue, but not {other}"),
                 ));
             }
         })

@@ -1,4 +1,4 @@
-//! A register that is read, written, and compared and set.
+//! A register with read, write and compare-and-set.
 
 mod monitor;
 
@@ -9,8 +9,8 @@ use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 use crate::wording::Json;
 use crate::{Mode, Operation, Value};
 
-/// A register: `:read` (the value that came back is the value that was there), `:write`, `:delete`,
-/// which leaves nil, and `:cas` with a vector of the expected and the new value.
+/// A register: `:read` returns the value, `:write` sets it, `:delete` sets it to nil, and `:cas`
+/// takes a vector of the expected and the new value.
 ///
 /// In strict mode, errors that reveal the value are checked too: a read or a compare-and-set that
 /// failed with `:key-does-not-exist` saw nil, and a compare-and-set that failed with
@@ -125,14 +125,14 @@ impl Model for Register {
                 _ => {
                     return Err(Unsuitable::new(
                         begin,
-                        "a cas needs a vector of the expected and the new value",
+                        "a cas needs a pair of the expected and the new value",
                     ));
                 }
             },
             other => {
                 return Err(Unsuitable::new(
                     begin,
-                    format!("a register has read, write, cas and delete, but no {other}"),
+                    format!("a register supports read, write, cas and delete, but not {other}"),
                 ));
             }
         };

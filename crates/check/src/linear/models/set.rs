@@ -89,7 +89,7 @@ impl Model for Set {
             }
             ("add" | "read", _) => Ok(None),
             (other, _) => {
-                Err(Unsuitable::new(begin, format!("a set has add and read, but no {other}")))
+                Err(Unsuitable::new(begin, format!("a set supports add and read, but not {other}")))
             }
         }
     }
@@ -125,7 +125,7 @@ impl Model for Set {
         !matches!(action, SetAction::Add(_))
     }
 
-    /// A set is judged by comparing reads with additions.
+    /// A set is checked by comparing reads with additions.
     fn needs_reads(&self) -> bool {
         true
     }

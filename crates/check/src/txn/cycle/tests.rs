@@ -35,7 +35,7 @@ fn every_kind(
 }
 
 /// The kinds that no other one implies.
-fn gravest(kinds: &BTreeSet<CycleKind>) -> BTreeSet<CycleKind> {
+fn most_severe(kinds: &BTreeSet<CycleKind>) -> BTreeSet<CycleKind> {
     let is_gravest =
         |kind: &&CycleKind| !kinds.iter().any(|other| other != *kind && other.implies(**kind));
     kinds.iter().filter(is_gravest).copied().collect()
@@ -67,7 +67,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn the_search_finds_just_the_gravest_kinds(edges in tiny_graph()) {
+    fn the_search_finds_exactly_the_most_severe_kinds(edges in tiny_graph()) {
         let is_dominated = |edge: &Edge| {
             let is_written =
                 |other: &Edge| matches!(other.relation, Relation::WriteWrite | Relation::WriteRead);
@@ -84,7 +84,7 @@ proptest! {
         let Some(component) = component(&edges) else { return Ok(()) };
         let cycles = search(&component.without_dominated(), &[Scope::Data, Scope::RealTime]);
         let found: BTreeSet<CycleKind> = cycles.iter().map(|cycle| cycle.kind).collect();
-        let mut expected = gravest(&kinds);
+        let mut expected = most_severe(&kinds);
         if kinds.iter().any(|kind| kind.family <= Family::G1c) {
             // The documented exception: a more severe cycle may hide one of nonadjacent
             // anti-dependencies.

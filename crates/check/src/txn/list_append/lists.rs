@@ -33,8 +33,8 @@ const NIL: Prefix = Prefix { branch: u32::MAX, length: 0, precedes_own: false };
 
 /// Every list read, by key.
 pub(crate) struct Lists {
-    /// For each key the longest lists, none of the first a prefix of another. In a correct history
-    /// each key has at most one.
+    /// For each key, the maximal lists: among the first `COMPARED_BRANCHES`, none is a prefix of
+    /// another. In a correct history each key has at most one.
     branches: Vec<Vec<Vec<ElementId>>>,
     mode: Mode,
 }
@@ -73,7 +73,7 @@ impl Lists {
         let longest = branches
             .iter()
             .enumerate()
-            .max_by_key(|(place, branch)| (length(branch), std::cmp::Reverse(*place)));
+            .max_by_key(|(position, branch)| (length(branch), std::cmp::Reverse(*position)));
         longest.map_or(&[], |(_, branch)| branch)
     }
 
@@ -134,14 +134,15 @@ impl Lists {
                 branch.iter().copied().filter(|element| counts(element)).collect()
             };
             let lists: Vec<Vec<ElementId>> = branches.iter().map(counted).collect();
-            let Some(longest) = (0..lists.len()).rev().max_by_key(|&place| lists[place].len())
+            let Some(longest) =
+                (0..lists.len()).rev().max_by_key(|&position| lists[position].len())
             else {
                 continue;
             };
-            let differs = |&place: &usize| !lists[longest].starts_with(&lists[place]);
+            let differs = |&position: &usize| !lists[longest].starts_with(&lists[position]);
             let Some(other) = (0..lists.len()).find(differs) else { continue };
             let mut pair = [other, longest];
-            pair.sort_by_key(|&place| (branches[place].len(), place));
+            pair.sort_by_key(|&position| (branches[position].len(), position));
             pairs.push((key as KeyId, pair[0] as u32, pair[1] as u32));
         }
         pairs

@@ -114,8 +114,8 @@ impl TransactionChecker<Lists> {
                     (transactions.interner.key_value(key), list(one), list(other));
                 let differing = [(&one, &other), (&other, &one)].map(|(list, other)| {
                     let (list, other) = (list.as_sequence()?, other.as_sequence()?);
-                    let place = list.iter().zip(other).position(|(one, other)| one != other)?;
-                    Some(Subject::entry(&key, &list[place]))
+                    let position = list.iter().zip(other).position(|(one, other)| one != other)?;
+                    Some(Subject::entry(&key, &list[position]))
                 });
                 Case {
                     subjects: differing.into_iter().flatten().collect(),

@@ -66,8 +66,7 @@ impl Versions {
         let mut position_of = vec![NO_ELEMENT; element_count];
         let counts = |&element: &ElementId| versions.counts(transactions, element);
         let chain = |(key, &(count, only)): (usize, &(u32, ElementId))| {
-            // A key that was appended to once can have had no other version, even if no read shows
-            // it.
+            // A key with only one append has no other version, even if no read shows it.
             let list = match transactions.data.longest(key as KeyId, counts) {
                 [] if count == 1 => std::slice::from_ref(&only),
                 longest => longest,
@@ -95,8 +94,8 @@ impl Versions {
         self.writer(element).is_some_and(|writer| self.commitment.counts(transactions, writer))
     }
 
-    /// For each key two branches that no order of the committed appends explains, if there are
-    /// such.
+    /// For each key, two branches that no order of the committed appends explains, if there are
+    /// any.
     pub(super) fn contradictions(
         &self,
         transactions: &Transactions<Lists>,
@@ -135,7 +134,7 @@ impl Versions {
         &self.chains
     }
 
-    /// The place of an element in its key's order, if a read shows it.
+    /// The position of an element in its key's order, if a read shows it.
     pub(super) fn position(&self, element: ElementId) -> Option<u32> {
         Some(self.position_of[element as usize]).filter(|&position| position != NO_ELEMENT)
     }

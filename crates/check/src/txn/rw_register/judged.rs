@@ -78,7 +78,7 @@ impl InferredOrder for Versions {
             match step.action {
                 // Reads of the initial value count as reads of no write.
                 Action::Write(version) => Some(Step::Write { key, value: version.into() }),
-                Action::Read(version) if !versions.is_tellable(version) => None,
+                Action::Read(version) if !versions.has_unique_writer(version) => None,
                 Action::Read(version) if versions.is_initial(version) => {
                     Some(Step::Read { key, value: None })
                 }

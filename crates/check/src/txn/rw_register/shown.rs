@@ -55,7 +55,7 @@ pub(super) fn all_reads(steps: &[MicroOperation<ElementId>]) -> impl Iterator<It
     })
 }
 
-/// The keys that a transaction touched: few, as a rule.
+/// The keys that a transaction accessed. There are usually few.
 #[derive(Default)]
 struct Keys {
     few: Vec<KeyId>,

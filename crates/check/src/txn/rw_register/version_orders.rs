@@ -42,8 +42,8 @@ impl Default for VersionOrders {
 /// An unknown name for a source of version order.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{name:?} is no source of a version order; there are wfr-keys, sequential-keys and \
-     linearizable-keys, or none alone"
+    "{name:?} is not a version order; use a list of wfr-keys, sequential-keys and \
+     linearizable-keys, or none"
 )]
 pub struct UnknownVersionOrder {
     /// The name.

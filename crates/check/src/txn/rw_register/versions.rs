@@ -34,7 +34,7 @@ pub(super) struct Versions {
     readers: Digraph,
     /// The initial versions that some transaction wrote again, so that a read of one is ambiguous.
     /// Such reads are ignored.
-    is_untellable: Vec<bool>,
+    is_ambiguous: Vec<bool>,
     /// The transactions that wrote these versions again. They overwrite other versions like any
     /// write.
     rewriters: Digraph,
@@ -76,7 +76,7 @@ impl Versions {
         for &version in &initial {
             is_initial[version as usize] = true;
         }
-        let is_untellable = if mode == Mode::Strict {
+        let is_ambiguous = if mode == Mode::Strict {
             rewritten(transactions, &is_initial)
         } else {
             vec![false; count]
@@ -100,7 +100,7 @@ impl Versions {
                 continue;
             }
             for External { version, .. } in writes(steps) {
-                if is_untellable[version as usize] {
+                if is_ambiguous[version as usize] {
                     rewritten.push((version, transaction));
                     continue;
                 }
@@ -111,7 +111,7 @@ impl Versions {
             }
             if kind == OperationKind::Ok {
                 let mut take = |key: KeyId, version: ElementId| {
-                    if is_untellable[version as usize] {
+                    if is_ambiguous[version as usize] {
                         ambiguous_read.get_or_insert((transaction, key));
                         return;
                     }
@@ -152,7 +152,7 @@ impl Versions {
             failed_writers,
             writers,
             readers,
-            is_untellable,
+            is_ambiguous,
             rewriters,
             ambiguous_read,
             order: Vec::new(),
@@ -162,7 +162,7 @@ impl Versions {
 
     /// Adds the order of versions from each source. A source whose order has cycles is not used,
     /// and the cycles are returned.
-    pub(super) fn take_in(
+    pub(super) fn add_orders(
         &mut self,
         transactions: &Transactions<Registers>,
         orders: &VersionOrders,
@@ -186,7 +186,7 @@ impl Versions {
         for (_, name, source) in sources.into_iter().filter(|(is_used, ..)| *is_used) {
             let mut order = source(transactions, orders);
             order.retain(|&(one, other)| {
-                one != other && self.is_tellable(one) && self.is_tellable(other)
+                one != other && self.has_unique_writer(one) && self.has_unique_writer(other)
             });
             order.extend_from_slice(&self.order);
             order.sort_unstable();
@@ -206,12 +206,12 @@ impl Versions {
     }
 
     /// Adds pairs of versions to the order, the older first. Adds none if they form a cycle.
-    pub(super) fn take_in_pairs(
+    pub(super) fn add_pairs(
         &mut self,
         transactions: &Transactions<Registers>,
         mut pairs: Vec<(ElementId, ElementId)>,
     ) {
-        pairs.retain(|&(one, other)| self.is_tellable(one) && self.is_tellable(other));
+        pairs.retain(|&(one, other)| self.has_unique_writer(one) && self.has_unique_writer(other));
         pairs.extend_from_slice(&self.order);
         pairs.sort_unstable();
         pairs.dedup();
@@ -305,8 +305,8 @@ impl Versions {
     }
 
     /// Whether only one write can have produced this value.
-    pub(super) fn is_tellable(&self, version: ElementId) -> bool {
-        !self.is_untellable[version as usize]
+    pub(super) fn has_unique_writer(&self, version: ElementId) -> bool {
+        !self.is_ambiguous[version as usize]
     }
 
     /// Mutable access to the version order, for replacing it.
@@ -357,8 +357,8 @@ impl Versions {
                 Relation::WriteRead,
             )?;
         }
-        // A version that another written one precedes is reached from nil through that one's
-        // writer.
+        // If another written version precedes this one, the initial version already reaches it
+        // through that version's writer.
         let mut is_first = self.is_shown.clone();
         for &(one, other) in &self.order {
             let (sources, targets) = (self.writers.successors(one), self.writers.successors(other));
@@ -395,14 +395,14 @@ fn transaction_order(
     for transaction in
         transactions.ids().filter(|&transaction| transactions.is_possible(transaction))
     {
-        let place = orders
+        let index = orders
             .transactions
             .as_ref()
-            .and_then(|places| places.get(&transactions.span(transaction).index).copied());
+            .and_then(|indices| indices.get(&transactions.span(transaction).index).copied());
         let writes = writes(transactions.micro_operations(transaction));
-        by_key.extend(writes.map(|write| (write.key, place, write.version)));
+        by_key.extend(writes.map(|write| (write.key, index, write.version)));
     }
-    by_key.sort_by_key(|&(key, place, _)| (key, place));
+    by_key.sort_by_key(|&(key, index, _)| (key, index));
     let pairs = by_key.windows(2).filter(|pair| pair[0].0 == pair[1].0);
     pairs.map(|pair| (pair[0].2, pair[1].2)).collect()
 }
@@ -431,7 +431,7 @@ struct Passage {
     left: ElementId,
 }
 
-/// The passages of a transaction. If its outcome is unknown, so are its reads.
+/// A transaction's views of its keys. If its outcome is unknown, so are its reads.
 fn passages(transactions: &Transactions<Registers>, transaction: TransactionId) -> Vec<Passage> {
     let steps = transactions.micro_operations(transaction);
     let is_ok = transactions.is_ok(transaction);

@@ -1,4 +1,4 @@
-//! The input of the search, and the conflicts in which it answers.
+//! The input of the search, and the conflicts that it reports.
 
 use crate::interner::{ElementId, KeyId};
 use crate::txn::component::Edge;

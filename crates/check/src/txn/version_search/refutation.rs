@@ -72,7 +72,7 @@ pub(super) fn common_anomaly(
     let common = CycleKind { family, scope }.anomaly();
     // Of two models, one may prohibit the family and the other the scope, and neither both.
     match kinds().max() {
-        Some(subtlest) if !prohibited.contains(common) => subtlest.anomaly(),
+        Some(least_severe) if !prohibited.contains(common) => least_severe.anomaly(),
         _ => common,
     }
 }

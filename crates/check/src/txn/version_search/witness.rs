@@ -62,7 +62,7 @@ pub(super) fn prohibited_cycles(
     edges: &[Edge],
     prohibited: Set<Anomaly>,
 ) -> Vec<Cycle> {
-    let cycles = CycleKind::subtlest(prohibited).into_iter().flat_map(|kind| {
+    let cycles = CycleKind::least_severe(prohibited).into_iter().flat_map(|kind| {
         search::cycles(question.spans, edges, kind.scope, Mode::Strict, &Relation::ALL).cycles
     });
     cycles.filter(|cycle| prohibited.contains(cycle.kind.anomaly())).collect()

@@ -25,12 +25,13 @@ pub(super) fn demands(resolved: &Resolved, order: &mut Vec<(u32, u32)>) {
         for &(key, writer) in &reads {
             for &(session, from, until) in writers.of(key) {
                 let seen = clock[session as usize];
-                let places = &writers.places[from as usize..until as usize];
-                let last = places.partition_point(|&(place, _)| place <= seen);
-                let Some(&(place, other)) = last.checked_sub(1).map(|last| &places[last]) else {
+                let positions = &writers.positions[from as usize..until as usize];
+                let last = positions.partition_point(|&(position, _)| position <= seen);
+                let Some(&(position, other)) = last.checked_sub(1).map(|last| &positions[last])
+                else {
                     continue;
                 };
-                if other != writer && !clocks.sees(writer, session, place) {
+                if other != writer && !clocks.sees(writer, session, position) {
                     demanded.push((other, writer));
                 }
             }
@@ -46,16 +47,18 @@ struct Writers {
     offsets: Vec<u32>,
     /// Session, and where its writers begin and end.
     sessions: Vec<(u32, u32, u32)>,
-    /// Place in the session, and vertex.
-    places: Vec<(u32, u32)>,
+    /// Position in the session, and vertex.
+    positions: Vec<(u32, u32)>,
 }
 
 impl Writers {
     fn new(resolved: &Resolved) -> Self {
         let mut writes: Vec<(u32, u32, u32, u32)> = Vec::new();
         for vertex in resolved.vertices() {
-            let (session, place) = resolved.places[vertex as usize];
-            writes.extend(resolved.writes(vertex).iter().map(|&key| (key, session, place, vertex)));
+            let (session, position) = resolved.positions[vertex as usize];
+            writes.extend(
+                resolved.writes(vertex).iter().map(|&key| (key, session, position, vertex)),
+            );
         }
         writes.sort_unstable();
         let mut offsets = vec![0; resolved.key_count + 1];
@@ -73,7 +76,10 @@ impl Writers {
         Self {
             offsets,
             sessions,
-            places: writes.into_iter().map(|(_, _, place, vertex)| (place, vertex)).collect(),
+            positions: writes
+                .into_iter()
+                .map(|(_, _, position, vertex)| (position, vertex))
+                .collect(),
         }
     }
 
@@ -112,9 +118,9 @@ impl Clocks {
             None => clock.fill(0),
         }
         for &(_, writer) in resolved.reads(vertex) {
-            let (session, place) = resolved.places[writer as usize];
+            let (session, position) = resolved.positions[writer as usize];
             // A clock that already sees the writer sees all that the writer sees.
-            let is_known = writer == INITIAL || clock[session as usize] >= place;
+            let is_known = writer == INITIAL || clock[session as usize] >= position;
             if let Some(other) = self.clocks[writer as usize].as_deref().filter(|_| !is_known) {
                 for (own, other) in clock.iter_mut().zip(other) {
                     *own = (*own).max(*other);
@@ -124,18 +130,18 @@ impl Clocks {
         clock
     }
 
-    /// Whether a writer whose clock is still kept sees this place of a session.
-    fn sees(&self, writer: u32, session: u32, place: u32) -> bool {
+    /// Whether a writer whose clock is still kept sees this position of a session.
+    fn sees(&self, writer: u32, session: u32, position: u32) -> bool {
         self.clocks[writer as usize]
             .as_deref()
-            .is_some_and(|clock| clock[session as usize] >= place)
+            .is_some_and(|clock| clock[session as usize] >= position)
     }
 
     /// Adds the transaction to its own clock and keeps that for later readers. Frees the clocks
     /// that it was the last to need.
     fn keep(&mut self, resolved: &Resolved, vertex: u32, mut clock: Box<[u32]>) {
-        let (session, place) = resolved.places[vertex as usize];
-        clock[session as usize] = place;
+        let (session, position) = resolved.positions[vertex as usize];
+        clock[session as usize] = position;
         let looked_at = std::iter::once(resolved.predecessor(vertex))
             .chain(resolved.reads(vertex).iter().map(|read| read.1));
         for other in looked_at {

@@ -32,7 +32,7 @@ pub(super) fn read_atomic(resolved: &Resolved, order: &mut Vec<(u32, u32)>) {
     let mut reads = Reads::default();
     let mut last_in_session = vec![(u32::MAX, INITIAL); resolved.key_count];
     for vertex in resolved.vertices() {
-        let (session, _) = resolved.places[vertex as usize];
+        let (session, _) = resolved.positions[vertex as usize];
         reads.take(resolved.reads(vertex));
         for &(writer, _) in &reads.writers {
             reads.common_keys(resolved.writes(writer), |range| {
@@ -65,7 +65,7 @@ struct Reads {
     /// Every writer with the position of the first read from it. The initial state, which comes
     /// first anyway, is left out.
     writers: Vec<(u32, u32)>,
-    /// Each key's place in `by_key`.
+    /// Each key's index in `by_key`.
     keys: Vec<(u32, u32)>,
 }
 
@@ -85,26 +85,26 @@ impl Reads {
         self.writers.sort_unstable();
         self.writers.dedup_by_key(|writer| writer.0);
         self.keys.clear();
-        self.keys.extend((0..).zip(&self.by_key).map(|(place, read)| (read.0, place)));
+        self.keys.extend((0..).zip(&self.by_key).map(|(position, read)| (read.0, position)));
         self.keys.dedup_by_key(|key| key.0);
     }
 
     /// Calls `visit` with the reads of each key in `written`, walking the shorter of the two lists.
     fn common_keys(&self, written: &[u32], mut visit: impl FnMut(&[(u32, u32, u32)])) {
-        let range = |place: usize| {
-            let end = self.keys.get(place + 1).map_or(self.by_key.len(), |next| next.1 as usize);
-            &self.by_key[self.keys[place].1 as usize..end]
+        let range = |position: usize| {
+            let end = self.keys.get(position + 1).map_or(self.by_key.len(), |next| next.1 as usize);
+            &self.by_key[self.keys[position].1 as usize..end]
         };
         if written.len() <= self.keys.len() {
             for key in written {
-                if let Ok(place) = self.keys.binary_search_by_key(key, |entry| entry.0) {
-                    visit(range(place));
+                if let Ok(position) = self.keys.binary_search_by_key(key, |entry| entry.0) {
+                    visit(range(position));
                 }
             }
         } else {
-            for (place, (key, _)) in self.keys.iter().enumerate() {
+            for (position, (key, _)) in self.keys.iter().enumerate() {
                 if written.binary_search(key).is_ok() {
-                    visit(range(place));
+                    visit(range(position));
                 }
             }
         }

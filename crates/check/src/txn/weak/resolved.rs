@@ -9,8 +9,8 @@ pub(super) const INITIAL: u32 = 0;
 
 /// Transactions as vertices, counted from 1, with what they read of others and what they wrote.
 pub(super) struct Resolved {
-    /// For each vertex, its session and its place in it, from 1.
-    pub(super) places: Vec<(u32, u32)>,
+    /// For each vertex, its session and its position in it, from 1.
+    pub(super) positions: Vec<(u32, u32)>,
     pub(super) session_count: usize,
     pub(super) key_count: usize,
     read_offsets: Vec<u32>,
@@ -60,7 +60,7 @@ impl Resolved {
             own: Vec::new(),
         };
         let mut resolved = Self {
-            places: vec![(u32::MAX, 0)],
+            positions: vec![(u32::MAX, 0)],
             session_count: sessions.sessions.len(),
             key_count: 0,
             read_offsets: vec![0, 0],
@@ -88,14 +88,14 @@ impl Resolved {
         }
         resolving.own.fill((INITIAL, 0));
         let mut wrong = None;
-        let (mut session, mut place) = (0, 0);
+        let (mut session, mut index) = (0, 0);
         for transaction in 0..count {
             while sessions.sessions.get(session).is_some_and(|&start| start <= transaction) {
                 session += 1;
-                place = 0;
+                index = 0;
             }
-            place += 1;
-            resolved.places.push((session as u32 - 1, place));
+            index += 1;
+            resolved.positions.push((session as u32 - 1, index));
             for step in sessions.transaction_steps(transaction) {
                 let wrong_key =
                     resolved.take(step, transaction as u32 + 1, &mut resolving, own_may_differ);
@@ -145,12 +145,12 @@ impl Resolved {
     }
 
     pub(super) fn vertex_count(&self) -> usize {
-        self.places.len()
+        self.positions.len()
     }
 
     /// Every transaction's vertex, session by session in each session's order.
     pub(super) fn vertices(&self) -> std::ops::Range<u32> {
-        1..self.places.len() as u32
+        1..self.positions.len() as u32
     }
 
     /// The transaction that a vertex stands for.
@@ -170,7 +170,7 @@ impl Resolved {
 
     /// The transaction before this one in its session.
     pub(super) fn predecessor(&self, vertex: u32) -> u32 {
-        if self.places[vertex as usize].1 == 1 { INITIAL } else { vertex - 1 }
+        if self.positions[vertex as usize].1 == 1 { INITIAL } else { vertex - 1 }
     }
 
     /// An edge from writer to reader for each read.
@@ -181,7 +181,7 @@ impl Resolved {
 
     /// Session order and reads.
     pub(super) fn happens_before(&self) -> Vec<(u32, u32)> {
-        let mut order = Vec::with_capacity(self.places.len() + self.reads.len());
+        let mut order = Vec::with_capacity(self.positions.len() + self.reads.len());
         for vertex in self.vertices() {
             order.push((self.predecessor(vertex), vertex));
             order.extend(self.reads(vertex).iter().map(|&(_, writer)| (writer, vertex)));

@@ -24,7 +24,7 @@ pub(super) fn parse(text: &str, options: Options) -> Result<Value, JsonError> {
     parser.skip_blanks();
     match parser.peek() {
         None => Ok(value),
-        Some(_) => Err(parser.error("the text goes on after its value")),
+        Some(_) => Err(parser.error("unexpected text after the value")),
     }
 }
 
@@ -46,7 +46,7 @@ impl<'a> Parser<'a> {
             Some(b'f') => self.word("false", Value::Bool(false)),
             Some(b'n') => self.word("null", Value::Nil),
             Some(_) => Err(self.error("expected a value")),
-            None => Err(self.error("expected a value, and the text ends")),
+            None => Err(self.error("expected a value, found the end of the text")),
         }
     }
 
@@ -79,7 +79,7 @@ impl<'a> Parser<'a> {
     }
 
     /// After an element: whether another follows. The closing bracket has been consumed if not.
-    fn goes_on(&mut self, close: u8) -> Result<bool, JsonError> {
+    fn has_next_element(&mut self, close: u8) -> Result<bool, JsonError> {
         self.skip_blanks();
         match self.peek() {
             Some(b',') => {
@@ -124,7 +124,7 @@ impl<'a> Parser<'a> {
             self.position += short_integers(&self.text.as_bytes()[self.position..], &mut items);
             self.skip_blanks();
             items.push(self.value()?);
-            if !self.goes_on(b']')? {
+            if !self.has_next_element(b']')? {
                 return Ok(Value::Vector(items));
             }
         }
@@ -153,14 +153,14 @@ impl<'a> Parser<'a> {
             self.position += 1;
             self.skip_blanks();
             entries.push((key, self.value()?));
-            if !self.goes_on(b'}')? {
+            if !self.has_next_element(b'}')? {
                 break;
             }
         }
         if let Some(key) = notation::repeated(entries.iter().map(|(key, _)| key)) {
             if !self.options.repeated_keys {
                 self.position -= 1;
-                return Err(self.error(format!("the key {key} stands twice in one object")));
+                return Err(self.error(format!("the key {key} appears twice in one object")));
             }
             keep_last_of_each(&mut entries);
         }
@@ -193,7 +193,7 @@ impl<'a> Parser<'a> {
                 Ok(string)
             }
             Err(error) => {
-                self.position += error.place;
+                self.position += error.offset;
                 Err(self.error(error.reason))
             }
         }
@@ -240,9 +240,9 @@ fn short_integer(bytes: &[u8; 8]) -> Option<(u32, usize)> {
     if integer == 0 {
         return (bytes[1] == b',').then_some((0, 2));
     }
-    for (place, &byte) in bytes.iter().enumerate().skip(1) {
+    for (index, &byte) in bytes.iter().enumerate().skip(1) {
         let Some(digit) = digit(byte) else {
-            return (byte == b',').then_some((integer, place + 1));
+            return (byte == b',').then_some((integer, index + 1));
         };
         integer = integer * 10 + digit;
     }
@@ -336,7 +336,7 @@ mod tests {
         }
 
         #[test]
-        fn any_string_is_read_as_it_was_meant(text in any::<String>()) {
+        fn any_string_survives_a_round_trip(text in any::<String>()) {
             let written = serde_json::to_string(&text).unwrap();
             prop_assert_eq!(parse(&written, OPTIONS).unwrap(), Value::from(text));
         }
@@ -350,16 +350,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_its_place() {
+    fn errors_have_a_reason_and_a_location() {
         for (text, expected) in [
             ("[1,\n 2 3]", "2:4 expected `,` or `]`"),
             ("{\"a\" 1}", "1:6 expected `:` after a key"),
             ("{a: 1}", "1:2 expected a key in quotes"),
             ("[1", "1:3 the text ends before the closing `]`"),
-            ("\"\\ud800x\"", "1:8 half of a surrogate pair stands alone"),
+            ("\"\\ud800x\"", "1:8 unpaired surrogate"),
             ("01", "1:1 `01` is not a number"),
             ("1e400", "1:1 1e400 is beyond the range of a double"),
-            ("1 2", "1:3 the text goes on after its value"),
+            ("1 2", "1:3 unexpected text after the value"),
         ] {
             let error = parse(text, OPTIONS).unwrap_err();
             assert_eq!(

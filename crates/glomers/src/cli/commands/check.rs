@@ -29,17 +29,17 @@ use crate::report::junit::Case;
 /// The options of `glomers check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArguments {
-    /// Histories, directories of runs or zip files of them; `-` is standard input.
+    /// History files, run directories or zip files of runs; `-` is standard input.
     ///
-    /// The format is recognised by the first lines: Jepsen's history.edn, the same as JSON (one
-    /// object a line, or an array) or as CSV, whole operations with the times of their call and
-    /// return, history.txt and Jepsen's log, Knossos's vectors, AWDIT's text format, and that of
-    /// Plume and PolySI.
+    /// The format is detected from the first lines: Jepsen's history.edn; the same entries as JSON
+    /// (one object per line, or an array) or CSV; whole operations with call and return times;
+    /// history.txt and Jepsen's log; Knossos's vectors; and the text formats of AWDIT, Plume and
+    /// PolySI.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// The workload that recorded the histories. Without this option, it is read from the run or
-    /// recognised by the operations.
+    /// The workload that recorded the histories. By default it is read from the run, or inferred
+    /// from the operations.
     #[arg(
         short,
         long,
@@ -48,8 +48,7 @@ pub(crate) struct CheckArguments {
     )]
     workload: Option<String>,
 
-    /// The file that describes the workload, if it is one of your own. The directory of a run has
-    /// it.
+    /// The file that defines a custom workload. A run directory already contains it.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["workload", "checker"])]
     workload_file: Option<PathBuf>,
 
@@ -62,34 +61,34 @@ pub(crate) struct CheckArguments {
     )]
     checker: Option<String>,
 
-    /// The consistency models that transactions must satisfy, separated by commas, such as
-    /// serializable. Without this option, those of the run, or strict-serializable.
+    /// Consistency models that transactions must satisfy. Separate them with commas. The default is
+    /// the run's models, or strict-serializable.
     #[arg(long, value_name = "MODELS", value_parser = parse_models)]
     consistency_models: Option<Models>,
 
-    /// How to infer the order of a register's versions, in addition to what the models guarantee,
-    /// separated by commas: wfr-keys (writes follow reads, which Maelstrom assumes),
-    /// sequential-keys, linearizable-keys; or none.
+    /// Assumptions for inferring the order of a register's versions. They are added to what the
+    /// models guarantee. Separate them with commas: wfr-keys (writes follow reads, which Maelstrom
+    /// assumes), sequential-keys, linearizable-keys; or none.
     #[arg(long, value_name = "LIST")]
     version_orders: Option<VersionOrders>,
 
-    /// End a check that takes longer, in seconds or with a unit, such as 2.5 or 500ms; what is
-    /// undecided by then is unknown.
+    /// Stop checking after this time. It is in seconds or has a unit, such as 2.5 or 500ms. An
+    /// undecided history is then unknown.
     #[arg(long, value_name = "SECONDS", value_parser = values::positive_seconds)]
     time_limit: Option<Duration>,
 
-    /// The value of a register before the first write, as EDN [default: nil].
+    /// The initial value of a register, as EDN [default: nil].
     #[arg(long, value_name = "VALUE", value_parser = values::edn)]
     initial: Option<Value>,
 
-    /// The first transaction writes the initial values: it comes before all others, and is not one
-    /// of them.
+    /// Treat the first transaction as writing the initial values. It precedes all others, and is
+    /// not checked.
     #[arg(long, conflicts_with = "initial")]
     initial_transaction: bool,
 
-    /// What the functions of the history are called, and what a checker calls them:
-    /// 'put=write,get=read'. Usual names are guessed. In a trace (--otlp), spans of other names are
-    /// left out: 'GET /kv=read,PUT /kv=write'.
+    /// Rename the history's functions, as in 'put=write,get=read'. Common names are recognized
+    /// automatically. In a trace (--otlp), spans with other names are skipped: 'GET /kv=read,PUT
+    /// /kv=write'.
     #[arg(
         long,
         value_name = "NAME=FUNCTION,…",
@@ -98,15 +97,15 @@ pub(crate) struct CheckArguments {
     )]
     functions: Vec<(String, String)>,
 
-    /// Use our verdict, and say where Maelstrom's would be milder. This is the default.
+    /// Use the strict verdict, and report where Maelstrom's differs. This is the default.
     #[arg(long, overrides_with = "compat")]
     strict: bool,
 
-    /// Use Maelstrom's verdict where ours is stricter.
+    /// Use Maelstrom's verdict instead of the strict one.
     #[arg(long, overrides_with = "strict")]
     compat: bool,
 
-    /// What to print on stdout.
+    /// The output format.
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     format: Format,
 
@@ -121,8 +120,7 @@ pub(crate) struct CheckArguments {
 #[derive(Debug, Args)]
 #[command(mut_arg("files", |files| files.required(false)))]
 pub(crate) struct AnalyzeArguments {
-    /// The run: its directory, or its index in the store, such as 0 for the first or -1 for the
-    /// last.
+    /// The run: its directory, or its index in the store. 0 is the first run, and -1 the last.
     #[arg(short, long, value_name = "RUN", default_value = "-1", allow_negative_numbers = true)]
     test: String,
 
@@ -236,7 +234,7 @@ fn parse_models(text: &str) -> Result<Models, String> {
     let models: Result<Vec<Model>, String> = text
         .split(',')
         .map(|name| match name.trim() {
-            "" => Err("a name is missing beside a comma. If there are spaces after commas, \
+            "" => Err("a name is missing next to a comma. If there are spaces after commas, \
                        quote the list: \"a, b\""
                 .to_owned()),
             name => name

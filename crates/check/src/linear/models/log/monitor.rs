@@ -17,12 +17,12 @@
 //! A read that returns a text must be split into items. The split is unique if no item is a prefix
 //! of another.
 //!
-//! If a few items are appended *more than once*, each place of an item in a segment belongs to a
-//! different one of its appends. An append is ruled out if it began after a read of the place had
-//! ended, or if it ended before the start of a read that saw the segment without the place. That
-//! usually leaves one choice of appends. If it leaves several, each choice gives a history with
-//! distinct items, and the original is linearizable if one of these is. Histories in which a first
-//! item does not identify its segment, or with too many choices, are left to the search.
+//! If a few items are appended *more than once*, each position of an item in a segment belongs to a
+//! different one of its appends. An append is ruled out if it began after a read of that position
+//! had ended, or if it ended before the start of a read that saw the segment without that position.
+//! That usually leaves one choice of appends. If it leaves several, each choice gives a history
+//! with distinct items, and the original is linearizable if one of these is. Histories in which a
+//! first item does not identify its segment, or with too many choices, are left to the search.
 
 use rustc_hash::FxHashMap;
 
@@ -34,11 +34,11 @@ use crate::linear::monitor::{Monitor, NEVER, Timed};
 #[derive(Debug)]
 pub(super) struct LogMonitor;
 
-/// The most times that another append of the same item is tried.
+/// The maximum number of alternative appends that are tried.
 const CHOICES: usize = 64;
 
-/// The most places of repeated items for which an append is chosen.
-const PLACES: usize = 1024;
+/// The maximum number of occurrences of repeated items for which an append is chosen.
+const OCCURRENCE_LIMIT: usize = 1024;
 
 impl Monitor<LogAction> for LogMonitor {
     fn admits(&mut self, action: &LogAction) -> bool {
@@ -50,18 +50,19 @@ impl Monitor<LogAction> for LogMonitor {
 
     fn is_linearizable(&self, calls: &[Timed<'_, LogAction>]) -> Option<bool> {
         let items = Items::new(calls)?;
-        if !items.first_items_tell_segments(calls) {
+        if !items.first_items_identify_segments(calls) {
             return None;
         }
         let Some(mut log) = Segments::new(calls, &items) else { return Some(false) };
         if items.twins.is_empty() {
             return Some(log.fit(calls));
         }
-        let places = log.places_of_twins(calls, &items);
-        if places.len() > PLACES {
+        let occurrences = log.occurrences_of_twins(calls, &items);
+        if occurrences.len() > OCCURRENCE_LIMIT {
             return None;
         }
-        let mut choices = Choices { calls, places: &places, chosen: Vec::new(), left: CHOICES };
+        let mut choices =
+            Choices { calls, occurrences: &occurrences, chosen: Vec::new(), left: CHOICES };
         match choices.try_all(&mut log) {
             false if choices.left == 0 => None,
             fits => Some(fits),
@@ -108,7 +109,7 @@ impl<'a> Items<'a> {
 
     /// Whether a read's first item identifies its segment: no item that was put is written a second
     /// time.
-    fn first_items_tell_segments(&self, calls: &[Timed<'_, LogAction>]) -> bool {
+    fn first_items_identify_segments(&self, calls: &[Timed<'_, LogAction>]) -> bool {
         let is_put = |&call: &usize| matches!(calls[call].action, LogAction::Put(_));
         !self.twins.values().flatten().any(is_put)
     }
@@ -117,8 +118,8 @@ impl<'a> Items<'a> {
     fn first_of_text(&self, text: &str) -> Option<(usize, usize)> {
         // Any string that sorts between an item and a text starting with it also starts with that
         // item, and no other item does.
-        let place = self.texts.partition_point(|(item, _)| *item <= text).checked_sub(1)?;
-        let (item, call) = self.texts[place];
+        let position = self.texts.partition_point(|(item, _)| *item <= text).checked_sub(1)?;
+        let (item, call) = self.texts[position];
         text.starts_with(item).then_some((call, item.len()))
     }
 }
@@ -275,15 +276,15 @@ impl<'a> Segments<'a> {
         let mut is_seen = vec![false; calls.len()];
         let mut next_value = DistinctRegister::INITIAL + 1;
         for segment in &self.segments {
-            for (place, &index) in segment.calls.iter().enumerate() {
+            for (position, &index) in segment.calls.iter().enumerate() {
                 let call = &calls[index];
                 let is_put = matches!(call.action, LogAction::Put(_));
-                if is_put != (segment.begins_with_put && place == 0)
+                if is_put != (segment.begins_with_put && position == 0)
                     || std::mem::replace(&mut is_seen[index], true)
                 {
                     return None;
                 }
-                let before = if place == 0 { DistinctRegister::INITIAL } else { next_value - 1 };
+                let before = if position == 0 { DistinctRegister::INITIAL } else { next_value - 1 };
                 let action = if is_put {
                     DistinctAction::Write(next_value)
                 } else {
@@ -305,11 +306,14 @@ impl<'a> Segments<'a> {
         Some(register)
     }
 
-    /// The places of items that were appended more than once, each with the appends that may have
-    /// put it there.
-    fn places_of_twins(&self, calls: &[Timed<'_, LogAction>], items: &Items<'_>) -> Vec<Place> {
-        // Per segment and place: the earliest end of the reads that show it, the latest beginning
-        // of those that do not.
+    /// The occurrences of items that were appended more than once, each with its candidate appends.
+    fn occurrences_of_twins(
+        &self,
+        calls: &[Timed<'_, LogAction>],
+        items: &Items<'_>,
+    ) -> Vec<Occurrence> {
+        // Per segment and position: the earliest end of the reads that include it, and the latest
+        // beginning of those that do not.
         let mut limits: Vec<Vec<(u64, u64)>> =
             self.segments.iter().map(|segment| vec![(NEVER, 0); segment.calls.len()]).collect();
         for &(index, seen, number) in &self.reads {
@@ -322,42 +326,42 @@ impl<'a> Segments<'a> {
                 next.1 = next.1.max(calls[index].begin);
             }
         }
-        let mut places = Vec::new();
+        let mut occurrences = Vec::new();
         for (number, segment) in self.segments.iter().enumerate() {
             let limits = &mut limits[number];
-            for place in 1..limits.len() {
-                limits[place].1 = limits[place].1.max(limits[place - 1].1);
-                let earlier = limits.len() - 1 - place;
+            for position in 1..limits.len() {
+                limits[position].1 = limits[position].1.max(limits[position - 1].1);
+                let earlier = limits.len() - 1 - position;
                 limits[earlier].0 = limits[earlier].0.min(limits[earlier + 1].0);
             }
-            for (place, first) in segment.calls.iter().enumerate() {
+            for (position, first) in segment.calls.iter().enumerate() {
                 let Some(twins) = items.twins.get(first) else { continue };
-                let (shown, absent) = limits[place];
+                let (shown, absent) = limits[position];
                 let may_be = |&twin: &usize| {
                     calls[twin].begin < shown && calls[twin].end_or_never() > absent
                 };
                 let twins = twins.iter().copied().filter(may_be).collect();
-                places.push(Place { segment: number, place, twins });
+                occurrences.push(Occurrence { segment: number, position, twins });
             }
         }
-        // Places with the fewest candidates come first, so that dead ends are found early.
-        places.sort_by_key(|place| place.twins.len());
-        places
+        // Occurrences with the fewest candidates come first, so that dead ends are found early.
+        occurrences.sort_by_key(|occurrence| occurrence.twins.len());
+        occurrences
     }
 }
 
-/// A place of an item that was appended more than once.
-struct Place {
+/// An occurrence of an item that was appended more than once.
+struct Occurrence {
     segment: usize,
-    place: usize,
-    /// The calls that may have put it there.
+    position: usize,
+    /// The calls that may have appended it.
     twins: Vec<usize>,
 }
 
-/// The choices of one call for each place.
+/// The search for one call per occurrence.
 struct Choices<'a> {
     calls: &'a [Timed<'a, LogAction>],
-    places: &'a [Place],
+    occurrences: &'a [Occurrence],
     chosen: Vec<usize>,
     /// The number of tries left.
     left: usize,
@@ -367,7 +371,8 @@ impl Choices<'_> {
     /// Whether some choice gives a linearizable history. If there are too many choices, `left` ends
     /// at zero.
     fn try_all(&mut self, log: &mut Segments<'_>) -> bool {
-        let Some(Place { segment, place, twins }) = self.places.get(self.chosen.len()) else {
+        let Some(Occurrence { segment, position, twins }) = self.occurrences.get(self.chosen.len())
+        else {
             return log.fit(self.calls);
         };
         let mut is_first = true;
@@ -382,7 +387,7 @@ impl Choices<'_> {
                 self.left -= 1;
             }
             self.chosen.push(twin);
-            log.segments[*segment].calls[*place] = twin;
+            log.segments[*segment].calls[*position] = twin;
             if self.try_all(log) {
                 return true;
             }

@@ -8,9 +8,10 @@ use glomers_check::formats::{LayoutOptions, Order, Role, TimeUnit, UnknownName};
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Layout")]
 pub(super) struct LayoutArguments {
-    /// The meaning of fields in JSON, CSV and EDN: 'value=val,outcome=result'. The roles are index,
-    /// type, process, function, key, value, input, output, reply, expected, new, outcome, success,
-    /// timed-out, applied, found, error, time, call, return, duration and ignore.
+    /// Set the roles of fields, as in 'value=val,outcome=result'. This applies to JSON, CSV and
+    /// EDN. The roles are index, type, process, function, key, value, input, output, reply,
+    /// expected, new, outcome, success, timed-out, applied, found, error, time, call, return,
+    /// duration and ignore.
     #[arg(
         long,
         value_name = "ROLE=FIELD,…",
@@ -20,12 +21,11 @@ pub(super) struct LayoutArguments {
     )]
     fields: Vec<(Role, Name)>,
 
-    /// The unit of the times whose field name states none: s, ms, us or ns.
+    /// The unit of time fields whose names have none: s, ms, us or ns.
     #[arg(long, value_name = "UNIT", conflicts_with = "otlp")]
     time_unit: Option<TimeUnit>,
 
-    /// What orders invocations and completions: lines or time. By default the lines do, unless the
-    /// times contradict them.
+    /// Order entries by lines or by time. The default is lines, unless the times contradict them.
     #[arg(long, value_name = "ORDER", conflicts_with = "otlp")]
     order: Option<Order>,
 }

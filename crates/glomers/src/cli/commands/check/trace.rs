@@ -8,45 +8,44 @@ use glomers_check::formats::otlp::Mapping;
 
 use crate::cli::args::values;
 
-/// What `--otlp` brings with it.
+/// `--otlp` and the options that depend on it.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Traces")]
 pub(super) struct TraceArguments {
-    /// The files are traces of OpenTelemetry as JSON, as the collector's file exporter writes them:
-    /// their spans are operations. The options below name attributes of spans, or of their
+    /// Read the files as OpenTelemetry traces, with spans as operations. The format is the JSON of
+    /// the collector's file exporter. The options below name attributes of a span or of its
     /// resource.
     #[arg(long)]
     otlp: bool,
 
-    /// The attribute that holds the operation, such as read; spans without it are none [default:
-    /// the name of the span].
+    /// The attribute with the operation, such as read. Spans without it are skipped. The default is
+    /// the span's name.
     #[arg(long, value_name = "ATTRIBUTE", requires = "otlp")]
     operation: Option<String>,
 
-    /// The attribute that holds the key, which every operation must have.
+    /// The attribute with the key. Every operation must have it.
     #[arg(long, value_name = "ATTRIBUTE", requires = "otlp")]
     key: Option<String>,
 
-    /// The attribute that holds what was asked for, such as the value to write.
+    /// The attribute with the argument, such as the value to write.
     #[arg(long, value_name = "ATTRIBUTE", requires = "otlp")]
     value: Option<String>,
 
-    /// The attribute that holds what came back, such as the value read; where it is missing, that
-    /// of --value counts.
+    /// The attribute with the result, such as the value read. If a span lacks it, --value is used.
     #[arg(long, value_name = "ATTRIBUTE", requires = "otlp")]
     result: Option<String>,
 
-    /// What was read if a span has neither, as EDN, such as nil. Without this option, that is an
-    /// error.
+    /// The result of a span that has neither attribute, as EDN. For example, nil. Without this
+    /// option, such a span is an error.
     #[arg(long, value_name = "VALUE", requires = "otlp", value_parser = values::edn)]
     absent: Option<Value>,
 
-    /// The attributes that name the process, which does one operation at a time, separated by
-    /// commas. Without this option, only time orders operations.
+    /// The attributes that identify a client. Separate them with commas. A client runs one
+    /// operation at a time. Without this option, operations are ordered only by time.
     #[arg(long, value_name = "ATTRIBUTE,…", requires = "otlp", value_delimiter = ',')]
     process: Vec<String>,
 
-    /// Attributes and their values that tell that an operation did not happen:
+    /// Attribute values that mark a definite failure. For example,
     /// error.type=conflict,http.response.status_code=409.
     #[arg(
         long,
@@ -57,8 +56,8 @@ pub(super) struct TraceArguments {
     )]
     failures: Vec<(String, String)>,
 
-    /// How far the clocks of two services may be apart, in milliseconds or with a unit: operations
-    /// count as so much longer.
+    /// The maximum clock skew between two services. It is in milliseconds or has a unit. Each
+    /// operation is extended by this much.
     #[arg(
         long,
         value_name = "MS",
@@ -94,6 +93,6 @@ pub(super) fn parse_pair(text: &str) -> Result<(String, String), String> {
         Some((name, meaning)) if !name.trim().is_empty() && !meaning.trim().is_empty() => {
             Ok((name.trim().to_owned(), meaning.trim().to_owned()))
         }
-        _ => Err("expected a name, = and what it means".to_owned()),
+        _ => Err("expected NAME=VALUE".to_owned()),
     }
 }
