@@ -43,7 +43,7 @@ fn a_counter_may_include_unknown_adds_but_not_failed_ones() {
         assert_eq!(counter(Mode::Compat, &lines(read)).validity, validity, "{read}");
     }
     let verdict = counter(Mode::Strict, &lines("0 ok final 8"));
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Client 0's final read returned 8, but the acknowledged adds sum to 5 (4 to 7 with the 2 adds of unknown outcome).");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Client 0's final read returned 8, but the acknowledged adds sum to 5 (4 to 7 with 2 adds of unknown outcome).");
     insta::assert_snapshot!(verdict.results, @"{:valid? false, :errors (#jepsen.history.Op{:index 9, :time 9000000, :type :ok, :process 0, :f :read, :value 8, :final? true}), :final-reads (8), :acceptable ([4 7])}");
 }
 

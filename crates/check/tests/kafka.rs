@@ -29,7 +29,7 @@ fn a_lost_write_names_who_sent_it_and_who_polled_beyond_it() {
     let verdict = judge(Mode::Strict, &lines);
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.findings[0].operations, [0, 4]);
-    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"lost-write: value 1 was sent to key "x" through client 0's node at offset 3, but no poll returned it, although client 1's poll at 0.004 s reached offset 9007199254740992."#);
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"lost-write: value 1 at offset 3 of key "x" was never polled, although client 1's poll at 0.004 s reached offset 9007199254740992."#);
     insta::assert_snapshot!(verdict.results.get("lost-write").expect("a key"), @"{:count 1, :errs ({:key :x, :value 1, :index 0, :max-read-index 1, :writer #jepsen.history.Op{:index 0, :time 0, :type :ok, :process 0, :f :send, :value [[:send :x [3 1]]]}, :max-read #jepsen.history.Op{:index 4, :time 4000000, :type :ok, :process 1, :f :poll, :value [[:poll {:x [[9007199254740992 2]]}]]}})}");
 }
 
@@ -78,7 +78,7 @@ fn a_poll_without_messages_makes_only_upstream_forget_where_it_was() {
     assert_eq!(after_sends(Mode::Strict, &lines), "(:poll-skip)");
     assert_eq!(after_sends(Mode::Compat, &lines), "()");
     let verdict = judge(Mode::Strict, &[&SENT, &lines[..]].concat());
-    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"poll-skip: client 1's poll at 0.006 s returned value 3 of key "x" after the same client got value 1 in client 1's poll at 0.004 s, skipping value 2."#);
+    insta::assert_snapshot!(verdict.findings[0].sentence, @r#"poll-skip: client 1's poll at 0.006 s returned value 3 at offset 2 of key "x" after the same client's value 1 at offset 0, skipping value 2."#);
     assert_eq!(
         verdict.findings.last().expect("a finding").sentence,
         "Maelstrom would call this valid."

@@ -38,7 +38,7 @@ fn a_counterexample_names_the_operation_and_what_was_possible() {
         "what it should have seen, and what it is"
     );
     insta::assert_snapshot!(verdict.findings[0].sentence, @"Key 7 is not linearizable: client 0 found no value, but the latest value was 1.");
-    insta::assert_snapshot!(verdict.findings[1].sentence, @"Up to there this order of key 7 fits: `write 1` by process 0 (operations 0 to 1) leaves 1.");
+    insta::assert_snapshot!(verdict.findings[1].sentence, @"One valid order up to that point: client 0 wrote 1.");
     insta::assert_snapshot!(edn::pretty(&verdict.results), @r#"
     {:valid? false,
      :results {7 {:linearizable {:valid? false,
@@ -136,7 +136,7 @@ fn a_counterexample_shows_the_end_of_an_order_that_fits() {
     }
     let verdict = check(&History::new(operations), register());
     insta::assert_snapshot!(verdict.findings[0].sentence, @"The history is not linearizable: client 2 read 5, but the latest value was 70.");
-    insta::assert_snapshot!(verdict.findings[1].sentence, @"Up to there this order fits: 12 operations, then `write 9` by process 1 (operations 27 to 29) leaves 9; `write 4` by process 0 (operations 26 to 28) leaves 4; `read 4` by process 2 (operations 30 to 31) leaves 4; `write 9` by process 1 (operations 33 to 35) leaves 9; `write 5` by process 0 (operations 32 to 34) leaves 5; `read 5` by process 2 (operations 36 to 37) leaves 5; `write 70` by process 7 (operation 0, whose outcome is unknown) leaves 70; `read 70` by process 2 (operations 38 to 39) leaves 70.");
+    insta::assert_snapshot!(verdict.findings[1].sentence, @"One valid order up to that point: 12 earlier operations, then client 1 wrote 9; client 0 wrote 4; client 2 read 4; client 1 wrote 9; client 0 wrote 5; client 2 read 5; client 7 wrote 70 (unacknowledged); client 2 read 70.");
 }
 
 #[test]

@@ -53,7 +53,7 @@ fn the_first_transaction_may_write_the_initial_values() {
     check(WRITE_SKEW, "snapshot-isolation").expect_code(0);
     check(WRITE_SKEW, "serializable").expect_code(1).expect_said(&["G2-item"]);
     for (text, reason) in [
-        ("r(1,0,0,0)\nw(1,2,1,1)\n", "does not only write values"),
+        ("r(1,0,0,0)\nw(1,2,1,1)\n", "steps other than writes"),
         ("w(1,2,0,0)\nw(1,3,0,0)\nr(1,3,1,1)\n", "writes key 1 twice"),
         ("w(1,2,0,0)\nw(1,2,1,1)\n", "writes 2 to key 1 again"),
     ] {

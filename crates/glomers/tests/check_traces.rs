@@ -39,7 +39,7 @@ fn a_stale_read_is_found_by_its_span() {
     let stale = r#"{"key":"kv.result","value":{"intValue":"4"}}"#;
     let trace = changed(stale, &stale.replace('4', "5"));
     check(&trace, &format!("{MAPPING} {MEANING}")).expect_code(1).expect_said(&[
-        "cannot `read 5` of key \"stock:17\"",
+        "Key \"stock:17\" is not linearizable: client 1 read 5",
         // The write that the read should have seen, and the read.
         "In the trace: the span \"CAS stock:17\" with the id \"eee19b7ec3c1b106\"; the span \"GET \
          stock:17\" with the id \"eee19b7ec3c1b109\".",
@@ -56,7 +56,7 @@ fn a_failure_that_is_not_declared_definite_may_have_happened() {
         .expect_said(&["10 (8 ok, 0 failed, 2 unknown)"]);
     check(TRACE, &format!("{MAPPING} --absent nil --failures error.type=timeout"))
         .expect_code(1)
-        .expect_said(&["cannot `read 2` of key \"cart:4\""]);
+        .expect_said(&["Key \"cart:4\" is not linearizable"]);
 }
 
 #[test]
@@ -84,12 +84,12 @@ fn a_missing_attribute_is_reported_with_its_line_and_span_id() {
             TRACE,
             "--operation db.operation",
             &[
-                "None of the 12 spans",
+                "No span of the trace (12 in total)",
                 "\"db.operation\"",
                 "their attributes: \"db.operation.name\"",
             ],
         ),
-        (TRACE, "--functions SELECT=read", &["None of the 12 spans", "\"CAS stock:17\""]),
+        (TRACE, "--functions SELECT=read", &["No span of the trace (12 in total)", "\"CAS stock:17\""]),
         (&two_keys, &all, &["\"kv.key\" is ambiguous: it is \"cart:9\" and \"cart:8\""]),
         // A truncated trace.
         (&TRACE[..TRACE.len() - 100], &all, &["cut short", "line 3"]),

@@ -271,7 +271,7 @@ mod tests {
         assert_ne!(process(":invoke"), Ok(first));
         assert!(process(":invoke").is_ok());
         assert!(
-            process(":ok").unwrap_err().contains("2 operations are open, so that it is unclear")
+            process(":ok").unwrap_err().contains("2 operations are open, so it is unclear")
         );
     }
 

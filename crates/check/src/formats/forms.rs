@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn truncated_input_is_passed_to_the_parser_or_rejected() {
         assert_eq!(forms("{:a 1}\n{:b "), [(1, "{:a 1}".to_owned()), (2, "{:b ".to_owned())]);
-        assert!(split("[{:a 1}\n").unwrap_err().contains("begins on line 1 and never ends"));
+        assert!(split("[{:a 1}\n").unwrap_err().contains("begins on line 1 is not closed"));
         assert!(split("[{:a 1}]\n{:b 1}").unwrap_err().contains("line 2"));
         assert_eq!(forms("}"), [(1, "}".to_owned())]);
         assert_eq!(forms("[{} #_ 5]"), [(1, "{}".to_owned()), (1, "#_ 5".to_owned())]);

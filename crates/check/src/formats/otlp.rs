@@ -362,7 +362,7 @@ mod tests {
             .unwrap();
         assert_eq!(lines, ["0\t:invoke\t:read\tnil", "0\t:ok\t:read\tnil"]);
         let error = trace(&span("GET /kv", 1, 2), &Mapping::default()).unwrap_err();
-        assert!(error.contains("set `functions`"), "{error}");
+        assert!(error.contains("map it to one with `functions`"), "{error}");
         let error = trace(&span("GET /metrics", 1, 2), &mapping).unwrap_err();
         assert!(error.contains("their operations are \"GET /metrics\""), "{error}");
         assert!(

@@ -166,7 +166,7 @@ mod tests {
             ("w(1,2,0,0)\nw(1,2,0)\n", "line 2"),
             ("w(1,2,0,0,5)\n", "expected `r(KEY"),
             ("w(1,x,0,0)\n", "w(1,x,0,0)"),
-            ("w(1,2,0,0)\nw(1,3,0,1)\nw(1,4,0,0)\n", "after one another"),
+            ("w(1,2,0,0)\nw(1,3,0,1)\nw(1,4,0,0)\n", "to be consecutive"),
         ] {
             let error = read(text).unwrap_err();
             assert!(error.contains(expected), "{error}");

@@ -36,7 +36,7 @@ const STYLE: &str = "<style>.f-text { fill: #1c2330 } .s-muted { stroke: #667085
 ///       :steps ({:type :wr, :key :x, :value 1} {:type :wr, :key :y, :value 2}), :type :G1c}",
 /// )?;
 /// assert!(
-///     draw_cycle(&cycle).is_some_and(|svg| svg.starts_with("<svg ") && svg.contains("wr :x"))
+///     draw_cycle(&cycle).is_some_and(|svg| svg.starts_with("<svg ") && svg.contains("wr &quot;x&quot;"))
 /// );
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```

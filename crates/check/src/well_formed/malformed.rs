@@ -1,5 +1,6 @@
 //! Why a history is malformed, and how that affects the verdict.
 
+use crate::wording::Json;
 use crate::{Name, Operation, OperationKind, Process, Value};
 
 /// Why a history is malformed. Each message names the entry by its index and suggests a fix.
@@ -21,7 +22,7 @@ pub enum Malformed {
     },
     /// An invocation's time is well before that of a completion listed above it.
     #[error(
-        "by :time, client {process} invoked the operation at index {index} {} before another \
+        "by :time, client {process}'s invocation (index {index}) happened {} before another \
          operation completed, but that completion is listed first. Sort the entries by :time",
         lapse(.gap_ns)
     )]
@@ -107,8 +108,7 @@ pub enum Malformed {
     },
     /// The completion has a different key or value than the invocation.
     #[error(
-        "client {process} sent {asked} at index {begun}, but the completion at index {index} has \
-         {found}: the {part} differs"
+        "client {process} sent {} at index {begun}, but the completion at index {index} has {}: the {part} differs", Json(.asked), Json(.found)
     )]
     Answer {
         /// The index of the invocation.

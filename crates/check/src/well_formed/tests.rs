@@ -16,37 +16,37 @@ fn sentence(history: &str) -> String {
 fn each_fault_is_reported_with_its_location() {
     insta::assert_snapshot!(sentence(
         "{:index 3 :type :invoke :process 0 :f :read} {:index 3 :type :ok :process 0 :f :read}"
-    ), @r#"the entry of index 3 (process 0) comes after that of index 3, so that the order of the entries is in doubt. Sort them by :index; or leave :index out, where they stand in the order of the events"#);
-    insta::assert_snapshot!(sentence("{:type :ok :process 0 :f :read :value 1}"), @r#"the entry of index 0 ends an operation of process 0 (:read) that never began. Is the beginning of the history missing?"#);
+    ), @r#"index 3 (client 0) comes after index 3, so the order of the entries is unclear. Sort them by :index, or omit :index if they are already in event order"#);
+    insta::assert_snapshot!(sentence("{:type :ok :process 0 :f :read :value 1}"), @r#"client 0's read completes at index 0, but has no invocation. Check that the start of the history is not missing"#);
     insta::assert_snapshot!(sentence(
         "{:type :invoke :process 1 :f :read} {:type :invoke :process 1 :f :read}"
-    ), @r#"process 1 begins an operation at index 1, before the one that it began at index 0 has ended. A process does one thing at a time: give each client a process of its own"#);
+    ), @r#"client 1 invokes an operation at index 1 while its operation from index 0 is still open. Give each concurrent client its own process number"#);
     insta::assert_snapshot!(sentence(
         "{:type :invoke :process 1 :f :read} {:type :info :process 1 :f :read} {:type :ok :process \
          1 :f :read}"
-    ), @r#"process 1 ends an operation at index 2, which had ended with :info at index 1. Record the outcome once: when it is known, or :info when the client gives up"#);
+    ), @r#"client 1 completes an operation at index 2 that already completed with :info at index 1. Record each outcome only once"#);
     insta::assert_snapshot!(sentence(
         "{:time 1000000 :type :invoke :process 1 :f :read} {:time 9000000 :type :ok :process 1 :f :read}
          {:time 2000000 :type :invoke :process 2 :f :read}"
-    ), @r#"by :time, process 2 began its operation at index 2 7 ms before another operation ended, but the history has that end first. Did the recorder write operations when they had ended? Sort the entries by :time"#);
+    ), @r#"by :time, client 2's invocation (index 2) happened 7 ms before another operation completed, but that completion is listed first. Sort the entries by :time"#);
     insta::assert_snapshot!(sentence(
         "{:type :invoke :process 1 :f :write :value 1} {:type :ok :process 1 :f :read :value 1}"
-    ), @r#"process 1 began :write at index 0, and ended :read at index 1: which of them is it?"#);
+    ), @r#"client 1 invoked write at index 0, but completed read at index 1"#);
     insta::assert_snapshot!(sentence(
         "{:type :invoke :process 1 :f :write :value 1} {:type :ok :process 1 :f :write :value 2}"
-    ), @r#"process 1 asked for 1 at index 0, and 2, at index 1, is no answer to that: the value differs"#);
+    ), @r#"client 1 sent 1 at index 0, but the completion at index 1 has 2: the value differs"#);
     insta::assert_snapshot!(sentence(
         "{:type :invoke :process 1 :f :read :value [1 nil]} {:type :ok :process 1 :f :read :value \
          [2 nil]}"
-    ), @r#"process 1 asked for [1 nil] at index 0, and [2 nil], at index 1, is no answer to that: the key differs"#);
+    ), @r#"client 1 sent [1, null] at index 0, but the completion at index 1 has [2, null]: the key differs"#);
     insta::assert_snapshot!(sentence(
         "{:type :invoke :process 1 :f :send :value [[:send :x 1]]} {:type :ok :process 1 :f :send \
          :value [[:send :x [0 2]]]}"
-    ), @r#"process 1 asked for [[:send :x 1]] at index 0, and [[:send :x [0 2]]], at index 1, is no answer to that: the message differs"#);
+    ), @r#"client 1 sent [["send", "x", 1]] at index 0, but the completion at index 1 has [["send", "x", [0, 2]]]: the message differs"#);
     insta::assert_snapshot!(sentence(
         "{:time 50 :type :invoke :process 1 :f :read} {:time 60 :type :ok :process 1 :f :read}
          {:time 30 :type :invoke :process 2 :f :read} {:time 40 :type :ok :process 2 :f :read}"
-    ), @r#"by :time, the operation of process 2 from index 2 to 3 ended 10 ns before another operation began, but the history has the other first. Are these two logs, one after the other? Sort the entries by :time"#);
+    ), @r#"by :time, client 2's operation from index 2 to 3 completed 10 ns before another operation began, but the other operation is listed first. Sort the entries by :time"#);
 }
 
 #[test]
@@ -93,8 +93,8 @@ fn a_client_that_continues_after_info_is_a_new_process() {
         }
     });
     assert_eq!(processes.collect::<Vec<_>>(), [1, 1, 1_000_001, 1_000_001, 2_000_001, 2_000_001]);
-    let remark = stage.into_remark().expect("it tells so");
-    assert!(remark.sentence.starts_with("Process 1 goes on at index 2,"), "{}", remark.sentence);
+    let remark = stage.into_remark().expect("a remark");
+    assert!(remark.sentence.starts_with("Client 1 continues at index 2,"), "{}", remark.sentence);
 }
 
 #[test]

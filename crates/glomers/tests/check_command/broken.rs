@@ -15,7 +15,7 @@ fn a_truncated_history_is_unknown_unless_it_is_already_invalid() {
     sandbox
         .glomers("check broken.edn")
         .expect_code(2)
-        .expect_said(&["line 5", "The operations before that were checked."]);
+        .expect_said(&["line 5", "Only the earlier operations were checked."]);
     sandbox
         .glomers("check hopeless.edn")
         .expect_code(1)
@@ -33,7 +33,7 @@ fn a_value_missing_from_a_truncated_history_is_not_lost() {
         let sandbox = with_files(&[("whole.edn", history), ("broken.edn", &broken)]);
         sandbox.glomers("check whole.edn").expect_code(1);
         let broken = sandbox.glomers("check broken.edn");
-        broken.expect_code(2).expect_said(&["The operations before that were checked."]);
+        broken.expect_code(2).expect_said(&["Only the earlier operations were checked."]);
     }
 }
 
@@ -44,7 +44,7 @@ fn malformed_histories_are_named_by_line_and_reason() {
     let cases: [(&str, &str); 12] = [
         ("", "is empty"),
         ("\n\n", "is empty"),
-        ("once upon a time", "resembles no history"),
+        ("once upon a time", "format is not recognized"),
         ("[]", "no operation"),
         ("{:process 0, :f :read}", ":type is missing"),
         (
@@ -55,7 +55,7 @@ fn malformed_histories_are_named_by_line_and_reason() {
         ("[{:type :ok, :process 0, :f :read} ", "cut short"),
         ("3 :ok :read 5\n3 :ok :read [", "line 2"),
         ("r 1 1\nr 1\n", "Line 2 of the history"),
-        (&long_key, "resembles no history"),
+        (&long_key, "format is not recognized"),
         (&deep, "line 1"),
     ];
     for (text, reason) in cases {

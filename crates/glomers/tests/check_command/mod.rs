@@ -89,7 +89,7 @@ fn the_worst_verdict_is_the_exit_status_and_each_file_is_reported() {
     let sandbox = with_files(&files);
     for (files, code, said) in [
         ("valid.edn", 0, &["valid", "checked as  register", ":valid? true"][..]),
-        ("invalid.edn", 1, &["invalid.edn: Process 0 cannot `read 2`"]),
+        ("invalid.edn", 1, &["invalid.edn: The history is not linearizable: client 0 read 2"]),
         ("unknown.edn", 2, &["line 1", ":valid? :unknown"]),
         ("valid.edn invalid.edn unknown.edn", 1, &["3 histories: 1 valid, 1 invalid, 1 unknown."]),
         ("valid.edn unknown.edn", 2, &[]),
@@ -160,7 +160,7 @@ fn functions_are_known_by_the_names_that_stores_have_for_them() {
         with_files(&[("late.edn", &late), ("h.json", &history("put", "get", "1", "\"1\""))]);
     sandbox.glomers("check late.edn --functions 0=write,1=read").expect_code(0);
     sandbox.glomers("check h.json").expect_said(&[
-        "the same but for its type",
+        "differ in type",
         "get was read as read, put was read as write (see --functions)",
     ]);
 }
@@ -184,8 +184,8 @@ fn findings_lead_back_to_the_lines_and_clients_of_the_file() {
     let sandbox = with_files(&[("h.jsonl", lines)]);
     sandbox.glomers("check h.jsonl").expect_code(1).expect_said(&[
         "In the file: line ",
-        "process 1000000000 is alice",
-        "process 1000000001 is bob",
+        "client 1000000000 is alice",
+        "client 1000000001 is bob",
     ]);
 }
 
@@ -223,11 +223,11 @@ fn junit_has_a_test_for_each_history() {
         <testsuite name="glomers check" tests="3" skipped="0" errors="1" failures="1">
             <testcase name="valid.edn" classname="register"/>
             <testcase name="invalid.edn" classname="register">
-                <failure message="Process 0 cannot `read 2` (operations 2 to 3): 1 operation had ended, and after it only 1 was possible." type="invalid">Process 0 cannot `read 2` (operations 2 to 3): 1 operation had ended, and after it only 1 was possible.
+                <failure message="The history is not linearizable: client 0 read 2, but the latest value was 1." type="invalid">The history is not linearizable: client 0 read 2, but the latest value was 1.
     Up to there this order fits: `write 1` by process 0 (operations 0 to 1) leaves 1.</failure>
             </testcase>
             <testcase name="cut.edn" classname="unknown">
-                <error message="The sequence of entries begins on line 1 and never ends: the history was cut short" type="unknown">The sequence of entries begins on line 1 and never ends: the history was cut short</error>
+                <error message="The history is truncated: the list of entries that begins on line 1 is not closed" type="unknown">The history is truncated: the list of entries that begins on line 1 is not closed</error>
             </testcase>
         </testsuite>
     </testsuites>
