@@ -199,7 +199,7 @@ fn examine(
     let mut examination = match chosen {
         Ok(mut choice) => {
             choice.reason.push_str(&names.explanation());
-            Examination::new(choice, recognition.keys(), nodes)
+            Examination::new(choice, recognition.keys(), nodes, metadata.plan.as_ref())
         }
         // If the damage comes so early that nothing can be recognized, report the damage.
         Err(reason) => return Ok(undecided(path, &damage.unwrap_or(reason), metadata.seed)),

@@ -89,7 +89,11 @@ fn a_missing_attribute_is_reported_with_its_line_and_span_id() {
                 "their attributes: \"db.operation.name\"",
             ],
         ),
-        (TRACE, "--functions SELECT=read", &["No span of the trace (12 in total)", "\"CAS stock:17\""]),
+        (
+            TRACE,
+            "--functions SELECT=read",
+            &["No span of the trace (12 in total)", "\"CAS stock:17\""],
+        ),
         (&two_keys, &all, &["\"kv.key\" is ambiguous: it is \"cart:9\" and \"cart:8\""]),
         // A truncated trace.
         (&TRACE[..TRACE.len() - 100], &all, &["cut short", "line 3"]),

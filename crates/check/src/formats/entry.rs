@@ -270,9 +270,7 @@ mod tests {
         assert_eq!(process(":ok"), Ok(first));
         assert_ne!(process(":invoke"), Ok(first));
         assert!(process(":invoke").is_ok());
-        assert!(
-            process(":ok").unwrap_err().contains("2 operations are open, so it is unclear")
-        );
+        assert!(process(":ok").unwrap_err().contains("2 operations are open, so it is unclear"));
     }
 
     #[test]

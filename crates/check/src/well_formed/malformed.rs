@@ -108,7 +108,8 @@ pub enum Malformed {
     },
     /// The completion has a different key or value than the invocation.
     #[error(
-        "client {process} sent {} at index {begun}, but the completion at index {index} has {}: the {part} differs", Json(.asked), Json(.found)
+        "client {process} sent {} at index {begun}, but the completion at index {index} has {}: \
+         the {part} differs", Json(.asked), Json(.found)
     )]
     Answer {
         /// The index of the invocation.

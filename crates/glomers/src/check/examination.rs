@@ -4,7 +4,9 @@ use std::path::Path;
 
 use glomers_check::registry::Keys;
 use glomers_check::{Checker, Finding, Guarded, Operation, Validity, Value, Verdict};
+use glomers_workbench::plan::Plan;
 use glomers_workbench::verdict::OperationCounts;
+use glomers_workbench::workloads::assignment::Assignment;
 
 use super::Answer;
 use super::choice::{Choice, Guess};
@@ -25,12 +27,19 @@ pub(super) struct Examination {
     pub(super) needs_sessions: bool,
     /// The run's own results about its nodes.
     nodes: Option<Value>,
+    /// The node of each client, if the history is that of a run.
+    assignment: Option<Assignment>,
     pub(super) guess: Guess,
     counts: OperationCounts,
 }
 
 impl Examination {
-    pub(super) fn new(choice: Choice, keys: Keys, nodes: Option<Value>) -> Self {
+    pub(super) fn new(
+        choice: Choice,
+        keys: Keys,
+        nodes: Option<Value>,
+        plan: Option<&Plan>,
+    ) -> Self {
         let guarded = |(name, checker)| (name, Guarded::new(checker));
         Self {
             checked_as: choice.checked_as,
@@ -42,6 +51,7 @@ impl Examination {
             needs_the_end: choice.needs_the_end,
             needs_sessions: choice.needs_sessions,
             nodes,
+            assignment: plan.map(Assignment::new),
             guess: choice.guess,
             counts: OperationCounts::default(),
         }
@@ -53,6 +63,9 @@ impl Examination {
             checker.observe(operation);
         }
         self.workload.observe(operation);
+        if let Some(assignment) = &mut self.assignment {
+            assignment.observe(operation);
+        }
         self.types.observe(operation);
         self.records.observe(operation);
     }
@@ -66,10 +79,11 @@ impl Examination {
         refuted: Option<String>,
         seed: Option<u64>,
     ) -> Answer {
-        let workload = match refuted {
+        let mut workload = match refuted {
             None => Box::new(self.workload).finish(),
             Some(reason) => Verdict::unknown(reason),
         };
+        workload.name_nodes(&|client| Some(self.assignment.as_ref()?.node_of(client)?.to_string()));
         // An element that is missing from a set might still be read in the lost part of the
         // history.
         let is_certain = workload.validity == Validity::Invalid && !self.needs_the_end;

@@ -9,6 +9,7 @@ use glomers_check::formats::otlp::{self, Mapping};
 use glomers_check::formats::{Format, LayoutOptions};
 use glomers_check::txn::Model;
 use glomers_check::{AvailabilityGoal, Name, Operation, RunOptions, Value};
+use glomers_workbench::plan::Plan;
 use glomers_workbench::workloads::{self, Definition};
 
 use super::Watch;
@@ -37,6 +38,8 @@ pub(super) struct Metadata {
     pub(super) format: Option<Format>,
     /// The span of each operation of a trace.
     pub(super) spans: Vec<Arc<str>>,
+    /// The run's plan, which determines the node of each client.
+    pub(super) plan: Option<Plan>,
     /// The run's seed.
     pub(super) seed: Option<u64>,
     /// The consistency models that the run's transactions must satisfy.
@@ -98,6 +101,9 @@ pub enum OpenError {
         path: PathBuf,
     },
 }
+
+/// More clients than any run has. A damaged `run.json` must not exhaust the memory.
+const MAX_CLIENTS: usize = 1 << 20;
 
 /// The log in a run directory of Jepsen or Maelstrom. It contains the run's options.
 const JEPSEN_LOG: &str = "jepsen.log";
@@ -362,6 +368,7 @@ fn run_metadata(directory: &Path) -> Metadata {
             seed: Some(run.plan.seed),
             availability: Some(run.plan.availability),
             unfinished: unfinished(&run, directory),
+            plan: Some(run.plan).filter(|plan| plan.concurrency <= MAX_CLIENTS),
             ..Metadata::default()
         },
         None => jepsen_metadata(directory),

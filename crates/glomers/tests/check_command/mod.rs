@@ -224,7 +224,8 @@ fn junit_has_a_test_for_each_history() {
             <testcase name="valid.edn" classname="register"/>
             <testcase name="invalid.edn" classname="register">
                 <failure message="The history is not linearizable: client 0 read 2, but the latest value was 1." type="invalid">The history is not linearizable: client 0 read 2, but the latest value was 1.
-    Up to there this order fits: `write 1` by process 0 (operations 0 to 1) leaves 1.</failure>
+    In the history: indices 0, 1, 2, 3.
+    One valid order up to that point: client 0 wrote 1.</failure>
             </testcase>
             <testcase name="cut.edn" classname="unknown">
                 <error message="The history is truncated: the list of entries that begins on line 1 is not closed" type="unknown">The history is truncated: the list of entries that begins on line 1 is not closed</error>
