@@ -166,6 +166,16 @@ fn functions_are_known_by_the_names_that_stores_have_for_them() {
 }
 
 #[test]
+fn the_results_of_increments_are_reported_as_ignored() {
+    // Both increments return 1, which no counter would.
+    let lines = r#"{"client": 0, "op": "incr", "input": 1, "output": 1, "start": 1, "end": 2}
+        {"client": 0, "op": "incr", "input": 1, "output": 1, "start": 3, "end": 4}
+        {"client": 0, "op": "get", "output": 2, "start": 5, "end": 6}"#;
+    let ended = with_files(&[("h.jsonl", lines)]).glomers("check h.jsonl --checker counter");
+    ended.expect_code(0).expect_said(&["values that adds return are ignored"]);
+}
+
+#[test]
 fn a_counter_is_recognized_and_can_be_judged_by_all_reads() {
     let lines = r#"{"client": 0, "op": "increment", "value": 1, "start": 1, "end": 2}
         {"client": 1, "op": "get", "value": 2, "start": 3, "end": 4}"#;
