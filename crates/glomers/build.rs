@@ -90,7 +90,7 @@ fn source(package: &Path) -> Option<String> {
     if let Some(tag) = git(&["describe", "--tags", "--exact-match", "HEAD"]) {
         return Some(format!("{origin}?tag={tag}"));
     }
-    // On a branch, the last commit that the origin has too.
+    // On a branch, use the latest commit that has been pushed.
     let pushed = git(&["merge-base", "HEAD", "@{upstream}"]).unwrap_or(head);
     Some(format!("{origin}?rev={pushed}"))
 }

@@ -1,5 +1,4 @@
-//! Nodes that were written for Maelstrom, in other languages and without a change, as real
-//! processes.
+//! Unmodified Maelstrom nodes in other languages, run as real processes.
 
 use std::path::{Path, PathBuf};
 
@@ -10,12 +9,12 @@ fn node(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/nodes").join(file)
 }
 
-/// A node that `glomers new` begins a project with.
+/// A starter node of `glomers new`.
 fn template(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("projects").join(file)
 }
 
-/// `glomers test` on that node.
+/// Runs `glomers test` on a node.
 fn test(sandbox: &Sandbox, node: &Path, options: &str) -> Ended {
     sandbox.glomers(format!("test --bin {} --recovery-time 1 {options}", node.display()))
 }
@@ -49,7 +48,7 @@ fn a_python_node_broadcasts_under_partitions() {
 
 /// Each option of a workload finds a mistake that the workload doesn't find without it.
 #[test]
-fn options_of_workloads_find_what_is_hidden_without_them() {
+fn workload_options_expose_additional_bugs() {
     if !is_installed("python3", "--version") {
         return;
     }
@@ -90,15 +89,15 @@ fn a_python_node_finds_its_files_after_a_kill() {
     let options = "-w g-set --node-count 1 --concurrency 5 --time-limit 3 --rate 50 \
         --nemesis-script kill.txt";
     test(&sandbox, &node("stored_set.py"), options).expect_code(0);
-    // Nor does this run find the files of the one before.
+    // This run must not see the previous run's files either.
     let ended =
         test(&sandbox, &node("stored_set.py"), &format!("{options} --nemesis-kill-storage lost"));
     ended.expect_code(1).expect_said(&["is lost"]);
 }
 
-/// A node whose counter restarts violates its own assertion. Under virtual time that is seen at
-/// once, in real time when the node ends.
-fn assert_own_assertion_is_heard(program: &Path) {
+/// A node whose counter wraps violates its own assertion. Glomers notices immediately in virtual
+/// time, and when the node exits in real time.
+fn assert_own_assertion_is_reported(program: &Path) {
     let broken = "broke an assertion of its own: \"the counter grows\" was false at ";
     for options in ["--time-limit 1", "--time-limit 1 --fail-fast --virtual"] {
         if options.contains("--virtual") && !has_virtual_time() {
@@ -116,27 +115,27 @@ fn assert_own_assertion_is_heard(program: &Path) {
 }
 
 #[test]
-fn the_assertions_of_a_python_node_are_heard() {
+fn the_assertions_of_a_python_node_are_reported() {
     if is_installed("python3", "--version") {
-        assert_own_assertion_is_heard(&node("assertions.py"));
+        assert_own_assertion_is_reported(&node("assertions.py"));
     }
 }
 
 #[test]
-fn the_assertions_of_a_go_node_are_heard_with_antithesis_own_library() {
+fn the_assertions_of_a_go_node_are_reported_with_the_antithesis_sdk() {
     if !is_installed("go", "version") {
         return;
     }
     let sandbox = Sandbox::new();
     let program = sandbox.path().join("assertions");
     match compile(&node("go"), &format!("go build -o {}", program.display())) {
-        Ok(()) => assert_own_assertion_is_heard(&program),
+        Ok(()) => assert_own_assertion_is_reported(&program),
         Err(error) => skip(&format!("the Go libraries can't be fetched: {error}")),
     }
 }
 
 #[test]
-fn a_node_in_javascript_hands_on_what_the_service_says() {
+fn a_javascript_node_forwards_requests_to_lin_kv() {
     if !is_installed("node", "--version") {
         return;
     }

@@ -1,5 +1,5 @@
-//! The nodes and the first attempts before them on the official options of each challenge, under
-//! virtual time. The book shows the reports.
+//! Runs each solution and its first attempt with the challenge's official options, in virtual time.
+//! The book quotes the verdicts.
 
 #[path = "../../../tests/shown.rs"]
 mod shown;
@@ -80,7 +80,7 @@ fn report(outcome: &Outcome) -> String {
     wrapped(&format!("Analysis invalid! {}", outcome.sentence), "")
 }
 
-/// The verdict on a run that misses a limit, and why it does.
+/// The verdict on a run that misses a limit, with the explanation.
 fn explained(outcome: &Outcome) -> String {
     let trail = outcome.trail().expect("the messages are in the journal");
     let reasons = trail.conclusions.iter().map(|reason| format!("\n  {}", wrapped(reason, "  ")));
@@ -124,7 +124,7 @@ fn figures(outcome: &Outcome) -> String {
     text
 }
 
-/// Compares what a page of the book shows with what was reported just now.
+/// Compares a block in the book with the actual report.
 #[track_caller]
 fn shown(name: &str, text: &str) {
     let page = if name.starts_with("lin-kv") { "raft" } else { "challenges" };
@@ -177,7 +177,7 @@ fn chapter_4() {
     shown("4-repaired", &figures(&g_counter().run(Counter::router)));
 }
 
-/// Some writes then arrive after the node has given up on them, and after later ones.
+/// With long-tailed latency, some writes arrive after they have timed out, and after later writes.
 #[test]
 fn the_counter_of_chapter_4_loses_nothing_to_late_writes() {
     let late = g_counter()
@@ -218,8 +218,7 @@ fn chapters_6b_and_6c() {
     let shorter = |models| txn(2, models).rate_hz(100.0).time_limit(5 * SECOND);
     let cut =
         shorter("read-uncommitted").time_limit(20 * SECOND).nemesis(&["partition"], 2 * SECOND);
-    // Most sets of nodes that are drawn from two are empty or cut nothing: take the first run with
-    // a partition that lasts.
+    // Many random partitions of two nodes cut no link, so use the first seed that fails.
     let cut = available(cut);
     let mut runs = cut.sweep(0..50, naive::Transactions::router);
     let failed =
@@ -262,7 +261,7 @@ fn raft_is_right_whatever_happens_to_its_servers() {
         );
         ok_count += outcome.figure("stats.ok-count").expect("operations were counted");
     }
-    // With all of these at once it is often unavailable, but a test in which nothing succeeds would
-    // prove nothing.
+    // The cluster is often unavailable under all these faults, but a test in which nothing succeeds
+    // would prove nothing.
     assert!(ok_count > 20.0 * seeds(10).count() as f64, "only {ok_count} operations succeeded");
 }

@@ -122,11 +122,11 @@ impl Project<'_> {
         self.write_files(directory, true)
     }
 
-    /// Writes the project with an empty handler for each message of the challenge. Its test fails
-    /// until they are written.
+    /// Writes the project with a skeleton, which has a stub handler for each request. Its test
+    /// fails until the handlers are written.
     ///
     /// # Errors
-    /// As [`Project::write`].
+    /// Same as [`Project::write`].
     pub fn write_unsolved(&self, directory: &Path) -> Result<(), ProjectError> {
         self.write_files(directory, false)
     }

@@ -1,4 +1,4 @@
-//! The projects that `glomers new` makes: in each language they build, and their nodes solve the
+//! The projects that `glomers new` creates: in each language they build, and their nodes solve the
 //! challenge.
 
 mod ci;
@@ -15,7 +15,8 @@ use handlers::{GO, JAVA, JAVASCRIPT, Lines, PYTHON, RUST, written};
 use crate::support::requirements::{is_installed, skip};
 use crate::support::{Ended, Sandbox, compile, has_virtual_time, workbench_program};
 
-/// A node for each workload, by its name in Java and elsewhere, and options that take little time.
+/// The starter node for each workload: its Java class, its file name in other languages, and the
+/// options of a short test.
 const NODES: [(&str, &str, &str); 6] = [
     ("Echo", "echo", "-w echo --node-count 1"),
     (
@@ -34,7 +35,7 @@ const NODES: [(&str, &str, &str); 6] = [
     ),
 ];
 
-/// `glomers new` in a sandbox: the directory of the project.
+/// Runs `glomers new` in a sandbox, and returns the project's directory.
 fn new_project(sandbox: &Sandbox, language: &str, challenge: &str) -> PathBuf {
     let name = format!("{language}-{challenge}");
     // A program that was built outside the clone would name the clone's last commit, which cargo
@@ -53,7 +54,8 @@ fn new_project(sandbox: &Sandbox, language: &str, challenge: &str) -> PathBuf {
     sandbox.path().join(name)
 }
 
-/// An unsolved project names the first handler to write, and is valid with what a learner writes.
+/// Asserts that a skeleton names the first handler to write, and passes once the handlers are
+/// written.
 fn assert_unsolved_project_works(sandbox: &Sandbox, language: &str, file: &str, lines: Lines) {
     let name = format!("{language}-unsolved");
     let new = format!("new {name} --challenge 3a --unsolved --language {language}");
@@ -138,7 +140,7 @@ fn a_failed_run_becomes_a_test_of_the_project() {
     glomers("keep").expect_code(0).expect_said(&[kept, " is lost", "`make test` runs it"]);
     glomers("keep").expect_code(0).expect_said(&["is kept already in", kept]);
     assert_eq!(fs::read_dir(project.join("regressions")).expect("it is there").count(), 1);
-    // As in CI: without a store, and whatever the options are by now.
+    // As in CI, there is no store. The current options must not affect the regression test.
     fs::remove_dir_all(project.join("store")).expect("it is ours");
     fs::write(project.join("glomers.toml"), "[profile.default.test]\nnode-count = 1\n")
         .expect("writable");
@@ -233,7 +235,7 @@ fn in_java() {
     assert_missing_handler_is_named(&sandbox, &sandbox.path().join("Echo"));
 }
 
-/// Apart from the others, since each run starts Java several times.
+/// A separate test, because each run starts the JVM several times.
 #[test]
 fn in_java_unsolved() {
     if can_try("javac", "--version") {
@@ -266,8 +268,8 @@ fn in_rust() {
         let project = new_project(&sandbox, "rust", challenge);
         let main = fs::read_to_string(project.join("src/main.rs")).expect("it has a program");
         assert_built(&first_steps.join("tests/projects").join(challenge).join("main.rs"), &main);
-        // Cargo finds the libraries in the clone that the project links to. The versions of all
-        // others are those that are here.
+        // Cargo finds the libraries in the linked clone. The lock file pins all other crates to
+        // versions that are available offline.
         let lock = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.lock");
         fs::copy(lock, project.join("Cargo.lock")).expect("writable");
         // Only this platform's tree: the crates of other platforms have not been fetched.

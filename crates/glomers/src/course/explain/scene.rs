@@ -125,8 +125,7 @@ pub(super) fn linearizable_answers(steps: &[Step]) -> Vec<Answer> {
     steps.iter().map(|step| registers.apply(step.call)).collect()
 }
 
-/// An order of the steps in which one store would have given all the answers, and in which each
-/// node's own steps keep their order.
+/// A serial order that explains all replies and preserves the order of each node's own steps.
 pub(super) fn explaining_order(steps: &[Step]) -> Option<Vec<usize>> {
     let mut order = Vec::new();
     extend_order(steps, &Registers::default(), &mut order).then_some(order)

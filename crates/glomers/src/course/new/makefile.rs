@@ -58,6 +58,8 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, is_solved: bool) ->
          {usage}\n\
          {moving_on}{CHALLENGE}{number}\n\
          GLOMERS ?= glomers\n\n\
+         # Lets glomers print paths relative to your shell's directory.\n\
+         export GLOMERS_SHELL_DIR := $(PWD)\n\
          # Virtual time needs x86-64 Linux. Elsewhere, `make test` runs in real time.\n\
          VIRTUAL := $(if $(filter Linux-x86_64,$(shell uname -sm | tr ' ' -)),--virtual)\n\
          # The regression tests that `glomers keep` has saved.\n\

@@ -21,7 +21,7 @@ pub enum Source {
 pub struct Repository {
     /// Its URL.
     pub url: String,
-    /// The commit or tag. Without it, the newest commit.
+    /// The commit or tag. `None` selects the latest commit.
     pub revision: Option<Revision>,
 }
 
