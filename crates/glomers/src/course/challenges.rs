@@ -101,6 +101,10 @@ const BROADCAST_UNDER_PARTITIONS: Run = Run {
     )
 };
 
+/// The tasks of 6b and 6c require replication, but their consistency models do not: nodes that
+/// never share a write satisfy both.
+const REPLICATION: &[&str] = &["warnings.no-replication=0", "warnings.writes-not-read=0"];
+
 /// Every challenge, in the official order.
 pub const ALL: &[Challenge] = &[
     Challenge {
@@ -234,7 +238,7 @@ pub const ALL: &[Challenge] = &[
         title: "Kafka-style log with few messages",
         advice: advice::LOG_THRIFTY,
         runs: &[Run {
-            figures: AVAILABILITY,
+            figures: &["net.servers.msgs-per-op", "availability.ok-fraction"],
             ..run("-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000")
         }],
         node: "kafka",
@@ -259,11 +263,13 @@ pub const ALL: &[Challenge] = &[
         advice: advice::TRANSACTIONS,
         runs: &[
             Run {
+                targets: REPLICATION,
                 figures: TRAFFIC,
                 ..run("-w txn-rw-register --node-count 2 --concurrency 2n --time-limit 20 --rate \
                      1000 --consistency-models read-uncommitted")
             },
             Run {
+                targets: REPLICATION,
                 figures: AVAILABILITY,
                 ..run("-w txn-rw-register --node-count 2 --concurrency 2n --time-limit 20 --rate \
                      1000 --consistency-models read-uncommitted --availability total --nemesis \
@@ -279,6 +285,7 @@ pub const ALL: &[Challenge] = &[
         title: "Read-committed transactions",
         advice: advice::TRANSACTIONS_COMMITTED,
         runs: &[Run {
+            targets: REPLICATION,
             figures: AVAILABILITY,
             ..run("-w txn-rw-register --node-count 2 --concurrency 2n --time-limit 20 --rate 1000 \
                  --consistency-models read-committed --availability total --nemesis partition")

@@ -171,6 +171,25 @@ fn the_next_step_keeps_the_node_and_the_language() {
     sandbox.glomers("challenge").expect_code(0).expect_said(&overview);
 }
 
+/// Both models allow nodes that never share a write, but the tasks do not.
+#[test]
+fn a_node_without_replication_does_not_solve_6b_or_6c() {
+    if !can_try("python3", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let node = new_project(&sandbox, "python", "6c").join("txn.py");
+    let challenge = |number: &str| {
+        let options = "--virtual --seed 1 --time-limit 0.3";
+        sandbox.glomers(format!("challenge {number} {options} --bin {}", node.display()))
+    };
+    challenge("6b").expect_code(0);
+    let solution = fs::read_to_string(&node).expect("it has a node");
+    fs::write(&node, solution.replace("node.run(start)", "node.run()")).expect("writable");
+    challenge("6b").expect_code(1);
+    challenge("6c").expect_code(1);
+}
+
 /// Asserts that an echo node rejects a `generate` request with error 10, and names the type.
 fn assert_missing_handler_is_named(sandbox: &Sandbox, echo: &Path) {
     let options = "-w unique-ids --node-count 1 --time-limit 1 --virtual --seed 1";

@@ -101,7 +101,10 @@ mod tests {
             assert!(task.len() < MAX_CHARACTERS, "{}: {} characters", challenge.number, task.len());
             let targets = challenge.runs.iter().flat_map(|run| run.targets);
             for target in targets.chain(challenge.goals()) {
-                let (_, limit) = target.split_once('<').expect("a target is an upper limit");
+                let Some((_, limit)) = target.split_once('<') else {
+                    assert!(task.contains("replicate"), "{}: {target}", challenge.number);
+                    continue;
+                };
                 let number = limit.trim_end_matches(char::is_alphabetic);
                 assert!(task.contains(&format!(" {number} ")), "{}: {target}", challenge.number);
             }

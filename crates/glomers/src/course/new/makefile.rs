@@ -41,7 +41,9 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, is_solved: bool) ->
         Language::Go => {
             ("#   make race   run it in real time with Go's race detector\n", " race", RACE)
         }
-        Language::Rust => ("#   cargo test  simulate it in-process; see src/main.rs\n", "", ""),
+        Language::Rust => {
+            ("#   cargo test  run the in-process simulations in src/main.rs\n", "", "")
+        }
         _ => ("", "", ""),
     };
     let moving_on = match challenge.next().filter(|next| next.workload() == challenge.workload()) {

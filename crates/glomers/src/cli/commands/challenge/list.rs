@@ -43,19 +43,16 @@ fn run(run: &Run) -> Value {
 
 /// A target or goal: in the syntax of `--expect`, split into parts, and in words.
 fn target(target: &str) -> Value {
-    let (metric, limit) = target.split_once('<').expect("every target is an upper limit");
-    let meaning = match metric {
-        "net.servers.msgs-per-op" => "messages between nodes per operation",
-        "stable-latency.p50" => "median time for a value to reach all nodes",
-        "stable-latency.max" => "longest time for a value to reach all nodes",
-        other => other,
+    let (metric, limit) = target.split_once(['<', '=']).expect("a target is a comparison");
+    let text = match metric {
+        "net.servers.msgs-per-op" => format!("messages between nodes per operation: below {limit}"),
+        "stable-latency.p50" => format!("median time to reach every node: below {limit}"),
+        "stable-latency.max" => format!("maximum time to reach every node: below {limit}"),
+        "warnings.no-replication" => "each node's writes reach the other node".to_owned(),
+        "warnings.writes-not-read" => "reads return the values that were written".to_owned(),
+        _ => target.to_owned(),
     };
-    json!({
-        "expect": target,
-        "figure": metric,
-        "limit": limit,
-        "text": format!("{meaning}: below {limit}"),
-    })
+    json!({"expect": target, "figure": metric, "limit": limit, "text": text})
 }
 
 /// The command that creates a skeleton, and the file that the user edits.

@@ -62,11 +62,15 @@ impl Projects {
         Self { is_inside, all }
     }
 
-    /// The language that the user works in, or the default of `glomers new`.
-    pub(super) fn language(&self) -> Language {
+    /// The language that the user works in, if there is a project to judge by.
+    pub(super) fn known_language(&self) -> Option<Language> {
         let projects = self.all.iter().map(|(directory, _)| directory.as_path());
-        let mut directories = [Path::new(".")].into_iter().chain(projects);
-        directories.find_map(Language::of_directory).unwrap_or(Language::Rust)
+        [Path::new(".")].into_iter().chain(projects).find_map(Language::of_directory)
+    }
+
+    /// The language that the user works in, or else the default of `glomers new`.
+    pub(super) fn language(&self) -> Language {
+        self.known_language().unwrap_or(Language::Rust)
     }
 
     /// The command that tests the user's node for this workload, or else creates a skeleton.

@@ -46,7 +46,12 @@ fn next(standings: &[Standing]) -> String {
 /// The commands to start a challenge and to get a hint.
 fn commands(challenge: &Challenge) -> String {
     let hint = shell::own(&format!("challenge {} --hint", challenge.number));
-    format!("  start    {}\n  hint     {hint}", Projects::find().start(challenge))
+    let projects = Projects::find();
+    let languages = match projects.known_language() {
+        Some(_) => "",
+        None => "\n           (or --language go, python, javascript, java)",
+    };
+    format!("  start    {}{languages}\n  hint     {hint}", projects.start(challenge))
 }
 
 /// A hint by its number, and the command for the next one.

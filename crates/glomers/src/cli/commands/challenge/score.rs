@@ -140,6 +140,10 @@ fn official_plan(run: &Run) -> Plan {
 fn comparable(mut plan: Plan) -> Plan {
     plan.seed = 0;
     plan.expectations.clear();
+    // Runs of earlier versions, and runs with raised limits, count too.
+    plan.revision = 0;
+    plan.message_limit = None;
+    plan.cpu_limit = None;
     plan
 }
 

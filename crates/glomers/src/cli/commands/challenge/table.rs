@@ -85,6 +85,10 @@ impl Outcome<'_> {
             let note = "only a run with the official time limit counts as solved.";
             parts.push(full::paragraph(note, "note: ", "  ", columns));
         }
+        if program.is_bundled && challenge.is_some() && self.is_single {
+            let note = "this is an example solution, so it does not count as solved.";
+            parts.push(full::paragraph(note, "note: ", "  ", columns));
+        }
         let passed = verdict::colored(&format!("{} passed.", self.subject()), Validity::Valid);
         let next = challenge.and_then(Challenge::next).filter(|_| self.is_single);
         parts.push(match next {
