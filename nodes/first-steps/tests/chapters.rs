@@ -66,59 +66,55 @@ fn available(simulation: Simulation) -> Simulation {
     simulation.availability(AvailabilityGoal::Total)
 }
 
-fn quick(node: Node) -> Router<Broadcast> {
+fn fast(node: Node) -> Router<Broadcast> {
     Broadcast::router(node, Duration::from_millis(50))
 }
 
-fn thrifty(node: Node) -> Router<Broadcast> {
+fn batched(node: Node) -> Router<Broadcast> {
     Broadcast::router(node, SECOND)
 }
 
-/// The verdict on a run that fails, wrapped as on a terminal.
+/// The verdict on a failed run, and its cause if the diagnosis found one.
 fn report(outcome: &Outcome) -> String {
     outcome.assert_invalid("");
-    wrapped(&format!("Analysis invalid! {}", outcome.sentence), "")
-}
-
-/// The verdict on a run that misses a limit, with the explanation.
-fn explained(outcome: &Outcome) -> String {
-    let trail = outcome.trail().expect("the messages are in the journal");
-    let reasons = trail.conclusions.iter().map(|reason| format!("\n  {}", wrapped(reason, "  ")));
-    format!(
-        "{}\n\nWhat happened to {}:{}",
-        report(outcome),
-        trail.subject,
-        reasons.collect::<String>()
-    )
-}
-
-/// Lines of at most 100 characters, of which all but the first are indented.
-fn wrapped(text: &str, indent: &str) -> String {
-    let mut lines = String::new();
-    let mut column = 0;
-    for word in text.split(' ') {
-        let is_full = column + 1 + word.len() + indent.len() > 100;
-        match column {
-            0 => {}
-            _ if is_full => lines.extend(["\n", indent]),
-            _ => lines.push(' '),
-        }
-        column = if is_full || column == 0 { word.len() } else { column + 1 + word.len() };
-        lines.push_str(word);
+    let verdict = wrapped(&format!("Analysis invalid! {}", outcome.sentence));
+    match outcome.trail().and_then(|trail| trail.cause()) {
+        Some(cause) => format!("{verdict}\n\n{}", wrapped(&cause.to_string())),
+        None => verdict,
     }
-    lines
 }
 
-/// The verdict on a run that passes, and the figures that challenges ask about.
-fn figures(outcome: &Outcome) -> String {
-    let mut text = format!("{}\n", outcome.assert_valid().sentence);
+/// The verdict on a run that misses a limit, with the breakdown of its messages.
+fn explained(outcome: &Outcome) -> String {
+    outcome.assert_invalid("");
+    let verdict = wrapped(&format!("Analysis invalid! {}", outcome.sentence));
+    let trail = outcome.trail().expect("the messages are in the journal");
+    format!("{verdict}\n\n{}", wrapped(&trail.conclusions.join(" ")))
+}
+
+/// Wraps text for a terminal of 80 columns.
+fn wrapped(text: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.len() + 1 + word.len() <= 80 => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n")
+}
+
+/// The verdict on a valid run and its metrics, in the words of `glomers challenge`.
+fn metrics(outcome: &Outcome) -> String {
+    let verdict = format!("Everything looks good! {}", outcome.assert_valid().sentence);
+    let mut text = wrapped(&verdict) + "\n\n";
     for (path, digits, unit) in [
-        ("net.servers.msgs-per-op", 2, " messages between servers for each operation"),
-        ("stable-latency.p50", 0, " ms until half of the values were everywhere"),
-        ("stable-latency.max", 0, " ms until all were"),
+        ("net.servers.msgs-per-op", 2, "messages between nodes per operation"),
+        ("stable-latency.p50", 0, "ms median time to reach every node"),
+        ("stable-latency.max", 0, "ms maximum time to reach every node"),
     ] {
-        if let Some(figure) = outcome.figure(path).filter(|figure| *figure > 0.0) {
-            let _ = writeln!(text, "  {figure:.digits$}{unit}");
+        if let Some(value) = outcome.figure(path) {
+            let _ = writeln!(text, "  {value:.digits$} {unit}");
         }
     }
     text
@@ -149,32 +145,32 @@ fn chapter_2() {
 fn chapters_3a_to_3c() {
     broadcast(1).run(naive::Alone::router).assert_valid();
     shown("3b-failure", &report(&broadcast(5).run(naive::Alone::router)));
-    shown("3b-repaired", &figures(&broadcast(5).run(naive::Flood::router)));
+    shown("3b-fixed", &metrics(&broadcast(5).run(naive::Flood::router)));
     shown("3c-failure", &report(&partitioned(broadcast(5)).run(naive::Flood::router)));
-    broadcast(1).run(quick).assert_valid();
-    broadcast(5).run(quick).assert_valid();
-    shown("3c-repaired", &figures(&partitioned(broadcast(5)).run(quick)));
+    broadcast(1).run(fast).assert_valid();
+    broadcast(5).run(fast).assert_valid();
+    shown("3c-fixed", &metrics(&partitioned(broadcast(5)).run(fast)));
 }
 
 #[test]
 fn chapter_3d() {
     let shorter = low_latency().time_limit(2 * SECOND);
     shown("3d-failure", &explained(&shorter.run(naive::Flood::router)));
-    shown("3d-repaired", &figures(&low_latency().run(quick)));
-    partitioned(large_broadcast()).run(quick).assert_valid();
+    shown("3d-fixed", &metrics(&low_latency().run(fast)));
+    partitioned(large_broadcast()).run(fast).assert_valid();
 }
 
 #[test]
 fn chapter_3e() {
-    shown("3e-failure", &explained(&low_traffic().run(quick)));
-    shown("3e-repaired", &figures(&low_traffic().run(thrifty)));
-    partitioned(large_broadcast()).run(thrifty).assert_valid();
+    shown("3e-failure", &explained(&low_traffic().run(fast)));
+    shown("3e-fixed", &metrics(&low_traffic().run(batched)));
+    partitioned(large_broadcast()).run(batched).assert_valid();
 }
 
 #[test]
 fn chapter_4() {
     shown("4-failure", &report(&g_counter().run(naive::Counter::router)));
-    shown("4-repaired", &figures(&g_counter().run(Counter::router)));
+    shown("4-fixed", &metrics(&g_counter().run(Counter::router)));
 }
 
 /// With long-tailed latency, some writes arrive after they have timed out, and after later writes.
@@ -202,7 +198,7 @@ fn chapters_5b_and_5c() {
     shown("5b-failure", &report(&shorter.run(naive::OwnLogs::router)));
     let cheap = "net.servers.msgs-per-op<3.5";
     shown("5c-failure", &explained(&shorter.expect(cheap).run(naive::Expensive::router)));
-    shown("5c-repaired", &figures(&kafka(2).expect(cheap).run(Kafka::router)));
+    shown("5c-fixed", &metrics(&kafka(2).expect(cheap).run(Kafka::router)));
 }
 
 #[test]
@@ -228,8 +224,8 @@ fn chapters_6b_and_6c() {
     shown("6c-failure", &report(&slow.run(naive::Transactions::router)));
     txn(2, "read-uncommitted").run(Transactions::router).assert_valid();
     available(partitioned(txn(2, "read-uncommitted"))).run(Transactions::router).assert_valid();
-    let repaired = available(partitioned(txn(2, "read-committed"))).run(Transactions::router);
-    shown("6c-repaired", &figures(&repaired));
+    let fixed = available(partitioned(txn(2, "read-committed"))).run(Transactions::router);
+    shown("6c-fixed", &metrics(&fixed));
 }
 
 fn lin_kv() -> Simulation {
@@ -242,11 +238,11 @@ fn chapter_lin_kv() {
     let shorter = lin_kv().time_limit(5 * SECOND);
     shown("lin-kv-failure", &report(&shorter.run(naive::Copies::router)));
     let cut_off = lin_kv().nemesis(&["partition"], 3 * SECOND);
-    shown("lin-kv-repaired", &figures(&cut_off.run(Raft::router)));
+    shown("lin-kv-fixed", &metrics(&cut_off.run(Raft::router)));
 }
 
 #[test]
-fn raft_is_right_whatever_happens_to_its_servers() {
+fn raft_is_linearizable_under_all_faults() {
     let faults = ["partition", "kill", "pause", "loss", "reordering"];
     let stress = Simulation::under_stress("lin-kv", &faults);
     let mut ok_count = 0.0;

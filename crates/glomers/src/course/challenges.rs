@@ -132,7 +132,7 @@ pub const ALL: &[Challenge] = &[
     Challenge {
         number: "3a",
         title: "Broadcast on one node",
-        advice: advice::BROADCAST_ALONE,
+        advice: advice::BROADCAST_SINGLE_NODE,
         runs: &[run("-w broadcast --node-count 1 --time-limit 20 --rate 10")],
         node: "broadcast",
         node_arguments: &[],
@@ -184,7 +184,7 @@ pub const ALL: &[Challenge] = &[
     Challenge {
         number: "3e",
         title: "Broadcast with few messages",
-        advice: advice::BROADCAST_THRIFTY,
+        advice: advice::BROADCAST_EFFICIENT,
         runs: &[
             Run {
                 targets: &[
@@ -215,7 +215,7 @@ pub const ALL: &[Challenge] = &[
     Challenge {
         number: "5a",
         title: "Kafka-style log on one node",
-        advice: advice::LOG_ALONE,
+        advice: advice::LOG_SINGLE_NODE,
         runs: &[run("-w kafka --node-count 1 --concurrency 2n --time-limit 20 --rate 1000")],
         node: "kafka",
         node_arguments: &[],
@@ -236,7 +236,7 @@ pub const ALL: &[Challenge] = &[
     Challenge {
         number: "5c",
         title: "Kafka-style log with few messages",
-        advice: advice::LOG_THRIFTY,
+        advice: advice::LOG_EFFICIENT,
         runs: &[Run {
             figures: &["net.servers.msgs-per-op", "availability.ok-fraction"],
             ..run("-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000")
@@ -248,7 +248,7 @@ pub const ALL: &[Challenge] = &[
     Challenge {
         number: "6a",
         title: "Transactions on one node",
-        advice: advice::TRANSACTIONS_ALONE,
+        advice: advice::TRANSACTIONS_SINGLE_NODE,
         runs: &[run(
             "-w txn-rw-register --node-count 1 --time-limit 20 --rate 1000 --concurrency 2n \
              --consistency-models read-uncommitted --availability total",

@@ -14,12 +14,12 @@ mod unique_ids;
 use std::iter;
 
 pub(super) use self::broadcast::{
-    BROADCAST, BROADCAST_ALONE, BROADCAST_FAST, BROADCAST_PARTITIONED, BROADCAST_THRIFTY,
+    BROADCAST, BROADCAST_EFFICIENT, BROADCAST_FAST, BROADCAST_PARTITIONED, BROADCAST_SINGLE_NODE,
 };
 pub(super) use self::echo::ECHO;
 pub(super) use self::g_counter::COUNTER;
-pub(super) use self::kafka::{LOG, LOG_ALONE, LOG_THRIFTY};
-pub(super) use self::txn::{TRANSACTIONS, TRANSACTIONS_ALONE, TRANSACTIONS_COMMITTED};
+pub(super) use self::kafka::{LOG, LOG_EFFICIENT, LOG_SINGLE_NODE};
+pub(super) use self::txn::{TRANSACTIONS, TRANSACTIONS_COMMITTED, TRANSACTIONS_SINGLE_NODE};
 pub(super) use self::unique_ids::UNIQUE_IDS;
 
 /// The task and hints of a challenge.

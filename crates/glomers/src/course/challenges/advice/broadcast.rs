@@ -9,7 +9,7 @@ node:   {"type": "broadcast_ok"}
 client: {"type": "read"}
 node:   {"type": "read_ok", "messages": [3, 7]}"#;
 
-pub(in crate::course::challenges) const BROADCAST_ALONE: Advice = Advice {
+pub(in crate::course::challenges) const BROADCAST_SINGLE_NODE: Advice = Advice {
     asks: "Store the values that clients send with `broadcast`, and return all of them in reply to \
         each `read`.",
     details: "\
@@ -97,7 +97,7 @@ A second run adds partitions. The limits do not apply to it, but no value may be
         messages. What happens when the relay is cut off?",
 };
 
-pub(in crate::course::challenges) const BROADCAST_THRIFTY: Advice = Advice {
+pub(in crate::course::challenges) const BROADCAST_EFFICIENT: Advice = Advice {
     asks: "As in 3d, but with fewer messages. In exchange, values may take longer to spread.",
     details: "\
 The test is the same as in 3d, with these limits:

@@ -11,7 +11,7 @@ node:   {"type": "commit_offsets_ok"}
 client: {"type": "list_committed_offsets", "keys": ["k1"]}
 node:   {"type": "list_committed_offsets_ok", "offsets": {"k1": 5}}"#;
 
-pub(in crate::course::challenges) const LOG_ALONE: Advice = Advice {
+pub(in crate::course::challenges) const LOG_SINGLE_NODE: Advice = Advice {
     asks: "Keep an append-only log for each key, in which every message has an offset.",
     details: "\
 `send` appends a message, and `poll` returns messages starting at an offset. `commit_offsets` records how far clients have
@@ -52,7 +52,7 @@ The test sends 1,000 requests per second for 20 seconds.",
     further: "Note the number of messages per operation, and reduce it in 5c.",
 };
 
-pub(in crate::course::challenges) const LOG_THRIFTY: Advice = Advice {
+pub(in crate::course::challenges) const LOG_EFFICIENT: Advice = Advice {
     asks: "As in 5b, but with fewer messages between the nodes and to the key-value store.",
     details: "\
 The test is the same as in 5b, and the official challenge sets no limit. Glomers suggests a goal of fewer than 3.5 messages

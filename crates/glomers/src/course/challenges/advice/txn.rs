@@ -5,7 +5,7 @@ use super::Advice;
 const MESSAGES: &str = r#"client: {"type": "txn", "txn": [["r", 1, null], ["w", 1, 6], ["w", 2, 9]]}
 node:   {"type": "txn_ok", "txn": [["r", 1, 3], ["w", 1, 6], ["w", 2, 9]]}"#;
 
-pub(in crate::course::challenges) const TRANSACTIONS_ALONE: Advice = Advice {
+pub(in crate::course::challenges) const TRANSACTIONS_SINGLE_NODE: Advice = Advice {
     asks: "Execute transactions, which are lists of reads and writes of keys.",
     details: "\
 `[\"r\", 1, null]` reads key 1, and `[\"w\", 1, 6]` writes value 6 to key 1. The reply contains the same list, with the
