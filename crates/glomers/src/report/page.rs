@@ -33,7 +33,6 @@ use super::pictures::axis::grouped;
 use super::pictures::cycles;
 use super::pictures::ink::Ink;
 use super::pictures::plots::PLOTS;
-use super::why;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::{RunSummary, State};
 use crate::text::{shell, size};
@@ -130,10 +129,6 @@ impl RunPage {
         let is_details = |finding: &Finding| finding.remark == Some(RemarkKind::Details);
         let details = summary.findings.iter().position(is_details);
         let details = details.map(|index| summary.findings.remove(index));
-        let mut sentence = verdict(&summary);
-        if let Some(index) = why::continuation(&summary.findings) {
-            sentence.push_str(&format!(" {}", summary.findings.remove(index).sentence));
-        }
         let cycle = |finding: &Finding| Cycle::of(finding, results.as_ref()?);
         let exists = |name: &str| reading::open_regular(&directory.join(name)).is_ok();
         let documents = DOCUMENTS.into_iter().filter(|(file, _, _)| exists(file));
@@ -159,7 +154,7 @@ impl RunPage {
             path: shell::quoted(relative),
             time: relative.split_once('/').map_or(relative, |(_, time)| time).to_owned(),
             facts: facts(&summary),
-            sentence: linked(&sentence, nodes),
+            sentence: linked(&verdict(&summary), nodes),
             cycle: summary.headline.as_ref().and_then(cycle),
             operations: summary.headline.as_ref().map(unnamed).unwrap_or_default(),
             details: details.map(|finding| linked(&finding.text(), nodes)),

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fmt, io};
 
-use glomers_check::{Finding, Mode, Operation, OperationKind, Process, RemarkKind, Value};
+use glomers_check::{Finding, Mode, Operation, OperationKind, Process, Value};
 use glomers_protocol::text;
 use glomers_workbench::diagnosis;
 use glomers_workbench::diagnosis::trail::Trail;
@@ -32,13 +32,6 @@ pub(crate) fn headline(directory: &Path, run: &RunFile) -> Option<Finding> {
     let answer = check::check(directory, Source::open(directory, &watch).ok()?, &question, &watch);
     let is_quoted = |finding: &Finding| finding.sentence.lines().next() == run.sentence.as_deref();
     answer.findings.into_iter().find(is_quoted)
-}
-
-/// The index of the remark that continues the headline, such as "61 more values are missing."
-/// `findings` are those after the headline.
-pub(crate) fn continuation(findings: &[Finding]) -> Option<usize> {
-    let mut remarks = findings.iter().take_while(|finding| finding.kind.is_none());
-    remarks.position(|finding| finding.remark == Some(RemarkKind::More))
 }
 
 /// Parses a value from the user, as JSON or else as plain text.

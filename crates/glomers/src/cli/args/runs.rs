@@ -7,7 +7,7 @@ use glomers_protocol::text::count;
 
 use super::path_as_text;
 use super::sources::Sources;
-use super::words::Place;
+use super::words::PathKind;
 use crate::cli::error::CliError;
 use crate::platform::system;
 use crate::store::Store;
@@ -34,10 +34,10 @@ pub(super) fn resolve(sources: &mut Sources, directory: &Path) -> Result<(), Cli
     let stores = [Some(sources.project_store.as_path()), sources.value("store").map(Path::new)];
     let in_stores = stores.into_iter().flatten().map(|store| store.join(typed.unwrap_or("latest")));
     let candidates: Vec<PathBuf> = typed.map(PathBuf::from).into_iter().chain(in_stores).collect();
-    let run = candidates.into_iter().find_map(|path| match Place::of(&path) {
-        Place::Store => Some(path.join("latest")),
-        Place::Run => Some(path),
-        Place::File | Place::Directory | Place::Nothing => None,
+    let run = candidates.into_iter().find_map(|path| match PathKind::of(&path) {
+        PathKind::Store => Some(path.join("latest")),
+        PathKind::Run => Some(path),
+        PathKind::File | PathKind::Directory | PathKind::Missing => None,
     });
     // Any other path is a replay file, or a folder of them.
     let run = run.or(typed.map(PathBuf::from)).and_then(|run| system::canonical(&run).ok());

@@ -34,28 +34,28 @@ pub(crate) enum Word {
     Challenge(&'static Challenge),
     /// A workload, by its name.
     Workload(&'static str),
-    Path(Place),
+    Path(PathKind),
     Number,
     Unknown,
 }
 
 /// What is at a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum PathKind {
     File,
     /// The directory of a run.
     Run,
     /// A directory with runs.
     Store,
     Directory,
-    Nothing,
+    Missing,
 }
 
 impl Word {
     pub(crate) fn of(text: &str) -> Self {
-        let place = Place::of(Path::new(text));
+        let kind = PathKind::of(Path::new(text));
         if text.contains('/') || text == "." || text == ".." {
-            return Self::Path(place);
+            return Self::Path(kind);
         }
         if let Some(challenge) = names::numbered(text) {
             return Self::Challenge(challenge);
@@ -63,18 +63,18 @@ impl Word {
         if let Some(workload) = names::workload(text) {
             return Self::Workload(workload);
         }
-        match (place, text.parse()) {
-            (Place::Nothing, Ok::<u64, _>(_)) => Self::Number,
-            (Place::Nothing, Err(_)) => Self::Unknown,
-            (place, _) => Self::Path(place),
+        match (kind, text.parse()) {
+            (PathKind::Missing, Ok::<u64, _>(_)) => Self::Number,
+            (PathKind::Missing, Err(_)) => Self::Unknown,
+            (kind, _) => Self::Path(kind),
         }
     }
 }
 
-impl Place {
+impl PathKind {
     pub(crate) fn of(path: &Path) -> Self {
         if !path.exists() {
-            Self::Nothing
+            Self::Missing
         } else if !path.is_dir() {
             Self::File
         } else if [files::RUN, files::HISTORY_EDN].iter().any(|file| path.join(file).is_file()) {
@@ -150,7 +150,7 @@ fn no_command(root: &Command, name: &str) -> Option<CliError> {
     let meant = match Word::of(name) {
         Word::Challenge(challenge) => format!("challenge {} ./my-node", challenge.number),
         Word::Workload(workload) => format!("test {workload} ./my-node"),
-        Word::Path(Place::File) if name.contains('/') => {
+        Word::Path(PathKind::File) if name.contains('/') => {
             format!("test echo {}", shell::quoted(name))
         }
         _ => format!("test {} ./my-node", misspelled?),

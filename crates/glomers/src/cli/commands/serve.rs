@@ -7,7 +7,7 @@ use clap::Args;
 
 use crate::cli::args::Sources;
 use crate::cli::args::store::StoreArgument;
-use crate::cli::args::words::{Place, Word};
+use crate::cli::args::words::{PathKind, Word};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::SignOfLife;
@@ -60,9 +60,9 @@ impl ServeArguments {
             let refused = |expected| CliError::Arguments(format!("{text:?} is not {expected}."));
             match Word::of(text) {
                 Word::Number => self.listen.port = text.parse().map_err(|_| refused("a port"))?,
-                Word::Path(Place::Store | Place::Directory) => self.store.path = text.into(),
+                Word::Path(PathKind::Store | PathKind::Directory) => self.store.path = text.into(),
                 // A run is two levels below its store.
-                Word::Path(Place::Run) => {
+                Word::Path(PathKind::Run) => {
                     let run = system::canonical(Path::new(text)).unwrap_or_default();
                     let store = run.ancestors().nth(2).ok_or_else(|| refused("in a store"))?;
                     self.store.path = store.to_owned();

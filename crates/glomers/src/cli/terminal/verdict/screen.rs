@@ -9,7 +9,6 @@ use glomers_workbench::diagnosis::trail::{Step, Trail};
 
 use super::full::sections;
 use crate::execution::Report;
-use crate::report::why;
 use crate::text::wrap::{self, PAGE_COLUMNS};
 
 /// A terminal has 24 rows. The command line and the next prompt take two of them.
@@ -33,11 +32,8 @@ pub(super) fn explanation(
     let conclusion = &report.conclusion;
     let trail = conclusion.trail.as_ref();
     let mut screen = Screen { rows: ROWS.saturating_sub(wrap::height(footer)).max(3), columns };
-    let mut sentence = conclusion.sentence.clone();
-    if let Some(index) = why::continuation(&conclusion.findings) {
-        sentence = format!("{sentence} {}", conclusion.findings[index].sentence);
-    }
-    let headline = screen.section(|screen| screen.clipped(&sentence, head, "", HEADLINE_ROWS));
+    let headline =
+        screen.section(|screen| screen.clipped(&conclusion.sentence, head, "", HEADLINE_ROWS));
     // The findings after the headline begin with the part of it that the sentence omits.
     let is_details = |finding: &&Finding| finding.remark == Some(RemarkKind::Details);
     let details = conclusion.findings.iter().find(is_details).map(|finding| &finding.sentence);
@@ -74,7 +70,7 @@ fn notes(report: &Report) -> Vec<Note<'_>> {
             is_shown = !kinds.contains(&&finding.kind);
             kinds.push(&finding.kind);
         }
-        if is_shown && !matches!(finding.remark, Some(RemarkKind::Details | RemarkKind::More)) {
+        if is_shown && finding.remark != Some(RemarkKind::Details) {
             let label = if finding.kind.is_some() { "also: " } else { "note: " };
             notes.push((label, finding.sentence.as_str()));
         }
