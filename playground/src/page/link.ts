@@ -2,6 +2,7 @@
 
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
 import type { Draft } from "./exercise.ts";
+import { commandsIn } from "./words.ts";
 
 /** The prefix of a fragment that holds a program. */
 const MARK = "program=";
@@ -12,9 +13,12 @@ export const MAX_CHARACTERS = 16_000;
 /** The maximum size of the unpacked text. */
 const MAX_BYTES = 1 << 20;
 
+/** The revision of the simulator's behavior. Links without one are from revision 0. */
+const REVISION = 1;
+
 /** The fragment for a program, or null if it would be too long. */
 export function encode({ files, commands }: Draft): string | null {
-  const packed = deflateSync(strToU8(JSON.stringify({ commands, files })), { level: 9 });
+  const packed = deflateSync(strToU8(JSON.stringify({ commands, files, revision: REVISION })), { level: 9 });
   const text = btoa(strFromU8(packed, true)).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
   return text.length + MARK.length > MAX_CHARACTERS ? null : MARK + text;
 }
@@ -22,11 +26,24 @@ export function encode({ files, commands }: Draft): string | null {
 /** The program of a fragment, or null if it has none. Throws if the program is damaged. */
 export function decode(fragment: string): Draft | null {
   if (!fragment.startsWith(MARK)) return null;
+  const { files, commands } = unpack(fragment);
+  return { files, commands };
+}
+
+/** Like `decode`, but the commands of an old link select the revision that reproduces their runs. */
+export function decodeForReplay(fragment: string): Draft | null {
+  const draft = decode(fragment);
+  if (!draft || "revision" in unpack(fragment)) return draft;
+  const pinned = commandsIn(draft.commands).map((line) => line.replace(/^(test|sweep)\b/, "$1 --revision 0"));
+  return { ...draft, commands: pinned.join("\n") };
+}
+
+function unpack(fragment: string): Draft {
   const packed = atob(fragment.slice(MARK.length).replace(/-/g, "+").replace(/_/g, "/"));
   const bytes = inflateSync(strToU8(packed, true), { out: new Uint8Array(MAX_BYTES) });
   const value: unknown = JSON.parse(strFromU8(bytes));
   if (!isDraft(value)) throw new Error("it contains no program");
-  return { files: value.files, commands: value.commands };
+  return value;
 }
 
 function isDraft(value: unknown): value is Draft {

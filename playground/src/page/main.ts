@@ -16,7 +16,7 @@ import {
   markSolved,
 } from "./exercise.ts";
 import { SCRIPT, withFault, withScript } from "./faults.ts";
-import { decode } from "./link.ts";
+import { decodeForReplay } from "./link.ts";
 import { suggestionAfter } from "./next.ts";
 import { keep, listen } from "./notebook.ts";
 import { introduce, notify, setStatus } from "./outcome.ts";
@@ -54,7 +54,7 @@ workbench.ready.then(
 function open(): void {
   if (runner.isRunning) runner.stop();
   try {
-    const linked = decode(location.hash.slice(1));
+    const linked = decodeForReplay(location.hash.slice(1));
     if (linked) history.replaceState(null, "", `#${keepLinked(linked)}`);
   } catch (error) {
     notify(`This link is invalid, and may have been truncated (${(error as Error).message}).`);

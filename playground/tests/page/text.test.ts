@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { unzipSync } from "fflate";
+import { deflateSync, strToU8, unzipSync } from "fflate";
 import { archive } from "../../src/page/archive.ts";
 import { differences } from "../../src/page/difference.ts";
 import { delay, faultOf, loss, withFault, withScript } from "../../src/page/faults.ts";
-import { decode, encode, MAX_CHARACTERS } from "../../src/page/link.ts";
+import { decode, decodeForReplay, encode, MAX_CHARACTERS } from "../../src/page/link.ts";
 import { mistakesIn, printsIn } from "../../src/page/mistakes.ts";
 import { suggestionAfter } from "../../src/page/next.ts";
 import { commandsIn, join, split } from "../../src/page/words.ts";
@@ -52,6 +52,13 @@ test("a link preserves a program, unless it is damaged or too long", () => {
   const random = Array.from({ length: 300 }, (_, at) => createHash("sha256").update(String(at)).digest("hex")).join("");
   assert.ok(random.length > MAX_CHARACTERS && encode({ commands: "", files: { "a.js": random } }) !== null);
   assert.ok(encode({ commands: "", files: { "a.js": random, "b.js": random.split("").reverse().join("") } }) === null);
+});
+
+test("a link of an earlier version runs with that version's behavior", () => {
+  const draft = { commands: "glomers test 3c --seed 1\nwhy", files: { "a.js": "" } };
+  const old = `program=${Buffer.from(deflateSync(strToU8(JSON.stringify(draft)))).toString("base64url")}`;
+  assert.equal(decodeForReplay(old)?.commands, "test --revision 0 3c --seed 1\nwhy");
+  assert.deepEqual(decodeForReplay(encode(draft) ?? ""), draft);
 });
 
 test("an error is marked at a line of the program", () => {

@@ -70,6 +70,7 @@ export class NodeProgram implements Program, HostCallbacks {
   readonly #files: Files;
   readonly #start: Start;
   readonly #release: () => void;
+  #beginsAtNs: number | undefined;
   #hasBegun = false;
   #wait: Wait | undefined;
   #nowNs = 0;
@@ -111,7 +112,8 @@ export class NodeProgram implements Program, HostCallbacks {
     try {
       this.#publishTime();
       if (!this.#hasBegun) {
-        if (this.#nowNs < START_NS) return { ...this.#result(), deadlineNs: START_NS };
+        this.#beginsAtNs ??= this.#nowNs + START_NS;
+        if (this.#nowNs < this.#beginsAtNs) return { ...this.#result(), deadlineNs: this.#beginsAtNs };
         this.#hasBegun = true;
         this.#begin();
         this.#run();
