@@ -284,14 +284,15 @@ impl RunSummary {
     }
 }
 
-/// The metrics in a page's table, and their paths in the results.
+/// The metrics of a summary, and their paths in the results. The names are keys of
+/// `glomers store show --format json`.
 const METRICS: &[(&str, &[&str])] = &[
     ("share of operations that succeeded", &["availability", "ok-fraction"]),
     ("messages", &["net", "all", "msg-count"]),
-    ("messages between nodes", &["net", "servers", "msg-count"]),
+    ("messages between servers", &["net", "servers", "msg-count"]),
     ("messages with clients", &["net", "clients", "msg-count"]),
     ("messages per operation", &["net", "all", "msgs-per-op"]),
-    ("messages between nodes per operation", &["net", "servers", "msgs-per-op"]),
+    ("messages between servers per operation", &["net", "servers", "msgs-per-op"]),
 ];
 
 /// Count, ok, info and fail of one map of statistics.

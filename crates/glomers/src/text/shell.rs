@@ -19,16 +19,13 @@ pub(crate) fn program() -> String {
 pub(crate) fn own_name() -> String {
     let name = program();
     if name.contains('/') {
-        return quoted(&if is_elsewhere() {
-            absolute(Path::new(&name)).display().to_string()
-        } else {
-            name
-        });
+        let path = Path::new(&name);
+        return if is_elsewhere() { quoted_path(&absolute(path)) } else { quoted(&name) };
     }
     // uv and npm put installed programs on the PATH of their child processes, but not on the
     // shell's.
     if let (Some(_), Ok(program)) = (env::var_os("UV"), env::current_exe()) {
-        return quoted(&program.display().to_string());
+        return quoted_path(&program);
     }
     if env::var_os("npm_execpath").is_some() {
         format!("npx {}", quoted(&name))
@@ -100,7 +97,7 @@ pub(crate) fn again(words: &[String], run: &Path) -> String {
     let began_in = directory_of(words, run).or_else(|| here.clone());
     match began_in {
         Some(directory) if is_elsewhere() || here.as_ref() != Some(&directory) => {
-            format!("cd {} && {line}", quoted(&directory.display().to_string()))
+            format!("cd {} && {line}", quoted_path(&directory))
         }
         _ => line,
     }
@@ -141,7 +138,22 @@ pub(crate) fn relative(path: &Path) -> PathBuf {
 /// A path for the user's shell, quoted.
 pub(crate) fn path(path: &Path) -> String {
     let path = if is_elsewhere() { absolute(path) } else { relative(path) };
-    quoted(&path.display().to_string())
+    quoted_path(&path)
+}
+
+/// A path, quoted for a shell. A path that is not UTF-8 is spelled out for `printf`.
+fn quoted_path(path: &Path) -> String {
+    if let Some(text) = path.to_str() {
+        return quoted(text);
+    }
+    let escape = |&byte: &u8| match byte {
+        b'/' | b'.' | b'_' | b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' => {
+            char::from(byte).to_string()
+        }
+        _ => format!("\\{byte:03o}"),
+    };
+    let bytes = path.as_os_str().as_encoded_bytes();
+    format!("\"$(printf '{}')\"", bytes.iter().map(escape).collect::<String>())
 }
 
 /// A word, quoted for a shell.

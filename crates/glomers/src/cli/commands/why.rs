@@ -82,7 +82,7 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
     let mut sections: Vec<String> = run.sentence.as_deref().map(paragraph).into_iter().collect();
     let headline = why::headline(directory, run);
     let mut explained: Vec<&Finding> = Vec::new();
-    let mut has_trail = false;
+    let (mut has_trail, mut has_hint) = (false, false);
     for (index, finding) in headline.iter().chain(&run.findings).enumerate() {
         // The verdict quotes the headline.
         if index > 0 || headline.is_none() {
@@ -96,6 +96,7 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
         if let Some(trail) = why::finding(directory, finding)? {
             sections.push(full::trail(&trail, columns()));
             has_trail = true;
+            has_hint |= trail.hint().is_some();
         }
         sections.push(full::calls(&why::excerpt(directory, finding)?, columns()));
     }
@@ -105,7 +106,7 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
              operation.",
         ));
     }
-    sections.push(full::warnings(&run.warnings, columns()));
+    sections.push(full::warnings(&run.warnings, has_hint, columns()));
     sections.retain(|section| !section.is_empty());
     Ok(sections)
 }

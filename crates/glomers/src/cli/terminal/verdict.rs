@@ -17,6 +17,7 @@ use clap::ValueEnum;
 use glomers_check::{Validity, Value, edn};
 use glomers_protocol::text;
 use glomers_workbench::run::Ending;
+use glomers_workbench::verdict::{self, Failure};
 
 pub(crate) use self::full::item;
 use super::output;
@@ -88,11 +89,6 @@ impl Detail {
 
 /// A row at the end of a report: a label, and a value or a command.
 pub(crate) type Row = (&'static str, String);
-
-/// Maelstrom's two phrases, which scripts search for.
-const VALID: &str = "Everything looks good!";
-const INVALID: &str = "Analysis invalid!";
-const NO_VERDICT: &str = "No verdict.";
 
 /// Lines longer than this are hard to read, in characters.
 const MAX_COLUMNS: usize = 120;
@@ -177,12 +173,11 @@ pub(crate) fn headline(report: &Report, columns: Option<usize>) -> String {
 
 /// The verdict in two or three words, in color, followed by a space.
 pub(crate) fn head(report: &Report) -> String {
-    let (words, validity) = match (&report.conclusion.ending, report.conclusion.validity) {
-        (_, Validity::Invalid) => (INVALID, Validity::Invalid),
-        (Ending::Interrupted { .. }, _) | (_, Validity::Unknown) => (NO_VERDICT, Validity::Unknown),
-        (_, Validity::Valid) => (VALID, Validity::Valid),
+    let validity = match (&report.conclusion.ending, report.conclusion.validity) {
+        (Ending::Interrupted { .. }, Validity::Valid) => Validity::Unknown,
+        (_, validity) => validity,
     };
-    colored(words, validity) + " "
+    colored(verdict::headline(validity), validity) + " "
 }
 
 /// The last line of the report of a run that is not valid. `subject` is `Challenge 3c`, for
@@ -194,8 +189,8 @@ pub(crate) fn last_line(subject: &str, report: &Report) -> String {
         _ => ("was inconclusive", Validity::Unknown),
     };
     let outcome = colored(&format!("{subject} {outcome}"), validity);
-    let reason = report.conclusion.failure.as_ref().and_then(|failure| failure.signs().first());
-    let reason = reason.map(|reason| format!(": {}", text::escape(reason)));
+    let reason = report.conclusion.failure.as_ref().map(Failure::summary);
+    let reason = reason.map(|reason| format!(": {}", text::escape(&reason)));
     format!("{outcome} with seed {}{}.", report.seed, reason.unwrap_or_default())
 }
 

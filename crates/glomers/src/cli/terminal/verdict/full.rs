@@ -17,11 +17,12 @@ pub(crate) fn explanation(report: &Report, head: &str, columns: Option<usize>) -
     let conclusion = &report.conclusion;
     let mut verdict = paragraph(&conclusion.sentence, head, "", columns);
     verdict.extend(conclusion.findings.iter().map(|finding| item(&finding.sentence, columns)));
+    let has_hint = conclusion.trail.as_ref().is_some_and(|trail| trail.hint().is_some());
     sections([
         verdict,
         conclusion.trail.as_ref().map(|found| trail(found, columns)).unwrap_or_default(),
         calls(&report.excerpt, columns),
-        warnings(&conclusion.warnings, columns),
+        warnings(&conclusion.warnings, has_hint, columns),
     ])
 }
 
@@ -41,12 +42,18 @@ pub(crate) fn item(sentence: &str, columns: Option<usize>) -> String {
     paragraph(sentence, "  - ", "    ", columns)
 }
 
-/// The warnings of a run.
-pub(crate) fn warnings(warnings: &[Warning], columns: Option<usize>) -> String {
-    warnings
-        .iter()
-        .map(|warning| paragraph(&warning.sentence, "warning: ", "  ", columns))
-        .collect()
+/// The warnings of a run, and the first of their hints unless the report `has_hint` already.
+pub(crate) fn warnings(warnings: &[Warning], has_hint: bool, columns: Option<usize>) -> String {
+    let mut text = String::new();
+    let mut has_hint = has_hint;
+    for warning in warnings {
+        text += &paragraph(&warning.sentence, "warning: ", "  ", columns);
+        if let Some(hint) = warning.hint.as_ref().filter(|_| !has_hint) {
+            text += &paragraph(hint, "hint: ", "  ", columns);
+            has_hint = true;
+        }
+    }
+    text
 }
 
 /// The operations of a finding, under their heading. Empty if there are none.

@@ -42,8 +42,8 @@ pub(super) fn explanation(
     let reserved = if notes.is_empty() { 0 } else { screen.rows.min(2) };
     screen.rows -= reserved;
     let cause = screen.section(|screen| screen.cause(trail));
-    let hint = screen.section(|screen| match trail.and_then(Trail::hint) {
-        Some(hint) => screen.clipped(&hint.to_string(), "hint: ", "  ", HINT_ROWS),
+    let hint = screen.section(|screen| match hint(report) {
+        Some(hint) => screen.clipped(&hint, "hint: ", "  ", HINT_ROWS),
         None => String::new(),
     });
     // Without a known cause, a node's last output is more useful than the steps.
@@ -54,6 +54,15 @@ pub(super) fn explanation(
     screen.rows += reserved;
     let notes = screen.section(|screen| screen.notes(&notes));
     sections([headline + &excerpt, cause, steps, hint, notes])
+}
+
+/// The one hint of a report: the trail's, or else, if the cause is unknown, that of a warning.
+fn hint(report: &Report) -> Option<String> {
+    let conclusion = &report.conclusion;
+    let of_trail = conclusion.trail.as_ref().and_then(Trail::hint).map(ToString::to_string);
+    let is_explained = conclusion.trail.as_ref().is_some_and(|trail| trail.cause().is_some());
+    let mut warnings = conclusion.warnings.iter().filter(|_| !is_explained);
+    of_trail.or_else(|| warnings.find_map(|warning| warning.hint.clone()))
 }
 
 /// A sentence of secondary importance, and its label.
@@ -70,7 +79,7 @@ fn notes(report: &Report) -> Vec<Note<'_>> {
             is_shown = !kinds.contains(&&finding.kind);
             kinds.push(&finding.kind);
         }
-        if is_shown && finding.remark != Some(RemarkKind::Details) {
+        if is_shown && !matches!(finding.remark, Some(RemarkKind::Details | RemarkKind::More)) {
             let label = if finding.kind.is_some() { "also: " } else { "note: " };
             notes.push((label, finding.sentence.as_str()));
         }
