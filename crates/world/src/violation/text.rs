@@ -43,7 +43,7 @@ impl ProtocolViolation {
         formatter: &mut fmt::Formatter<'_>,
         node: &dyn fmt::Display,
     ) -> fmt::Result {
-        write!(formatter, "{}", self.sentence(node))?;
+        write!(formatter, "Node {node} {}", self.predicate())?;
         match (self.line_number, self.line.as_deref()) {
             (Some(number), Some("")) => write!(formatter, " (line {number}).")?,
             (Some(number), Some(line)) => {
@@ -57,9 +57,9 @@ impl ProtocolViolation {
         }
     }
 
-    /// What happened, without a final period.
-    fn sentence(&self, node: &dyn fmt::Display) -> String {
-        let predicate = match &self.kind {
+    /// What the node did, without a final period.
+    fn predicate(&self) -> String {
+        match &self.kind {
             ViolationKind::NotUtf8 => "printed a line that is not valid UTF-8".to_owned(),
             ViolationKind::NotAMessage(_) if self.line.as_deref() == Some("") => {
                 "printed an empty line to stdout, which is not a message".to_owned()
@@ -127,8 +127,7 @@ impl ProtocolViolation {
             ViolationKind::GuardKilled | ViolationKind::GuardStopped => {
                 "lost the process that supervises it".to_owned()
             }
-        };
-        format!("Node {node} {predicate}")
+        }
     }
 }
 
