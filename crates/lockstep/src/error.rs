@@ -154,8 +154,7 @@ fn advice(request: &str, error: &io::Error) -> String {
     }
     let yama = std::fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").unwrap_or_default();
     match yama.trim() {
-        "3" => "kernel.yama.ptrace_scope is 3, which can only be changed by rebooting with a different value"
-            .to_owned(),
+        "3" => "kernel.yama.ptrace_scope is 3: configure it as 1, and reboot".to_owned(),
         "2" => {
             "kernel.yama.ptrace_scope is 2: set it to 1 with `sysctl kernel.yama.ptrace_scope=1`"
                 .to_owned()

@@ -57,8 +57,8 @@
 //! |---|---|
 //! | declare messages, handle them, start the node | [`messages!`], [`Router`], [`run`] |
 //! | reply with an error | [`RpcError`] with an [`ErrorCode`]; [`Failure`] for any other error |
-//! | get the node's id and peers, send messages, generate random numbers | [`Node`], which the server keeps |
-//! | send a request to another node, or to a quorum | [`Node::rpc`] with a [`Retry`], [`Node::rpc_all`] |
+//! | get the node's id and peers, send messages, generate random numbers | [`Node`] |
+//! | send a request to a node or a quorum | [`Node::rpc`] with a [`Retry`], [`Node::rpc_all`] |
 //! | wait for a time or a condition | [`Node::sleep`], [`Node::timeout`], [`Notify`], [`Alarm`] |
 //! | handle many requests together | [`Batcher`] |
 //! | store data in `lin-kv`, `seq-kv` or `lww-kv`, or get a timestamp | [`services`] |

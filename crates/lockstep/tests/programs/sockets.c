@@ -8,8 +8,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-// More messages than fit into TCP's initial congestion window.
-enum { ROUNDS = 20, BURST = 40, MESSAGE = 100 };
+// After some rounds of single bytes, TCP delays its acknowledgments. Nagle's algorithm would then stall the burst in the last round.
+enum { ROUNDS = 30 };
+static int bytes_in(int round) { return round == ROUNDS - 1 ? 5 : 1; }
 
 static int nodelay(int socket) {
   int value = -1;
@@ -29,7 +30,7 @@ int main(int count, char **arguments) {
   struct sockaddr *address = is_unix ? (void *)&local : (void *)&tcp;
   socklen_t length = is_unix ? sizeof local : sizeof tcp;
   int link = socket(address->sa_family, SOCK_STREAM, 0);
-  char message[MESSAGE] = {0};
+  char message[1] = {0};
 
   if (strcmp(arguments[1], "server") == 0) {
     set_nodelay(link, 7);
@@ -39,7 +40,7 @@ int main(int count, char **arguments) {
     link = accept(link, NULL, NULL);
     printf("inherited %d\n", nodelay(link));
     for (int round = 0; round < ROUNDS; round++) {
-      for (int i = 0; i < BURST; i++) read(link, message, MESSAGE);
+      for (int i = 0; i < bytes_in(round); i++) read(link, message, 1);
       write(link, message, 1);
     }
   } else {
@@ -50,7 +51,7 @@ int main(int count, char **arguments) {
     set_nodelay(link, 0);
     printf(", off %d\n", nodelay(link));
     for (int round = 0; round < ROUNDS; round++) {
-      for (int i = 0; i < BURST; i++) write(link, message, MESSAGE);
+      for (int i = 0; i < bytes_in(round); i++) write(link, message, 1);
       read(link, message, 1);
     }
   }

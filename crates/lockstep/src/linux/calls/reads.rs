@@ -160,10 +160,6 @@ impl Tree {
         {
             return Readiness::Random;
         }
-        if kind == SFlag::S_IFSOCK {
-            // After a burst, a TCP sender waits for an acknowledgment that the kernel would delay.
-            sys::set_tcp_option(&file, libc::TCP_QUICKACK, true);
-        }
         if self.has_event(id, &file, libc::POLLIN) {
             return Readiness::Ready;
         }

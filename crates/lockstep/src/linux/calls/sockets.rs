@@ -1,7 +1,7 @@
 //! Creating and connecting sockets, and the socket options that would depend on real time.
 //!
-//! The kernel carries the data. Its TCP timers run in real time, so nothing may wait for one:
-//! Nagle's algorithm is always off, and delayed acknowledgments are sent before each read.
+//! The kernel carries the data. Nagle's algorithm would hold it back until a delayed acknowledgment
+//! arrives, in real time, so it is always off.
 
 use nix::libc;
 use nix::sys::stat::fstat;
