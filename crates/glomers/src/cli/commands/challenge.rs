@@ -18,6 +18,7 @@ pub(super) use self::official::OfficialArguments;
 use self::table::Outcome;
 use super::test;
 use crate::cli::args::program::{self, NodeArguments};
+use crate::cli::args::run_limits::RunLimitArguments;
 use crate::cli::args::store::{DEFAULT_STORE, StoreArgument};
 use crate::cli::args::{ConfigArguments, NoiseArguments, Sources, plan, values, words};
 use crate::cli::bundled;
@@ -67,6 +68,9 @@ pub(crate) struct ChallengeArguments {
 
     #[command(flatten)]
     common: CommonArguments,
+
+    #[command(flatten)]
+    limits: RunLimitArguments,
 
     #[command(flatten)]
     _config: ConfigArguments,
@@ -154,7 +158,7 @@ impl TableFormat {
 /// One test of a challenge or a demonstration.
 struct Task<'a> {
     title: &'a str,
-    options: &'a str,
+    options: String,
     /// Overrides the time limit in `options`.
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
@@ -172,7 +176,16 @@ impl ChallengeArguments {
             Some(number) => vec![words::challenge(number)?],
         };
         if self.number.is_none() || self.explain || self.hint.is_some() {
-            let unused = ["bin", "time-limit", "seed", "virtual", "verbose", "arguments"];
+            let unused = [
+                "bin",
+                "time-limit",
+                "message-limit",
+                "cpu-limit",
+                "seed",
+                "virtual",
+                "verbose",
+                "arguments",
+            ];
             sources.warn_unused(&unused, "here, since no challenge is run");
             self.describe(&chosen)?;
             return Ok(ExitStatus::Valid);
@@ -184,12 +197,20 @@ impl ChallengeArguments {
             }
             sources.warn_unused(&["nodes"], "with a program of your own");
         }
+        if !self.common.is_virtual {
+            sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
+        }
+        let RunLimitArguments { message_limit, cpu_limit } = self.limits;
+        let overrides = [
+            ("--message-limit", message_limit.map(|limit| limit.to_string())),
+            ("--cpu-limit", cpu_limit.map(|limit| limit.as_secs_f64().to_string())),
+        ];
         let mut tasks = Vec::new();
         for challenge in &chosen {
             let program = self.program(challenge)?;
             tasks.extend(challenge.runs.iter().map(|run| Task {
                 title: challenge.number,
-                options: run.options,
+                options: override_options(run.options, &overrides),
                 time_limit: self.time_limit,
                 targets: run.targets,
                 figures: run.figures,
@@ -255,12 +276,15 @@ impl ChallengeArguments {
 
 impl DemoArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        let demonstrations = challenges::DEMONSTRATIONS.iter();
-        let options: Vec<_> = demonstrations.clone().map(|it| self.options(it.options)).collect();
-        let tasks = demonstrations.zip(&options).map(|(demonstration, options)| {
+        let overrides = [
+            ("--node-count", self.node_count.map(|count| count.to_string())),
+            ("--rate", self.rate.map(|rate| rate.to_string())),
+            ("--latency", self.latency.map(|latency| (latency.as_secs_f64() * 1e3).to_string())),
+        ];
+        let tasks = challenges::DEMONSTRATIONS.iter().map(|demonstration| {
             Ok(Task {
                 title: demonstration.node,
-                options,
+                options: override_options(demonstration.options, &overrides),
                 time_limit: Some(self.time_limit),
                 targets: &[],
                 figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],
@@ -271,22 +295,17 @@ impl DemoArguments {
         });
         self.common.run("glomers demo", &tasks.collect::<Result<Vec<_>, CliError>>()?)
     }
+}
 
-    /// A demonstration's options, overridden by those on the command line.
-    fn options(&self, defaults: &str) -> String {
-        let overrides = [
-            ("--node-count", self.node_count.map(f64::from)),
-            ("--rate", self.rate),
-            ("--latency", self.latency.map(|latency| latency.as_secs_f64() * 1000.0)),
-        ];
-        let mut words: Vec<String> = defaults.split_whitespace().map(str::to_owned).collect();
-        for (name, value) in overrides {
-            if let Some(value) = value {
-                words = shell::with_options(&words, &[name], [name.to_owned(), value.to_string()]);
-            }
+/// Replaces or adds each option that has a value in `overrides`.
+fn override_options(options: &str, overrides: &[(&str, Option<String>)]) -> String {
+    let mut words: Vec<String> = options.split_whitespace().map(str::to_owned).collect();
+    for (name, value) in overrides {
+        if let Some(value) = value {
+            words = shell::with_options(&words, &[name], [(*name).to_owned(), value.clone()]);
         }
-        words.join(" ")
     }
+    words.join(" ")
 }
 
 /// The page of `glomers challenge NUMBER --explain`.
@@ -346,7 +365,7 @@ impl CommonArguments {
 
     fn run_task(&self, task: &Task<'_>) -> Result<Report, CliError> {
         let seed = self.seed.unwrap_or_else(fresh_seed);
-        let plan = plan::official(task.options, task.targets, task.time_limit, seed)?;
+        let plan = plan::official(&task.options, task.targets, task.time_limit, seed)?;
         let argv = self.equivalent_test(task, seed);
         if self.noise.verbose {
             let line = format!("{}: {}\n", task.title, shell::command_line(&argv));
