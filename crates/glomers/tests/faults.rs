@@ -1,5 +1,5 @@
-//! Faults on real processes: nodes that are killed and paused, and options of faults that are not
-//! asked for.
+//! Faults on real processes: kills, pauses, membership changes, and options of faults that are not
+//! enabled.
 
 use crate::support::{Sandbox, program};
 
@@ -15,7 +15,7 @@ fn processes_are_killed_and_paused_and_none_is_left() {
     let history = sandbox.read("history.edn");
     for f in ["kill", "start", "pause", "resume", "start-partition", "stop-partition"] {
         let count = history.lines().filter(|line| line.contains(&format!(":f :{f},"))).count();
-        assert!(count >= 4, ":{f} stands {count} times in\n{history}");
+        assert!(count >= 4, ":{f} appears {count} times in\n{history}");
     }
     for result in [":killed", ":started", ":paused", ":resumed"] {
         assert!(history.contains(result), "{result} is not in the history");
@@ -31,7 +31,7 @@ fn an_option_of_a_fault_that_is_off_is_refused() {
 }
 
 #[test]
-fn what_is_edited_in_a_run_is_checked_before_it_is_repeated() {
+fn edited_run_files_are_validated_before_a_replay() {
     let sandbox = Sandbox::new();
     let options = "--node-count 2 --time-limit 1 --nemesis partition --nemesis-interval 0.2 \
         --recovery-time 0";
@@ -44,7 +44,7 @@ fn what_is_edited_in_a_run_is_checked_before_it_is_repeated() {
             "at 0s kill n9\nat 0s",
             "faults.txt, line 1, column 12: expected a node of this run (n0, n1)",
         ),
-        ("faults.txt", "cut", "mend", "expected cut, lose, slow"),
+        ("faults.txt", "cut", "snip", "expected cut, lose, slow"),
         (
             "run.json",
             "\"concurrency\": 2",
@@ -73,8 +73,8 @@ fn what_is_edited_in_a_run_is_checked_before_it_is_repeated() {
     }
 }
 
-/// Nodes join and leave as real processes: the bundled nodes support it, and one that does not is
-/// told what to do.
+/// Nodes join and leave as real processes. The bundled nodes support this; for a node that doesn't,
+/// the report explains what is missing.
 #[test]
 fn processes_join_and_leave() {
     let sandbox = Sandbox::new();
@@ -92,5 +92,5 @@ fn processes_join_and_leave() {
         }
         sandbox.read("node-logs/n3.log");
     }
-    run("echo").expect_code(1).expect_said(&["does not know the request \"add_member\""]);
+    run("echo").expect_code(1).expect_said(&["does not support the request \"add_member\""]);
 }

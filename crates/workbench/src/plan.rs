@@ -46,24 +46,23 @@ pub struct Plan {
     pub workload_file: Option<WorkloadFile>,
     /// The nodes, in the order of their ids.
     pub nodes: Vec<NodeId>,
-    /// How many clients work at the same time; client `i` talks to node `i` modulo the number of
-    /// nodes.
+    /// The number of concurrent clients. Client `i` talks to node `i` modulo the number of nodes.
     pub concurrency: usize,
-    /// The mean rate of operations over all clients, in operations a second. At zero there are
-    /// none.
+    /// The mean rate over all clients, in operations per second. At zero, no operations are
+    /// invoked.
     pub rate_hz: f64,
     /// How long operations are invoked. Those in progress at the end may still complete.
     pub time_limit: Duration,
-    /// The delay between servers.
+    /// The latency of messages that involve no client.
     pub latency: Latency,
     /// Whether messages between two nodes keep their order.
     #[serde(default, skip_serializing_if = "is_default")]
     pub links: LinkOrder,
-    /// How the delivery order of messages between servers is chosen, under virtual time.
+    /// How the delivery order of messages between nodes is chosen, under virtual time.
     #[serde(default, skip_serializing_if = "is_default")]
     pub schedule: Schedule,
-    /// Explicit delays of messages between servers, which override the latency and the schedule. A
-    /// message on a link without an entry arrives almost at once.
+    /// Explicit delays of messages between nodes, which override the latency and the schedule. A
+    /// message on a link without an entry arrives almost immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delays: Option<Vec<PlannedDelay>>,
     /// The faults to inject, by name, one of [`crate::run::nemeses::names`].
@@ -79,11 +78,11 @@ pub struct Plan {
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
-    /// The operations to invoke, instead of those that the workload would draw. Its final
-    /// operations run in any case.
+    /// The operations to invoke, instead of randomly generated ones. The workload's final
+    /// operations still run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<Vec<PlannedOperation>>,
-    /// The share of operations that must succeed.
+    /// The fraction of operations that must succeed.
     pub availability: AvailabilityGoal,
     /// How long the nodes may recover after the faults, before a workload's final operations.
     pub recovery: Duration,
@@ -93,14 +92,14 @@ pub struct Plan {
     pub liveness: Duration,
     /// Whether the run ends at the first violation that its checkers see during the run.
     pub fail_fast: bool,
-    /// The limits for figures.
+    /// The limits on metrics.
     pub expectations: Vec<Expectation>,
     /// The options of the workload and of the faults.
     pub settings: Settings,
-    /// The random seed. It determines the operations that generators draw, the faults and the
-    /// network's delays, each by its own stream. In simulation it determines the whole run. With
-    /// real processes, the operating system's scheduling decides which client is free, and so which
-    /// client gets an operation, and how many operations there are.
+    /// The random seed. It determines the generated operations, the faults and the network's
+    /// delays, each through its own stream. In simulation it determines the whole run. With real
+    /// processes, the operating system's scheduling decides which client is free, and therefore
+    /// which client gets an operation and how many operations there are.
     pub seed: u64,
     /// When the network switches to another seed; see [`crate::search::inevitable`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -138,11 +137,12 @@ impl Plan {
     /// - 0: nodes start [simultaneously](Startup::Simultaneous), and the default message limit is
     ///   300,000.
     /// - 1: starts are [staggered](Startup::Staggered), client requests to a restarted node wait
-    ///   until it is initialized, and the default message limit scales with the cluster.
+    ///   until it is initialized, the default message limit scales with the cluster, and `g-set`
+    ///   marks its final reads, so each of them is checked.
     pub const REVISION: u32 = 1;
 
-    /// The plan that `glomers test -w <workload>` follows without any option: five nodes, one
-    /// client each, five operations a second for a minute.
+    /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
+    /// operations per second for a minute.
     pub fn new(workload: &str, seed: u64) -> Self {
         Self {
             workload: workload.to_owned(),
@@ -197,7 +197,7 @@ impl Plan {
         }
     }
 
-    /// How the delays of messages between servers are chosen, from the first operation on.
+    /// How the delays of messages between nodes are chosen, from the first operation on.
     pub(crate) fn delivery_order(&self) -> DeliveryOrder {
         match &self.delays {
             Some(delays) => {
@@ -213,7 +213,7 @@ impl Plan {
     }
 }
 
-/// Default values are not serialised.
+/// Default values are not serialized.
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -251,7 +251,7 @@ pub fn numbered_nodes(count: usize) -> Vec<NodeId> {
 }
 
 /// Why a node name is invalid, or `None` if it is valid.
-pub(crate) fn problem_of_name(node: &NodeId) -> Option<&'static str> {
+pub(crate) fn name_problem(node: &NodeId) -> Option<&'static str> {
     let name = node.as_str();
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
     if name.is_empty() || !name.chars().all(is_plain) {
@@ -260,13 +260,13 @@ pub(crate) fn problem_of_name(node: &NodeId) -> Option<&'static str> {
              after it",
         )
     } else if name.starts_with('.') {
-        Some("begins with a dot, so the node's log would be a hidden file")
+        Some("starts with a dot, so the node's log would be a hidden file")
     } else if name.len() > 100 {
         Some("is longer than 100 bytes")
     } else if node.is_client() {
-        Some("looks like a client's (a `c` and digits), whose links have no latency")
+        Some("looks like a client's name (`c` followed by digits)")
     } else if name == glomers_world::NETWORK || glomers_world::services::find(name).is_some() {
-        Some("is the name of a service that every run has")
+        Some("is the name of a service")
     } else {
         None
     }
@@ -275,9 +275,9 @@ pub(crate) fn problem_of_name(node: &NodeId) -> Option<&'static str> {
 /// How many clients: a number, or a multiple of the number of nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Concurrency {
-    /// `10`: this many in all.
+    /// `10`: the total number.
     Total(usize),
-    /// `2n`: this many for every node.
+    /// `2n`: the number per node.
     PerNode(usize),
 }
 
@@ -299,10 +299,8 @@ impl std::str::FromStr for Concurrency {
         match digits.unwrap_or(text).parse::<usize>() {
             Ok(count @ 1..=100_000) if digits.is_some() => Ok(Self::PerNode(count)),
             Ok(count @ 1..=100_000) => Ok(Self::Total(count)),
-            _ => {
-                Err("expected a number of clients such as 10, or a number for each node such as 2n"
-                    .to_owned())
-            }
+            _ => Err("expected a number of clients such as 10, or a number per node such as 2n"
+                .to_owned()),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Every fault, on nodes that talk to each other: it does what it says, is healed, and is recorded
-//! in the history. The same seed gives the same faults, and no fault shifts another's random draws.
+//! Every fault has its documented effect, is healed, and is recorded in the history. The same seed
+//! gives the same faults, and no fault affects another's random choices.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,27 +22,27 @@ struct EchoOk {
     echo: Box<RawValue>,
 }
 #[derive(Clone, Serialize, Deserialize)]
-struct Rumour {}
-messages! { "echo" Echo => "echo_ok" EchoOk; "rumour" Rumour; }
+struct Rumor {}
+messages! { "echo" Echo => "echo_ok" EchoOk; "rumor" Rumor; }
 
-/// Echoes, and tells all its peers that it did.
+/// Echoes, and notifies all its peers.
 struct Gossip {
     node: Node,
 }
 
 impl Gossip {
     fn router(node: Node) -> Router<Self> {
-        Router::new(Self { node }).on(Self::echo).on_notice(Self::rumour)
+        Router::new(Self { node }).on(Self::echo).on_notice(Self::rumor)
     }
 
     async fn echo(&self, request: Echo) -> Result<EchoOk, RpcError> {
         for peer in self.node.peers() {
-            self.node.send(peer, &Rumour {});
+            self.node.send(peer, &Rumor {});
         }
         Ok(EchoOk { echo: request.echo })
     }
 
-    async fn rumour(&self, _: NodeId, _: Rumour) {}
+    async fn rumor(&self, _: NodeId, _: Rumor) {}
 }
 
 /// How long operations are invoked, in virtual time.
@@ -68,7 +68,7 @@ struct Traces {
     cut: usize,
     lost: usize,
     doubled: usize,
-    /// Messages between nodes that were under way for longer than scheduling takes.
+    /// Messages between nodes that were in flight for longer than the scheduling delay.
     late: usize,
     overtaken: usize,
     killed: Vec<NodeId>,
@@ -147,11 +147,11 @@ fn every_fault_of_the_network_does_what_it_says_and_nothing_else() {
         assert!(effect(&traces) > 50, "{fault}: {traces:?}");
         assert!(traces.rules_installed > 3, "{fault}: {traces:?}");
         assert_eq!(traces.rules_installed, traces.rules_removed, "{fault} is not healed");
-        let struck = [traces.cut, traces.lost, traces.doubled]
+        let affected = [traces.cut, traces.lost, traces.doubled]
             .into_iter()
             .filter(|count| *count > 0)
             .count();
-        assert!(struck <= 1, "{fault}: {traces:?}");
+        assert!(affected <= 1, "{fault}: {traces:?}");
         assert_eq!((traces.killed.len(), traces.paused.len()), (0, 0));
         let (start, stop) = (format!("start-{fault}"), format!("stop-{fault}"));
         for (number, step) in steps(&outcome).into_iter().enumerate() {
@@ -219,7 +219,7 @@ fn a_restarted_node_gets_one_init_and_gets_it_before_any_request() {
 }
 
 #[test]
-fn paused_nodes_go_on() {
+fn paused_nodes_resume() {
     let outcome = run(&["pause"], 2);
     outcome.assert_valid();
     let traces = traces(&outcome);
@@ -265,15 +265,15 @@ fn all_faults_together_stay_clean_and_are_healed() {
 }
 
 #[test]
-fn the_same_seed_draws_the_same_faults() {
+fn the_same_seed_generates_the_same_faults() {
     let (first, second) = (run(&nemeses::all(), 7), run(&nemeses::all(), 7));
     assert_eq!(first.trace_hash, second.trace_hash);
     assert_eq!(first.history_edn(), second.history_edn());
     assert_ne!(first.trace_hash, run(&nemeses::all(), 8).trace_hash);
 }
 
-/// When a fault acted and what it asked for, before the end of the run heals it.
-fn draws(outcome: &Outcome, fault: &str) -> Vec<(u64, String, String)> {
+/// The times and requests of a fault's actions, before the end of the run heals it.
+fn choices(outcome: &Outcome, fault: &str) -> Vec<(u64, String, String)> {
     let is_own = |f: &str| match fault {
         "kill" => f == "kill" || f == "start",
         "pause" => f == "pause" || f == "resume",
@@ -289,22 +289,22 @@ fn draws(outcome: &Outcome, fault: &str) -> Vec<(u64, String, String)> {
 }
 
 #[test]
-fn a_fault_draws_the_same_with_and_without_the_others() {
+fn a_fault_makes_the_same_choices_with_and_without_the_others() {
     let together = run(&nemeses::all(), 5);
     for fault in nemeses::all() {
         let alone = run(&[fault], 5);
-        assert!(draws(&alone, fault).len() > 5, "{fault} acted too seldom to tell");
-        assert_eq!(draws(&alone, fault), draws(&together, fault), "{fault}");
+        assert!(choices(&alone, fault).len() > 5, "{fault} acted too seldom to tell");
+        assert_eq!(choices(&alone, fault), choices(&together, fault), "{fault}");
     }
     let but_one: Vec<&str> = nemeses::all().into_iter().filter(|fault| *fault != "kill").collect();
     let without = run(&but_one, 5);
     for fault in but_one {
-        assert_eq!(draws(&without, fault), draws(&together, fault), "{fault} without kill");
+        assert_eq!(choices(&without, fault), choices(&together, fault), "{fault} without kill");
     }
 }
 
 #[test]
-fn options_say_how_strong_a_fault_is() {
+fn options_set_the_strength_of_a_fault() {
     let traces_of = |fault, setting, value| {
         traces(&simulation(&[fault], 3).setting(setting, value).run(Gossip::router))
     };
@@ -312,7 +312,7 @@ fn options_say_how_strong_a_fault_is() {
     assert_eq!(traces_of("slow", "nemesis-slow-delay", "0").late, 0);
     let one = traces_of("kill", "nemesis-kill-nodes", "one").killed.len();
     let all = traces_of("kill", "nemesis-kill-nodes", "all").killed.len();
-    assert_eq!(all, 5 * one, "the same times are drawn, and five nodes instead of one");
+    assert_eq!(all, 5 * one, "the times are the same, with five nodes instead of one");
 }
 
 /// The operations of the clients, and when each was invoked and completed.
@@ -322,7 +322,7 @@ fn client_operations(outcome: &Outcome) -> Vec<String> {
 }
 
 #[test]
-fn the_faults_of_a_random_run_are_repeated_by_the_script_that_it_writes() {
+fn the_script_of_a_random_run_replays_its_faults() {
     for seed in 0..5 {
         let random = run(&nemeses::all(), seed);
         assert!(random.faults.lines().count() >= 10, "{}", random.faults);
@@ -340,7 +340,7 @@ fn the_faults_of_a_random_run_are_repeated_by_the_script_that_it_writes() {
 #[test]
 fn the_faults_of_a_run_are_recovered_from_any_prefix_of_its_history() {
     let script = "at 100ms for 2s cut n0 from n1\nat 200ms for 300ms cut n2 to n3\nat 400ms kill \
-        n4\nat 500ms for 1s lose 30%\nwhen n1 sends rumour 9 times for 1s delay n0 to n1 by 5ms";
+        n4\nat 500ms for 1s lose 30%\nwhen n1 sends rumor 9 times for 1s delay n0 to n1 by 5ms";
     for seed in 0..4 {
         let simulation = simulation(&nemeses::names().collect::<Vec<_>>(), seed)
             .time_limit(Duration::from_secs(4))
@@ -410,7 +410,7 @@ fn a_script_acts_at_its_times_and_heals_what_it_says() {
             format!("6000 ms start {all_run}"),
             "6000 ms stop-slow :network-healed".to_owned(),
             r#"8000 ms start-loss "50% of messages between nodes are lost""#.to_owned(),
-            // The limit ends what the script did not.
+            // The time limit heals the faults that the script left active.
             "10000 ms stop-loss :network-healed".to_owned(),
         ]
     );
@@ -419,7 +419,7 @@ fn a_script_acts_at_its_times_and_heals_what_it_says() {
 #[test]
 fn a_statement_can_wait_for_a_message() {
     let actions = actions(
-        "when n1 sends rumour 9 times, after 100ms for 1s kill n1\nwhen n1 receives init, after \
+        "when n1 sends rumor 9 times, after 100ms for 1s kill n1\nwhen n1 receives init, after \
          1ms pause n1",
     );
     assert_eq!(actions.len(), 4, "{actions:?}");
@@ -440,10 +440,10 @@ fn a_script_with_an_unknown_node_is_refused() {
     simulation(&[], 1).nemesis_script("at 1s kill n7").run(Gossip::router);
 }
 
-/// Adds elements to a file, and reads it. It syncs before it answers, or it does not.
+/// Appends values to a file, and reads them back. Optionally syncs before it replies.
 struct Keeper {
     node: Node,
-    is_careful: bool,
+    syncs: bool,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -463,14 +463,14 @@ messages! { "add" Add => "add_ok" AddOk; "read" Read => "read_ok" ReadOk; }
 impl Keeper {
     /// A restarted node first truncates a write that a crash left half done. That write was never
     /// acknowledged.
-    fn router(node: Node, is_careful: bool) -> Router<Self> {
+    fn router(node: Node, syncs: bool) -> Router<Self> {
         let storage = node.storage();
         let bytes = storage.read("elements").expect("memory can be read").unwrap_or_default();
         let whole = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         if whole < bytes.len() {
             storage.replace("elements", &bytes[..whole]).expect("memory can be written");
         }
-        Router::new(Self { node, is_careful }).on(Self::add).on(Self::read)
+        Router::new(Self { node, syncs }).on(Self::add).on(Self::read)
     }
 
     async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
@@ -478,7 +478,7 @@ impl Keeper {
         storage
             .append("elements", format!("{}\n", request.element.get()).as_bytes())
             .expect("memory can be written");
-        if self.is_careful {
+        if self.syncs {
             storage.sync().expect("memory can be synced");
         }
         Ok(AddOk {})
@@ -498,9 +498,9 @@ impl Keeper {
 }
 
 #[test]
-fn a_kill_takes_from_the_storage_what_the_plan_says() {
+fn a_kill_loses_the_storage_that_the_plan_specifies() {
     use glomers_workbench::plan::KillStorage::{Kept, Lost, Torn, UnsyncedLost};
-    for (left, is_careful, expected) in [
+    for (left, syncs, expected) in [
         (Kept, false, Validity::Valid),
         (UnsyncedLost, true, Validity::Valid),
         (UnsyncedLost, false, Validity::Invalid),
@@ -516,12 +516,8 @@ fn a_kill_takes_from_the_storage_what_the_plan_says() {
             .nemesis(&["kill"], Duration::from_secs(1))
             .setting("nemesis-kill-nodes", "all")
             .kill_storage(left);
-        let outcome = simulation.run(move |node| Keeper::router(node, is_careful));
-        assert_eq!(
-            outcome.validity, expected,
-            "{left:?}, syncs {is_careful}: {}",
-            outcome.sentence
-        );
-        simulation.assert_deterministic(move |node| Keeper::router(node, is_careful));
+        let outcome = simulation.run(move |node| Keeper::router(node, syncs));
+        assert_eq!(outcome.validity, expected, "{left:?}, syncs {syncs}: {}", outcome.sentence);
+        simulation.assert_deterministic(move |node| Keeper::router(node, syncs));
     }
 }

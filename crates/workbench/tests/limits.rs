@@ -63,7 +63,9 @@ fn an_endless_exchange_ends_the_run_early() {
         let simulation =
             simulation(node_count, 60).latency(latency_ms, LatencyDistribution::Constant);
         let outcome = run(&simulation, u32::MAX);
-        assert!(outcome.failure.is_some(), "{}", outcome.sentence);
+        assert_eq!(outcome.failure.expect("it is invalid").signs(), ["endless-exchange"]);
+        let sentence = outcome.sentence;
+        assert!(sentence.contains("`gossip`") && sentence.contains("n1"), "{sentence}");
         assert!(outcome.virtual_time < Duration::from_secs(3), "{:?}", outcome.virtual_time);
     }
 }

@@ -12,26 +12,26 @@ use glomers_workbench::{LatencyDistribution, LinkOrder, Simulation, Validity, se
 messages! {
     "add" struct Add { delta: i64 } => "add_ok" struct AddOk {};
     "read" struct Read {} => "read_ok" struct ReadOk { value: i64 };
-    /// The sender's own total. It can fall, so that only the order of these messages says which is
+    /// The sender's own total. It can decrease, so only the order of these messages shows which is
     /// the newest.
     "total" struct Total { total: i64 };
 }
 
-/// A counter that is the sum of what each node counts. The nodes tell each other their totals,
-/// without a number or an acknowledgement.
+/// A counter that sums the totals of all nodes. The nodes send each other their totals, without
+/// sequence numbers or acknowledgments.
 struct Counter {
     node: Node,
     totals: RefCell<BTreeMap<NodeId, i64>>,
 }
 
 impl Counter {
-    fn heedless(node: Node) -> Router<Self> {
+    fn ignores_breaks(node: Node) -> Router<Self> {
         let counter = Self { node, totals: RefCell::default() };
         Router::new(counter).on(Self::add).on(Self::read).on_notice(Self::total)
     }
 
-    fn heedful(node: Node) -> Router<Self> {
-        Self::heedless(node).on_notice(Self::disconnected)
+    fn handles_breaks(node: Node) -> Router<Self> {
+        Self::ignores_breaks(node).on_notice(Self::disconnected)
     }
 
     async fn add(&self, request: Add) -> Result<AddOk, RpcError> {
@@ -70,7 +70,7 @@ fn counter(links: LinkOrder) -> Simulation {
 }
 
 /// The same test with every fault that can occur between live nodes.
-fn in_trouble(links: LinkOrder) -> Simulation {
+fn under_faults(links: LinkOrder) -> Simulation {
     let faults =
         ["partition", "one-way", "loss", "flaky", "duplication", "reordering", "slow", "pause"];
     counter(links).nemesis(&faults, Duration::from_secs(2))
@@ -78,15 +78,18 @@ fn in_trouble(links: LinkOrder) -> Simulation {
 
 /// Whether one of twenty runs is invalid.
 fn is_caught(simulation: &Simulation) -> bool {
-    simulation.sweep(0..20, Counter::heedless).any(|outcome| outcome.validity == Validity::Invalid)
+    simulation
+        .sweep(0..20, Counter::ignores_breaks)
+        .any(|outcome| outcome.validity == Validity::Invalid)
 }
 
 #[test]
 fn a_node_that_relies_on_order_is_right_with_connections_and_wrong_without() {
-    for outcome in counter(LinkOrder::Ordered).sweep(seeds(5), Counter::heedless) {
+    for outcome in counter(LinkOrder::Ordered).sweep(seeds(5), Counter::ignores_breaks) {
         outcome.assert_valid();
     }
-    for outcome in in_trouble(LinkOrder::OrderedNotify).sweep(seeds(20), Counter::heedful) {
+    for outcome in under_faults(LinkOrder::OrderedNotify).sweep(seeds(20), Counter::handles_breaks)
+    {
         outcome.assert_valid();
     }
     assert!(is_caught(&counter(LinkOrder::Unordered)), "totals never overtook each other");
@@ -94,14 +97,15 @@ fn a_node_that_relies_on_order_is_right_with_connections_and_wrong_without() {
 
 #[test]
 fn a_node_that_ignores_a_broken_connection_is_caught() {
-    assert!(is_caught(&in_trouble(LinkOrder::OrderedNotify)), "no total was ever missed");
+    assert!(is_caught(&under_faults(LinkOrder::OrderedNotify)), "no total was ever missed");
 }
 
 #[test]
-fn a_run_with_connections_is_repeated_and_shrunk_with_them() {
-    let outcome =
-        in_trouble(LinkOrder::OrderedNotify).seed(3).assert_deterministic(Counter::heedful);
+fn a_run_with_connections_is_replayed_and_shrunk_with_them() {
+    let outcome = under_faults(LinkOrder::OrderedNotify)
+        .seed(3)
+        .assert_deterministic(Counter::handles_breaks);
     let replay = outcome.replay.to_string();
     assert!(replay.contains(r#""links":"ordered,notify""#), "{replay}");
-    Simulation::replay(&replay).run(Counter::heedful).assert_valid();
+    Simulation::replay(&replay).run(Counter::handles_breaks).assert_valid();
 }

@@ -15,7 +15,7 @@ use glomers_world::{ClockKind, HostIndex, HostRole, Journal, ProcessSpec, World,
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-/// Set where this program is to be a node.
+/// Set if this program should run as a node.
 const ROLE_VARIABLE: &str = "GLOMERS_BENCH_NODE";
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -74,7 +74,7 @@ impl Server {
 struct Cluster {
     world: World,
     clients: Vec<HostIndex>,
-    /// Where processes run and the journal is; a simulation needs none.
+    /// The directory for the processes and the journal. A simulation needs none.
     _directory: Option<TempDir>,
 }
 
@@ -122,7 +122,7 @@ impl Cluster {
         self.turn_until(|_| open.get() == 0);
     }
 
-    /// Runs so many echo requests, each client with one at a time.
+    /// Runs the given number of echo requests, one at a time per client.
     fn echo(&mut self, operation_count: u64) {
         let left = Rc::new(Cell::new(operation_count));
         let running = Rc::new(Cell::new(self.clients.len()));
@@ -141,7 +141,8 @@ impl Cluster {
         self.turn_until(|_| running.get() == 0);
     }
 
-    /// Has every node send so many messages to every other, and waits until all have arrived.
+    /// Makes every node send the given number of messages to every other, and waits until all have
+    /// arrived.
     fn flood(&mut self, node_count: usize, count: u64) {
         let expected = self.world.network_statistics().servers.recv_count
             + (node_count * (node_count - 1)) as u64 * count;

@@ -16,7 +16,7 @@ pub(crate) enum Host {
     Local(Box<NodeCore>),
     /// A node behind pipes.
     Program(Box<Program>),
-    /// Killed, ended by itself, or removed.
+    /// Killed, exited or removed.
     Gone,
 }
 

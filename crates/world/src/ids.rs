@@ -18,7 +18,7 @@ impl HostIndex {
 pub enum HostRole {
     /// A node under test: `n0`.
     Node,
-    /// A client, as if it sat beside the node that it talks to: `c3`. Its links have no latency.
+    /// A client, such as `c3`. Its links have no latency, as if it ran on its node's machine.
     Client,
     /// A service of the workbench: `lin-kv`. Its links have latency, and no partition cuts them.
     Service,

@@ -35,7 +35,7 @@ pub(crate) use writer::JournalWriter;
 #[doc(hidden)]
 pub use crate::DropReason;
 
-/// Where a world records what happens.
+/// The destination of a world's records.
 pub struct Journal {
     sink: Sink,
 }

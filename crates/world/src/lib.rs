@@ -58,7 +58,7 @@
 //! - `clock`, `schedule`: the time, and the events that are due.
 //! - [`journal`]: every message's fate, on disk.
 //! - `records`: the journal and the other records of a run; `violation`: [`ProtocolViolation`], a
-//!   node's breach of the protocol; `note`: [`Note`], legal but unusual behaviour; `properties`:
+//!   node's breach of the protocol; `note`: [`Note`], legal but unusual behavior; `properties`:
 //!   [`Properties`], the results of assertions; `message_event`: [`MessageEvent`], for a log of the
 //!   network.
 //! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
@@ -115,7 +115,7 @@ pub use program::{
 };
 pub use properties::{Properties, Property, PropertyViolation};
 #[doc(hidden)]
-pub use released::{Complaint, Complaints, Fault, Passage, PassageEnd, Patience, Rest};
+pub use released::*;
 pub use traffic::{MessageStorm, Traffic};
 pub use violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 #[cfg(unix)]

@@ -160,7 +160,8 @@ pub(crate) fn start_in_lockstep(
 }
 
 impl Lockstep {
-    /// Notes since the last call: behaviour that virtual time doesn't cover, or that makes it slow.
+    /// The notes since the last call: behavior that virtual time doesn't cover, or that makes it
+    /// slow.
     fn take_notes(&mut self, now: Time, has_input: bool) -> Vec<NoteKind> {
         let notices = self.process.notices();
         let new = notices.iter().skip(self.taken_notices);
@@ -253,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn only_who_wakes_up_without_a_reason_polls() {
+    fn only_frequent_idle_wakeups_count_as_polling() {
         let per_s = noticed(100, 5_000).expect("a wake-up every 100 µs is polling");
         assert!((9_900..=10_000).contains(&per_s), "{per_s}");
         assert_eq!(noticed(1_000, 5_000), None);

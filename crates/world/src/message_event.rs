@@ -1,4 +1,4 @@
-//! Watching messages pass, for a log of the network.
+//! Message events, for observers such as a network log.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use glomers_node::{NodeId, Time};
 pub struct MessageEvent<'a> {
     /// Whether it was sent or delivered.
     pub end: MessageEnd,
-    /// When.
+    /// The time of the event.
     pub time: Time,
     /// The message's number, as in the journal.
     pub message: u64,

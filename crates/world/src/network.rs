@@ -7,7 +7,7 @@
 //!
 //! - `endpoint`: the network's view of its hosts.
 //! - `message`: a message on its way in and out, and as a [`Trace`] sees it; `in_flight`: the
-//!   messages under way.
+//!   messages in flight.
 //! - `held`: messages that have arrived and wait, because their host is paused or has not answered
 //!   init; `readiness`: when a host counts as ready.
 //! - `restart`: which messages reach a restarted node.
@@ -64,7 +64,7 @@ use crate::schedule::{Due, PlanningOrder, Schedule};
 pub(crate) struct Network {
     options: NetworkOptions,
     endpoints: Endpoints,
-    /// The slots of the messages under way, ordered by when each is due.
+    /// The slots of the messages in flight, ordered by due time.
     arrivals: Schedule<u32>,
     order: ActiveOrder,
     in_flight: InFlightStore,
@@ -89,7 +89,7 @@ pub(crate) struct NetworkOptions {
     /// event.
     pub(crate) arrives_at_once: bool,
     pub(crate) startup: Startup,
-    /// When more than this is under way to one host, further messages to it are dropped.
+    /// If more bytes than this are in flight to one host, further messages to it are dropped.
     pub(crate) in_flight_limit_bytes: usize,
 }
 
@@ -284,8 +284,8 @@ impl Network {
         self.in_flight.recycle(body);
     }
 
-    /// The host took a message that had arrived: a core was stepped with it, or the pipe of a
-    /// process holds it.
+    /// Records that a host took a message: a core was stepped with it, or it was written to a
+    /// process's pipe.
     pub(crate) fn delivered(
         &mut self,
         now: Time,
@@ -327,7 +327,7 @@ impl Network {
             let packet = packet(&self.endpoints, &arrival, body, now);
             let mut decision = self.rules.on_deliver(&packet);
             if arrival.connection.is_some() {
-                // A connection needs both directions: the receiver's acknowledgements travel the
+                // A connection needs both directions: the receiver's acknowledgments travel the
                 // other way.
                 let (src, src_role, dest, dest_role) =
                     (packet.dest, packet.dest_role, packet.src, packet.src_role);
@@ -371,8 +371,8 @@ impl Network {
         None
     }
 
-    /// Whether a message can be handed over while its sender's turn lasts. A local host must not be
-    /// stepped from within another's step, or the two could call each other without end.
+    /// Whether a message can be delivered during its sender's step. A local host must not be
+    /// stepped from within another's step, or the two could recurse forever.
     fn can_arrive_at_once(&self, src: HostIndex, dest: HostIndex) -> bool {
         let (src, dest) = (self.endpoints.get(src), self.endpoints.get(dest));
         let may_wait = dest.may_hold()
@@ -408,7 +408,7 @@ impl Network {
         }
     }
 
-    /// Keeps a message while it is under way, and returns its slot.
+    /// Stores a message while it is in flight, and returns its slot.
     fn keep(
         &mut self,
         now: Time,

@@ -1,15 +1,15 @@
-//! Notes on legal but unusual behaviour of nodes, each reported once.
+//! Notes on legal but unusual behavior of nodes, each reported once.
 
 use std::fmt;
 
 use glomers_node::NodeId;
 use glomers_protocol::text::{escape, excerpt, grouped};
 
-/// How much of a name that a node made up is kept, in characters.
+/// How much of a claimed name is kept, in characters.
 const NAME_CHARS: usize = 80;
 
-/// Something that a node did which breaks no rule, but which its author should know. Each node gets
-/// each kind of note once.
+/// Behavior that breaks no rule, but that the node's author should know about. Each node gets each
+/// kind of note once.
 ///
 /// All text in it is escaped and shortened: it can be printed on a terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub struct Note {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NoteKind {
-    /// The node sent a message under another name than its own.
+    /// The node sent a message whose `src` is not its own name.
     ForeignSource {
         /// The name, shortened.
         claimed: String,
@@ -56,17 +56,15 @@ impl fmt::Display for Note {
             }
             NoteKind::BusyTimer { per_s } => write!(
                 formatter,
-                "Node {node} woke up by itself {} times in a second of virtual time in which it \
-                 had nothing to do, which makes the run slow: it polls, or has a timer of less \
-                 than a millisecond.",
+                "Node {node} woke up {} times per virtual second while it was idle, which slows \
+                 the run. It is polling, or has a timer shorter than a millisecond.",
                 grouped(*per_s)
             ),
             NoteKind::ForeignSource { claimed } => write!(
                 formatter,
-                "Node {node} sends messages under another name than its own, the first as \
-                 \"{claimed}\". That is allowed, and usual where a node forwards a client's \
-                 request so that another node answers it; otherwise `src` and `dest` were not \
-                 swapped in a reply."
+                "Node {node} sent a message whose `src` is \"{claimed}\", not its own name. This \
+                 is allowed, for example to forward a client's request. Otherwise, check that \
+                 replies swap `src` and `dest`."
             ),
         }
     }
@@ -80,9 +78,7 @@ mod tests {
     fn a_made_up_name_is_escaped_and_shortened() {
         let kind = NoteKind::foreign_source(&"\u{9b}\u{202e}c1".repeat(1 << 16));
         let text = Note { node: NodeId::from("n0"), kind }.to_string();
-        assert!(text.starts_with(
-            r#"Node n0 sends messages under another name than its own, the first as "\u{9b}\u{202e}c1"#
-        ));
+        assert!(text.starts_with(r#"Node n0 sent a message whose `src` is "\u{9b}\u{202e}c1"#));
         assert_eq!(escape(&text), text);
         assert!(text.len() < 1_500, "{} bytes", text.len());
     }

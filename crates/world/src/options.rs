@@ -46,11 +46,11 @@ pub enum Startup {
 pub struct Limits {
     /// The longest line. A longer one is discarded and reported as a violation.
     pub line_bytes: usize,
-    /// The most bytes that may wait for a node that does not read, or be in flight to any one host.
-    /// Further messages to it are dropped, and a violation is reported.
+    /// The maximum number of bytes that may be queued for a node that does not read, or be in
+    /// flight to any one host. Further messages to it are dropped, and a violation is reported.
     pub input_bytes: usize,
-    /// The most bytes of stderr kept for a node, over all its starts. The rest is discarded, and a
-    /// violation is reported.
+    /// The maximum number of bytes of stderr kept for a node, over all its starts. The rest is
+    /// discarded, with a warning.
     pub log_bytes: u64,
     /// Under virtual time, how many messages that involve no client may be sent per second, besides
     /// an allowance for each client request. More are a [`MessageStorm`](crate::MessageStorm).
@@ -61,7 +61,7 @@ pub struct Limits {
 }
 
 impl WorldOptions {
-    /// A world without latency, with the usual limits.
+    /// A world without latency, with the default limits.
     pub fn new(clock: ClockKind, seed: u64) -> Self {
         Self {
             seed,

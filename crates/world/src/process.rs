@@ -8,10 +8,10 @@
 //! - `deadline`: how long to wait for other processes.
 //! - `sys`: the unsafe calls, except for one in `pipe`.
 //!
-//! A node can't make the workbench wait without bound, and nothing that it starts outlives the run.
-//! Only Linux can adopt orphans and list children; elsewhere a descendant that leaves the node's
-//! process group survives. On every platform, a job that the node starts through another service
-//! (`systemd-run`, `at`, `docker run`) survives, since it is not a descendant.
+//! A node can't make the workbench wait indefinitely. On Linux, which can adopt orphans and list
+//! children, nothing that the node starts outlives the run; elsewhere, a descendant that leaves the
+//! node's process group survives. On every platform, a job that the node starts through another
+//! service (`systemd-run`, `at`, `docker run`) survives, since it is not a descendant.
 
 mod deadline;
 mod descendants;

@@ -6,7 +6,7 @@ use glomers_node::NodeId;
 use glomers_node::assertions::Assertion;
 use glomers_protocol::text::{escape, excerpt};
 
-/// The most distinct messages that are tracked.
+/// The maximum number of distinct messages that are tracked.
 const MAX_PROPERTIES: usize = 1_000;
 /// How much of a message or a location is kept, in characters.
 const NAME_CHARS: usize = 200;
@@ -87,7 +87,7 @@ impl Properties {
                 return None;
             }
             let sentence = format!(
-                "Node {} broke an assertion of its own: {assertion}.",
+                "Node {} violated one of its assertions: {assertion}.",
                 escape(node.as_str())
             );
             self.violations.push(PropertyViolation {
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn each_property_is_told_of_when_it_is_first_seen_and_first_broken() {
+    fn each_property_is_reported_when_first_satisfied_and_first_violated() {
         let mut properties = Properties::default();
         let (one, other) = (NodeId::from("n1"), NodeId::from("n2"));
         let mut observe = |node: &NodeId, kind, condition| {
@@ -129,7 +129,7 @@ mod tests {
         let broken = observe(&one, "always", false).expect("it is broken for the first time");
         assert_eq!(
             broken,
-            r#"Node n1 broke an assertion of its own: "always" was false at a.go:7, with {"term":3}."#
+            r#"Node n1 violated one of its assertions: "always" was false at a.go:7, with {"term":3}."#
         );
         assert_eq!(observe(&other, "always", false), None);
         assert_eq!(properties.violations().len(), 1);
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_says_is_escaped_and_bounded_in_length_and_number() {
+    fn assertion_texts_are_escaped_and_bounded_in_length_and_number() {
         let mut properties = Properties::default();
         let node = NodeId::from("n1");
         let hostile = "\u{1b}[2J\u{202e}".repeat(1 << 16);

@@ -1,12 +1,16 @@
 //! Old names from earlier versions, so that programs written for them still compile.
 
+use std::time::Duration;
+
+use glomers_node::Random;
+
 pub use crate::message_event::{MessageEnd as PassageEnd, MessageEvent as Passage};
 pub use crate::network::DelayBounds as Patience;
 pub use crate::program::StepOutcome as Rest;
 pub use crate::violation::{
     ProtocolViolation as Complaint, ProtocolViolations as Complaints, ViolationKind as Fault,
 };
-use crate::{DropReason, ProtocolViolation, World};
+use crate::{DropReason, Latency, ProtocolViolation, World};
 
 impl World {
     /// The old name of [`append_user_record`](Self::append_user_record).
@@ -34,5 +38,13 @@ impl ProtocolViolation {
     #[doc(hidden)]
     pub fn usual_cause(&self) -> &'static str {
         self.hint().unwrap_or("unknown")
+    }
+}
+
+impl Latency {
+    /// The old name of [`sample`](Self::sample).
+    #[doc(hidden)]
+    pub fn draw(&self, random: &mut Random) -> Duration {
+        self.sample(random)
     }
 }

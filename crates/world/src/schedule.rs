@@ -42,24 +42,24 @@ impl<T> Schedule<T> {
         self.heap.push(Reverse(Planned { due, what }));
     }
 
-    /// The order in which things are planned, for others that plan beside this.
+    /// The planning order, for other schedules that share it.
     pub(crate) fn order(&self) -> PlanningOrder {
         self.order.clone()
     }
 
-    /// When the next thing is due.
+    /// When the next event is due.
     pub(crate) fn next_due(&self) -> Option<Due> {
         self.heap.peek().map(|Reverse(planned)| planned.due)
     }
 
-    /// Takes the next thing.
+    /// Removes and returns the next event.
     pub(crate) fn pop(&mut self) -> Option<(Time, T)> {
         self.heap.pop().map(|Reverse(planned)| (planned.due.time, planned.what))
     }
 }
 
 impl PlanningOrder {
-    /// That moment, after all else that was planned for it.
+    /// That time, after every other event that was planned for it.
     pub(crate) fn due(&self, time: Time) -> Due {
         Due { time, order: self.0.replace(self.0.get() + 1) }
     }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_come_by_time_and_then_by_the_order_of_planning() {
+    fn events_are_ordered_by_time_and_then_by_planning_order() {
         let order = PlanningOrder::default();
         let (mut first, mut second) = (Schedule::new(order.clone()), Schedule::new(order));
         for (time_ns, name) in [(30, "a"), (10, "b")] {

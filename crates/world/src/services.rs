@@ -58,8 +58,7 @@ pub fn find(name: &str) -> Option<&'static Definition> {
 }
 
 impl World {
-    /// Adds every service, in the order of [`ALL`]. Each draws from the stream `service/` and its
-    /// name.
+    /// Adds every service, in the order of [`ALL`]. Each uses the random stream `service/NAME`.
     ///
     /// # Panics
     /// If a host with the name of a service is alive.

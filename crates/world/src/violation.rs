@@ -16,7 +16,7 @@ pub(crate) const EXCERPT_CHARS: usize = 240;
 /// the rest are counted.
 const KEPT_PER_NODE: usize = 32;
 
-/// A node broke the protocol. It stays connected, and its later good lines count.
+/// A node broke the protocol. It stays connected, and its later valid messages are delivered.
 ///
 /// All text in it is escaped and shortened: it can be printed on a terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,10 +51,10 @@ pub enum ViolationKind {
     UnanswerableRequest {
         /// The service.
         service: String,
-        /// Why.
+        /// The reason.
         reason: String,
     },
-    /// A line was too long, and was thrown away.
+    /// A line was too long, and was discarded.
     LineTooLong {
         /// The longest line that is read, in bytes.
         limit_bytes: usize,
@@ -75,7 +75,7 @@ pub enum ViolationKind {
     OutputClosed,
     /// The node closed its standard input but is still running.
     InputClosed,
-    /// The node printed a whole message without a newline after it, and then nothing for a while.
+    /// The node printed a complete message without a newline, and then nothing for a second.
     MissingNewline,
     /// The node ended in the middle of a line.
     UnfinishedLine,
@@ -91,7 +91,7 @@ pub enum ViolationKind {
     },
     /// Under virtual time, the node computed or printed without ever waiting, and was killed.
     Restless {
-        /// What it did, as a sentence without a full stop.
+        /// What it did, as a sentence without a final period.
         reason: String,
     },
     /// Under virtual time, the node exceeded [`Limits::cpu_time`](crate::Limits::cpu_time), and was
@@ -109,10 +109,10 @@ pub enum ViolationKind {
         /// How many messages they had sent in the current second of virtual time.
         message_count: u64,
     },
-    /// Not reported any more.
+    /// No longer reported.
     #[doc(hidden)]
     GuardKilled,
-    /// Not reported any more.
+    /// No longer reported.
     #[doc(hidden)]
     GuardStopped,
 }
@@ -214,7 +214,7 @@ impl ProtocolViolations {
         self.dropped_count
     }
 
-    /// Whether every node kept to the protocol.
+    /// Whether there were no violations and no warnings.
     pub fn is_empty(&self) -> bool {
         self.kept.is_empty()
     }

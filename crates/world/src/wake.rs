@@ -16,7 +16,7 @@ pub struct WakeHandle {
 impl WakeHandle {
     /// Ends the turn that is waiting now, or else makes the next one return at once. Never blocks.
     pub fn wake(&self) {
-        // A full pipe wakes as well, and a world that is gone needs no waking.
+        // If the pipe is full, a wake-up is already pending. If it is closed, the world is gone.
         let _ = (&*self.writer).write(&[1]);
     }
 

@@ -76,11 +76,11 @@ pub struct Finished {
     pub trace_hash: u64,
     /// The journal, if it was kept in memory.
     pub journal: Option<Vec<u8>>,
-    /// Nodes that had ended by themselves since the last turn.
+    /// The nodes that exited on their own since the last turn.
     pub exits: Vec<ExitReport>,
     /// The results of the nodes' assertions.
     pub properties: Properties,
-    /// The delay of each message between servers since the last
+    /// The delay of each message between nodes and services since the last
     /// [`set_delivery_order`](World::set_delivery_order). `None` in real time, or if there were
     /// more than 20,000.
     pub delays: Option<Vec<LinkDelay>>,
@@ -155,7 +155,7 @@ impl World {
         &self.options
     }
 
-    /// A stream of random numbers that nothing else in the world draws from.
+    /// A random stream that is independent of all others in the world.
     pub fn random(&self, stream_name: &str) -> Random {
         Random::derive(self.options.seed, stream_name)
     }
@@ -166,8 +166,8 @@ impl World {
         self.network.reseed(seed);
     }
 
-    /// Replaces the latency model: from now on `order` decides when messages between servers
-    /// arrive. Only for virtual time, since a real network would add delays of its own.
+    /// Replaces the latency model: from now on `order` decides when messages between nodes and
+    /// services arrive. Only for virtual time, since real time would add delays of its own.
     pub fn set_delivery_order(&mut self, order: DeliveryOrder) {
         self.network.set_order(self.clock.now(), order);
     }
@@ -177,7 +177,7 @@ impl World {
     /// # Panics
     /// If a host with that name is alive. The caller must keep names unique.
     pub fn add_local(&mut self, id: NodeId, role: HostRole, core: NodeCore) -> HostIndex {
-        assert!(!self.is_taken(&id), "a host named {id} lives already");
+        assert!(!self.is_taken(&id), "a host named {id} is already running");
         let is_ready = role != HostRole::Node || core.id().is_some();
         let host =
             self.add_host(id, role, EndpointKind::Local, is_ready, Host::Local(Box::new(core)));
@@ -342,12 +342,12 @@ impl World {
         self.records.watchers.push(Watcher(Box::new(watcher)));
     }
 
-    /// How the nodes broke the protocol.
+    /// The nodes' protocol violations.
     pub fn protocol_violations(&self) -> &ProtocolViolations {
         &self.records.violations
     }
 
-    /// Legal but unusual behaviour of the nodes.
+    /// Legal but unusual behavior of the nodes.
     pub fn notes(&self) -> &[Note] {
         &self.records.notes
     }
@@ -357,7 +357,7 @@ impl World {
         &self.records.properties
     }
 
-    /// How many messages passed.
+    /// The message counts.
     pub fn network_statistics(&self) -> NetworkStatistics {
         self.network.statistics()
     }
@@ -377,7 +377,7 @@ impl World {
     /// Ends the world: kills every process, and completes the journal.
     ///
     /// # Errors
-    /// If the journal could not be written. The processes are gone all the same.
+    /// If the journal could not be written. The processes are killed regardless.
     pub fn finish(mut self) -> Result<Finished, JournalError> {
         self.notice_exits();
         let exits = std::mem::take(&mut self.programs.exits);

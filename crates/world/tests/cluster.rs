@@ -21,7 +21,7 @@ use tempfile::TempDir;
 use crate::stepped::CoreBehindPipes;
 
 /// No test waits longer than this for something that must happen.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Echo {
@@ -31,29 +31,29 @@ pub(crate) struct Echo {
 pub(crate) struct EchoOk {
     pub(crate) echo: u64,
 }
-/// Asks a node to pass a word on to all its peers.
+/// Asks a node to forward a word to all its peers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Tell {
+pub(crate) struct Forward {
     pub(crate) word: u64,
 }
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct TellOk {}
+pub(crate) struct ForwardOk {}
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Word {
     pub(crate) word: u64,
 }
-/// Asks a node which words it has heard, in order.
+/// Asks a node which words it has received, in order.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Heard {}
+pub(crate) struct Received {}
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct HeardOk {
+pub(crate) struct ReceivedOk {
     pub(crate) words: Vec<u64>,
 }
 
 messages! {
     "echo" Echo => "echo_ok" EchoOk;
-    "tell" Tell => "tell_ok" TellOk;
-    "heard" Heard => "heard_ok" HeardOk;
+    "forward" Forward => "forward_ok" ForwardOk;
+    "received" Received => "received_ok" ReceivedOk;
     "word" Word;
 }
 
@@ -67,8 +67,8 @@ impl Server {
     pub(crate) fn router(node: Node) -> Router<Self> {
         Router::new(Self { node, words: RefCell::default() })
             .on(Self::echo)
-            .on(Self::tell)
-            .on(Self::heard)
+            .on(Self::forward)
+            .on(Self::received)
             .on_notice(Self::word)
     }
 
@@ -76,15 +76,15 @@ impl Server {
         Ok(EchoOk { echo: request.echo })
     }
 
-    async fn tell(&self, request: Tell) -> Result<TellOk, RpcError> {
+    async fn forward(&self, request: Forward) -> Result<ForwardOk, RpcError> {
         for peer in self.node.peers() {
             self.node.send(peer, &Word { word: request.word });
         }
-        Ok(TellOk {})
+        Ok(ForwardOk {})
     }
 
-    async fn heard(&self, _request: Heard) -> Result<HeardOk, RpcError> {
-        Ok(HeardOk { words: self.words.borrow().clone() })
+    async fn received(&self, _request: Received) -> Result<ReceivedOk, RpcError> {
+        Ok(ReceivedOk { words: self.words.borrow().clone() })
     }
 
     async fn word(&self, _src: NodeId, notice: Word) {
@@ -200,7 +200,7 @@ impl Cluster {
 
     /// Turns the world until the condition holds.
     pub(crate) fn turn_until(&mut self, mut is_done: impl FnMut(&mut World) -> bool) {
-        let deadline = self.world.now() + PATIENCE;
+        let deadline = self.world.now() + TIMEOUT;
         while !is_done(&mut self.world) {
             let turn = self.world.turn(deadline).expect("memory takes the journal");
             self.exits.extend(turn.exits);
@@ -256,8 +256,8 @@ pub(crate) fn with_programs(check: impl Fn(WorldOptions)) {
     in_lockstep(|| check(simulated(1)));
 }
 
-/// Runs a check in which nodes of virtual worlds are programs in lock step. Where the system can't
-/// do that, it says so.
+/// Runs a check in which nodes of virtual worlds are programs in lock step. Skips it if the system
+/// doesn't support that.
 pub(crate) fn in_lockstep(check: impl FnOnce()) {
     let probe = Program::new("/bin/true");
     if let Err(error @ (StartError::Unsupported { .. } | StartError::Forbidden { .. })) =
@@ -291,8 +291,9 @@ pub(crate) fn milliseconds(count: u64) -> Time {
     Time::ZERO + Duration::from_millis(count)
 }
 
-/// A shell command that runs one of this program's ignored tests as a process of its own. The test
-/// harness prints to stdout, where only messages belong, so the true stdout waits at descriptor 3.
+/// A shell command that runs one of this program's ignored tests as a separate process. The test
+/// harness prints to stdout, where only messages belong, so the real stdout is moved to descriptor
+/// 3.
 pub(crate) fn role_command(role: &str) -> String {
     let program = std::env::current_exe().expect("the test program has a path");
     format!("exec '{}' --exact {role} --ignored --nocapture 3>&1 >/dev/null", program.display())

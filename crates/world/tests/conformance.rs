@@ -14,7 +14,7 @@ use glomers_world::{
 };
 
 use crate::cluster::{
-    Cluster, Echo, Heard, Tell, add_client, behind_pipes, in_lockstep, real, simulated,
+    Cluster, Echo, Forward, Received, add_client, behind_pipes, in_lockstep, real, simulated,
 };
 
 /// Runs one check with each kind of node.
@@ -25,8 +25,8 @@ fn with_each_kind(check: impl Fn(WorldOptions)) {
     in_lockstep(|| check(simulated(1)));
 }
 
-fn heard_by(cluster: &mut Cluster, node: &str) -> Vec<u64> {
-    cluster.ask(node, Heard {}).expect("the node answers").words
+fn received_by(cluster: &mut Cluster, node: &str) -> Vec<u64> {
+    cluster.ask(node, Received {}).expect("the node answers").words
 }
 
 #[test]
@@ -62,28 +62,28 @@ fn nodes_reach_their_peers_with_latency_and_clients_without() {
         let mut cluster =
             Cluster::start(WorldOptions { latency: Latency::constant_ms(40.0), ..options }, 3);
         let before = cluster.world.now();
-        cluster.ask("n0", Tell { word: 7 }).expect("the node answers");
-        assert!(heard_by(&mut cluster, "n1").is_empty());
+        cluster.ask("n0", Forward { word: 7 }).expect("the node answers");
+        assert!(received_by(&mut cluster, "n1").is_empty());
         cluster.settle(latency + Duration::from_millis(100));
-        assert_eq!(heard_by(&mut cluster, "n1"), [7]);
-        assert_eq!(heard_by(&mut cluster, "n2"), [7]);
+        assert_eq!(received_by(&mut cluster, "n1"), [7]);
+        assert_eq!(received_by(&mut cluster, "n2"), [7]);
         assert!(cluster.world.now().since(before) >= latency);
         assert_eq!(cluster.world.network_statistics().servers.recv_count, 2);
     });
 }
 
 #[test]
-fn words_keep_their_order_by_a_connection() {
+fn messages_keep_their_order_on_a_connection() {
     with_each_kind(|options| {
         let latency = Latency { mean_ms: 20.0, distribution: LatencyDistribution::Exponential };
         let links = LinkOrder::Ordered;
         let mut cluster = Cluster::start(WorldOptions { latency, links, ..options }, 2);
         let words: Vec<u64> = (0..30).collect();
         for word in &words {
-            cluster.ask("n0", Tell { word: *word }).expect("the node answers");
+            cluster.ask("n0", Forward { word: *word }).expect("the node answers");
         }
         cluster.turn_until(|world| world.messages_in_flight() == 0);
-        assert_eq!(heard_by(&mut cluster, "n1"), words);
+        assert_eq!(received_by(&mut cluster, "n1"), words);
     });
 }
 
@@ -94,17 +94,17 @@ fn a_partition_cuts_one_way_until_it_heals() {
         let rule = cluster
             .world
             .install_rule(Partition::directed([(NodeId::from("n0"), NodeId::from("n1"))]));
-        cluster.ask("n0", Tell { word: 1 }).expect("clients are never cut off");
-        cluster.ask("n1", Tell { word: 2 }).expect("clients are never cut off");
+        cluster.ask("n0", Forward { word: 1 }).expect("clients are never cut off");
+        cluster.ask("n1", Forward { word: 2 }).expect("clients are never cut off");
         cluster.settle(Duration::from_millis(50));
         assert_eq!(
-            (heard_by(&mut cluster, "n0"), heard_by(&mut cluster, "n1")),
+            (received_by(&mut cluster, "n0"), received_by(&mut cluster, "n1")),
             (vec![2], Vec::<u64>::new())
         );
         cluster.world.remove_rule(rule);
-        cluster.ask("n0", Tell { word: 3 }).expect("the node answers");
+        cluster.ask("n0", Forward { word: 3 }).expect("the node answers");
         cluster.settle(Duration::from_millis(50));
-        assert_eq!(heard_by(&mut cluster, "n1"), [3]);
+        assert_eq!(received_by(&mut cluster, "n1"), [3]);
         let (_, records) = cluster.finish();
         let entries: Vec<&Entry> = records.iter().map(|record| &record.entry).collect();
         let reasons = |wanted: DropReason| {
@@ -123,31 +123,31 @@ fn a_partition_cuts_one_way_until_it_heals() {
 }
 
 #[test]
-fn loss_takes_messages_between_nodes_and_duplication_brings_them_twice() {
+fn loss_drops_messages_between_nodes_and_duplication_delivers_them_twice() {
     with_each_kind(|options| {
         let mut cluster = Cluster::start(options, 2);
         let loss = cluster.world.install_rule(Loss { probability: 1.0 });
-        cluster.ask("n0", Tell { word: 1 }).expect("clients lose nothing");
+        cluster.ask("n0", Forward { word: 1 }).expect("clients lose nothing");
         cluster.world.remove_rule(loss);
         cluster.world.install_rule(Duplication { probability: 1.0, lag: Duration::from_millis(1) });
-        cluster.ask("n0", Tell { word: 2 }).expect("the node answers");
+        cluster.ask("n0", Forward { word: 2 }).expect("the node answers");
         cluster.settle(Duration::from_millis(50));
-        assert_eq!(heard_by(&mut cluster, "n1"), [2, 2]);
+        assert_eq!(received_by(&mut cluster, "n1"), [2, 2]);
         let servers = cluster.world.network_statistics().servers;
         assert_eq!((servers.send_count, servers.recv_count, servers.msg_count), (2, 2, 2));
     });
 }
 
 #[test]
-fn a_paused_node_hears_later_what_it_missed() {
+fn a_paused_node_receives_its_messages_after_it_resumes() {
     with_each_kind(|options| {
         let mut cluster = Cluster::start(options, 2);
         let node = cluster.nodes[1];
         cluster.world.pause(node);
-        cluster.ask("n0", Tell { word: 5 }).expect("the other node answers");
+        cluster.ask("n0", Forward { word: 5 }).expect("the other node answers");
         cluster.settle(Duration::from_millis(50));
         cluster.world.resume(node);
-        assert_eq!(heard_by(&mut cluster, "n1"), [5]);
+        assert_eq!(received_by(&mut cluster, "n1"), [5]);
         assert!(cluster.exits.is_empty());
     });
 }
@@ -157,16 +157,16 @@ fn a_killed_node_forgets_and_can_start_again_under_its_name() {
     with_each_kind(|options| {
         let mut cluster = Cluster::start(options, 2);
         let ids = [NodeId::from("n0"), NodeId::from("n1")];
-        cluster.ask("n0", Tell { word: 1 }).expect("the node answers");
+        cluster.ask("n0", Forward { word: 1 }).expect("the node answers");
         cluster.settle(Duration::from_millis(50));
         cluster.world.kill(cluster.nodes[1]);
-        cluster.ask("n0", Tell { word: 2 }).expect("the node answers");
+        cluster.ask("n0", Forward { word: 2 }).expect("the node answers");
         cluster.settle(Duration::from_millis(50));
         cluster.add_node(ids[1].clone());
         cluster.init(&ids[1], &ids);
-        cluster.ask("n0", Tell { word: 3 }).expect("the node answers");
+        cluster.ask("n0", Forward { word: 3 }).expect("the node answers");
         cluster.settle(Duration::from_millis(50));
-        assert_eq!(heard_by(&mut cluster, "n1"), [3]);
+        assert_eq!(received_by(&mut cluster, "n1"), [3]);
         assert!(cluster.exits.is_empty(), "a kill is not an exit of its own: {:?}", cluster.exits);
         let (_, records) = cluster.finish();
         let lost = |record: &&glomers_world::journal::Record| {
@@ -177,13 +177,13 @@ fn a_killed_node_forgets_and_can_start_again_under_its_name() {
 }
 
 #[test]
-fn a_reply_to_a_client_that_left_is_nobodys_fault() {
+fn a_reply_to_a_removed_client_is_not_a_violation() {
     with_each_kind(|options| {
         let mut cluster = Cluster::start(options, 1);
         let hasty = add_client(&mut cluster.world, "c1");
         let node = cluster.world.node(hasty).expect("the client lives").clone();
         cluster.world.spawn(hasty, async move {
-            // Nobody is left to hear of the answer.
+            // The client is gone, so the reply has no receiver.
             let _ = node.rpc("n0", Echo { echo: 1 }).await;
         });
         cluster.world.remove(hasty);
@@ -198,11 +198,11 @@ fn a_reply_to_a_client_that_left_is_nobodys_fault() {
 }
 
 #[test]
-fn a_message_to_nobody_is_a_violation_of_its_sender() {
+fn a_message_to_an_unknown_host_is_a_violation() {
     with_each_kind(|options| {
         let mut cluster = Cluster::start(options, 1);
         let client = cluster.world.node(cluster.client).expect("the client lives").clone();
-        client.send("n9", &Tell { word: 1 });
+        client.send("n9", &Forward { word: 1 });
         cluster.ask("n0", Echo { echo: 1 }).expect("the node answers");
         let violations = cluster.world.protocol_violations().kept();
         assert_eq!(violations.len(), 1);
@@ -224,7 +224,7 @@ fn notes_share_the_one_sequence() {
         let (_, records) = cluster.finish();
         assert_eq!(records[first as usize].entry, Entry::UserRecord(b"before".to_vec()));
         assert_eq!(records[second as usize].entry, Entry::UserRecord(b"after".to_vec()));
-        assert!(records.iter().enumerate().all(|(place, record)| record.sequence == place as u64));
+        assert!(records.iter().enumerate().all(|(index, record)| record.sequence == index as u64));
         assert!(records.is_sorted_by_key(|record| record.time));
         let roles = records
             .iter()
@@ -252,27 +252,27 @@ impl Rule for Ask {
 }
 
 #[test]
-fn rules_are_asked_of_a_message_to_a_paused_node_when_it_is_due_and_only_then() {
+fn rules_see_a_message_to_a_paused_node_only_when_it_is_due() {
     with_each_kind(|options| {
         let mut cluster = Cluster::start(options, 2);
         let asked = Rc::new(Cell::new(0));
         cluster.world.install_rule(Ask(Rc::clone(&asked)));
         let node = cluster.nodes[1];
         cluster.world.pause(node);
-        cluster.ask("n0", Tell { word: 1 }).expect("the other node answers");
+        cluster.ask("n0", Forward { word: 1 }).expect("the other node answers");
         cluster.settle(Duration::from_millis(20));
         assert_eq!(asked.get(), 1);
         let link = Partition::directed([(NodeId::from("n0"), NodeId::from("n1"))]);
         let cut = cluster.world.install_rule(link.clone());
-        cluster.ask("n0", Tell { word: 2 }).expect("the other node answers");
+        cluster.ask("n0", Forward { word: 2 }).expect("the other node answers");
         cluster.settle(Duration::from_millis(20));
         cluster.world.remove_rule(cut);
-        cluster.ask("n0", Tell { word: 3 }).expect("the other node answers");
+        cluster.ask("n0", Forward { word: 3 }).expect("the other node answers");
         cluster.settle(Duration::from_millis(20));
         let received = cluster.world.network_statistics().servers.recv_count;
         cluster.world.install_rule(link);
         cluster.world.resume(node);
-        assert_eq!(heard_by(&mut cluster, "n1"), [1, 3]);
+        assert_eq!(received_by(&mut cluster, "n1"), [1, 3]);
         assert_eq!((asked.get(), received), (3, 0), "a paused node takes nothing");
         assert_eq!(cluster.world.network_statistics().servers.recv_count, 2);
     });
@@ -284,7 +284,7 @@ fn a_node_that_is_killed_while_paused_has_read_nothing_since() {
         let mut cluster = Cluster::start(options, 2);
         cluster.world.pause(cluster.nodes[1]);
         for word in 0..3 {
-            cluster.ask("n0", Tell { word }).expect("the other node answers");
+            cluster.ask("n0", Forward { word }).expect("the other node answers");
         }
         cluster.settle(Duration::from_millis(20));
         cluster.world.kill(cluster.nodes[1]);
@@ -307,12 +307,12 @@ fn what_peers_send_waits_in_order_until_the_node_has_answered_init() {
         }
         cluster.init(&ids[0], &ids);
         for word in 0..3 {
-            cluster.ask("n0", Tell { word }).expect("the node answers");
+            cluster.ask("n0", Forward { word }).expect("the node answers");
             cluster.settle(Duration::from_millis(5));
         }
         assert_eq!(cluster.world.network_statistics().servers.recv_count, 0);
         cluster.init(&ids[1], &ids);
-        assert_eq!(heard_by(&mut cluster, "n1"), [0, 1, 2]);
+        assert_eq!(received_by(&mut cluster, "n1"), [0, 1, 2]);
         assert!(cluster.world.protocol_violations().is_empty());
     });
 }
@@ -323,7 +323,7 @@ fn every_message_of_a_settled_network_has_one_fate() {
         let mut cluster = Cluster::start(options, 3);
         cluster.world.install_rule(Loss { probability: 0.3 });
         for word in 0..30 {
-            cluster.ask("n0", Tell { word }).expect("clients lose nothing");
+            cluster.ask("n0", Forward { word }).expect("clients lose nothing");
             match word {
                 5 => cluster.world.pause(cluster.nodes[1]),
                 10 => cluster.world.kill(cluster.nodes[2]),

@@ -6,14 +6,14 @@ use std::time::Duration;
 use glomers_node::NodeId;
 use glomers_world::{Finished, Journal, Latency, LatencyDistribution, Loss, WorldOptions};
 
-use crate::cluster::{Cluster, Heard, Tell, real, simulated};
+use crate::cluster::{Cluster, Forward, Received, real, simulated};
 
 fn run(seed: u64) -> Finished {
     let latency = Latency { mean_ms: 10.0, distribution: LatencyDistribution::Exponential };
     let mut cluster = Cluster::start(WorldOptions { latency, ..simulated(seed) }, 5);
     cluster.world.install_rule(Loss { probability: 0.2 });
     for word in 0..50 {
-        cluster.ask(format!("n{}", word % 5), Tell { word }).expect("the node answers");
+        cluster.ask(format!("n{}", word % 5), Forward { word }).expect("the node answers");
     }
     cluster.settle(Duration::from_secs(1));
     cluster.finish().0
@@ -35,10 +35,10 @@ fn interleavings_vary_with_the_seed_also_without_latency() {
             let mut cluster = Cluster::start(simulated(seed), 3);
             for word in 0..4 {
                 let client = cluster.world.node(cluster.client).expect("the client lives").clone();
-                client.send(format!("n{}", word % 2), &Tell { word });
+                client.send(format!("n{}", word % 2), &Forward { word });
             }
             cluster.settle(Duration::from_millis(10));
-            cluster.ask("n2", Heard {}).expect("the node answers").words
+            cluster.ask("n2", Received {}).expect("the node answers").words
         })
         .collect();
     assert!(orders.len() > 3, "{orders:?}");
@@ -49,16 +49,16 @@ fn a_message_on_its_way_reaches_the_node_that_was_started_in_place_of_a_killed_o
     let mut cluster =
         Cluster::start(WorldOptions { latency: Latency::constant_ms(100.0), ..simulated(0) }, 2);
     let ids = [NodeId::from("n0"), NodeId::from("n1")];
-    cluster.ask("n0", Tell { word: 1 }).expect("the node answers");
+    cluster.ask("n0", Forward { word: 1 }).expect("the node answers");
     cluster.world.kill(cluster.nodes[1]);
     cluster.add_node(ids[1].clone());
     cluster.init(&ids[1], &ids);
     cluster.settle(Duration::from_millis(200));
-    assert_eq!(cluster.ask("n1", Heard {}).expect("the node answers").words, [1]);
+    assert_eq!(cluster.ask("n1", Received {}).expect("the node answers").words, [1]);
 }
 
-/// The seeds that a process is given, life after life.
-fn seeds_of_three_lives(node: &str) -> Vec<String> {
+/// The seeds that a process gets in successive starts.
+fn seeds_of_three_starts(node: &str) -> Vec<String> {
     let mut cluster = Cluster::without_nodes(real(), Journal::in_memory());
     for _ in 0..3 {
         let life = cluster.add_program(node.into(), r#"echo "$GLOMERS_NODE_SEED" >&2"#);
@@ -70,10 +70,10 @@ fn seeds_of_three_lives(node: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_process_that_is_started_again_draws_other_numbers_and_in_every_run_the_same() {
-    let seeds = seeds_of_three_lives("n0");
-    assert_eq!(seeds, seeds_of_three_lives("n0"));
+fn a_restarted_process_gets_a_new_but_reproducible_seed() {
+    let seeds = seeds_of_three_starts("n0");
+    assert_eq!(seeds, seeds_of_three_starts("n0"));
     assert_eq!(seeds.iter().collect::<BTreeSet<_>>().len(), 3);
     assert_eq!(seeds[0], real().seed.to_string());
-    assert_ne!(seeds[1..], seeds_of_three_lives("n1")[1..]);
+    assert_ne!(seeds[1..], seeds_of_three_starts("n1")[1..]);
 }

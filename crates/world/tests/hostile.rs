@@ -8,7 +8,7 @@ use glomers_world::journal::{Entry, Record};
 use glomers_world::{DropReason, HostRole, Journal, Latency, Limits, ViolationKind, WorldOptions};
 
 use crate::cluster::{
-    Cluster, Echo, Tell, Word, add_client, in_lockstep, real, simulated, with_programs,
+    Cluster, Echo, Forward, Word, add_client, in_lockstep, real, simulated, with_programs,
 };
 
 fn with_program(script: &str) -> Cluster {
@@ -50,7 +50,7 @@ fn every_bad_line_is_named_with_its_number_rule_and_hint() {
     ];
     for (violation, (rule, line, cause)) in violations.iter().zip(expected) {
         for part in [rule, line, cause] {
-            assert!(violation.contains(part), "{violation:?} does not say {part:?}");
+            assert!(violation.contains(part), "{violation:?} does not contain {part:?}");
         }
     }
 }
@@ -64,8 +64,8 @@ fn good_lines_count_after_bad_ones() {
 }
 
 #[test]
-fn a_flood_of_rubbish_is_counted_but_not_kept() {
-    let mut cluster = with_program("while :; do echo rubbish; done");
+fn a_flood_of_garbage_is_counted_but_not_kept() {
+    let mut cluster = with_program("while :; do echo garbage; done");
     cluster.turn_until(|world| {
         world.protocol_violations().count_by_node().values().sum::<u64>() > 5000
     });
@@ -75,7 +75,7 @@ fn a_flood_of_rubbish_is_counted_but_not_kept() {
 }
 
 #[test]
-fn a_line_without_end_is_thrown_away() {
+fn an_overlong_line_is_discarded() {
     let limits = Limits { line_bytes: 1 << 20, ..Limits::default() };
     let script = r#"head -c 5000000 /dev/zero | tr '\0' x; echo; printf '{"src":"n0","dest":"c0","body":{"type":"hello"}}\n'; exec sleep 60"#;
     let mut cluster = with_program_under(WorldOptions { limits, ..real() }, script);
@@ -110,14 +110,14 @@ fn what_a_node_does_not_read_is_dropped_beyond_the_limit() {
 }
 
 #[test]
-fn nobody_is_blamed_for_what_a_paused_node_cannot_read() {
+fn an_overflow_at_a_paused_node_is_not_a_violation() {
     let limits = Limits { input_bytes: 1 << 10, ..Limits::default() };
     let latency = Latency::constant_ms(1.0);
     for options in [real(), simulated(1)] {
         let mut cluster = Cluster::start(WorldOptions { limits, latency, ..options }, 2);
         cluster.world.pause(cluster.nodes[1]);
         for word in 0..2000 {
-            cluster.ask("n0", Tell { word }).expect("the other node answers");
+            cluster.ask("n0", Forward { word }).expect("the other node answers");
         }
         cluster.settle(Duration::from_millis(50));
         assert_eq!(cluster.world.protocol_violations().kept(), []);
@@ -152,7 +152,7 @@ fn closed_streams_of_a_living_node_are_its_fault() {
 }
 
 #[test]
-fn an_exit_is_noticed_with_its_status_and_last_words() {
+fn an_exit_is_reported_with_its_status_and_last_output() {
     let script = r#"echo 'last words' >&2; printf '{"src":"n0","dest":"c0","body":{"type":"hello"}}\nend' ; exit 3"#;
     let mut cluster = with_program(script);
     while cluster.exits.is_empty() {
@@ -164,7 +164,7 @@ fn an_exit_is_noticed_with_its_status_and_last_words() {
     }
     let report = cluster.exits[0].to_string();
     for part in ["Node n0 exited with status 3", "after logging: last words", "    end"] {
-        assert!(report.contains(part), "{report:?} does not say {part:?}");
+        assert!(report.contains(part), "{report:?} does not contain {part:?}");
     }
     assert!(!report.contains("hello"), "a valid message is not quoted: {report}");
     assert!(cluster.exits[0].stdout_tail[0].contains("hello"));
@@ -198,7 +198,7 @@ fn a_program_that_cannot_start_says_what_to_do() {
             let spec = glomers_world::ProcessSpec { program, ..cluster.spec(&id, "") };
             let error = cluster.add_spec(id.clone(), &spec).expect_err("the program cannot start");
             assert!(error.is_about_program(), "{error}");
-            assert!(error.to_string().contains(words), "{error} does not say {words:?}");
+            assert!(error.to_string().contains(words), "{error} does not contain {words:?}");
         };
         let elf = |machine: u8| {
             let mut start = b"\x7fELF\x02\x01\x01".to_vec();
@@ -261,8 +261,8 @@ fn a_message_without_its_newline_is_named_once() {
         assert!(violations[0].contains("a complete message without a newline"), "{violations:?}");
         assert!(violations[0].contains("hello"), "{violations:?}");
     }
-    // Half a message is no violation while the node lives, and a message whose newline comes late
-    // is valid.
+    // An incomplete message is not a violation while the node is running, and a message whose
+    // newline comes late is valid.
     let mut cluster = with_program(&format!(
         "printf '%s' '{message}'; sleep 0.2; echo; printf '{{\"src\":'; exec sleep 60"
     ));
@@ -307,7 +307,7 @@ fn a_log_ends_at_its_limit_and_says_so() {
 }
 
 #[test]
-fn a_log_that_is_no_file_is_refused() {
+fn a_log_that_is_not_a_regular_file_is_refused() {
     let mut cluster = Cluster::without_nodes(real(), Journal::hash_only());
     let id = NodeId::from("n0");
     let log = cluster.log_file(&id);
@@ -354,7 +354,7 @@ fn a_storm_on_a_slow_network_is_bounded_and_named() {
     let latency = Latency::constant_ms(60_000.0);
     let mut cluster = Cluster::start(WorldOptions { limits, latency, ..simulated(0) }, 2);
     for word in 0..1000 {
-        cluster.ask("n0", Tell { word }).expect("clients have no latency");
+        cluster.ask("n0", Forward { word }).expect("clients have no latency");
     }
     let violation = cluster.world.protocol_violations().kept()[0].to_string();
     assert!(violation.contains("Node n0 sends faster than messages arrive"), "{violation}");
@@ -365,7 +365,7 @@ fn a_storm_on_a_slow_network_is_bounded_and_named() {
     assert!((100..1000).contains(&dropped), "{dropped}");
 }
 
-/// Passes on whatever comes, also what it has passed on before.
+/// Forwards every message, including duplicates.
 struct Gossip(Node);
 
 impl Gossip {
@@ -376,9 +376,9 @@ impl Gossip {
     }
 }
 
-/// Real time limits how much such nodes can say. Virtual time would stand still.
+/// Real time limits how much such nodes can send. Virtual time would never advance.
 #[test]
-fn nodes_that_answer_each_other_without_end_are_named_under_virtual_time() {
+fn a_message_storm_is_reported_and_ended_under_virtual_time() {
     let limits = Limits { messages_per_s: None, ..Limits::default() };
     let options = WorldOptions { limits, ..simulated(1) };
     let mut cluster = Cluster::without_nodes(options, Journal::hash_only());
@@ -422,7 +422,7 @@ fn a_program_that_exceeds_its_cpu_limit_is_killed() {
 /// Nodes may forward a request under its client's name, as Maelstrom's Raft demo does: the reply
 /// then goes to the client.
 #[test]
-fn a_message_under_another_name_is_delivered_under_it_journalled_and_mentioned_once() {
+fn a_message_with_a_foreign_src_is_delivered_journaled_and_noted_once() {
     let script = r#"
         printf '{"src":"c0","dest":"n1","body":{"type":"echo","msg_id":7,"echo":1}}\n'
         printf '{"src":"c0","dest":"n1","body":{"type":"echo","msg_id":8,"echo":2}}\n'
@@ -436,11 +436,7 @@ fn a_message_under_another_name_is_delivered_under_it_journalled_and_mentioned_o
     cluster.turn_until(|_| client.unclaimed_replies() == 2);
     let notes: Vec<String> = cluster.world.notes().iter().map(ToString::to_string).collect();
     assert_eq!(notes.len(), 1, "{notes:?}");
-    assert!(
-        notes[0].contains(
-            "Node n0 sends messages under another name than its own, the first as \"c0\""
-        )
-    );
+    assert!(notes[0].contains("Node n0 sent a message whose `src` is \"c0\""));
     assert!(cluster.world.protocol_violations().is_empty());
     let (_, records) = cluster.finish();
     let forwarded = |record: &&Record| {

@@ -25,7 +25,7 @@ fn family(directory: &Path) -> Option<Vec<u32>> {
     Some(pids.split_whitespace().map(|pid| pid.parse().expect("a process number")).collect())
 }
 
-/// Whether the process runs: one that is dead but not collected does not.
+/// Whether the process is running. A zombie is not.
 fn is_running(pid: u32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with(['Z', 'X']))
@@ -99,8 +99,7 @@ fn a_node_that_exits_takes_its_group_with_it() {
     }
 }
 
-/// Starts a script that writes the numbers of the processes that matter to `pids`, and waits until
-/// it has.
+/// Starts a script that writes the relevant PIDs to `pids`, and waits until it has.
 fn start_script(script: &str) -> (Cluster, Vec<u32>) {
     let mut cluster = Cluster::without_nodes(real(), Journal::in_memory());
     let node = cluster.add_program(NodeId::from("n0"), script);
@@ -129,7 +128,7 @@ fn assert_all_gone(pids: &[u32]) {
 }
 
 #[test]
-fn a_pause_and_a_kill_reach_who_left_the_group_the_session_and_the_environment() {
+fn a_pause_and_a_kill_reach_descendants_in_other_groups_and_sessions() {
     let (mut cluster, pids) = start_script(
         r#"
         setsid sleep 1000 & first=$!
@@ -180,7 +179,7 @@ fn a_node_that_is_paused_while_it_starts_a_program_is_stopped() {
 }
 
 #[test]
-fn orphans_are_collected_while_the_run_goes_on() {
+fn orphans_are_reaped_during_the_run() {
     let (mut cluster, pids) = start_script(
         r#"
         count=0
@@ -207,7 +206,7 @@ fn a_world_that_is_killed_takes_the_whole_family_with_it() {
 #[ignore = "not a test: other tests run it as a child process"]
 fn host_role() {
     let (cluster, pids) = start_family();
-    tell_and_wait(cluster, &pids);
+    forward_and_wait(cluster, &pids);
 }
 
 /// Kills a process that holds a world as soon as it has listed that world's processes, and waits
@@ -234,7 +233,7 @@ fn kill_host_of(role: &str) {
     }
 }
 
-fn tell_and_wait(mut cluster: Cluster, pids: &[u32]) {
+fn forward_and_wait(mut cluster: Cluster, pids: &[u32]) {
     let pids: Vec<String> = pids.iter().map(ToString::to_string).collect();
     fs::write("/dev/fd/3", pids.join(" ") + "\n").expect("the true stdout is at descriptor 3");
     cluster.settle(Duration::from_secs(600));

@@ -1,4 +1,4 @@
-//! The services as nodes meet them: over the network, in virtual and in real time.
+//! The services as nodes see them: over the network, in virtual and in real time.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -95,7 +95,7 @@ fn a_request_that_makes_no_sense_is_refused_with_the_reason() {
             let (code, text) = refusal(cluster.ask(service.name, Increment {}));
             assert_eq!(code, ErrorCode::NOT_SUPPORTED);
             assert!(
-                text.starts_with(&format!("{} does not know `increment`; it knows", service.name)),
+                text.starts_with(&format!("{} has no handler for `increment`", service.name)),
                 "{text}"
             );
         }
@@ -107,14 +107,14 @@ fn a_request_that_makes_no_sense_is_refused_with_the_reason() {
     });
 }
 
-/// A node under test that does only what it is told through the world.
+/// A passive node, which the test drives through the world.
 fn add_bystander(cluster: &mut Cluster, id: &str) -> HostIndex {
     let options = CoreOptions::new(cluster.world.random(id));
     let core = NodeCore::started(options, NodeId::from(id), Vec::new(), |_| Router::new(()));
     cluster.world.add_local(NodeId::from(id), HostRole::Node, core)
 }
 
-/// One node counts up under a key while another reads it; returns what was read.
+/// One node increments a key while another reads it. Returns the values that were read.
 fn reads_beside_a_writer(service: &'static str, seed: u64) -> (Vec<u64>, u64) {
     let latency = Latency::constant_ms(5.0);
     let mut cluster = cluster(WorldOptions { latency, ..simulated(seed) });
@@ -141,7 +141,7 @@ fn reads_beside_a_writer(service: &'static str, seed: u64) -> (Vec<u64>, u64) {
 }
 
 #[test]
-fn a_seed_fixes_what_the_services_draw() {
+fn the_seed_determines_the_choices_of_the_services() {
     for service in ["seq-kv", "lww-kv"] {
         assert_eq!(reads_beside_a_writer(service, 3), reads_beside_a_writer(service, 3));
         assert_ne!(reads_beside_a_writer(service, 3).0, reads_beside_a_writer(service, 4).0);
@@ -158,7 +158,7 @@ fn time_runs_backwards_for_clients_of_lww_kv_alone() {
 }
 
 #[test]
-fn a_service_draws_from_a_stream_of_its_own() {
+fn a_service_has_its_own_random_stream() {
     let answers = |is_disturbed: bool| {
         let mut cluster = cluster(simulated(7));
         let mut answers = Vec::new();
@@ -168,7 +168,7 @@ fn a_service_draws_from_a_stream_of_its_own() {
                 cluster.ask("lww-kv", write()).expect("a write always succeeds");
             }
             cluster.ask("seq-kv", write()).expect("a write always succeeds");
-            // A new client may be shown any state.
+            // A new client may observe any state.
             let writer = cluster.client;
             cluster.client = add_bystander(&mut cluster, &format!("n{count}"));
             answers.push(
@@ -213,7 +213,7 @@ fn answers_to(requests: &[(&str, &str)]) -> (Vec<String>, Vec<String>) {
     let script = format!("cat <<'END'\n{}\nEND\nexec sleep 60", lines.join("\n"));
     cluster.add_program(NodeId::from("n0"), &script);
     cluster.turn_until(|world| {
-        let violations: u64 = world.protocol_violations().count_by_node().values().sum();
+        let violations = world.protocol_violations().kept().len() as u64;
         // A request that is not answered is received all the same.
         world.network_statistics().servers.recv_count + violations >= 2 * requests.len() as u64
     });
@@ -352,7 +352,7 @@ fn a_key_that_no_float_can_hold_is_a_key() {
 }
 
 #[test]
-fn garbage_is_refused_with_a_reason_and_never_passed_over() {
+fn garbage_is_refused_with_a_reason_and_never_ignored() {
     let requests = [
         r#"{"msg_id":1,"key":1}"#,
         r#"{"type":null,"msg_id":2}"#,
@@ -373,12 +373,12 @@ fn garbage_is_refused_with_a_reason_and_never_passed_over() {
         // A missing field is null, as in Maelstrom.
         r#""type":"write_ok","in_reply_to":5"#,
         r#""type":"cas_ok","in_reply_to":6"#,
-        r#""in_reply_to":7,"code":10,"text":"lin-kv does not know `delete`"#,
+        r#""in_reply_to":7,"code":10,"text":"lin-kv has no handler for `delete`"#,
         r#""in_reply_to":8,"code":20,"text":"key \"l\" does not exist"#,
     ];
     assert_eq!(answers.len(), expected.len(), "{answers:#?}");
     for (answer, expected) in answers.iter().zip(expected) {
-        assert!(answer.contains(expected), "{answer} does not say {expected}");
+        assert!(answer.contains(expected), "{answer} does not contain {expected}");
     }
     assert_eq!(violations, Vec::<String>::new());
 }
@@ -389,7 +389,7 @@ fn what_a_service_cannot_answer_is_a_violation() {
         [r#"{"type":"read_ok","in_reply_to":1}"#, r#"{"\ud800":1}"#].map(|body| ("seq-kv", body));
     let (answers, violations) = answers_to(&requests);
     assert_eq!(answers, Vec::<String>::new());
-    for (violation, part) in violations.iter().zip(["services ask nothing", "text as keys"]) {
+    for (violation, part) in violations.iter().zip(["send no requests", "string keys"]) {
         assert!(
             violation.starts_with("Node n0 sent seq-kv a message that cannot be answered"),
             "{violation}"
@@ -400,7 +400,7 @@ fn what_a_service_cannot_answer_is_a_violation() {
 }
 
 #[test]
-fn a_request_under_the_name_of_nobody_is_the_senders_fault() {
+fn a_request_with_an_unknown_src_is_reported_for_its_sender() {
     let mut cluster = cluster(real());
     let script = r#"printf '{"src":"x9","dest":"lin-tso","body":{"type":"ts","msg_id":1}}\n'; exec sleep 60"#;
     cluster.add_program(NodeId::from("n0"), script);
@@ -410,7 +410,7 @@ fn a_request_under_the_name_of_nobody_is_the_senders_fault() {
         violation.starts_with("Node n0 sent lin-tso a message that cannot be answered"),
         "{violation}"
     );
-    assert!(violation.contains("nobody has the name \"x9\""), "{violation}");
+    assert!(violation.contains("its `src` is \"x9\""), "{violation}");
 }
 
 #[test]

@@ -83,7 +83,7 @@ impl SteppedProgram for Crash {
 }
 
 #[test]
-fn one_that_ends_is_reported_with_its_last_words() {
+fn an_exit_is_reported_with_its_last_output() {
     let mut cluster = Cluster::without_nodes(simulated(1), Journal::in_memory());
     let host = cluster
         .world
@@ -110,7 +110,7 @@ fn one_that_ends_is_reported_with_its_last_words() {
 }
 
 #[test]
-fn one_that_does_not_come_to_rest_is_killed() {
+fn a_program_that_never_becomes_idle_is_killed() {
     let mut cluster = Cluster::without_nodes(simulated(1), Journal::in_memory());
     let program = Crash { spins: true };
     let host = cluster.world.add_stepped("n0".into(), Box::new(program)).expect("the name is free");

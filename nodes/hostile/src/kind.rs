@@ -1,4 +1,4 @@
-//! The definition of a kind of misbehaviour.
+//! The definition of a kind of misbehavior.
 
 use std::io;
 
@@ -8,11 +8,11 @@ use crate::server::Server;
 
 /// One way to break the rules.
 pub(crate) struct Kind {
-    /// The name that the command line takes.
+    /// Its name on the command line.
     pub(crate) name: &'static str,
     /// When it acts.
     pub(crate) when: When,
-    /// The misbehaviour. Gets the message that the node should answer.
+    /// The misbehavior. Receives the message that the node should reply to.
     pub(crate) act: fn(&Server, &Value) -> io::Result<Next>,
 }
 

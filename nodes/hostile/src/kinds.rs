@@ -25,8 +25,8 @@ fn then_reply(result: io::Result<()>) -> io::Result<Next> {
     result.map(|()| Next::Reply)
 }
 
-/// Waits for ever, and reads nothing.
-fn wait_for_ever() -> ! {
+/// Blocks forever, without reading.
+fn wait_forever() -> ! {
     loop {
         std::thread::park();
     }

@@ -1,16 +1,16 @@
 //! A node that breaks the rules on purpose. The workbench must catch, survive and explain each
 //! violation.
 //!
-//! `hostile KIND` is a correct server of the echo workload, except for the one thing that its kind
+//! `hostile KIND` is a correct node for the echo workload, except for the one thing that its kind
 //! does. It is written without the node library, which would not let it misbehave.
 //!
-//! `hostile list` prints the kinds, one a line.
+//! `hostile list` prints the kinds, one per line.
 //!
 //! - `server`: the correct part.
 //! - `kind`: the definition of a kind: when it acts, and what the node does next.
 //! - `kinds`: all kinds: `protocol` (invalid lines), `replies` (wrong replies), `streams` (stdin,
 //!   stdout and stderr), `processes` (exits, signals and child processes).
-//! - `roles`: the behaviour of child processes.
+//! - `roles`: the behavior of child processes.
 
 mod kind;
 mod kinds;

@@ -1,4 +1,4 @@
-//! A correct server of the echo workload.
+//! A correct node for the echo workload.
 
 use std::io::{self, Write};
 

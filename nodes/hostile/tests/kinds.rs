@@ -1,5 +1,4 @@
-//! The program's own command line. What its kinds do is tested by the workbench that has to survive
-//! them.
+//! The program's command line. The workbench's tests cover what each kind does.
 
 use std::process::{Command, Output};
 

@@ -13,10 +13,10 @@ use nix::sys::signal::Signal;
 use crate::support::server::Server;
 use crate::support::{Sandbox, eventually_within, program, send};
 
-/// The kinds of nodes that run, in turn: those whose children are hard to find.
+/// The hostile kinds that are run in turn. Their child processes are hard to find.
 const KINDS: [&str; 4] =
     ["none", "daemon-without-environment", "fork-chain-in-sessions", "daemon-holds-streams"];
-/// How long a run takes at most before it is killed: one of 1 s, with its reports.
+/// The latest moment of a kill: the duration of a one-second run, including its reports.
 const LATEST_KILL_MS: u64 = 2500;
 
 #[test]
@@ -25,7 +25,7 @@ fn a_workbench_that_is_killed_leaves_no_process_and_a_directory_that_opens() {
         .map_or(4, |count| count.parse().expect("GLOMERS_KILLS is a number"));
     let sandbox = Sandbox::new();
     for round in 0..count {
-        // Spread over the whole run, in an order that looks random: a golden ratio's multiples.
+        // Multiples of the golden ratio spread the kills evenly over the run.
         let moment_ms = (round * 1545) % LATEST_KILL_MS;
         kill_a_run(
             &sandbox,

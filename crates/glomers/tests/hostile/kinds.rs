@@ -12,7 +12,7 @@ use std::time::Duration;
 use crate::support::{Sandbox, eventually_within, hostile};
 
 /// The exit status of a run with each kind, and its expected output.
-const SAID: &[(&str, i32, &[&str])] = &[
+const EXPECTED: &[(&str, i32, &[&str])] = &[
     ("none", 0, &["Everything looks good!", "all of them ok"]),
     ("answer-init-twice", 1, &["n0", "init", "twice"]),
     ("close-stdin", 1, &["n0", "stdin"]),
@@ -92,8 +92,8 @@ const SURVIVED: &[&str] = &[
 
 /// The number of concurrent runs. Each mostly waits.
 const AT_ONCE: usize = 12;
-/// Init may take 10 s, a set-up, the last operation and a final one 5 s each: a run that takes
-/// longer than this hangs.
+/// Init may take 10 s, and the setup, the last operation and a final one 5 s each. A run that takes
+/// longer than this is hanging.
 const HANG: Duration = Duration::from_secs(60);
 const MEMORY_LIMIT_KIB: u64 = 300 << 10;
 /// A node's log has a limit of 64 MiB.
@@ -103,22 +103,24 @@ const OUTPUT_LIMIT_BYTES: usize = 16 << 20;
 #[test]
 fn every_kind_ends_in_time_within_its_bounds_and_leaves_nothing() {
     let survived = SURVIVED.iter().map(|kind| (*kind, None, &[][..]));
-    let kinds = SAID.iter().map(|(kind, code, said)| (*kind, Some(*code), *said)).chain(survived);
+    let kinds =
+        EXPECTED.iter().map(|(kind, code, said)| (*kind, Some(*code), *said)).chain(survived);
     let (next, failures) = (Mutex::new(kinds), Mutex::new(Vec::new()));
     thread::scope(|scope| {
         for _ in 0..AT_ONCE {
             scope.spawn(|| {
-                while let Some((kind, code, said)) = { next.lock().expect("nobody panics").next() }
+                while let Some((kind, code, said)) =
+                    { next.lock().expect("no thread panics").next() }
                 {
-                    let faults = try_out(kind, code, said)
+                    let faults = check_kind(kind, code, said)
                         .into_iter()
                         .map(|fault| format!("{kind}: {fault}"));
-                    failures.lock().expect("nobody panics").extend(faults);
+                    failures.lock().expect("no thread panics").extend(faults);
                 }
             });
         }
     });
-    let failures = failures.into_inner().expect("nobody panics");
+    let failures = failures.into_inner().expect("no thread panics");
     assert!(failures.is_empty(), "{} faults:\n{}", failures.len(), failures.join("\n"));
 }
 
@@ -134,8 +136,8 @@ fn the_report_of_a_flood_is_written_in_bounded_memory() {
     assert!(peak_kib < MEMORY_LIMIT_KIB * 2 / 3, "the workbench grew to {peak_kib} KiB");
 }
 
-/// Runs a kind, and returns what is wrong with its end.
-fn try_out(kind: &str, expected: Option<i32>, said: &[&str]) -> Vec<String> {
+/// Runs a kind, and returns the problems with its result.
+fn check_kind(kind: &str, expected: Option<i32>, said: &[&str]) -> Vec<String> {
     let sandbox = Sandbox::new();
     let mut command =
         sandbox.command(hostile(kind, "--time-limit 0.5 --recovery-time 0 --log-stderr"));
@@ -195,8 +197,8 @@ fn try_out(kind: &str, expected: Option<i32>, said: &[&str]) -> Vec<String> {
     faults
 }
 
-/// Waits for the end of the workbench. Returns its exit status, unless it hangs, and how much
-/// memory it took at most.
+/// Waits for the workbench to exit. Returns its exit status, unless it hangs, and its peak memory
+/// use.
 fn watch(mut child: Child) -> (Option<i32>, u64) {
     let status_file = format!("/proc/{}/status", child.id());
     let (mut peak_kib, mut code) = (0, None);

@@ -2,7 +2,7 @@
 //! outlives it.
 //!
 //! - `kinds`: every kind, with its verdict and its bounds.
-//! - `sentences`: some kinds with a closer look.
+//! - `sentences`: detailed checks of some kinds.
 //! - `kills`: the workbench itself is killed.
 
 mod kills;

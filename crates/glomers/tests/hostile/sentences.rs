@@ -8,17 +8,17 @@ use nix::sys::signal::Signal;
 
 use crate::support::{Ended, Sandbox, eventually, hostile, program, send};
 
-/// A run with a hostile node that is invalid.
+/// Runs a hostile node, and expects an invalid verdict.
 #[track_caller]
-fn run(misdeed: &str, options: &str) -> (Sandbox, Ended) {
+fn run(kind: &str, options: &str) -> (Sandbox, Ended) {
     let sandbox = Sandbox::new();
-    let ended = sandbox.glomers(hostile(misdeed, options));
+    let ended = sandbox.glomers(hostile(kind, options));
     ended.expect_code(1);
     (sandbox, ended)
 }
 
 #[test]
-fn a_node_that_dies_at_once_is_named_with_its_status_and_last_words() {
+fn an_immediate_exit_is_reported_with_its_status_and_last_log_line() {
     let (_, ended) = run("die-at-once", "");
     ended.expect_said(&["n0", "status 3", "I can't go on."]);
     // There was no operation, so the output must not mention operations.
@@ -28,7 +28,7 @@ fn a_node_that_dies_at_once_is_named_with_its_status_and_last_words() {
 }
 
 #[test]
-fn a_line_of_64_mebibytes_is_discarded_and_the_node_goes_on() {
+fn a_line_of_64_mebibytes_is_discarded_and_the_node_continues() {
     let (sandbox, ended) = run("long-line", "--time-limit 3");
     ended.expect_said(&["n0", "MiB"]);
     assert!(
@@ -39,17 +39,17 @@ fn a_line_of_64_mebibytes_is_discarded_and_the_node_goes_on() {
 
 #[test]
 fn definite_errors_are_failed_operations_and_silence_is_a_timeout_of_unknown_outcome() {
-    for (misdeed, error) in [
+    for (kind, error) in [
         ("definite-error", ":error [:abort \"abort for fun\"]"),
         ("no-reply", ":error :net-timeout"),
     ] {
-        let (sandbox, _) = run(misdeed, "");
-        assert!(sandbox.read("history.edn").contains(error), "{misdeed}");
+        let (sandbox, _) = run(kind, "");
+        assert!(sandbox.read("history.edn").contains(error), "{kind}");
     }
 }
 
 #[test]
-fn the_trail_tells_where_an_answer_went() {
+fn the_trail_shows_where_a_misaddressed_reply_went() {
     let (sandbox, ended) = run("reply-to-another-client", "--concurrency 1");
     ended.expect_said(&[
         "What happened to operation 1 (echo ",
@@ -65,10 +65,10 @@ fn the_trail_tells_where_an_answer_went() {
 }
 
 #[test]
-fn a_run_that_may_fail_fast_ends_at_the_first_violation_and_says_so() {
+fn fail_fast_ends_the_run_at_the_first_violation() {
     let (sandbox, ended) = run("wrong-echo", "--time-limit 60 --fail-fast");
     ended.expect_said(&["Analysis invalid!", "something else"]);
-    ended.expect_noted(&["A violation was seen; the run ends here"]);
+    assert!(sandbox.read("jepsen.log").contains("A violation was found; stopping the run"));
     assert!(sandbox.read("history.edn").lines().count() < 20);
 }
 
@@ -98,7 +98,7 @@ fn a_node_is_not_named_like_a_service() {
 }
 
 #[test]
-fn too_few_open_files_are_named_with_the_way_out() {
+fn the_open_file_limit_is_reported_with_a_fix() {
     let sandbox = Sandbox::new();
     let test = sandbox
         .command(format!("test -w echo --node-count 25 --time-limit 1 --bin {}", program("echo")));

@@ -10,25 +10,25 @@ pub type Key<'a> = Spanned<DeString<'a>>;
 /// A value with its position.
 pub type Item<'a> = Spanned<DeValue<'a>>;
 
-/// The similarity, from 0 to 1, above which a name is suggested for a misspelt one.
-const ALIKE: f64 = 0.7;
+/// The similarity, from 0 to 1, above which a name is suggested for a misspelled one.
+const MIN_SIMILARITY: f64 = 0.7;
 
 /// An error in a text, with its position.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {problem}")]
 pub struct Mistake {
-    /// From 1.
+    /// The line, from 1.
     pub line: usize,
-    /// In characters, from 1.
+    /// The column, in characters from 1.
     pub column: usize,
     /// What was expected.
     pub problem: String,
 }
 
 impl Mistake {
-    /// A mistake at these bytes of a text.
-    pub fn new(text: &str, place: Range<usize>, problem: impl Into<String>) -> Self {
-        let before = text.get(..place.start).unwrap_or(text);
+    /// An error at this byte range of a text.
+    pub fn new(text: &str, span: Range<usize>, problem: impl Into<String>) -> Self {
+        let before = text.get(..span.start).unwrap_or(text);
         let line_start = before.rfind('\n').map_or(0, |end| end + 1);
         Self {
             line: before.matches('\n').count() + 1,
@@ -37,7 +37,7 @@ impl Mistake {
         }
     }
 
-    /// A value that is not what was expected.
+    /// An error for a value of the wrong kind.
     pub fn unexpected(text: &str, found: &Item<'_>, expected: &str) -> Self {
         let shown = text.get(found.span()).unwrap_or_default();
         let shown = glomers_protocol::text::excerpt(shown.as_bytes(), 60);
@@ -56,7 +56,7 @@ pub fn entries<'a>(table: &'a DeTable<'a>) -> Vec<(&'a Key<'a>, &'a Item<'a>)> {
 pub fn most_alike<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let alike = known.into_iter().map(|known| (strsim::jaro(name, known), known));
     alike
-        .filter(|(alike, _)| *alike > ALIKE)
+        .filter(|(alike, _)| *alike > MIN_SIMILARITY)
         .max_by(|(one, _), (other, _)| one.total_cmp(other))
         .map(|(_, name)| name)
 }
@@ -65,6 +65,6 @@ pub fn most_alike<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> O
 pub fn advice(name: &str, known: &[&str]) -> String {
     match most_alike(name, known.iter().copied()) {
         Some(meant) => format!("Did you mean `{meant}`?"),
-        None => format!("There are {}.", known.join(", ")),
+        None => format!("Expected one of {}.", known.join(", ")),
     }
 }

@@ -1,4 +1,4 @@
-//! Limits for the figures of a run: `net.servers.msgs-per-op<20`, `stable-latency.p50<400ms`.
+//! Limits on the metrics of a run: `net.servers.msgs-per-op<20`, `stable-latency.p50<400ms`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::span::Span;
 
-/// A figure and its limit, as in `--expect 'net.servers.msgs-per-op<20'`.
+/// A metric and its limit, as in `--expect 'net.servers.msgs-per-op<20'`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Expectation {
@@ -17,11 +17,11 @@ pub struct Expectation {
     bound: f64,
 }
 
-/// A number among the results, named by its path through the results map.
+/// A metric: a number in the results, identified by its path through the results map.
 ///
-/// Two names are short for others: `stable-latency` is `workload.stable-latencies`, and `latency`
-/// is how long the successful operations took, which the map does not hold. In a map of quantiles
-/// `p50` is the entry 0.5, `p5` is 0.05, `p999` is 0.999, and `max` is 1.
+/// There are two shorthands: `stable-latency` is `workload.stable-latencies`, and `latency` is the
+/// latency of successful operations, which is not in the map. In a map of quantiles, `p50` is the
+/// entry 0.5, `p5` is 0.05, `p999` is 0.999, and `max` is 1.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Figure {
     path: Vec<String>,
@@ -36,7 +36,7 @@ enum Comparison {
     More,
 }
 
-/// The comparison signs. `<=` comes before `<`, so that the longer sign is found first.
+/// The comparison operators. `<=` comes before `<`, so that the longer one matches first.
 const COMPARISONS: [(&str, Comparison); 7] = [
     ("<=", Comparison::AtMost),
     ("≤", Comparison::AtMost),
@@ -50,33 +50,33 @@ const COMPARISONS: [(&str, Comparison); 7] = [
 /// Why a text is not an expectation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExpectationError {
-    /// It has no comparison sign.
+    /// It has no comparison operator.
     #[error("{text:?} is not a comparison: {EXAMPLE}")]
     NoComparison {
-        /// What was written.
+        /// The input.
         text: String,
     },
-    /// It names no figure, or one that no run has.
-    #[error("{text:?} does not name a figure: {reason}; {EXAMPLE}")]
+    /// Its metric is missing or unknown.
+    #[error("{text:?} does not name a metric: {reason}; {EXAMPLE}")]
     Figure {
-        /// What was written.
+        /// The input.
         text: String,
         /// What is wrong with the name.
         reason: String,
     },
-    /// The limit is not a number, or has a unit that the figure does not.
+    /// The limit is not a number, or has a unit that doesn't fit the metric.
     #[error("{text:?} compares with {bound:?} instead of {expected}: {EXAMPLE}")]
     Bound {
-        /// What was written.
+        /// The input.
         text: String,
-        /// The part after the comparison sign.
+        /// The part after the comparison operator.
         bound: String,
         /// The accepted values.
         expected: &'static str,
     },
 }
 
-const EXAMPLE: &str = "write it like net.servers.msgs-per-op<20 or stable-latency.p50<400ms";
+const EXAMPLE: &str = "for example, write net.servers.msgs-per-op<20 or stable-latency.p50<400ms";
 
 /// The quantiles of `latency`.
 pub(crate) const LATENCY_QUANTILES: [&str; 4] = ["p50", "p95", "p99", "max"];
@@ -84,12 +84,12 @@ const MESSAGE_COUNTS: [&str; 4] = ["send-count", "recv-count", "msg-count", "msg
 const OPERATION_COUNTS: [&str; 4] = ["count", "ok-count", "fail-count", "info-count"];
 
 impl Expectation {
-    /// The figure.
+    /// The metric.
     pub fn figure(&self) -> &Figure {
         &self.figure
     }
 
-    /// Whether a figure is within the limit.
+    /// Whether a measured value is within the limit.
     pub fn is_met_by(&self, figure: f64) -> bool {
         match self.comparison {
             Comparison::Less => figure < self.bound,
@@ -100,7 +100,7 @@ impl Expectation {
         }
     }
 
-    /// The margin as a share of the limit: 0.25 for a figure of 15 and a limit of 20. Negative if
+    /// The margin as a fraction of the limit: 0.25 for a value of 15 and a limit of 20. Negative if
     /// the limit is exceeded. `None` unless the limit is an upper bound above zero.
     pub fn margin(&self, figure: f64) -> Option<f64> {
         self.upper_bound().filter(|bound| *bound > 0.0).map(|bound| 1.0 - figure / bound)
@@ -118,7 +118,7 @@ impl Figure {
         &self.path
     }
 
-    /// The quantile, if this figure is a latency of successful operations. One of
+    /// The quantile, if this metric is a latency of successful operations. One of
     /// [`LATENCY_QUANTILES`].
     pub(crate) fn latency_quantile(&self) -> Option<&str> {
         match self.path.as_slice() {
@@ -127,7 +127,7 @@ impl Figure {
         }
     }
 
-    /// The quantile, if this figure is a stable latency: the time until a value is on all nodes.
+    /// The quantile, if this metric is a stable latency: the time until a value is on all nodes.
     pub(crate) fn stable_latency_quantile(&self) -> Option<f64> {
         match self.path.as_slice() {
             [workload, latencies, part]
@@ -139,7 +139,7 @@ impl Figure {
         }
     }
 
-    /// Whether the figure includes messages between servers.
+    /// Whether the metric includes messages between nodes.
     pub(crate) fn is_of_servers(&self) -> bool {
         matches!(self.path.as_slice(), [net, links, _] if net == "net" && links != "clients")
     }
@@ -180,14 +180,14 @@ impl Figure {
                     };
                     one_of(count, counts)
                 }
-                _ => Err("net has figures such as net.servers.msgs-per-op".to_owned()),
+                _ => Err("net has metrics such as net.servers.msgs-per-op".to_owned()),
             },
             ["stats", "by-f", _, count] => one_of(count, &OPERATION_COUNTS),
             ["stats", count] => one_of(count, &OPERATION_COUNTS),
-            ["stats", ..] => Err("stats has figures such as stats.ok-count".to_owned()),
+            ["stats", ..] => Err("stats has metrics such as stats.ok-count".to_owned()),
             ["availability", rest @ ..] => match rest {
                 ["ok-fraction"] => Ok(()),
-                _ => Err("availability has the figure availability.ok-fraction".to_owned()),
+                _ => Err("availability has the metric availability.ok-fraction".to_owned()),
             },
             ["workload", _, ..] | ["warnings", _] => Ok(()),
             ["warnings", ..] => {
@@ -251,10 +251,10 @@ impl FromStr for Expectation {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let compact: String = text.chars().filter(|character| !character.is_whitespace()).collect();
-        let Some(place) = compact.find(['<', '>', '=', '≤', '≥']) else {
+        let Some(index) = compact.find(['<', '>', '=', '≤', '≥']) else {
             return Err(ExpectationError::NoComparison { text: text.to_owned() });
         };
-        let (figure, rest) = compact.split_at(place);
+        let (figure, rest) = compact.split_at(index);
         let (sign, comparison) = COMPARISONS
             .iter()
             .find(|(sign, _)| rest.starts_with(sign))
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn what_compares_nothing_is_refused_with_an_example() {
+    fn an_invalid_comparison_is_refused_with_an_example() {
         for wrong in [
             "net",
             "<5",
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn a_figure_that_no_run_has_is_refused_before_the_run() {
+    fn an_unknown_metric_is_refused_before_the_run() {
         for wrong in [
             "net.server.msgs-per-op<1",
             "net.servers.messages<1",

@@ -1,4 +1,4 @@
-//! Explicit operations, which replace randomly drawn ones.
+//! Explicit operations, which replace randomly generated ones.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 
 use super::span::Span;
 
-/// An operation with its time and its client. It is displayed and serialised as
-/// `at 1.2s client 3 add 7`: the function, the value as EDN, and any extra entries as an EDN map.
+/// An operation with its time and its client. It is displayed and serialized as `at 1.2s client 3
+/// add 7`: the function, the value as EDN, and any extra entries as an EDN map.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct PlannedOperation {
-    /// How long after the first operation could start. It is invoked later if its client is busy
-    /// then.
+    /// The time since the start of the workload. If the client is busy then, the operation is
+    /// invoked later.
     pub at: Duration,
     /// The client's thread, from 0: thread `i` talks to node `i` modulo the number of nodes.
     pub thread: usize,
@@ -72,13 +72,13 @@ impl FromStr for PlannedOperation {
             }
         };
         if word("`at`")? != "at" {
-            return Err("an operation begins with `at TIME client NUMBER`".to_owned());
+            return Err("an operation must start with `at TIME client NUMBER`".to_owned());
         }
         let time = word("a time")?;
         let Span(at) =
             time.parse().map_err(|expected| format!("expected {expected}, found {time:?}"))?;
         if word("`client`")? != "client" {
-            return Err("an operation begins with `at TIME client NUMBER`".to_owned());
+            return Err("an operation must start with `at TIME client NUMBER`".to_owned());
         }
         let thread = word("the number of a client")?;
         let thread = thread
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_operation_is_refused_with_the_reason() {
+    fn an_invalid_operation_is_refused_with_the_reason() {
         for (text, expected) in [
             ("", "the line ends where `at`"),
             ("on 1s client 0 read nil", "begins with `at TIME"),

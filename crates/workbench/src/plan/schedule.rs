@@ -1,4 +1,4 @@
-//! The delivery order of messages between servers, under virtual time.
+//! The delivery order of messages between nodes, under virtual time.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::span::Span;
 
-/// How the delivery order of messages between servers is chosen.
+/// How the delivery order of messages between nodes is chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Schedule {
@@ -20,7 +20,7 @@ pub enum Schedule {
     /// By priorities of links, which change at a few points: a few messages are very late. See
     /// [`DeliveryOrder::pct`].
     Pct,
-    /// By a priority for each message, drawn anew when another one overtakes it. See
+    /// By a random priority per message, which changes when another message overtakes it. See
     /// [`DeliveryOrder::pos`].
     Pos,
 }
@@ -68,15 +68,15 @@ impl FromStr for Schedule {
     }
 }
 
-/// The delay of a link's messages from a given moment on, written as `at 1.2s n1 to n2 takes 48ms`.
-/// The moment is counted from when the first operation could start.
+/// The delay of a link's messages from a given time on, written as `at 1.2s n1 to n2 takes 48ms`.
+/// The time is counted from the start of the workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct PlannedDelay(pub LinkDelay);
 
 impl PlannedDelay {
     /// Whether a line of a replay looks like a delay.
-    pub(crate) fn is_meant(line: &str) -> bool {
+    pub(crate) fn looks_like(line: &str) -> bool {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         words.first() == Some(&"at")
             && words.get(3) == Some(&"to")
@@ -86,10 +86,10 @@ impl PlannedDelay {
     /// The delays of a run, without entries that repeat their link's previous delay.
     pub(crate) fn of_run(delays: Vec<LinkDelay>) -> Vec<Self> {
         let mut last = std::collections::BTreeMap::<(NodeId, NodeId), Duration>::new();
-        let is_news = |entry: &LinkDelay| {
+        let is_change = |entry: &LinkDelay| {
             last.insert((entry.src.clone(), entry.dest.clone()), entry.delay) != Some(entry.delay)
         };
-        delays.into_iter().filter(is_news).map(Self).collect()
+        delays.into_iter().filter(is_change).map(Self).collect()
     }
 }
 
@@ -143,7 +143,7 @@ mod tests {
     fn a_delay_is_read_as_it_was_written() {
         let text = "at 1.200000001s n1 to lin-kv takes 48ms";
         let delay: PlannedDelay = text.parse().expect("it is a delay");
-        assert!(PlannedDelay::is_meant(text) && delay.to_string() == text);
+        assert!(PlannedDelay::looks_like(text) && delay.to_string() == text);
         for (wrong, expected) in [
             ("at 1.2s n1 to n2 takes", "expected a delay such as"),
             ("at 1 n1 to n2 takes 3ms", "expected a time with its unit"),
@@ -151,6 +151,6 @@ mod tests {
         ] {
             assert!(wrong.parse::<PlannedDelay>().expect_err(wrong).contains(expected));
         }
-        assert!(!PlannedDelay::is_meant("at 1s for 2s cut n1 from n2"));
+        assert!(!PlannedDelay::looks_like("at 1s for 2s cut n1 from n2"));
     }
 }

@@ -16,7 +16,7 @@ pub struct Setting {
     pub name: &'static str,
     /// Its help.
     pub doc: &'static str,
-    /// The default, as typed.
+    /// The default, as it would be written on the command line.
     pub default: &'static str,
     /// The accepted values.
     pub kind: SettingKind,
@@ -25,7 +25,7 @@ pub struct Setting {
 /// The values that a setting accepts.
 #[derive(Debug, Clone, Copy)]
 pub enum SettingKind {
-    /// A whole number above zero.
+    /// A positive integer.
     Count,
     /// A number from 0 to 1.
     Fraction,
@@ -42,7 +42,7 @@ pub enum SettingKind {
 /// Why a setting can't be set.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SettingError {
-    /// It can't have this value.
+    /// The value is invalid.
     #[error("--{name} {value}: expected {expected}")]
     Value {
         /// The setting.
@@ -52,7 +52,7 @@ pub enum SettingError {
         /// The accepted values.
         expected: String,
     },
-    /// No workload and no fault has it.
+    /// No workload or fault has this setting.
     #[error("there is no option --{name}")]
     Unknown {
         /// The setting.
@@ -60,8 +60,8 @@ pub enum SettingError {
     },
     /// It belongs to other workloads.
     #[error(
-        "--{name} would do nothing: it belongs to -w {workloads}, and this is -w {workload}. Leave \
-         it out, or choose that workload."
+        "--{name} has no effect: it belongs to -w {workloads}, not -w {workload}. Remove it, or \
+         choose that workload."
     )]
     OfWorkload {
         /// The setting.
@@ -73,8 +73,7 @@ pub enum SettingError {
     },
     /// It belongs to faults that the plan does not have.
     #[error(
-        "--{name} would do nothing: it belongs to --nemesis {faults}. Leave it out, or add that \
-         fault."
+        "--{name} has no effect: it belongs to --nemesis {faults}. Remove it, or add that fault."
     )]
     OfFault {
         /// The setting.
@@ -122,11 +121,11 @@ impl Setting {
             }
             SettingKind::Words(words) => (
                 items(value).next().is_some() && items(value).all(|item| words.contains(&item)),
-                format!("some of {}", words.join(", ")),
+                format!("one or more of {}", words.join(", ")),
             ),
             SettingKind::Models => (
                 items(value).all(|item| item.parse::<Model>().is_ok()),
-                format!("some of {}", Model::names().join(", ")),
+                format!("one or more of {}", Model::names().join(", ")),
             ),
         };
         if fits {
@@ -146,7 +145,7 @@ impl Settings {
     /// Sets a setting.
     ///
     /// # Errors
-    /// [`SettingError::Value`]; then nothing changes.
+    /// [`SettingError::Value`]. The settings are then unchanged.
     pub fn set(&mut self, setting: &Setting, value: &str) -> Result<(), SettingError> {
         setting.check(value)?;
         self.0.insert(setting.name.to_owned(), value.to_owned());
@@ -169,7 +168,7 @@ impl Settings {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// A setting as typed.
+    /// The raw text of a setting.
     pub fn text<'a>(&'a self, setting: &Setting) -> &'a str {
         self.0.get(setting.name).map_or(setting.default, String::as_str)
     }
@@ -202,8 +201,8 @@ impl Settings {
     }
 }
 
-/// The parts of a list, without the blanks around them. (Maelstrom splits only at a comma with
-/// blanks on both sides.)
+/// The items of a comma-separated list, trimmed. (Maelstrom splits only at a comma with spaces on
+/// both sides.)
 fn items(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
@@ -236,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn of_some_words_there_is_at_least_one() {
+    fn a_word_list_must_not_be_empty() {
         const NODES: Setting = Setting {
             name: "nodes",
             doc: "",
@@ -250,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_refused_and_nothing_changes() {
+    fn an_invalid_value_is_refused_and_changes_nothing() {
         let mut settings = Settings::default();
         for wrong in ["0", "-1", "ten", "1.5", ""] {
             assert!(settings.set(&COUNT, wrong).is_err(), "{wrong:?} was accepted");

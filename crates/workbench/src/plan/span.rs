@@ -33,7 +33,7 @@ impl Span {
     }
 }
 
-/// Needs a unit. The error is what was expected.
+/// Requires a unit. The error describes the expected input.
 impl FromStr for Span {
     type Err = &'static str;
 
@@ -48,7 +48,7 @@ impl FromStr for Span {
     }
 }
 
-/// A number as people write it: `0.5`, or `1/2` as in EDN.
+/// Parses a decimal such as `0.5`, or a ratio such as `1/2`, as in EDN.
 pub fn number(text: &str) -> Option<f64> {
     let (above, below) = text.split_once('/').unwrap_or((text, "1"));
     let below = below.trim().parse::<f64>().ok().filter(|below| *below != 0.0)?;
@@ -74,11 +74,11 @@ fn seconds(text: &str, default: &str) -> Option<f64> {
 /// the `e` of a number such as `1e3`.
 fn end_of_part(text: &str) -> usize {
     let mut before = [' ', ' '];
-    for (place, character) in text.char_indices() {
+    for (index, character) in text.char_indices() {
         let [last_but_one, last] = before;
         let is_exponent = last == 'e' && last_but_one.is_ascii_digit();
         if character.is_ascii_digit() && last.is_alphabetic() && !is_exponent {
-            return place;
+            return index;
         }
         if character != ' ' {
             before = [last, character];
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_duration_is_refused() {
+    fn an_invalid_duration_is_refused() {
         for text in [
             "",
             "s",

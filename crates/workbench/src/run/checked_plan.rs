@@ -14,7 +14,7 @@ use super::nemeses::script::{self, ScriptError, Statement};
 use super::registry::find_setting;
 use crate::plan::settings::SettingError;
 use crate::plan::span::Span;
-use crate::plan::{Plan, PlannedDelay, PlannedOperation, problem_of_name};
+use crate::plan::{Plan, PlannedDelay, PlannedOperation, name_problem};
 use crate::workloads::{self, Definition, Workload, WorkloadError};
 
 /// Why a plan is invalid.
@@ -35,7 +35,7 @@ pub enum PlanError {
     #[error(transparent)]
     Setting(#[from] SettingError),
     /// The fault script is invalid.
-    #[error("the script of faults, {0}")]
+    #[error("the fault script, {0}")]
     Script(#[from] ScriptError),
     /// The workload has no such operation.
     #[error("{workload} has no operation `{operation}`. Write {expected}.")]
@@ -57,21 +57,21 @@ pub enum PlanError {
         /// What is wrong with it.
         problem: &'static str,
     },
-    /// A number is outside of its range.
+    /// A number is out of range.
     #[error("{what} {expected}, but is {value}")]
     OutOfRange {
-        /// What is counted or measured.
+        /// The name of the quantity.
         what: &'static str,
-        /// What it must be.
+        /// The requirement.
         expected: &'static str,
-        /// What it was.
+        /// The actual value.
         value: String,
     },
 }
 
-/// The most nodes that a run may have.
+/// The maximum number of nodes in a run.
 pub const MAX_NODES: usize = 1000;
-/// The most clients that a run may have.
+/// The maximum number of clients in a run.
 pub const MAX_CLIENTS: usize = 100_000;
 
 /// A validated plan, with its workload definition and its parsed fault script.
@@ -110,8 +110,7 @@ impl CheckedPlan {
     /// If the plan is invalid.
     #[track_caller]
     pub(crate) fn or_panic(plan: &Plan) -> Self {
-        Self::new(plan.clone())
-            .unwrap_or_else(|error| panic!("this plan can't be carried out: {error}"))
+        Self::new(plan.clone()).unwrap_or_else(|error| panic!("this plan is invalid: {error}"))
     }
 
     /// The definition of its workload.
@@ -129,14 +128,14 @@ impl CheckedPlan {
         &self.faults
     }
 
-    /// Replaces the fault script by these statements.
+    /// Replaces the fault script with these statements.
     pub(crate) fn with_faults(mut self, faults: Vec<Statement>) -> Self {
         self.plan.nemesis_script = (!faults.is_empty()).then(|| script::write(&faults));
         self.faults = faults;
         self
     }
 
-    /// Replaces the delays of messages between servers.
+    /// Replaces the delays of messages between nodes.
     pub(crate) fn with_delays(mut self, delays: Option<Vec<PlannedDelay>>) -> Self {
         self.plan.delays = delays;
         self
@@ -182,9 +181,9 @@ fn check_values(plan: &Plan) -> Result<(), PlanError> {
         let known = nemeses::names().collect::<Vec<_>>().join(", ");
         return Err(PlanError::UnknownFault { name: name.clone(), known });
     }
-    for (place, node) in plan.nodes.iter().enumerate() {
-        let problem = problem_of_name(node).or_else(|| {
-            plan.nodes[..place].contains(node).then_some("is used twice, but names must be unique")
+    for (index, node) in plan.nodes.iter().enumerate() {
+        let problem = name_problem(node).or_else(|| {
+            plan.nodes[..index].contains(node).then_some("is used twice, but names must be unique")
         });
         if let Some(problem) = problem {
             return Err(PlanError::NodeName { name: node.to_string(), problem });
@@ -205,7 +204,7 @@ fn check_values(plan: &Plan) -> Result<(), PlanError> {
     )?;
     check_range(
         "the mean latency in milliseconds",
-        "must be from 0 to a day",
+        "must be from 0 to 86400000 (a day)",
         &plan.latency.mean_ms,
         0.0..=86.4e6,
     )?;
@@ -221,7 +220,7 @@ fn check_values(plan: &Plan) -> Result<(), PlanError> {
         return Ok(());
     }
     check_range(
-        "the interval of the nemesis",
+        "the nemesis interval",
         "must be above 0 and at most a year",
         &Span(plan.nemesis_interval),
         intervals,
@@ -236,9 +235,9 @@ fn check_operations(
     plan: &Plan,
 ) -> Result<(), PlanError> {
     let client = (definition.build)(plan).client;
-    for (place, PlannedOperation { f, value, .. }) in operations.iter().enumerate() {
+    for (index, PlannedOperation { f, value, .. }) in operations.iter().enumerate() {
         client.check(f, value).map_err(|expected| PlanError::Operation {
-            place,
+            place: index,
             operation: format!("{f} {value}"),
             workload: plan.workload.clone(),
             expected,
@@ -267,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_plan_without_options_of_every_workload_can_be_carried_out() {
+    fn the_default_plan_of_every_workload_is_valid() {
         for workload in workloads::names() {
             CheckedPlan::new(Plan::new(workload, 0))
                 .unwrap_or_else(|error| panic!("{workload}: {error}"));
@@ -275,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_carried_out_is_refused_with_the_reason() {
+    fn an_invalid_plan_is_refused_with_the_reason() {
         type Spoil = fn(&mut Plan);
         let wrong: [(&str, Spoil); 14] = [
             ("no workload \"meteor\"", |plan| plan.workload = "meteor".to_owned()),

@@ -64,7 +64,7 @@ impl Clients {
         Context { now, free: &self.free, processes: &self.processes, random: &mut self.random }
     }
 
-    /// How many operations are under way.
+    /// The number of operations in progress.
     pub(super) fn busy_count(&self) -> usize {
         self.threads.len() - self.free.count()
     }
@@ -90,7 +90,7 @@ impl Clients {
         !self.completed.borrow().is_empty()
     }
 
-    /// The next completed operation, with its thread. The thread stays busy until it is given back.
+    /// The next completed operation, with its thread. The thread stays busy until it is released.
     pub(super) fn next_completed(&mut self) -> Option<(usize, Operation)> {
         self.completed.borrow_mut().pop_front()
     }

@@ -15,7 +15,7 @@ use glomers_world::{
     HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
 };
 
-use self::membership::{Changes, Standing};
+use self::membership::{Changes, Membership};
 use crate::plan::Plan;
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
@@ -58,7 +58,7 @@ impl Hosting {
     }
 }
 
-/// How a node answered init and the workload's set-up.
+/// How a node replied to init and to the workload's setup request.
 #[derive(Debug)]
 pub(crate) enum Preparation {
     /// It is ready.
@@ -67,7 +67,7 @@ pub(crate) enum Preparation {
     NoInit,
     /// It answered init with an error or something unexpected; the text says what.
     WrongInit(String),
-    /// It did not answer the workload's own set-up, a request of this type.
+    /// It did not reply correctly to the workload's setup request, which has this type.
     SetUp { kind: &'static str, failure: RequestFailure },
 }
 
@@ -90,17 +90,17 @@ pub(crate) struct Cluster {
 
 /// A node, dead or alive.
 struct Server {
-    standing: Standing,
+    membership: Membership,
     /// Its newest host; `None` before its first start.
     host: Option<HostIndex>,
     is_paused: bool,
-    /// Whether the newest host has answered init and the set-up.
+    /// Whether the newest host has answered init and the setup.
     is_ready: bool,
-    /// How often it was started.
+    /// How many times it was started.
     starts: u64,
     /// The client that sent init to the newest host. It is kept so that a second answer is noticed.
     initiator: Option<HostIndex>,
-    /// How often a kill has wiped the node's storage.
+    /// How many times a kill has wiped the node's storage.
     disk: u64,
     /// The files of a node inside this process. They outlive its hosts.
     storage: Storage,
@@ -110,9 +110,9 @@ struct Server {
 
 impl Server {
     /// A node that has not been started.
-    fn new(id: &NodeId, seed: u64, standing: Standing) -> Self {
+    fn new(id: &NodeId, seed: u64, membership: Membership) -> Self {
         Self {
-            standing,
+            membership,
             host: None,
             is_paused: false,
             is_ready: false,
@@ -128,7 +128,7 @@ impl Server {
 impl Cluster {
     pub(crate) fn new(plan: &Plan, hosting: Hosting, set_up: Option<SetUp>) -> Self {
         let (ids, seed) = (plan.nodes.clone(), plan.seed);
-        let servers = ids.iter().map(|id| Server::new(id, seed, Standing::Member)).collect();
+        let servers = ids.iter().map(|id| Server::new(id, seed, Membership::Member)).collect();
         Self {
             seed,
             kill_loss: plan.nemesis_kill_storage.loss(),
@@ -147,13 +147,13 @@ impl Cluster {
     /// The nodes that have not left, dead or alive, in the order in which they joined.
     pub(crate) fn present(&self) -> Vec<NodeId> {
         let is_present =
-            |server: &Server| !matches!(server.standing, Standing::Stopped | Standing::Gone);
+            |server: &Server| !matches!(server.membership, Membership::Stopped | Membership::Gone);
         let present = self.ids.iter().zip(&self.servers).filter(|(_, server)| is_present(server));
         present.map(|(id, _)| id.clone()).collect()
     }
 
     /// The index of a node in `ids`.
-    pub(crate) fn place(&self, id: &NodeId) -> Option<usize> {
+    pub(crate) fn index_of(&self, id: &NodeId) -> Option<usize> {
         self.ids.iter().position(|known| known == id)
     }
 
@@ -193,7 +193,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Sends a node init and, once it has answered, the workload's set-up. The outcome is returned
+    /// Sends a node init and, once it has answered, the workload's setup. The outcome is returned
     /// by [`Cluster::preparation`].
     pub(crate) fn send_init(&mut self, world: &mut World, node: usize) {
         let id = self.ids[node].clone();
@@ -201,13 +201,14 @@ impl Cluster {
         let init = Init { node_id: id.clone(), node_ids: self.changes.members() };
         let server = &mut self.servers[node];
         server.initiator = Some(host);
-        // A restarted node, like a new one, gets init and the set-up before any other request.
+        // A restarted node, like a new one, gets init and the setup before any other request.
         if let (Some(node_host), Startup::Staggered) = (server.host, world.options().startup) {
             world.reserve(node_host, host);
         }
         let (start, answers) = (server.starts, Rc::clone(&self.answers));
-        let joining = Some(self.changes.clone()).filter(|_| server.standing == Standing::Joining);
-        // At the start of a run, the set-up is sent only after all nodes have answered init.
+        let joining =
+            Some(self.changes.clone()).filter(|_| server.membership == Membership::Joining);
+        // At the start of a run, the setup is sent only after all nodes have answered init.
         let set_up = if start == 1 && joining.is_none() { None } else { self.set_up.clone() };
         world.spawn(host, async move {
             let preparation = match (send_init(&client, &id, &init).await, set_up) {
@@ -224,7 +225,7 @@ impl Cluster {
         });
     }
 
-    /// Sends every node the workload's set-up. Returns whether the workload has one.
+    /// Sends every node the workload's setup. Returns whether the workload has one.
     pub(crate) fn set_up(&mut self, world: &mut World) -> bool {
         let Some(set_up) = self.set_up.clone() else { return false };
         for node in 0..self.ids.len() {
@@ -240,13 +241,13 @@ impl Cluster {
         true
     }
 
-    /// The next answer to init or to a set-up, if one has arrived. Ignores answers from before the
+    /// The next answer to init or to a setup, if one has arrived. Ignores answers from before the
     /// node was killed.
     pub(crate) fn preparation(&mut self, world: &mut World) -> Option<(NodeId, Preparation)> {
         loop {
             let (id, start, preparation) = self.answers.borrow_mut().pop_front()?;
-            let Some(place) = self.place(&id) else { continue };
-            let server = &mut self.servers[place];
+            let Some(index) = self.index_of(&id) else { continue };
+            let server = &mut self.servers[index];
             if let Some(host) = server.host.filter(|_| server.starts == start) {
                 world.end_reservation(host);
                 server.is_ready = matches!(preparation, Preparation::Ready);
@@ -261,7 +262,7 @@ impl Cluster {
         self.running_host(world, node).is_some()
     }
 
-    /// Whether the node is running and has answered init and the workload's set-up.
+    /// Whether the node is running and has answered init and the workload's setup.
     pub(crate) fn is_ready(&self, world: &World, node: usize) -> bool {
         self.is_running(world, node) && self.servers[node].is_ready
     }
@@ -354,7 +355,7 @@ fn first_msg_id(starts: u64) -> u64 {
 async fn send_init(client: &ClientHandle, node: &NodeId, init: &Init) -> Preparation {
     let request = RawBody::of(init).expect("init is an object");
     match client.request(node, Init::TYPE, request, INIT_TIMEOUT).await {
-        Ok(reply) => why_no_init_ok(&reply).map_or(Preparation::Ready, Preparation::WrongInit),
+        Ok(reply) => init_reply_problem(&reply).map_or(Preparation::Ready, Preparation::WrongInit),
         Err(RequestError::TimedOut(_)) => Preparation::NoInit,
         Err(RequestError::Refused(error)) => {
             let text = excerpt(&error.to_string(), 2 * QUOTE_CHARS);
@@ -369,8 +370,8 @@ async fn send_init(client: &ClientHandle, node: &NodeId, init: &Init) -> Prepara
     }
 }
 
-/// What is wrong with a reply to init, if anything is.
-fn why_no_init_ok(reply: &RawReply) -> Option<String> {
+/// Describes the problem with a reply to init, if there is one.
+fn init_reply_problem(reply: &RawReply) -> Option<String> {
     (reply.kind != InitOk::TYPE).then(|| {
         format!(
             "answered its init message with type \"{}\" instead of \"{}\": {}",

@@ -20,14 +20,14 @@ pub enum Ending {
         /// The signal's number.
         signal: u8,
     },
-    /// A node did not get as far as the first operation.
+    /// A node failed before the first operation.
     NotStarted {
         /// The node.
         node: NodeId,
         /// How it failed.
         reason: String,
     },
-    /// A checker saw a violation, and the plan says to stop there.
+    /// A checker found a violation, and the plan has `fail_fast`.
     FailedFast,
     /// Under virtual time, the nodes exceeded the plan's message limit.
     MessageStorm(Box<MessageStorm>),
@@ -47,8 +47,8 @@ pub enum Ending {
 }
 
 impl Ending {
-    /// Whether the run was cut short, so that the remaining operations might have supplied what is
-    /// missing at the end.
+    /// Whether the run was cut short. Its history may then lack operations that a complete run
+    /// would have.
     pub fn is_early(&self) -> bool {
         !matches!(self, Self::Complete | Self::NotStarted { .. })
     }
@@ -62,27 +62,26 @@ pub struct Ended {
     pub replies: ReplyLog,
     /// How late the workbench itself woke up.
     pub lateness: Lateness,
-    /// Failures of nodes after the first operation, other than towards clients: to get ready, or to
-    /// take part in a membership change.
+    /// Nodes that failed to restart or to take part in a membership change, each with the reason.
     pub failures: Vec<(NodeId, String)>,
-    /// The nodes that ended by themselves.
+    /// The nodes that exited on their own.
     pub exits: Vec<ExitReport>,
-    /// The faults that were injected, as a script that repeats them.
+    /// The injected faults, as a script that replays them.
     pub faults: FaultScript,
-    /// The world, with its counters and complaints.
+    /// The world, with its counters and protocol violations.
     pub world: World,
 }
 
-/// Why a run could not be carried out.
+/// Why a run could not be executed.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// The plan can't be carried out.
+    /// The plan is invalid.
     #[error(transparent)]
     Plan(#[from] PlanError),
     /// A process could not be started.
     #[error(transparent)]
     Spawn(#[from] SpawnError),
-    /// The journal can't be written, such as on a full disk.
+    /// The journal can't be written, for example because the disk is full.
     #[error(transparent)]
     Journal(#[from] JournalError),
 }

@@ -19,8 +19,8 @@ pub trait Observer {
     fn operation(&mut self, operation: Operation);
     /// Called after every turn of the event loop, for showing progress.
     fn turn(&mut self, world: &World, elapsed: Time);
-    /// Whether the run has failed already, so that it may end early. Called once a turn if the plan
-    /// has `fail_fast`.
+    /// Whether the run has already failed, so that it can end early. Called once per turn if the
+    /// plan has `fail_fast`.
     fn has_failed(&self) -> bool {
         false
     }
@@ -42,7 +42,7 @@ pub enum Event<'a> {
     },
     /// A fault begins or ends.
     Fault {
-        /// When, counted from when the first operation could start.
+        /// The time since the start of the workload.
         at: Time,
         /// The fault in script syntax: `cut n1 from n2, n3`.
         fault: &'a str,
@@ -56,7 +56,7 @@ pub enum Event<'a> {
     },
     /// A node broke the protocol.
     ProtocolViolation {
-        /// Who did what, in one sentence, escaped and shortened.
+        /// The node and its violation, in one sentence, escaped and shortened.
         text: &'a str,
     },
     /// An assertion of a node does not hold.
@@ -66,14 +66,14 @@ pub enum Event<'a> {
     },
     /// No more operations are invoked; those in progress may still complete.
     Draining {
-        /// Whether these are the final operations; otherwise the time limit has come.
+        /// Whether these are the final operations; otherwise the time limit was reached.
         is_final: bool,
         /// How many operations are still in progress.
         operations: usize,
     },
     /// Every fault is healed; the nodes may recover for this long before the final operations.
     Recovering {
-        /// How long.
+        /// The recovery time.
         pause: Duration,
     },
     /// The final operations begin.
@@ -84,7 +84,7 @@ pub enum Event<'a> {
     TearingDown,
 }
 
-/// How much of a fault a line of the log shows, in characters.
+/// The maximum length of a fault in a log line, in characters.
 const FAULT_CHARS: usize = 160;
 
 impl fmt::Display for Event<'_> {
@@ -95,13 +95,13 @@ impl fmt::Display for Event<'_> {
                 let after_ms = after.since(Time::ZERO).as_secs_f64() * 1e3;
                 write!(
                     formatter,
-                    "Every node has answered init, after {after_ms:.0} ms; the clients begin"
+                    "All nodes were initialized in {after_ms:.0} ms; starting the clients"
                 )
             }
-            // Faults on single links of many nodes take thousands of characters. `faults.txt` has
-            // them all.
+            // A fault on individual links of many nodes takes thousands of characters. `faults.txt`
+            // has the full text.
             Self::Fault { at, fault, has_begun } => {
-                let what = if *has_begun { "fault" } else { "healed" };
+                let what = if *has_begun { "fault starts" } else { "fault ends" };
                 let at_s = at.as_ns() as f64 / 1e9;
                 write!(formatter, "{at_s:.3} s  {what}: {}", excerpt(fault, FAULT_CHARS))
             }
@@ -115,14 +115,14 @@ impl fmt::Display for Event<'_> {
                 let what = if *is_final {
                     "The last operation was invoked"
                 } else {
-                    "The time limit is reached"
+                    "The time limit was reached"
                 };
                 match *operations as u64 {
                     0 => formatter.write_str(what),
-                    1 => write!(formatter, "{what}; 1 operation is still under way"),
+                    1 => write!(formatter, "{what}; 1 operation is still in progress"),
                     many => write!(
                         formatter,
-                        "{what}; {} are still under way",
+                        "{what}; {} are still in progress",
                         count(many, "operation")
                     ),
                 }
@@ -130,12 +130,12 @@ impl fmt::Display for Event<'_> {
             Self::Recovering { pause } => {
                 write!(
                     formatter,
-                    "The nodes may recover for {} s before the final operations",
+                    "Waiting {} s for the nodes to recover before the final operations",
                     pause.as_secs_f64()
                 )
             }
-            Self::Finishing => formatter.write_str("The nodes have recovered; the clients finish"),
-            Self::FailedFast => formatter.write_str("A violation was seen; the run ends here"),
+            Self::Finishing => formatter.write_str("Starting the final operations"),
+            Self::FailedFast => formatter.write_str("A violation was found; stopping the run"),
             Self::TearingDown => formatter.write_str("Stopping the nodes"),
         }
     }
@@ -146,16 +146,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_takes_one_line_however_many_nodes_it_strikes() {
+    fn a_fault_takes_one_line_however_many_nodes_it_affects() {
         let at = Time::from_ns(1_234_567_890);
         let fault = format!(
             "cut n1 from {}",
             (2..200).map(|node| format!("n{node}, ")).collect::<String>()
         );
         let line = Event::Fault { at, fault: &fault, has_begun: true }.to_string();
-        assert!(line.starts_with("1.235 s  fault: cut n1 from n2, n3"), "{line}");
+        assert!(line.starts_with("1.235 s  fault starts: cut n1 from n2, n3"), "{line}");
         assert!(line.chars().count() < 250 && line.contains('…'), "{line}");
         let line = Event::Fault { at, fault: "pause n1", has_begun: false }.to_string();
-        assert_eq!(line, "1.235 s  healed: pause n1");
+        assert_eq!(line, "1.235 s  fault ends: pause n1");
     }
 }

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_figures_are_those_of_what_was_recorded() {
+    fn the_metrics_match_the_recorded_values() {
         let mut lateness = Lateness::default();
         assert_eq!((lateness.count(), lateness.p99_ms(), lateness.max_ms()), (0, 0.0, 0.0));
         (0..98).for_each(|_| lateness.record(Duration::from_micros(50)));

@@ -1,9 +1,9 @@
 //! The nemesis: the faults that a run injects.
 //!
-//! Random faults, one per file, begin and end in turn, with random pauses around
-//! `--nemesis-interval`. Each has its own schedule and random stream, so switching one off does not
+//! Random faults, one per file, alternately start and end, with random pauses that average
+//! `--nemesis-interval`. Each has its own schedule and random stream, so disabling one does not
 //! affect the others. A [`script`] lists faults with their times. In both cases a fault is a value,
-//! which `fault` injects and heals. The faults of any run can be written as a script that repeats
+//! which `fault` injects and heals. The faults of any run can be written as a script that replays
 //! them.
 
 mod asymmetric;
@@ -47,7 +47,7 @@ pub struct Definition {
     pub explanation: &'static str,
     /// Its options.
     pub settings: &'static [&'static Setting],
-    build: fn(&Settings) -> Draw,
+    build: fn(&Settings) -> Generator,
 }
 
 /// Every fault, in alphabetical order.
@@ -88,18 +88,18 @@ pub fn find(name: &str) -> Option<&'static Definition> {
     ALL.iter().find(|definition| definition.name == name)
 }
 
-/// Draws the fault each time it begins. Uses only the given stream, and makes the same number of
-/// draws whatever the nodes do.
-type Draw = Box<dyn FnMut(&[NodeId], &mut Random) -> Drawn>;
+/// Generates a fault each time one starts. Uses only the given stream, and consumes the same amount
+/// of it regardless of what the nodes do.
+type Generator = Box<dyn FnMut(&[NodeId], &mut Random) -> Generated>;
 
-/// A fault as it was drawn.
-pub(crate) struct Drawn {
+/// A randomly generated fault.
+pub(crate) struct Generated {
     fault: Fault,
-    /// The choice that was made, as the history shows it before the fault begins.
-    asked: Value,
+    /// The random choice, for the request entry in the history.
+    request: Value,
 }
 
-/// What a fault works on.
+/// The world and cluster that a fault acts on.
 pub(crate) struct FaultContext<'a> {
     pub(crate) world: &'a mut World,
     pub(crate) cluster: &'a mut Cluster,
@@ -119,8 +119,8 @@ pub(crate) struct Step {
     pub(crate) fault: String,
     pub(crate) has_begun: bool,
     pub(crate) f: Name,
-    pub(crate) asked: Value,
-    pub(crate) done: Value,
+    pub(crate) request: Value,
+    pub(crate) result: Value,
 }
 
 /// Identifies a fault that has begun.
@@ -134,7 +134,7 @@ pub(crate) struct Nemesis {
     script: ScriptRun,
     mean_pause: Duration,
     /// When every fault ends, if that is before the end of the operations.
-    calm_at: Option<Time>,
+    heal_at: Option<Time>,
     active: Vec<(InjectionId, Injection)>,
     /// Every fault so far, with its beginning and its end.
     record: Vec<Recorded>,
@@ -142,10 +142,10 @@ pub(crate) struct Nemesis {
     is_healing: bool,
 }
 
-/// A random fault, which begins and ends in turn.
+/// A random fault, which alternately starts and ends.
 struct Schedule {
     name: &'static str,
-    draw: Draw,
+    generate: Generator,
     random: Random,
     due: Time,
     active: Option<InjectionId>,
@@ -163,7 +163,7 @@ impl Nemesis {
     pub(crate) fn new(plan: &Plan, script: &[Statement], world: &mut World) -> Self {
         let schedule = |definition: &Definition| Schedule {
             name: definition.name,
-            draw: (definition.build)(&plan.settings),
+            generate: (definition.build)(&plan.settings),
             random: Random::derive(plan.seed, &format!("nemesis {}", definition.name)),
             due: Time::ZERO + plan.nemesis_delay,
             active: None,
@@ -174,16 +174,16 @@ impl Nemesis {
             .map(schedule)
             .collect();
         let script = ScriptRun::start(script.to_vec(), world);
-        let is_calm_in_the_end = !plan.liveness.is_zero() && !plan.nemesis.is_empty();
-        let calm_at =
-            is_calm_in_the_end.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
-        Self { schedules, script, mean_pause: plan.nemesis_interval, calm_at, ..Self::default() }
+        let heals_early = !plan.liveness.is_zero() && !plan.nemesis.is_empty();
+        let heal_at =
+            heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
+        Self { schedules, script, mean_pause: plan.nemesis_interval, heal_at, ..Self::default() }
     }
 
     /// When it acts next, counted from the first operation.
     pub(crate) fn due(&self) -> Option<Time> {
         let of_schedules = self.schedules.iter().map(|schedule| schedule.due);
-        of_schedules.chain(self.script.due()).chain(self.calm_at).min()
+        of_schedules.chain(self.script.due()).chain(self.heal_at).min()
     }
 
     /// Acts, if something is due.
@@ -194,16 +194,16 @@ impl Nemesis {
         cluster: &mut Cluster,
     ) -> Option<Step> {
         let mut context = FaultContext { world, cluster };
-        if self.calm_at.is_some_and(|at| at <= now) {
-            self.calm_at = None;
+        if self.heal_at.is_some_and(|at| at <= now) {
+            self.heal_at = None;
             self.schedules.clear();
             self.is_healing = true;
         }
         if let Some(id) = self.settled_change(&context) {
             return self.end(id, now, &mut context);
         }
-        while let Some(place) = self.schedules.iter().position(|schedule| schedule.due <= now) {
-            if let Some(step) = self.act_at_random(place, now, &mut context) {
+        while let Some(index) = self.schedules.iter().position(|schedule| schedule.due <= now) {
+            if let Some(step) = self.act_at_random(index, now, &mut context) {
                 return Some(step);
             }
         }
@@ -242,13 +242,13 @@ impl Nemesis {
         world: &mut World,
         cluster: &mut Cluster,
     ) -> Vec<Step> {
-        (self.schedules, self.script, self.calm_at) = (Vec::new(), ScriptRun::default(), None);
+        (self.schedules, self.script, self.heal_at) = (Vec::new(), ScriptRun::default(), None);
         let mut context = FaultContext { world, cluster };
         let ids: Vec<InjectionId> = self.active.iter().map(|(id, _)| *id).collect();
         ids.into_iter().filter_map(|id| self.end(id, now, &mut context)).collect()
     }
 
-    /// The faults so far as a script that repeats them.
+    /// The faults so far, as a script that replays them.
     pub(crate) fn script(&self) -> FaultScript {
         script_of(&self.record)
     }
@@ -265,11 +265,11 @@ impl Nemesis {
     /// itself.
     fn act_at_random(
         &mut self,
-        place: usize,
+        index: usize,
         now: Time,
         context: &mut FaultContext<'_>,
     ) -> Option<Step> {
-        let schedule = &mut self.schedules[place];
+        let schedule = &mut self.schedules[index];
         let active =
             schedule.active.and_then(|id| self.active.iter().find(|(other, _)| *other == id));
         let step = match active {
@@ -280,15 +280,15 @@ impl Nemesis {
                 self.end(id, now, context)
             }
             None => {
-                let Drawn { fault, asked } =
-                    (schedule.draw)(&context.nodes(), &mut schedule.random);
+                let Generated { fault, request } =
+                    (schedule.generate)(&context.nodes(), &mut schedule.random);
                 let name = schedule.name;
-                let (id, step) = self.begin(name, fault, asked, now, context);
-                self.schedules[place].active = Some(id);
+                let (id, step) = self.begin(name, fault, request, now, context);
+                self.schedules[index].active = Some(id);
                 Some(step)
             }
         };
-        let schedule = &mut self.schedules[place];
+        let schedule = &mut self.schedules[index];
         schedule.due = now + self.mean_pause.mul_f64(schedule.random.f64() * 2.0);
         step
     }
@@ -297,21 +297,21 @@ impl Nemesis {
         &mut self,
         name: &'static str,
         fault: Fault,
-        asked: Value,
+        request: Value,
         now: Time,
         context: &mut FaultContext<'_>,
     ) -> (InjectionId, Step) {
         let id = InjectionId(self.record.len());
         self.record.push(Recorded { fault: fault.clone(), start: now, end: None });
-        let (injection, step) = fault.begin(name, asked, context);
+        let (injection, step) = fault.begin(name, request, context);
         self.active.push((id, injection));
         (id, step)
     }
 
     /// Ends a fault, if it is active.
     fn end(&mut self, id: InjectionId, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
-        let place = self.active.iter().position(|(active, _)| *active == id)?;
-        let (_, injection) = self.active.remove(place);
+        let index = self.active.iter().position(|(active, _)| *active == id)?;
+        let (_, injection) = self.active.remove(index);
         self.record[id.0].end = Some(now);
         let others: Vec<&Injection> = self.active.iter().map(|(_, other)| other).collect();
         Some(injection.end(&others, context))

@@ -1,4 +1,4 @@
-//! How operations are recorded in the journal: among the messages, in the one order of the run.
+//! How operations are recorded in the journal, in one total order with the messages.
 
 use glomers_check::{Operation, Value};
 use glomers_world::journal::{Entry, JournalReadError, JournalReader, Record, append_encoded};
@@ -23,7 +23,7 @@ fn append_elements(elements: &[Value], out: &mut Vec<u8>) {
     for element in elements {
         let small = element.as_int().and_then(|integer| u16::try_from(integer).ok());
         match small {
-            // Twice the integer, seven bits a byte.
+            // A zigzag varint: twice the integer, seven bits per byte.
             Some(integer @ 0..64) => out.extend_from_slice(&[INTEGER, (integer << 1) as u8]),
             Some(integer @ 64..8192) => {
                 out.extend_from_slice(&[
@@ -37,7 +37,7 @@ fn append_elements(elements: &[Value], out: &mut Vec<u8>) {
     }
 }
 
-/// Reads what [`encode`] wrote, for the journal's entry of this number.
+/// Decodes the output of [`encode`]. `sequence` is the entry's number in the journal.
 ///
 /// # Errors
 /// When a different version wrote the entry.
@@ -68,7 +68,9 @@ pub enum RecordError {
     #[error(transparent)]
     Journal(#[from] JournalReadError),
     /// An entry is not an operation: a different version wrote it.
-    #[error("entry {sequence} of the journal is no operation of this version: {source}")]
+    #[error(
+        "entry {sequence} of the journal is not an operation that this version can read: {source}"
+    )]
     Operation {
         /// Its number in the journal.
         sequence: u64,
@@ -114,17 +116,17 @@ mod tests {
         let mut bytes = Vec::new();
         encode(&Operation::invoke(0, "x", ()), &mut bytes);
         assert_eq!(bytes, [0, 0, 0, 0, 0, 1, b'x', 0, 0, 0]);
-        // After the variant come numbers that are zero, texts that are empty, and the first
-        // variants of other types.
-        let known = |place: usize| -> Vec<u8> {
-            let with = |variant: u8| [&bytes[..place], &[variant], &[0; 32]].concat();
+        // The variant is followed by zeros, which decode as zero numbers, empty strings and the
+        // first variants of other types.
+        let known = |index: usize| -> Vec<u8> {
+            let with = |variant: u8| [&bytes[..index], &[variant], &[0; 32]].concat();
             (0..128)
                 .filter(|variant| postcard::take_from_bytes::<Operation>(&with(*variant)).is_ok())
                 .collect()
         };
         let [kind, process, value] = [known(2), known(3), known(7)];
         assert_eq!((kind.len(), process.len()), (4, 2));
-        // The thirteenth, an exact number, has no empty text.
+        // The thirteenth variant, an exact number, can't be an empty string.
         assert_eq!(value, (0..12).collect::<Vec<u8>>());
     }
 }

@@ -1,4 +1,4 @@
-//! Why a node is not ready, in words.
+//! Explains why a node is not ready.
 
 use glomers_protocol::NodeId;
 use glomers_world::World;
@@ -8,7 +8,7 @@ use super::cluster::{Cluster, INIT_TIMEOUT, Preparation};
 /// The load, in processes per CPU, at which a node may take seconds to start.
 const BUSY: f64 = 3.0;
 
-/// What a node did instead of answering init or the workload's set-up. `None` if it did answer.
+/// What a node did instead of answering init or the workload's setup. `None` if it did answer.
 pub(super) fn why_not_ready(
     node: &NodeId,
     preparation: &Preparation,
@@ -22,7 +22,7 @@ pub(super) fn why_not_ready(
         Preparation::SetUp { kind, failure } => {
             let instead = instead(node, cluster, world);
             Some(format!(
-                "Node {node} did not answer its {kind:?} message as it should: {failure}.{instead}"
+                "Node {node} did not reply correctly to its {kind:?} message: {failure}.{instead}"
             ))
         }
     }
@@ -34,19 +34,17 @@ fn why_no_init(node: &NodeId, cluster: &Cluster, world: &mut World) -> String {
     let unfinished = host.and_then(|host| world.unfinished_line(host));
     let instead = instead(node, cluster, world);
     let reason = if is_stopped {
-        " It is stopped by a signal such as SIGSTOP, and was not continued.".to_owned()
+        " It was stopped by a signal such as SIGSTOP, and never resumed.".to_owned()
     } else if !instead.is_empty() {
         instead
     } else if let Some(line) = unfinished {
-        format!(" It printed the beginning of a line, and no newline: {line}")
+        format!(" It printed part of a line without a newline: {line}")
     } else if host.is_some_and(|host| world.printed_line_count(host) > 0) {
-        " It sent messages, but none to the client that asked: `dest` of a reply must be `src` of \
-         the request."
+        " It sent messages, but no reply to the client.\nhint: the `dest` of a reply is the `src` \
+         of the request."
             .to_owned()
     } else {
-        let silent = " It printed no message to stdout: does it read stdin, and flush stdout after \
-            every line?";
-        format!("{silent}{}", busy(world))
+        format!(" It printed nothing to stdout.\nhint: {}", hint_for_silence(world))
     };
     format!(
         "Node {node} did not answer its init message within {} s.{reason}",
@@ -54,15 +52,13 @@ fn why_no_init(node: &NodeId, cluster: &Cluster, world: &mut World) -> String {
     )
 }
 
-/// If the machine is overloaded, a hint that a silent node may have had no time to start. Otherwise
-/// empty.
-fn busy(world: &World) -> String {
+fn hint_for_silence(world: &World) -> String {
     match world.load_per_cpu() {
         Some(load) if load >= BUSY => format!(
-            " This machine is busy ({load:.0} processes for each CPU), so the node may have had no \
-             time to start. Try again later, with fewer nodes or with --virtual."
+            "this machine is busy ({load:.0} processes per CPU), so the node may not have had time \
+             to start. Try --virtual or fewer nodes, and check that the node flushes stdout."
         ),
-        _ => String::new(),
+        _ => "check that the node reads stdin, and flushes stdout after every line.".to_owned(),
     }
 }
 

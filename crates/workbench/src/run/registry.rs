@@ -31,7 +31,7 @@ pub fn find_setting(name: &str, plan: &Plan) -> Result<&'static Setting, Setting
     let faults = plan.nemesis.iter().filter_map(|fault| nemeses::find(fault));
     let of_faults = faults.flat_map(|fault| fault.settings);
     let setting = of_workload.chain(of_faults).copied().find(|setting| setting.name == name);
-    setting.ok_or_else(|| has_no_meaning(name, &owners(name), plan))
+    setting.ok_or_else(|| inapplicable(name, &owners(name), plan))
 }
 
 /// Every workload and fault with a setting of that name.
@@ -53,7 +53,7 @@ pub fn settings() -> impl Iterator<Item = SettingOwner> {
     })
 }
 
-fn has_no_meaning(name: &str, owners: &[SettingOwner], plan: &Plan) -> SettingError {
+fn inapplicable(name: &str, owners: &[SettingOwner], plan: &Plan) -> SettingError {
     let names = |kind: OwnerKind| {
         let of_kind = owners.iter().filter(|owner| owner.kind == kind);
         of_kind.map(|owner| owner.name).collect::<Vec<_>>().join(", ")

@@ -1,5 +1,4 @@
-//! A run as the list of its choices: a text file from which it can be repeated, and which can be
-//! edited.
+//! A run as an editable text file that lists its choices, from which it can be replayed.
 //!
 //! ```text
 //! # Element 3 is lost: …
@@ -61,9 +60,7 @@ pub enum ReplayError {
         found: String,
     },
     /// There is no plan.
-    #[error(
-        "there is no line `plan {{…}}`, which says what workload and which nodes the file is for"
-    )]
+    #[error("there is no line `plan {{…}}`, which specifies the workload and the nodes")]
     NoPlan,
     /// The plan is invalid.
     #[error(transparent)]
@@ -71,7 +68,7 @@ pub enum ReplayError {
 }
 
 impl Replay {
-    /// Makes a replay of a plan, switching off random operations and random faults.
+    /// Makes a replay of a plan, without random operations and random faults.
     pub(crate) fn new(plan: Plan) -> Result<Self, PlanError> {
         let plan = CheckedPlan::new(Plan {
             operations: Some(plan.operations.unwrap_or_default()),
@@ -106,11 +103,11 @@ impl Replay {
     /// Like `of_recorded_run`, for a run of this process, whose inputs can be trusted.
     ///
     /// # Panics
-    /// Where [`Replay::of_recorded_run`] returns an error.
+    /// If [`Replay::of_recorded_run`] would return an error.
     #[track_caller]
     pub fn of_run(plan: &Plan, history: &[Operation], faults: &FaultScript) -> Self {
         Self::of_recorded_run(&CheckedPlan::or_panic(plan), history, faults)
-            .unwrap_or_else(|error| panic!("this run can't be repeated: {error}"))
+            .unwrap_or_else(|error| panic!("this run can't be replayed: {error}"))
     }
 
     /// The plan, with its operations and faults.
@@ -123,12 +120,12 @@ impl Replay {
         &self.plan
     }
 
-    /// The same run with these delays between servers, where they are known.
+    /// The same run with these delays between nodes, if they are known.
     pub(crate) fn with_delays(&self, delays: Option<Vec<PlannedDelay>>) -> Self {
         Self { plan: self.plan.clone().with_delays(delays) }
     }
 
-    /// The same run with another seed for what it leaves to chance.
+    /// The same run with another seed for its remaining random choices.
     #[must_use]
     pub fn with_seed(&self, seed: u64) -> Self {
         Self { plan: self.plan.clone().with_seed(seed) }
@@ -171,7 +168,7 @@ impl FromStr for Replay {
             let trimmed = line.trim();
             if let Some(json) = trimmed.strip_prefix("plan ") {
                 if plan.is_some() {
-                    return Err(error("a second plan; a file has one".to_owned()));
+                    return Err(error("a second plan; a replay must have exactly one".to_owned()));
                 }
                 let parsed = serde_json::from_str(json);
                 plan = Some(
@@ -184,7 +181,7 @@ impl FromStr for Replay {
             } else if is_operation(trimmed) {
                 operations.push(trimmed.parse().map_err(error)?);
                 lines_of_operations.push(number + 1);
-            } else if PlannedDelay::is_meant(trimmed) {
+            } else if PlannedDelay::looks_like(trimmed) {
                 delays.push(trimmed.parse().map_err(error)?);
             } else {
                 faults.push_str(line);

@@ -28,7 +28,7 @@ use crate::workloads::generator::{
     Generator, Idle, Next, OperationRequest, Scripted, Stagger, TimeLimit,
 };
 
-/// A run under way.
+/// A run in progress.
 pub struct Runner<'a> {
     plan: Cow<'a, CheckedPlan>,
     workload: Workload,
@@ -41,7 +41,7 @@ pub struct Runner<'a> {
     signal: &'a AtomicUsize,
     /// Ends a run whose result is no longer needed.
     cancel: Option<&'a Cancel>,
-    /// The delivery order of messages between servers. It takes effect once the first operation may
+    /// The delivery order of messages between nodes. It takes effect once the first operation may
     /// start.
     order: Option<DeliveryOrder>,
     /// When the first operation could start.
@@ -76,7 +76,8 @@ impl<E: Into<RunError>> From<E> for Stop {
 }
 
 impl<'a> Runner<'a> {
-    /// A run of `plan` in `world`. A signal's number may be put into `signal` at any time.
+    /// Prepares a run of `plan` in `world`. Storing a signal's number in `signal` interrupts the
+    /// run.
     pub fn of(
         plan: &'a CheckedPlan,
         mode: Mode,
@@ -89,10 +90,10 @@ impl<'a> Runner<'a> {
         Self::with_workload(Cow::Borrowed(plan), world, hosting, workload, observer, signal)
     }
 
-    /// A run of a plan that was not checked before.
+    /// Prepares a run of an unchecked plan.
     ///
     /// # Panics
-    /// If the plan can't be carried out.
+    /// If the plan is invalid.
     #[doc(hidden)]
     pub fn new(
         plan: &'a Plan,
@@ -148,7 +149,7 @@ impl<'a> Runner<'a> {
         Self { cancel: Some(cancel), ..self }
     }
 
-    /// Carries out the run.
+    /// Executes the run.
     ///
     /// # Errors
     /// [`RunError`], when the workbench itself can't continue. A node's failure is an [`Ending`] or
@@ -162,7 +163,7 @@ impl<'a> Runner<'a> {
         if ending == Ending::FailedFast {
             self.observer.event(&Event::FailedFast);
         }
-        // Now, because the nodes' directories may be removed before the world ends.
+        // Read them now, because the nodes' directories may be removed before the world ends.
         self.world.read_assertions();
         self.report_assertions();
         self.observer.event(&Event::TearingDown);
@@ -189,17 +190,17 @@ impl<'a> Runner<'a> {
     /// Starts every node, and waits until each has answered init.
     fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services();
-        for (place, node) in self.plan.nodes.iter().enumerate() {
+        for (index, node) in self.plan.nodes.iter().enumerate() {
             self.observer.event(&Event::Launching { node });
-            self.cluster.launch(&mut self.world, place)?;
+            self.cluster.launch(&mut self.world, index)?;
         }
-        for place in 0..self.plan.nodes.len() {
-            self.cluster.send_init(&mut self.world, place);
+        for index in 0..self.plan.nodes.len() {
+            self.cluster.send_init(&mut self.world, index);
         }
         self.await_answers()
     }
 
-    /// Sends every node the workload's set-up, if it has one. Then the first operation may start.
+    /// Sends every node the workload's setup, if it has one. Then the first operation may start.
     fn set_up_nodes(&mut self) -> Result<(), Stop> {
         if self.cluster.set_up(&mut self.world) {
             self.await_answers()?;
@@ -244,7 +245,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Heals every fault, and waits until the operations under way have completed.
+    /// Heals every fault, and waits until the operations in progress have completed.
     fn drain(&mut self, generator: &mut dyn Generator, is_final: bool) -> Result<(), Stop> {
         self.heal()?;
         self.observer.event(&Event::Draining { is_final, operations: self.clients.busy_count() });
@@ -258,8 +259,7 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Gives the nodes time to recover, and carries out the final operations, if the workload has
-    /// any.
+    /// Gives the nodes time to recover, and runs the final operations, if the workload has any.
     fn finish(&mut self) -> Result<(), Stop> {
         let Some(mut generator) = self.workload.final_generator.take() else { return Ok(()) };
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
@@ -275,18 +275,18 @@ impl<'a> Runner<'a> {
 
     /// The operations until the time limit.
     fn generator(&mut self) -> TimeLimit<Box<dyn Generator>> {
-        let drawn = mem::replace(&mut self.workload.generator, Box::new(Idle));
+        let generated = mem::replace(&mut self.workload.generator, Box::new(Idle));
         let spread: Box<dyn Generator> = if let Some(operations) = &self.plan.operations {
-            Box::new(Scripted::new(drawn, operations, self.plan.concurrency))
+            Box::new(Scripted::new(generated, operations, self.plan.concurrency))
         } else if self.plan.rate_hz > 0.0 {
-            Box::new(Stagger::new(self.plan.rate_hz, drawn))
+            Box::new(Stagger::new(self.plan.rate_hz, generated))
         } else {
             Box::new(Idle)
         };
         TimeLimit::new(self.plan.time_limit, spread)
     }
 
-    /// Waits until every node has answered what it was sent.
+    /// Waits until every node has replied to init or to the setup request.
     fn await_answers(&mut self) -> Result<(), Stop> {
         let not_started = |node, reason| Stop::Early(Ending::NotStarted { node, reason });
         let mut ready = 0;
@@ -307,7 +307,7 @@ impl<'a> Runner<'a> {
                 return Ok(());
             }
             self.observer.turn(&self.world, Time::ZERO);
-            // Every request has its own, shorter time-out.
+            // Every request has its own, shorter timeout.
             self.turn(self.world.now() + 2 * INIT_TIMEOUT)?;
         }
     }
@@ -335,13 +335,12 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Records the nodes that were started and did not get ready, and continues with those that
-    /// join or leave.
+    /// Records the restarted nodes that failed to initialize, and advances membership changes.
     fn process_preparations(&mut self) {
         while let Some((node, preparation)) = self.cluster.preparation(&mut self.world) {
             if let Some(reason) = why_not_ready(&node, &preparation, &self.cluster, &mut self.world)
             {
-                self.failures.push((node, format!("{reason} It had been started during the run.")));
+                self.failures.push((node, format!("After a restart or join: {reason}")));
             }
         }
         for failure in self.cluster.settle_changes(&mut self.world) {
@@ -351,12 +350,12 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Lets the world run until something happens, at most until a time.
+    /// Runs the world until something happens, or until the given time.
     fn turn(&mut self, mut until: Time) -> Result<(), RunError> {
         if let Some((at, seed)) = self.reseeding {
             if self.world.now() >= at {
                 self.world.reseed_network(seed);
-                // Explicit delays would repeat the old run whatever the seed.
+                // Explicit delays would reproduce the old run with any seed.
                 if self.plan.delays.is_some() {
                     self.world
                         .set_delivery_order(self.plan.schedule.order(seed, self.plan.latency));
@@ -431,7 +430,7 @@ impl<'a> Runner<'a> {
     fn record_step(&mut self, step: Step) -> Result<(), RunError> {
         let at = self.elapsed();
         self.observer.event(&Event::Fault { at, fault: &step.fault, has_begun: step.has_begun });
-        for value in [step.asked, step.done] {
+        for value in [step.request, step.result] {
             let mut operation = Operation::nemesis(step.f.clone(), value);
             self.record(&mut operation);
             self.observer.operation(operation);

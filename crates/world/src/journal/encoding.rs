@@ -18,7 +18,7 @@ struct Append<'a>(&'a mut Vec<u8>);
 impl Flavor for Append<'_> {
     type Output = ();
 
-    /// Most pieces are integers of a few bytes. A copy of a fixed length needs no call.
+    /// Most pieces are integers of a few bytes. A fixed-length copy avoids a call to `memcpy`.
     #[inline]
     fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
         match *data {

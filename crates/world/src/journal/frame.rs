@@ -32,7 +32,7 @@ const MAGIC: [u8; 4] = *b"GLMJ";
 const VERSION: u16 = 1;
 const HASHED_BYTES: usize = HEADER_BYTES - 8;
 
-/// What a frame holds.
+/// The metadata of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FrameHeader {
     pub(crate) is_packed: bool,

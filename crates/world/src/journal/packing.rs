@@ -60,7 +60,7 @@ mod imp {
     pub(in super::super) struct Packer;
 
     impl Packer {
-        #[expect(clippy::unnecessary_wraps, reason = "packing for real can fail")]
+        #[expect(clippy::unnecessary_wraps, reason = "compression can fail in builds that have it")]
         pub(in super::super) fn new() -> io::Result<Self> {
             Ok(Self)
         }
@@ -70,7 +70,7 @@ mod imp {
         #[expect(
             clippy::unnecessary_wraps,
             clippy::unused_self,
-            reason = "packing for real can fail"
+            reason = "compression can fail in builds that have it"
         )]
         pub(in super::super) fn pack(
             &mut self,

@@ -1,4 +1,4 @@
-//! Reads a journal back, one record after the other.
+//! Reads a journal, one record at a time.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};
@@ -57,7 +57,7 @@ pub enum JournalReadError {
     },
     /// Another version of this program wrote the journal.
     #[error(
-        "the journal has format version {version}, which this program does not know: read it with \
+        "the journal has format version {version}, which this version of Glomers can't read; use \
          the version that wrote it"
     )]
     Version {
@@ -66,7 +66,7 @@ pub enum JournalReadError {
     },
     /// The journal is compressed, and this build cannot decompress it.
     #[error(
-        "the journal is packed with zstd, which this program was built without: build it with the \
+        "the journal is compressed with zstd, which this build does not support; enable the \
          feature `zstd` of glomers-world"
     )]
     Packed,
@@ -108,13 +108,14 @@ impl<R: Read> JournalReader<R> {
         }
         let rest = &self.frame[self.position..];
         let (wire, rest) = postcard::take_from_bytes::<WireRecord<'_>>(rest)
-            .map_err(|_| self.damaged("a record has no known shape"))?;
+            .map_err(|_| self.damaged("a record cannot be decoded"))?;
         self.position = self.frame.len() - rest.len();
         self.time = Time::from_ns(self.time.as_ns().saturating_add(wire.elapsed_ns));
         let (sequence, time) = (self.sequence, self.time);
         let record = wire.resolve(sequence, time, &mut self.names);
-        let record = record
-            .map_err(|_| self.damaged("a record names a host that the frame has not spelt"))?;
+        let record = record.map_err(|_| {
+            self.damaged("a record refers to a host name that the frame has not defined")
+        })?;
         self.sequence += 1;
         self.records_left -= 1;
         Ok(Some(record))
@@ -129,8 +130,8 @@ impl<R: Read> JournalReader<R> {
             _ => return Err(self.truncated()),
         }
         let header = FrameHeader::decode(&header_bytes).map_err(|fault| match fault {
-            HeaderFault::NotAFrame => self.damaged("no frame begins here"),
-            HeaderFault::TooLarge => self.damaged("a frame claims to be larger than any can be"),
+            HeaderFault::NotAFrame => self.damaged("no frame starts here"),
+            HeaderFault::TooLarge => self.damaged("a frame's size exceeds the maximum"),
             HeaderFault::Version(version) => JournalReadError::Version { version },
         })?;
         let mut stored = Vec::new();
@@ -139,7 +140,7 @@ impl<R: Read> JournalReader<R> {
             return Err(self.truncated());
         }
         if !FrameHeader::is_intact(&header_bytes, &stored) {
-            return Err(self.damaged("the frame's checksum does not fit"));
+            return Err(self.damaged("the frame's checksum does not match"));
         }
         if header.first_sequence != self.sequence {
             return Err(self.damaged("frames are missing"));
@@ -147,7 +148,7 @@ impl<R: Read> JournalReader<R> {
         self.frame = if header.is_packed {
             unpack(&stored, header.unpacked_bytes as usize).map_err(|error| match error {
                 #[cfg(feature = "zstd")]
-                UnpackError::Damaged => self.damaged("the frame cannot be unpacked"),
+                UnpackError::Damaged => self.damaged("the frame cannot be decompressed"),
                 #[cfg(not(feature = "zstd"))]
                 UnpackError::Unsupported => JournalReadError::Packed,
             })?

@@ -46,11 +46,11 @@ pub enum Entry {
         /// Its name.
         host: NodeId,
     },
-    /// A node's process ended by itself.
+    /// A node's process exited on its own.
     ProcessExited {
         /// The node.
         host: NodeId,
-        /// How it ended, in words: `exit status 1`, `killed by SIGSEGV`.
+        /// How it ended: `exited with status 1`, `was killed by SIGSEGV`.
         status: String,
     },
     /// A host handed a message to the network.
@@ -79,7 +79,7 @@ pub enum Entry {
     Dropped {
         /// The message's number.
         message: u64,
-        /// Why.
+        /// The reason.
         reason: DropReason,
     },
     /// A network fault began.

@@ -18,7 +18,7 @@ const KEPT_BUFFER_BYTES: usize = 1 << 20;
 
 /// The journal cannot be written. The run continues without it.
 #[derive(Debug, Error)]
-#[error("the journal {} could not be written: {source}; what was recorded before can still be \
+#[error("the journal {} could not be written: {source}; its earlier records can still be \
     read", path.display())]
 pub struct JournalError {
     /// The journal's file.

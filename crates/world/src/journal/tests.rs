@@ -1,4 +1,4 @@
-//! Journals that are whole, cut short, and damaged.
+//! Complete, truncated and damaged journals.
 
 use glomers_node::Time;
 
@@ -25,7 +25,7 @@ fn written(journal: Journal, message_count: u64) -> JournalWriter {
             now,
             WireEntry::Sent { message, src, dest, body: r#"{"type":"echo","echo":"☂"}"# },
         );
-        let (src, dest) = (writer.host_name(1, "n1"), writer.foreign_name("nobody"));
+        let (src, dest) = (writer.host_name(1, "n1"), writer.foreign_name("n9"));
         writer.append(now, WireEntry::Sent { message, src, dest, body: "{}" });
         writer.append(now, WireEntry::UserRecord(&message.to_le_bytes()));
     }
@@ -70,7 +70,7 @@ fn what_is_written_is_read_back_over_many_frames() {
     );
     assert_eq!((last[2].sequence, last[2].time), (60_001, Time::from_ns(19_999_000)));
     let Entry::Sent { dest, .. } = &last[1].entry else { panic!("{:?} is not a message", last[1]) };
-    assert_eq!(*dest, "nobody");
+    assert_eq!(*dest, "n9");
 }
 
 #[test]
@@ -105,20 +105,20 @@ fn a_journal_cut_anywhere_still_opens() {
 fn damage_is_found_and_never_read() {
     let bytes = write(Journal::in_memory(), 10).expect("it is in memory");
     let whole = read(&bytes).0;
-    for place in 0..bytes.len() {
+    for index in 0..bytes.len() {
         let mut damaged = bytes.clone();
-        damaged[place] ^= 0x40;
+        damaged[index] ^= 0x40;
         let (records, error) = read(&damaged);
-        assert!(error.is_some(), "a changed byte at {place} was not noticed");
+        assert!(error.is_some(), "a changed byte at {index} was not noticed");
         assert_eq!(records, whole[..records.len()]);
     }
 }
 
 #[test]
-fn another_file_is_no_journal() {
+fn a_file_that_is_not_a_journal_is_refused() {
     let text = "{\"this\":\"is\",\"some\":\"other\",\"file\":\"of JSON\"}".repeat(4);
     let error = read(text.as_bytes()).1.expect("it is not a journal");
-    assert!(error.to_string().contains("no frame begins here"), "{error}");
+    assert!(error.to_string().contains("no frame starts here"), "{error}");
 }
 
 #[test]
@@ -181,12 +181,12 @@ fn a_packed_journal_is_read_or_refused_with_the_reason() {
 /// Older readers reject a new kind of record, so adding one needs a new format version.
 #[test]
 fn format_1_has_these_records_and_no_others() {
-    // The first variant of each type, numbers that are zero, and texts that are empty.
-    let known = |place: usize, first: [u8; 4]| -> usize {
+    // Zeros decode as the first variant of each type, zero numbers and empty strings.
+    let known = |index: usize, first: [u8; 4]| -> usize {
         let is_known = |variant: &u8| {
             let mut bytes = [0; 64];
             bytes[..4].copy_from_slice(&first);
-            bytes[place] = *variant;
+            bytes[index] = *variant;
             postcard::take_from_bytes::<WireRecord<'_>>(&bytes).is_ok()
         };
         (0..128).filter(is_known).count()
@@ -194,6 +194,6 @@ fn format_1_has_these_records_and_no_others() {
     let (dropped, host_added) = (2, 3);
     assert_eq!(known(1, [0; 4]), 16, "kinds of records");
     assert_eq!(known(3, [0, dropped, 0, 0]), 10, "reasons for which messages are dropped");
-    // A name precedes the role: spelt out, with length 0.
+    // A name precedes the role. It is spelled out, with length 0.
     assert_eq!(known(4, [0, host_added, 0, 0]), 3, "roles of hosts");
 }

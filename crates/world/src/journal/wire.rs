@@ -1,5 +1,5 @@
-//! The encoding of records in format 1: postcard, with borrowed text, and each name spelt out once
-//! per frame.
+//! The encoding of records in format 1: postcard, with borrowed text, and each name spelled out
+//! once per frame.
 
 use std::borrow::Cow;
 
@@ -100,20 +100,20 @@ pub(crate) enum WireEntry<'a> {
     },
 }
 
-/// A host's name: spelt at its first use in a frame, a number after that. Names are numbered in the
-/// order they are spelt.
+/// A host's name: spelled out at its first use in a frame, and a number after that. Names are
+/// numbered in order of first use.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) enum Name<'a> {
-    Spelt(&'a str),
+    Spelled(&'a str),
     Known(u32),
 }
 
-/// A record that names a host which the frame has not spelt.
+/// A record refers to a name that the frame has not defined.
 #[derive(Debug)]
 pub(crate) struct UnknownName;
 
 impl WireRecord<'_> {
-    /// Converts to a full record. `names` are the names that the frame has spelt out so far, in
+    /// Converts to a full record. `names` are the names that the frame has defined so far, in
     /// order.
     pub(crate) fn resolve(
         self,
@@ -122,7 +122,7 @@ impl WireRecord<'_> {
         names: &mut Vec<NodeId>,
     ) -> Result<Record, UnknownName> {
         let mut name = |name: Name<'_>| match name {
-            Name::Spelt(text) => {
+            Name::Spelled(text) => {
                 names.push(NodeId::from(text));
                 Ok(NodeId::from(text))
             }

@@ -9,15 +9,15 @@ use super::recorder::{Frame, JournalError};
 use super::wire::{Name, WireEntry, WireRecord};
 use super::{Journal, Sink};
 
-/// A frame is handed on once it holds this much.
+/// A frame is flushed once it reaches this size.
 const FRAME_BYTES: usize = 256 << 10;
 /// Without a sink, records are hashed and dropped once they take this much: a whole frame would
 /// fill half of a CPU's cache.
 const HASHED_BYTES: usize = 8 << 10;
-/// A frame is handed on once it is this old, so that a killed run loses no more than that.
+/// A frame is flushed once it is this old, which limits what a killed run loses.
 const FRAME_AGE_NS: u64 = 1_000_000_000;
 
-/// The one place where a run's events get their number.
+/// Assigns the sequence numbers of all events in a run.
 pub(crate) struct JournalWriter {
     sink: Sink,
     frame: Vec<u8>,
@@ -34,7 +34,7 @@ pub(crate) struct JournalWriter {
     failure: Option<JournalError>,
 }
 
-/// The hosts whose names the current frame has spelt out. An entry from an earlier frame is stale.
+/// The hosts whose names the current frame has defined. An entry from an earlier frame is stale.
 #[derive(Default)]
 struct FrameNames {
     by_host: Vec<(u64, u32)>,
@@ -59,8 +59,8 @@ impl JournalWriter {
         }
     }
 
-    /// The name of a host, as the present frame writes it. Ask only for a record that is then
-    /// appended.
+    /// The name of a host, as the current frame encodes it. Call this only for a record that is
+    /// then appended.
     pub(crate) fn host_name<'a>(&mut self, host: u32, spelling: &'a str) -> Name<'a> {
         let names = &mut self.names;
         let index = host as usize;
@@ -73,17 +73,16 @@ impl JournalWriter {
         }
         names.by_host[index] = (names.frame, names.count);
         names.count += 1;
-        Name::Spelt(spelling)
+        Name::Spelled(spelling)
     }
 
-    /// A name that no host has. Ask only for a record that is then appended.
+    /// A name that no host has. Call this only for a record that is then appended.
     pub(crate) fn foreign_name<'a>(&mut self, spelling: &'a str) -> Name<'a> {
         self.names.count += 1;
-        Name::Spelt(spelling)
+        Name::Spelled(spelling)
     }
 
-    /// Appends a record and returns its number. An error of the disk is kept for
-    /// [`check`](Self::check).
+    /// Appends a record and returns its number. A write error is kept for [`check`](Self::check).
     pub(crate) fn append(&mut self, now: Time, entry: WireEntry<'_>) -> u64 {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
@@ -106,7 +105,7 @@ impl JournalWriter {
         sequence
     }
 
-    /// Hands on a frame that has grown old. Not for virtual time, where a killed run is simply run
+    /// Flushes the frame if it is old. Not used under virtual time, where a killed run can be run
     /// again.
     pub(crate) fn flush_if_old(&mut self, now: Time) {
         if self.record_count > 0
@@ -136,8 +135,8 @@ impl JournalWriter {
         self.next_sequence
     }
 
-    /// Hands on what is left and waits until it is written. Returns the journal's bytes where they
-    /// were kept in memory.
+    /// Flushes the remaining records and waits until they are written. Returns the journal's bytes
+    /// if it was kept in memory.
     pub(crate) fn finish(&mut self) -> Result<Option<Vec<u8>>, JournalError> {
         self.flush();
         let sink = std::mem::replace(&mut self.sink, Sink::Nowhere);

@@ -44,7 +44,7 @@ pub(crate) enum EndpointKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Presence {
     Alive,
-    /// Killed, or ended by itself.
+    /// Killed, or exited on its own.
     Dead,
     /// Removed by the caller, as clients are.
     Removed,

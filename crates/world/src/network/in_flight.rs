@@ -1,8 +1,8 @@
-//! The messages under way, kept until they arrive.
+//! Storage for the messages in flight.
 
 use super::Arrival;
 
-/// A message under way.
+/// A message in flight.
 #[derive(Debug)]
 pub(super) struct InFlight {
     /// The message, and the host that had its receiver's name when it was sent.
@@ -12,7 +12,7 @@ pub(super) struct InFlight {
     pub(super) has_arrived: bool,
 }
 
-/// The messages under way. Their memory is reused: a simulation allocates nothing per message.
+/// The messages in flight. Their memory is reused, so a simulation allocates nothing per message.
 #[derive(Debug, Default)]
 pub(super) struct InFlightStore {
     slots: Vec<Option<InFlight>>,
@@ -31,17 +31,17 @@ impl InFlightStore {
             None => {
                 self.slots.push(Some(message));
                 u32::try_from(self.slots.len() - 1)
-                    .expect("four billion messages under way exceed any memory")
+                    .expect("four billion messages in flight exceed any memory")
             }
         }
     }
 
-    /// How many messages are under way.
+    /// The number of messages in flight.
     pub(super) fn count(&self) -> usize {
         self.slots.len() - self.free.len()
     }
 
-    /// A message that is under way.
+    /// The message in a slot.
     pub(super) fn get(&self, slot: u32) -> &InFlight {
         self.slots[slot as usize].as_ref().expect("a slot is planned or held once, and taken once")
     }

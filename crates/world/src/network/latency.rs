@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// latency there hides anomalies.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
-    /// The mean, in milliseconds. Zero takes the direct path, which keeps no message waiting.
+    /// The mean, in milliseconds. At zero, messages are not queued.
     pub mean_ms: f64,
     /// The distribution of latencies around the mean.
     pub distribution: LatencyDistribution,
@@ -23,7 +23,7 @@ pub enum LatencyDistribution {
     Constant,
     /// Uniform between zero and twice the mean.
     Uniform,
-    /// Mostly short, now and then very long.
+    /// Exponential: mostly short, occasionally very long.
     Exponential,
     /// Up to the mean, except for one message in a hundred, which takes up to
     /// [`Latency::LONG_TAIL`] times the mean.
@@ -43,10 +43,10 @@ impl Latency {
         Self { mean_ms, distribution: LatencyDistribution::Constant }
     }
 
-    /// Draws one message's latency. Takes one random number even if the distribution is constant,
-    /// so that changing the distribution doesn't shift the rest of the stream. Takes none if there
-    /// is no latency.
-    pub fn draw(&self, random: &mut Random) -> Duration {
+    /// Samples one message's latency. Consumes one random number even if the distribution is
+    /// constant, so that changing the distribution doesn't shift the rest of the stream. Consumes
+    /// none if there is no latency.
+    pub fn sample(&self, random: &mut Random) -> Duration {
         if self.is_none() {
             return Duration::ZERO;
         }
@@ -58,7 +58,8 @@ impl Latency {
             LatencyDistribution::Uniform => 2.0 * self.mean_ms * random.f64(),
             LatencyDistribution::Exponential => random.exponential(self.mean_ms),
             LatencyDistribution::LongTail => {
-                // The whole part picks the stragglers, and the fraction is uniform in either case.
+                // The integer part selects the stragglers, and the fractional part is uniform in
+                // either case.
                 let draw = Self::LONG_TAIL * random.f64();
                 let bound_ms =
                     if draw < 1.0 { Self::LONG_TAIL * self.mean_ms } else { self.mean_ms };
@@ -69,7 +70,7 @@ impl Latency {
         Duration::from_nanos((latency_ms * 1e6) as u64)
     }
 
-    /// Whether every draw is zero.
+    /// Whether the latency is always zero.
     pub fn is_none(&self) -> bool {
         self.mean_ms <= 0.0
     }
@@ -88,11 +89,11 @@ mod tests {
     use super::{Latency, LatencyDistribution};
 
     /// The mean and the maximum.
-    fn mean_of_draws_ms(distribution: LatencyDistribution) -> (f64, f64) {
+    fn mean_of_samples_ms(distribution: LatencyDistribution) -> (f64, f64) {
         let latency = Latency { mean_ms: 100.0, distribution };
         let mut random = Random::derive(7, "network");
         let draws: Vec<f64> =
-            (0..500_000).map(|_| latency.draw(&mut random).as_secs_f64() * 1e3).collect();
+            (0..500_000).map(|_| latency.sample(&mut random).as_secs_f64() * 1e3).collect();
         let mean = draws.iter().sum::<f64>() / draws.len() as f64;
         (mean, draws.iter().copied().fold(0.0, f64::max))
     }
@@ -101,20 +102,20 @@ mod tests {
     fn every_distribution_keeps_its_mean() {
         use LatencyDistribution::{Constant, Exponential, LongTail, Uniform};
         for distribution in [Constant, Uniform, Exponential, LongTail] {
-            let (mean_ms, _) = mean_of_draws_ms(distribution);
+            let (mean_ms, _) = mean_of_samples_ms(distribution);
             assert!((mean_ms - 100.0).abs() < 3.0, "{distribution:?} has mean {mean_ms}");
         }
     }
 
     #[test]
     fn uniform_ends_at_twice_the_mean_and_exponential_does_not() {
-        assert!(mean_of_draws_ms(LatencyDistribution::Uniform).1 <= 200.0);
-        assert!(mean_of_draws_ms(LatencyDistribution::Exponential).1 > 500.0);
+        assert!(mean_of_samples_ms(LatencyDistribution::Uniform).1 <= 200.0);
+        assert!(mean_of_samples_ms(LatencyDistribution::Exponential).1 > 500.0);
     }
 
     #[test]
     fn the_long_tail_ends_at_a_hundred_times_the_mean() {
-        let (_, longest_ms) = mean_of_draws_ms(LatencyDistribution::LongTail);
+        let (_, longest_ms) = mean_of_samples_ms(LatencyDistribution::LongTail);
         assert!((9_900.0..=10_000.0).contains(&longest_ms), "{longest_ms}");
     }
 }

@@ -51,7 +51,7 @@ pub(crate) struct Outgoing<'a> {
     /// For a service's reply, the host that sent the request.
     pub(crate) requester: Option<HostIndex>,
     pub(crate) body: &'a str,
-    /// What the sender knows of the body, for a receiver inside this process.
+    /// The parsed form of the body, for a receiver inside this process.
     pub(crate) sent: Option<&'a SentBody>,
 }
 
@@ -76,6 +76,6 @@ pub(crate) struct Arrival {
     pub(crate) dest: HostIndex,
     /// The number of its connection; `None` if the link has no connections.
     pub(crate) connection: Option<u64>,
-    /// What the sender knows of the body, for a receiver inside this process.
+    /// The parsed form of the body, for a receiver inside this process.
     pub(crate) sent: Option<SentBody>,
 }

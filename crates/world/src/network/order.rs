@@ -1,7 +1,7 @@
-//! Decides the order in which messages between servers arrive. No other module does.
+//! Decides the order in which messages between nodes and services arrive. No other module does.
 //!
-//! A [`DeliveryOrder`] sets the delay of each message. It draws a latency when the message is sent,
-//! takes one from a list of [`LinkDelay`]s, or leaves the delay open. In the last case a
+//! A [`DeliveryOrder`] sets the delay of each message. It samples a latency when the message is
+//! sent, takes one from a list of [`LinkDelay`]s, or leaves the delay open. In the last case a
 //! [`Scheduler`] looks at all messages in flight after each change, and picks the next to arrive.
 //! In every case the resulting delays are recorded as a list, which reproduces the same order.
 
@@ -33,10 +33,10 @@ const UNTIL_THE_END: Duration = Duration::from_secs(3600);
 /// delays.
 const MAX_RECORDED: usize = 20_000;
 
-/// How the delay of each message between servers is chosen.
+/// How the delay of each message between nodes and services is chosen.
 #[derive(Debug, Default)]
 pub enum DeliveryOrder {
-    /// Drawn from the latency, independently for each message.
+    /// Sampled from the latency distribution, independently for each message.
     #[default]
     Drawn,
     /// Taken from a list: a message gets the delay of the last entry for its link that began before
@@ -94,9 +94,8 @@ impl DeliveryOrder {
         Self::Scheduled(Box::new(Pct::new(Random::derive(seed, "pct"))), DelayBounds::of(latency))
     }
 
-    /// Each message has a priority of its own, which is drawn again when another message overtakes
-    /// it to the same host. Yuan, Yang and Gu, "Partial Order Aware Concurrency Sampling" (CAV
-    /// 2018).
+    /// Each message has a random priority, which changes when another message overtakes it to the
+    /// same host. Yuan, Yang and Gu, "Partial Order Aware Concurrency Sampling" (CAV 2018).
     ///
     /// A message takes up to twice the mean latency.
     pub fn pos(seed: u64, latency: Latency) -> Self {
@@ -155,21 +154,20 @@ impl Transit {
 }
 
 impl Network {
-    /// Replaces the delivery order for messages between servers. Messages already in flight arrive
-    /// when they would have.
+    /// Replaces the delivery order. Messages already in flight keep their arrival times.
     pub(crate) fn set_order(&mut self, now: Time, order: DeliveryOrder) {
         let kind = match order {
             DeliveryOrder::Drawn => Kind::Drawn,
             DeliveryOrder::Given(delays) => Kind::Given(GivenDelays::new(delays)),
-            DeliveryOrder::Scheduled(scheduler, patience) => {
-                Kind::Open(OpenOrder::new(scheduler, patience, self.arrivals.order()))
+            DeliveryOrder::Scheduled(scheduler, bounds) => {
+                Kind::Open(OpenOrder::new(scheduler, bounds, self.arrivals.order()))
             }
         };
         self.order = ActiveOrder { kind, began: now, ..ActiveOrder::default() };
     }
 
-    /// The delay of each message between servers since the order was set; `None` if there were too
-    /// many to record.
+    /// The delay of each message between nodes and services since the order was set; `None` if
+    /// there were too many to record.
     pub(crate) fn take_delays(&mut self) -> Option<Vec<LinkDelay>> {
         let delays = std::mem::take(&mut self.order.delays);
         (self.order.count <= MAX_RECORDED).then_some(delays)
@@ -219,7 +217,7 @@ impl Network {
                 }
             }
             Kind::Drawn if is_between_servers => {
-                Transit::For(self.options.latency.draw(&mut self.latency_random))
+                Transit::For(self.options.latency.sample(&mut self.latency_random))
             }
             Kind::Drawn | Kind::Open(_) => Transit::For(Duration::ZERO),
         }
@@ -235,8 +233,8 @@ impl Network {
         body: &str,
         trace: &mut impl Trace,
     ) {
-        // Always drawn, so that this message's delay doesn't change when other messages are
-        // noticed.
+        // Always consume the random number, so that this message's delay doesn't affect when other
+        // messages are noticed.
         let noticed_after = self.random_scheduling_delay(arrival.dest);
         let (src, dest) = (arrival.src, arrival.dest);
         let delay = match (transit, &self.order.kind) {

@@ -1,4 +1,4 @@
-//! When a node is ready for messages of its peers.
+//! When a node is ready for messages from its peers.
 //!
 //! A peer that starts faster may send to a node that has not handled init, which many programs
 //! cannot cope with. So messages from peers wait until the node has answered `init_ok`. Two
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bodies_are_told_apart_by_their_reserved_keys() {
+    fn bodies_are_classified_by_their_reserved_keys() {
         assert!(is_init_ok(r#"{"in_reply_to":"x","type":"init_ok"}"#));
         for body in
             [r#"{"type":"init"}"#, r#"{"type":["init_ok"]}"#, "{}", r#"{"a":{"type":"init_ok"}}"#]

@@ -26,8 +26,8 @@ use crate::network::DropReason;
 /// A network fault. Rules see every message between hosts twice: when it is sent and when it is
 /// due.
 ///
-/// A rule draws from a stream of its own, derived from the world's seed and its
-/// [`name`](Self::name): installing or removing one fault does not shift the others.
+/// A rule has its own random stream, derived from the world's seed and its [`name`](Self::name), so
+/// installing or removing one fault does not affect the others.
 pub trait Rule {
     /// The name of the rule's random stream, such as `loss`. Each installation has a stream of its
     /// own, numbered within the name.
@@ -67,7 +67,7 @@ pub struct Packet<'a> {
 }
 
 impl Packet<'_> {
-    /// Whether both ends are nodes. Faults affect only these links: a client sits beside its node,
+    /// Whether both ends are nodes. Faults affect only these links: a client runs next to its node,
     /// and a service never fails.
     pub fn is_between_nodes(&self) -> bool {
         self.src_role == HostRole::Node && self.dest_role == HostRole::Node
@@ -82,14 +82,14 @@ pub enum Verdict {
     Pass,
     /// It is lost.
     Drop(DropReason),
-    /// It arrives this much later. A rule that returns this for every delivery holds a message for
-    /// ever.
+    /// It arrives this much later. A rule that returns this for every delivery holds a message
+    /// forever.
     Delay(Duration),
     /// It arrives, and a second time this much later.
     Duplicate(Duration),
 }
 
-/// Names an installed rule, to remove it again.
+/// Identifies an installed rule, so that it can be removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RuleId(pub(crate) u64);
 
@@ -172,8 +172,8 @@ impl Rules {
         self.judge(packet, |rule, random| rule.on_deliver(packet, random))
     }
 
-    /// Asks every rule, even after one has dropped the packet, so that the draws of a rule don't
-    /// depend on the verdicts of others.
+    /// Consults every rule, even after one has dropped the packet, so that a rule's random stream
+    /// doesn't depend on the verdicts of others.
     fn judge(
         &mut self,
         packet: &Packet<'_>,

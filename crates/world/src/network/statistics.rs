@@ -1,8 +1,8 @@
-//! Counts of messages, kept as they pass.
+//! Message counters.
 
 use crate::ids::HostRole;
 
-/// What passed through the network, in the classes of a Maelstrom result map.
+/// The message counts, grouped as in Maelstrom's results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct NetworkStatistics {
     /// Every message.

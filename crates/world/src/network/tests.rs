@@ -144,7 +144,7 @@ fn links_between_nodes_and_services_have_latency_and_those_of_clients_none() {
 }
 
 #[test]
-fn a_rule_that_stands_when_a_message_is_due_decides_on_it() {
+fn the_rules_active_when_a_message_is_due_decide_its_fate() {
     let mut driver = Driver::new();
     driver.send("n0", "n1", "1");
     let cut =
@@ -211,7 +211,7 @@ fn a_message_finds_its_receiver_by_name() {
 }
 
 #[test]
-fn what_is_transit_to_one_host_is_bounded() {
+fn the_bytes_in_flight_to_one_host_are_bounded() {
     let mut driver = Driver::new();
     for _ in 0..3 {
         driver.send("n0", "n1", &"x".repeat(350));
@@ -326,7 +326,7 @@ fn nothing_that_is_due_overtakes_what_was_held_back() {
 }
 
 #[test]
-fn what_a_host_held_back_dies_with_it() {
+fn held_messages_are_dropped_when_their_host_dies() {
     let mut driver = Driver::new();
     let host = driver.host("n1");
     driver.network.pause(host);
@@ -361,7 +361,7 @@ fn a_delivery_that_was_never_read_is_taken_back() {
 }
 
 #[test]
-fn what_peers_ask_waits_until_init_is_answered() {
+fn peer_requests_wait_until_init_is_answered() {
     for kind in [EndpointKind::Local, EndpointKind::Process] {
         let mut driver = Driver::new();
         driver.network.options.latency = Latency::NONE;
@@ -419,7 +419,7 @@ fn a_node_that_sends_to_a_peer_is_ready() {
 }
 
 #[test]
-fn what_waits_for_init_is_bounded_and_nobodys_fault() {
+fn messages_held_for_init_are_bounded_and_cause_no_violation() {
     let mut driver = Driver::new();
     driver.network.options.latency = Latency::NONE;
     let host = driver.network.add("n2".into(), HostRole::Node, EndpointKind::Process, false);
@@ -450,17 +450,17 @@ fn a_message_under_another_name_travels_the_link_of_its_sender() {
         driver.network.send(driver.now, outgoing, &mut driver.trace);
     };
     send_as("n1", "c0");
-    send_as("lin-kv", "nobody");
+    send_as("lin-kv", "n9");
     let mut names = Vec::new();
     while let Some(due) = driver.network.next_due() {
         if let Some((arrival, _)) = driver.network.arrive(due.time, &mut driver.trace) {
             names.push(driver.network.src_name(&arrival).to_owned());
         }
     }
-    assert_eq!(names, ["nobody"]);
+    assert_eq!(names, ["n9"]);
     driver.check(
         " 0 ms  0 sent n1 as c0 -> n0 {}
-          0 ms  1 sent lin-kv as nobody -> n0 {}
+          0 ms  1 sent lin-kv as n9 -> n0 {}
          10 ms  0 dropped: partition",
     );
 }

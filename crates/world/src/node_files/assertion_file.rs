@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_read_once_when_they_are_whole_and_others_are_passed_over() {
+    fn complete_lines_are_read_once_and_other_lines_are_skipped() {
         let directory = tempfile::tempdir().expect("a temporary directory can be made");
         let path = directory.path().join(ASSERTION_FILE);
         fs::write(&path, "of an earlier life\n").expect("the file can be written");

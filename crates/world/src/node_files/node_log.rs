@@ -1,8 +1,8 @@
 //! The files that hold what nodes wrote to stderr.
 //!
-//! The directory of a run may come from an untrusted source, and have something else in a log's
-//! place: a pipe that blocks its reader, a link to another file, a device, a sparse file of a
-//! terabyte. So logs are opened only here, and only if they are regular files.
+//! The directory of a run may come from an untrusted source, and a log may have been replaced by a
+//! pipe that blocks its reader, a link to another file, a device, or a sparse terabyte file. So
+//! logs are opened only here, and only if they are regular files.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -41,8 +41,7 @@ pub(crate) fn prepare_log(path: &Path, limit_bytes: u64) -> io::Result<LogTarget
     let file = open_regular(path, OpenOptions::new().create(true).append(true))?;
     let length = file.metadata()?.len();
     let notice = format!(
-        "\n[glomers: this log has reached its limit of {} MiB; what the node writes from here on \
-         is discarded]\n",
+        "\n[glomers: this log has reached its limit of {} MiB; further output is discarded]\n",
         limit_bytes >> 20
     );
     Ok(LogTarget { file, limit_bytes, budget_bytes: limit_bytes.saturating_sub(length), notice })

@@ -30,6 +30,6 @@ fn not_regular(path: &Path) -> io::Error {
     };
     io::Error::new(
         io::ErrorKind::InvalidInput,
-        format!("expected a regular file, but it is {what} ; remove it"),
+        format!("expected a regular file, but it is {what}; remove it"),
     )
 }

@@ -6,8 +6,8 @@ use std::fs;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 
-/// The most scans for new processes. One scan isn't enough, since a process may fork while others
-/// are being stopped.
+/// The maximum number of scans for new processes. One scan isn't enough, since a process may fork
+/// while others are being stopped.
 const MAX_ROUNDS: usize = 64;
 
 /// Signals all descendants of `root`, and repeats until a scan finds no new one. If the system does
@@ -28,9 +28,7 @@ pub(super) fn signal_all(root: Pid, node: Pid, signal: Signal) {
             let _ = kill(process, signal);
         }
     }
-    tracing::warn!(
-        "process {root} has children that start others faster than {signal} reaches them"
-    );
+    tracing::warn!("process {root} has descendants that fork faster than {signal} reaches them");
 }
 
 /// Whether a process is stopped by a signal; `None` if the system does not say.

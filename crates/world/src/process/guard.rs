@@ -1,10 +1,11 @@
 //! The guard of a node: a small process between the workbench and the node, which outlives neither.
 //!
-//! Every node is started by a guard of its own, which is forked from the workbench and never runs
-//! another program. The guard is a *subreaper* (`PR_SET_CHILD_SUBREAPER`): whatever the node starts
-//! and abandons becomes the guard's child, whichever process group, session or environment it has
-//! given itself. So the guard always finds all of them among its own children. A PID from that list
-//! cannot have been reused, because only the guard reaps its children.
+//! Every node is started by its own guard, which is forked from the workbench and never runs
+//! another program. On Linux the guard is a *subreaper* (`PR_SET_CHILD_SUBREAPER`): every orphaned
+//! descendant of the node becomes the guard's child, whatever its process group, session or
+//! environment. So the guard always finds all of them among its own children. A PID from that list
+//! cannot have been reused, because only the guard reaps its children. Other systems have no
+//! subreapers, so there the guard kills only the node's process group.
 //!
 //! - When a descendant of the node is orphaned and ends, the guard reaps it, so no zombie remains.
 //! - When the node writes to stderr, the guard copies it to the log, up to the limit.
@@ -340,7 +341,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reports_survive_the_way() {
+    fn reports_survive_a_round_trip() {
         for report in
             [Report::Started(i32::MAX), Report::LogEnded(28), Report::Ended(-1), Report::Ended(256)]
         {

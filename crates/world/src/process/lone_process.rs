@@ -13,7 +13,7 @@ use super::real_process::RealProcess;
 use crate::options::Limits;
 use crate::program::{ExitStatus, Line, LineQueue, LineSplitter, ProcessSpec, SpawnError};
 
-/// The most bytes read at a time.
+/// The size of one read.
 const READ_BYTES: usize = 256 << 10;
 
 /// A node's process, started and guarded like those of a [`World`](crate::World), but not connected
@@ -115,7 +115,7 @@ impl LoneProcess {
             return;
         };
         if self.waiting.write_to(stdin, |(), _| {}).is_err() {
-            // It does not read any more, which is no reason to end it.
+            // The process has closed its stdin, but may keep running.
             self.process.stdin = None;
             self.waiting = LineQueue::new();
         }
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_does_not_read_blocks_nobody() {
+    fn a_process_that_does_not_read_does_not_block_the_caller() {
         let (_directory, mut process) = start("echo ready; exec sleep 60");
         let line = "x".repeat(1 << 20);
         process.push(&line);

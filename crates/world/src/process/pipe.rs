@@ -13,8 +13,8 @@ pub(super) const PIPE_BYTES: i32 = 256 << 10;
 /// ends, even after the last reader is gone.
 pub(crate) fn unread_bytes(pipe: BorrowedFd<'_>) -> usize {
     let mut count: libc::c_int = 0;
-    // SAFETY: the descriptor is open for as long as it is borrowed, and FIONREAD writes one int,
-    // which `count` is.
+    // SAFETY: the descriptor is open for as long as it is borrowed, and FIONREAD writes one int to
+    // `count`.
     let result = unsafe { libc::ioctl(pipe.as_raw_fd(), libc::FIONREAD, &mut count) };
     if result == 0 { usize::try_from(count).unwrap_or(0) } else { 0 }
 }
@@ -27,7 +27,7 @@ mod tests {
     use super::unread_bytes;
 
     #[test]
-    fn what_was_not_read_is_counted_also_when_nobody_reads_any_more() {
+    fn unread_bytes_are_counted_after_the_reader_has_closed() {
         let (mut reader, mut writer) = io::pipe().expect("the system has a pipe");
         writer.write_all(b"0123456789").expect("the pipe takes ten bytes");
         reader.read_exact(&mut [0; 4]).expect("four bytes are there");

@@ -119,7 +119,7 @@ impl ProcessGuard {
             let left = deadline.left();
             if left.is_zero() {
                 tracing::warn!(
-                    "what a node started can't be killed yet; process {} goes on trying",
+                    "a node's child processes can't be killed yet; process {} keeps trying",
                     self.guard.id()
                 );
                 return *self.end.insert(ExitStatus::from_raw(Signal::SIGKILL as i32));

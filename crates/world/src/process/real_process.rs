@@ -115,7 +115,7 @@ impl RealProcess {
         self.guard.is_stopped().unwrap_or(false)
     }
 
-    /// Reads what is there, up to the size of `buffer`. `Ok(0)` is the end.
+    /// Reads the available output, up to the size of `buffer`. `Ok(0)` means end of file.
     pub(crate) fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         match &mut self.stdout {
             Some(stdout) => stdout.read(buffer),
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn statuses_are_said_in_words() {
+    fn statuses_are_displayed_in_words() {
         let words =
             |status| ExitStatus::from(std::process::ExitStatus::from_raw(status)).to_string();
         assert_eq!(words(256), "exited with status 1");

@@ -62,7 +62,7 @@ pub(super) enum Waited {
 /// then rejects the status.
 pub(super) fn collect_child() -> Waited {
     let mut status = 0;
-    // SAFETY: waitpid writes one integer, to a place that lives across the call.
+    // SAFETY: waitpid writes one integer, to a variable that outlives the call.
     let found = unsafe { libc::waitpid(-1, &raw mut status, libc::WNOHANG) };
     match found {
         // A child that asked to be traced stays stopped, as it would under a shell.
@@ -90,7 +90,7 @@ pub(super) fn close_from(first: RawFd) {
 
 /// One of the three standard descriptors, whatever it now refers to.
 pub(super) fn standard_stream(number: RawFd) -> BorrowedFd<'static> {
-    // SAFETY: the guard puts its own descriptors into these places and never closes them.
+    // SAFETY: the guard moves its own descriptors to these numbers and never closes them.
     unsafe { BorrowedFd::borrow_raw(number) }
 }
 

@@ -67,7 +67,7 @@ impl fmt::Display for ExitStatus {
     }
 }
 
-/// A node's program ended by itself.
+/// A node's program exited on its own.
 ///
 /// The lines are free of control characters: they can be printed on a terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -167,7 +167,7 @@ impl ExitReport {
     /// files.
     fn misses_file(&self) -> bool {
         // Python, Ruby and shells; Node.js; Java with a class and with an archive; Cargo; Go.
-        let complaints = [
+        let errors = [
             "No such file or directory",
             "Cannot find module '/",
             "Could not find or load main class",
@@ -178,7 +178,7 @@ impl ExitReport {
         ];
         // `env` looks for a program, not for a file.
         let is_one = |line: &String| {
-            !line.contains("/env:") && complaints.iter().any(|complaint| line.contains(complaint))
+            !line.contains("/env:") && errors.iter().any(|error| line.contains(error))
         };
         self.stdout_tail.is_empty() && self.stderr_tail.iter().any(is_one)
     }

@@ -180,7 +180,7 @@ mod tests {
                 handed_over
                     .iter()
                     .enumerate()
-                    .all(|(place, (number, line))| place == *number && *line == lines[place])
+                    .all(|(index, (number, line))| index == *number && *line == lines[index])
             );
             let left: Vec<usize> = queue.take().collect();
             prop_assert_eq!(left, (handed_over.len()..lines.len()).collect::<Vec<_>>());

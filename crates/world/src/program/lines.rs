@@ -1,8 +1,8 @@
-//! Cuts what a process prints into lines, in bounded memory.
+//! Splits a process's output into lines, in bounded memory.
 
 use memchr::memchr;
 
-/// Holds the beginning of a line until the rest has come.
+/// Buffers the start of a line until the rest arrives.
 #[derive(Debug, Default)]
 pub(crate) struct LineSplitter {
     limit_bytes: usize,
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_too_long_is_said_once_and_the_next_is_read() {
+    fn an_overlong_line_is_reported_once_and_the_next_is_read() {
         let lines = split_all(4, &[b"abc", b"def", b"ghi\nok\n", b"123456\nend"]);
         let expected =
             [(1, false, "abcdef"), (2, true, "ok"), (3, false, "1234"), (4, true, "end")];
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_sdk_prints_is_no_line_of_the_program() {
+    fn the_sdk_greeting_is_skipped() {
         let chunk = b"Assertion output will be sent to: \"/run/n0/out.jsonl\"\n\n\nhello\n";
         let lines = split_all(100, &[chunk]);
         assert_eq!(lines, [(3, true, String::new()), (4, true, "hello".to_owned())]);

@@ -54,17 +54,16 @@ pub enum SpawnError {
         /// The program's path.
         program: PathBuf,
     },
-    /// The script's first line names an interpreter that is not there.
+    /// The interpreter in the script's first line does not exist.
     #[error(
-        "node {node} cannot be started: {} exists, but the interpreter that its first line names{} \
-         does not; {}",
+        "node {node} cannot be started: {} exists, but its interpreter{} does not; {}",
         program.display(),
         interpreter.as_ref().map(|name| format!(", \"{name}\",")).unwrap_or_default(),
         if interpreter.as_ref().is_some_and(|name| name.ends_with("\\r")) {
             "the line ends in a carriage return, as on Windows: try `sed -i 's/\\r$//'` on the file"
         } else {
-            "is it installed, and the path right? Where the program is no script, its dynamic \
-             loader is missing: was it built for another system?"
+            "is it installed at that path? If the program is not a script, its dynamic loader is \
+             missing, so it was probably built for another system"
         }
     )]
     NoInterpreter {
@@ -78,7 +77,7 @@ pub enum SpawnError {
     /// The file is a program for another kind of machine, or not a program at all.
     #[error(
         "node {node} cannot be started: {} is {what}, which this machine ({}) cannot run; build it \
-         for this machine, or name a script that runs it",
+         for this machine, or use a script that runs it",
         program.display(),
         std::env::consts::ARCH
     )]
@@ -101,8 +100,8 @@ pub enum SpawnError {
     },
     /// This program has reached its limit of open files.
     #[error(
-        "node {node} cannot be started: this program may have only {limit} files open, and each \
-         node takes 3 (6 while it starts); allow more with `ulimit -n 4096`, or run fewer nodes"
+        "node {node} cannot be started: Glomers may have only {limit} files open, and each node \
+         needs 3 (6 while it starts); raise the limit with `ulimit -n 4096`, or run fewer nodes"
     )]
     TooManyFiles {
         /// The node.
@@ -112,8 +111,9 @@ pub enum SpawnError {
     },
     /// The user has reached the limit of processes, or there is no memory for more.
     #[error(
-        "node {node} cannot be started: the system gives no more processes ({source}), and each \
-         node takes 2; allow more with `ulimit -u`, end others, or run fewer nodes"
+        "node {node} cannot be started: the system can't create more processes ({source}), and \
+         each node needs 2; raise the limit with `ulimit -u`, stop other processes, or run fewer \
+         nodes"
     )]
     TooManyProcesses {
         /// The node.
@@ -121,7 +121,7 @@ pub enum SpawnError {
         /// The system's error.
         source: io::Error,
     },
-    /// The working directory is not there.
+    /// The working directory can't be entered.
     #[error("node {node} cannot be started: its working directory {} cannot be entered: \
         {source}", directory.display())]
     Directory {
@@ -147,7 +147,7 @@ pub enum SpawnError {
     },
     /// A host with that name is alive.
     #[error(
-        "node {node} cannot be started: a host of that name is running; kill or remove it first"
+        "node {node} cannot be started: a host with that name is running; kill or remove it first"
     )]
     NameTaken {
         /// The node.

@@ -15,8 +15,8 @@ use crate::violation::ViolationKind;
 /// It may be a program of the operating system under supervision, or an interpreter inside this
 /// process. Equal steps must have equal outcomes, or runs aren't reproducible.
 pub trait SteppedProgram: fmt::Debug {
-    /// Gives the program more input, runs it until it waits, and appends what it prints to
-    /// `stdout`. Time stands still meanwhile.
+    /// Gives the program more input, runs it until it blocks, and appends its output to `stdout`.
+    /// Virtual time does not advance meanwhile.
     fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome;
 
     /// Whether data has arrived for the program over the machine's own network since its last step.
@@ -52,7 +52,7 @@ pub struct StepOutcome {
     pub deadline: Option<Time>,
     /// How it ended, if it has.
     pub exit: Option<ExitStatus>,
-    /// If it never became idle: what it was doing, as a sentence without a full stop. The world
+    /// If it never became idle: what it was doing, as a sentence without a final period. The world
     /// then kills it.
     pub restless: Option<String>,
     /// If it exceeded a limit: the violation. The world then kills it.

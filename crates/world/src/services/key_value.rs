@@ -1,5 +1,5 @@
-//! What the key-value services have in common: their requests, what each does to the value under
-//! its key, and the answers.
+//! What the key-value services have in common: their requests, the effect of each on its key, and
+//! the replies.
 
 use std::cell::RefCell;
 
@@ -11,7 +11,7 @@ use glomers_node::{
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
-/// How much a store keeps, as [`Values`] counts it.
+/// The capacity of a store, as [`Values`] counts it.
 pub(super) const LIMIT_BYTES: usize = 64 << 20;
 
 /// A key-value store. It decides which state, past or current, an operation acts on.
@@ -35,7 +35,7 @@ pub(super) struct Operation {
 /// The name of a register. Keys are equal if their JSON values are.
 pub(super) type Key = Json;
 
-/// What is done to the value under a key.
+/// The effect of a request on its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Action {
     Read,
@@ -130,7 +130,7 @@ impl Operation {
         }
     }
 
-    /// The error of an operation that found nothing under its key.
+    /// The error for a key that does not exist.
     pub(super) fn missing_key(&self) -> RpcError {
         RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, format!("key {} does not exist", self.key))
     }

@@ -7,7 +7,7 @@ use super::key_value::{self, Action, Operation, Store, Values};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "lin-kv",
-    doc: "a linearizable key-value store: every operation takes effect at one moment",
+    doc: "a linearizable key-value store: every operation takes effect atomically",
     build: |options, id| key_value::serve(options, id, LinKv::default()),
 };
 

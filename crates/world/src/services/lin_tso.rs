@@ -9,7 +9,7 @@ use super::Definition;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "lin-tso",
-    doc: "a linearizable oracle: the integers from 0 on, one for each request",
+    doc: "a linearizable timestamp oracle: returns 0, 1, 2, …, one per request",
     build: |options, id| {
         NodeCore::started(options, id, Vec::new(), |_| {
             Router::new(LinTso::default()).on(LinTso::ts)

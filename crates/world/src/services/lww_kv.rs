@@ -1,9 +1,9 @@
 //! `lww-kv`: eventually consistent, last-writer-wins registers.
 //!
 //! There are two replicas, each with its own Lamport clock. Before every operation, one random
-//! replica is merged into another; a third draw picks the replica that executes the operation. The
-//! later timestamp wins a merge. Ties go to the source of the merge, so the winner may differ
-//! between replicas, and may change later.
+//! replica is merged into another; a third random choice picks the replica that executes the
+//! operation. The later timestamp wins a merge. Ties go to the source of the merge, so the winner
+//! may differ between replicas, and may change later.
 
 use std::array;
 use std::collections::BTreeSet;
@@ -15,8 +15,7 @@ use super::key_value::{self, Action, Key, Operation, Store, Values, Weigh};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "lww-kv",
-    doc: "a key-value store where the last writer wins in the end, and until then replicas \
-        disagree",
+    doc: "an eventually consistent, last-write-wins key-value store: replicas may disagree",
     build: |options, id| key_value::serve(options, id, LwwKv::default()),
 };
 
@@ -31,7 +30,7 @@ pub(super) struct LwwKv {
 
 #[derive(Default)]
 struct Replica {
-    /// The time stamp of the next write.
+    /// The timestamp of the next write.
     clock: u64,
     values: Values<Stamped>,
 }
@@ -74,9 +73,9 @@ impl Store for LwwKv {
         operation: &Operation,
         random: &mut Random,
     ) -> Result<Json, RpcError> {
-        let [source, dest, place] = array::from_fn(|_| random.below(REPLICA_COUNT as u64) as usize);
+        let [source, dest, index] = array::from_fn(|_| random.below(REPLICA_COUNT as u64) as usize);
         self.merge(source, dest);
-        let replica = &mut self.replicas[place];
+        let replica = &mut self.replicas[index];
         let current = replica.values.get(&operation.key).map(|stamped| &stamped.value);
         let afterwards = match (&operation.action, current) {
             // This store never creates a key on compare-and-set, even with `create_if_not_exists`.

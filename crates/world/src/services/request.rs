@@ -59,13 +59,13 @@ impl Request {
         // If a key occurs twice, the last value counts.
         let Ok(mut members) = serde_json::from_str::<BTreeMap<String, &RawValue>>(body.get())
         else {
-            return Self::Unanswerable("its body is not an object with text as keys");
+            return Self::Unanswerable("its body is not an object with string keys");
         };
         let mut take = |key: &str| members.remove(key).filter(|value| value.get() != "null");
         let (msg_id, in_reply_to) = (take("msg_id"), take("in_reply_to"));
         if msg_id.is_none() && in_reply_to.is_some() {
             return Self::Unanswerable(
-                "it has `in_reply_to` and no `msg_id`, but services ask nothing",
+                "it has `in_reply_to` and no `msg_id`, but services send no requests",
             );
         }
         // A line break between tokens would cut the reply's line in two.
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn any_other_id_is_repeated_to_the_letter() {
+    fn any_other_id_is_echoed_exactly() {
         let table = [
             (r#""an id","#, r#""an id""#),
             ("-1,", "-1"),
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_answered_is_told_apart_from_what_can() {
+    fn unanswerable_requests_are_recognized() {
         assert!(
             matches!(read(r#"{"type":"read"}"#), Request::Unusual(_)),
             "upstream answers to null"

@@ -1,9 +1,8 @@
 //! `seq-kv`: sequentially consistent registers.
 //!
-//! All states form one sequence, and no client sees it run backwards. But a client may be shown a
-//! past state of the whole store. Only an operation that would change the state it is shown must
-//! act on the newest one. So even a write may act in the past, if it writes the value that was
-//! there.
+//! All states form one sequence, and no client sees it run backward. But a client may observe a
+//! past state of the whole store. Only an operation that would change the observed state must act
+//! on the newest one. So even a write may act in the past, if it writes the value that was there.
 
 use std::collections::VecDeque;
 
@@ -15,17 +14,16 @@ use super::key_value::{self, Key, LIMIT_BYTES, Operation, Store, Values, Weigh};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "seq-kv",
-    doc: "a sequentially consistent key-value store: it may show the past, but never lets time run \
-        backwards",
+    doc: "a sequentially consistent key-value store: reads may be stale, but never go back in time",
     build: |options, id| key_value::serve(options, id, SeqKv::default()),
 };
 
-/// How many states can be shown: the newest, and those before it.
+/// How many states are observable, including the newest.
 const STATE_COUNT: usize = 32;
-/// The memory limit for past values. Beyond it fewer states can be shown, which is still
+/// The memory limit for past values. Beyond it, fewer states are observable, which is still
 /// sequentially consistent.
 const PAST_LIMIT_BYTES: usize = LIMIT_BYTES / 4;
-/// The most clients that are remembered. If more appear while nothing changes, all clients see the
+/// The maximum number of tracked clients. If more appear while nothing changes, all clients see the
 /// newest state from then on.
 const CLIENT_LIMIT: usize = 1 << 14;
 
@@ -41,7 +39,7 @@ struct SeqKv {
     /// The memory that the changes take.
     change_bytes: usize,
     newest: u64,
-    /// The last state that each client was shown. A client may be missing if it has seen nothing
+    /// The last state that each client observed. A client may be missing if it has seen nothing
     /// newer than the oldest state.
     shown: FxHashMap<NodeId, u64>,
 }
@@ -49,7 +47,7 @@ struct SeqKv {
 /// The step from one state to the next.
 struct Change {
     key: Key,
-    /// What was under the key before.
+    /// The key's previous value.
     former: Option<Json>,
 }
 
@@ -58,7 +56,7 @@ impl SeqKv {
         self.newest - self.changes.len() as u64
     }
 
-    /// The value under a key in one of the states that can be shown.
+    /// The value of a key in one of the observable states.
     fn value_at(&self, state: u64, key: &Key) -> Option<&Json> {
         let later_changes = self.changes.range((state - self.oldest()) as usize..);
         match later_changes.into_iter().find(|change| change.key == *key) {
@@ -67,7 +65,7 @@ impl SeqKv {
         }
     }
 
-    fn draw_state(&self, client: &NodeId, random: &mut Random) -> u64 {
+    fn choose_state(&self, client: &NodeId, random: &mut Random) -> u64 {
         let earliest = self.shown.get(client).copied().unwrap_or_default().max(self.oldest());
         earliest + random.below(self.newest - earliest + 1)
     }
@@ -85,7 +83,7 @@ impl SeqKv {
             self.forget_oldest();
         }
         if self.newest.is_multiple_of(STATE_COUNT as u64) {
-            // A client that has seen nothing newer than the oldest state can be shown any state.
+            // A client that has seen nothing newer than the oldest state may observe any state.
             let oldest = self.oldest();
             self.shown.retain(|_, shown| *shown > oldest);
         }
@@ -97,7 +95,7 @@ impl SeqKv {
         }
     }
 
-    /// Remembers what a client was shown.
+    /// Records the state that a client observed.
     fn show(&mut self, client: &NodeId, state: u64) {
         if self.shown.len() >= CLIENT_LIMIT && !self.shown.contains_key(client) {
             self.changes.clear();
@@ -121,7 +119,7 @@ impl Store for SeqKv {
         operation: &Operation,
         random: &mut Random,
     ) -> Result<Json, RpcError> {
-        let state = self.draw_state(client, random);
+        let state = self.choose_state(client, random);
         let before = self.value_at(state, &operation.key);
         let result = operation.act_on(before);
         let changes_nothing = match &result {

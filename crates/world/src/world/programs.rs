@@ -38,12 +38,12 @@ const MAX_CLOCK_OFFSET_NS: u64 = 3_600_000_000_000;
 pub(crate) struct Programs {
     /// Programs with pending work: input to read, or an expired deadline.
     pub(crate) ready: Vec<HostIndex>,
-    /// Those that ended by themselves since the last turn.
+    /// The programs that exited on their own since the last turn.
     pub(crate) exits: Vec<ExitReport>,
     /// A reusable buffer for one program's output.
     pub(crate) output: Vec<u8>,
-    /// Whether a program that uses the machine's own network has been stepped, or killed, since the
-    /// others were last asked for news.
+    /// Whether a program that uses the machine's own network has been stepped or killed since the
+    /// others were last checked for incoming data.
     has_used_network: bool,
     /// The earliest time at which the next program may start.
     next_start: Time,
@@ -242,7 +242,7 @@ impl World {
         }
         let Engine::Stepped(stepped) = &mut program.engine else { return };
         if is_paused {
-            // Resuming lists it again.
+            // Resuming marks it as ready again.
             return;
         }
         let (mut input, mut output) = (Vec::new(), std::mem::take(&mut self.programs.output));
@@ -314,7 +314,7 @@ impl World {
         }
     }
 
-    /// Drops what a program has not read and never will.
+    /// Drops a program's unread input.
     pub(crate) fn abandon_input(&mut self, host: HostIndex, reason: &DropReason) {
         let now = self.clock.now();
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };
@@ -334,14 +334,14 @@ impl World {
         self.programs.has_used_network |= stepped.has_network_news().is_some();
         if let Err(error) = stepped.kill() {
             let notice = format!(
-                "what it had not synced could not be taken from its files, which may be damaged: \
+                "its unsynced data could not be discarded, so its files may be damaged: \
                  {error}"
             );
             self.add_note(host, NoteKind::Lockstep { notice });
         }
     }
 
-    /// Removes a program that has ended by itself, and reports its exit.
+    /// Removes a program that has exited on its own, and reports its exit.
     pub(crate) fn record_exit(&mut self, host: HostIndex, status: ExitStatus) {
         self.collect_assertions(host);
         let now = self.clock.now();

@@ -1,5 +1,5 @@
-//! Real time: the world waits for its processes, reads what they print, and writes what they have
-//! yet to read.
+//! Real time: the world waits for its processes, reads their output, and writes their pending
+//! input.
 
 use std::io;
 use std::os::fd::AsFd;
@@ -17,24 +17,24 @@ use crate::wake::{WakeHandle, WakePipe};
 use crate::world::World;
 use crate::world::turn::TurnOutcome;
 
-/// At most this many planned events are handled in a turn before the processes are looked at again.
+/// At most this many planned events are handled in a turn before the processes are polled again.
 const MAX_PLANNED_PER_TURN: usize = 4096;
-/// Once this many messages wait for a process, they are written, so that it works while the world
-/// makes the others. Each further batch of the turn is [`EARLY_GROWTH`] times as large. A smaller
-/// batch would not pay for waking the process.
+/// Once this many messages are queued for a process, they are written, so that it can work while
+/// the world produces more. Each further batch of the turn is [`EARLY_GROWTH`] times as large. A
+/// smaller batch would not be worth waking the process.
 const FIRST_EARLY_COUNT: usize = 16;
 const EARLY_GROWTH: usize = 4;
 /// At most this much is read from one process in a turn, so that one that floods cannot starve the
 /// others.
 const READ_BYTES: usize = 256 << 10;
-/// After the world has written to a process it polls this often before it goes to sleep: a node
-/// that has little to do answers within microseconds, and being woken costs more than that.
+/// After writing to a process, the world polls this many times before it sleeps. A lightly loaded
+/// node replies within microseconds, and a wake-up costs more than that.
 const SPIN_POLLS: usize = 32;
 
 /// The state that only a world in real time needs.
 #[derive(Debug, Default)]
 pub(crate) struct RealTime {
-    /// The processes that live, in the order in which they were started.
+    /// The running processes, in the order in which they were started.
     processes: Vec<HostIndex>,
     wake_pipe: Option<WakePipe>,
 }
@@ -56,10 +56,10 @@ impl RealTime {
 }
 
 impl World {
-    /// A handle with which another thread, or a signal handler's, can end a turn that waits.
+    /// A handle that lets another thread or a signal handler end a waiting turn.
     ///
     /// # Errors
-    /// Where the system gives no pipe.
+    /// If the system can't create a pipe.
     pub fn wake_handle(&mut self) -> io::Result<WakeHandle> {
         let pipe = match self.real_time.wake_pipe.take() {
             Some(pipe) => pipe,
@@ -68,9 +68,8 @@ impl World {
         Ok(self.real_time.wake_pipe.insert(pipe).handle())
     }
 
-    /// How many processes of this machine compete for each of its CPUs, on average over the last
-    /// minute. `None` where the system does not say, and under virtual time, which waits for every
-    /// node.
+    /// The machine's one-minute load average per CPU. `None` if the system does not report it, and
+    /// under virtual time, which waits for every node.
     pub fn load_per_cpu(&self) -> Option<f64> {
         let cpus = std::thread::available_parallelism().ok()?.get();
         let text = std::fs::read_to_string("/proc/loadavg")
@@ -129,9 +128,9 @@ impl World {
         }
     }
 
-    /// Waits for the processes until the given time, or for a moment only where something was
-    /// delivered, which the user may have waited for. Lists what they are ready for: output before
-    /// exits, so that a node's last lines are read.
+    /// Waits for the processes until the given time. If a message was just delivered, only spins
+    /// briefly, since the caller may be waiting for that message. Returns what the processes are
+    /// ready for: output before exits, so that a node's last lines are read.
     fn wait(&self, until: Time, has_delivered: bool) -> Result<Vec<Readiness>, Errno> {
         let capacity = self.real_time.processes.len() * 3 + 1;
         let (mut descriptors, mut meanings) =
@@ -147,8 +146,7 @@ impl World {
                 add(stdout.as_fd(), PollFlags::POLLIN, Readiness::Output(host));
             }
             if let Some(stdin) = process.stdin.as_ref().filter(|_| !program.is_input_closed) {
-                // A pipe that no process reads any more is reported also where nothing is asked
-                // for.
+                // `poll` reports a pipe without a reader even if no event is requested.
                 let (flags, meaning) = if process.is_blocked {
                     (PollFlags::POLLOUT, Readiness::Input(host))
                 } else {
@@ -189,9 +187,9 @@ impl World {
         self.programs.output = buffer;
     }
 
-    /// Reads what a process that has ended still left in its pipe.
+    /// Reads the output that an exited process left in its pipe.
     fn drain_output(&mut self, host: HostIndex) {
-        // A descendant that holds the pipe open could print for ever: no pipe holds more than this.
+        // A descendant that holds the pipe open could print forever. No pipe holds more than this.
         const MAX_READS: usize = 8;
         for _ in 0..MAX_READS {
             self.read_output(host);
@@ -282,8 +280,7 @@ impl World {
     /// Kills all processes. Their remaining output is lost, apart from their assertions.
     pub(crate) fn kill_processes(&mut self) {
         let ending = std::mem::take(&mut self.real_time.processes);
-        // All are asked before the first is waited for: however many guards are slow, the end takes
-        // no longer than one.
+        // Request all kills before waiting for any, so that slow guards share one timeout.
         for host in &ending {
             if let Some(process) = self.hosts[host.slot()].process_mut() {
                 process.request_kill();
@@ -318,7 +315,7 @@ fn poll(descriptors: &mut [PollFd<'_>], timeout: Duration) -> Result<i32, Errno>
     nix::poll::ppoll(descriptors, Some(timeout.into()), None)
 }
 
-/// Waits for any of the descriptors, to the millisecond, and never too short.
+/// Waits for any of the descriptors, with the timeout rounded up to a millisecond.
 #[cfg(not(any(target_os = "linux", target_os = "android", target_os = "freebsd")))]
 fn poll(descriptors: &mut [PollFd<'_>], timeout: Duration) -> Result<i32, Errno> {
     let timeout_ms = timeout.as_nanos().div_ceil(1_000_000);

@@ -15,7 +15,7 @@ use crate::world::World;
 pub struct Turn {
     /// Why it ended.
     pub outcome: TurnOutcome,
-    /// The nodes that exited by themselves during the turn.
+    /// The nodes that exited on their own during the turn.
     pub exits: Vec<ExitReport>,
 }
 
@@ -36,9 +36,9 @@ pub enum TurnOutcome {
 pub(crate) enum Timer {
     /// A host that the world steps wants to be woken.
     HostDeadline(HostIndex),
-    /// A process closed its standard input a while ago: if it still lives, it breaks the protocol.
+    /// A process closed its stdin a while ago. If it is still running, that is a violation.
     InputClosed(HostIndex),
-    /// A process closed its standard output a while ago: if it still lives, it breaks the protocol.
+    /// A process closed its stdout a while ago. If it is still running, that is a violation.
     OutputClosed(HostIndex),
     /// A process printed the beginning of a line a while ago: if nothing has come since, it may
     /// have forgotten the newline.
@@ -48,8 +48,8 @@ pub(crate) enum Timer {
 impl World {
     /// Handles the next event, or waits for one until the given time.
     ///
-    /// In virtual time that is one event. In real time it is all that is due and all that can be
-    /// read, with one read and few writes for each process.
+    /// Under virtual time, a turn handles one event. In real time it handles everything that is due
+    /// or readable, with one read and few writes per process.
     ///
     /// # Errors
     /// When the journal can no longer be written. The error is returned once; the world continues

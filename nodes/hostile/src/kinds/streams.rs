@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::time::Duration;
 
-use super::{reply_changed, then_reply, wait_for_ever};
+use super::{reply_changed, then_reply, wait_forever};
 use crate::kind::When::{AfterInit, EachRequest, FirstRequest, Init};
 use crate::kind::{Kind, Next, kind};
 use crate::server::{print, report};
@@ -11,13 +11,13 @@ use crate::server::{print, report};
 pub(super) const KINDS: &[Kind] = &[
     kind("close-stdout", FirstRequest, |_, _| {
         nix::unistd::close(1)?;
-        wait_for_ever();
+        wait_forever();
     }),
     kind("close-stdin", FirstRequest, |_, _| {
         nix::unistd::close(0)?;
-        wait_for_ever();
+        wait_forever();
     }),
-    kind("never-read", AfterInit, |_, _| wait_for_ever()),
+    kind("never-read", AfterInit, |_, _| wait_forever()),
     kind("init-without-newline", Init, |server, request| {
         reply_changed(server, request, |line| line)
     }),

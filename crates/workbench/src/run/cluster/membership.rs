@@ -1,8 +1,8 @@
 //! Nodes that join and leave during a run.
 //!
-//! A joining node is started. Once it has answered init, the members are asked in turn to add it. A
-//! leaving node is asked to remove itself, and is stopped for good once it agrees. If it does not
-//! agree in time, it is stopped anyway, and the others are asked to remove it.
+//! A joining node is started. Once it has replied to init, the members are asked in turn to add it.
+//! A leaving node is asked to remove itself, and is stopped permanently once it agrees. If it does
+//! not agree in time, it is stopped anyway, and the others are asked to remove it.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -18,7 +18,7 @@ use crate::workloads::assignment::{JOINED, LEAVING};
 use crate::workloads::clients::{ClientHandle, RequestError};
 
 /// How long a node has to agree to leave before it is stopped.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a node may take to answer a request for a change.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after a refusal, before the next request.
@@ -26,11 +26,11 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// A node's membership status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum Membership {
     Member,
-    /// It runs, and the members are being asked to add it.
+    /// It is running, and the members are being asked to add it.
     Joining,
-    /// It runs, and was asked to leave.
+    /// It is running, and was asked to leave.
     Leaving,
     /// It did not agree in time and was stopped; the others are being asked to remove it.
     Stopped,
@@ -43,20 +43,20 @@ pub(crate) enum Standing {
 pub(super) struct Changes {
     /// The current members.
     members: Rc<RefCell<Vec<NodeId>>>,
-    news: Rc<RefCell<VecDeque<News>>>,
+    updates: Rc<RefCell<VecDeque<Update>>>,
 }
 
 #[derive(Debug)]
-enum News {
-    /// The node now has this standing.
-    Settled(NodeId, Standing),
+enum Update {
+    /// The node now has this status.
+    Settled(NodeId, Membership),
     /// This node does not support requests of this type.
     NotSupported(NodeId, &'static str),
 }
 
 impl Changes {
     pub(super) fn new(members: &[NodeId]) -> Self {
-        Self { members: Rc::new(RefCell::new(members.to_vec())), news: Rc::default() }
+        Self { members: Rc::new(RefCell::new(members.to_vec())), updates: Rc::default() }
     }
 
     /// The members to list in a node's init message.
@@ -67,24 +67,24 @@ impl Changes {
     /// Asks the members to add a node that is ready.
     pub(super) async fn add(self, client: ClientHandle, node: NodeId) {
         let has_joined = self.ask_members(&client, &AddMember { node_id: node.clone() }).await;
-        self.settle(&node, if has_joined { Standing::Member } else { Standing::Gone });
+        self.settle(&node, if has_joined { Membership::Member } else { Membership::Gone });
     }
 
     /// Asks a node to leave.
     async fn remove(self, client: ClientHandle, node: NodeId) {
-        let deadline = client.now() + PATIENCE;
+        let deadline = client.now() + LEAVE_TIMEOUT;
         let request = RemoveMember { node_id: node.clone() };
         while client.now() < deadline {
             let timeout = ANSWER_TIMEOUT.min(deadline.since(client.now()));
             match self.ask(&client, &node, &request, timeout).await {
-                Answer::Done => return self.settle(&node, Standing::Gone),
-                Answer::NotSupported => return self.settle(&node, Standing::Member),
+                Answer::Done => return self.settle(&node, Membership::Gone),
+                Answer::NotSupported => return self.settle(&node, Membership::Member),
                 Answer::NotNow => client.sleep(PAUSE).await,
             }
         }
-        self.settle(&node, Standing::Stopped);
+        self.settle(&node, Membership::Stopped);
         self.ask_members(&client, &request).await;
-        self.settle(&node, Standing::Gone);
+        self.settle(&node, Membership::Gone);
     }
 
     /// Asks the members in turn until one has made the change. Returns `false` if one does not
@@ -113,25 +113,25 @@ impl Changes {
         match client.request(node, R::TYPE, request, timeout).await {
             Ok(reply) if reply.kind == <R::Reply as glomers_protocol::Body>::TYPE => Answer::Done,
             Err(RequestError::Refused(error)) if error.code == ErrorCode::NOT_SUPPORTED => {
-                self.tell(News::NotSupported(node.clone(), R::TYPE));
+                self.push_update(Update::NotSupported(node.clone(), R::TYPE));
                 Answer::NotSupported
             }
             _ => Answer::NotNow,
         }
     }
 
-    fn settle(&self, node: &NodeId, standing: Standing) {
+    fn settle(&self, node: &NodeId, membership: Membership) {
         let mut members = self.members.borrow_mut();
-        if standing != Standing::Member {
+        if membership != Membership::Member {
             members.retain(|member| member != node);
         } else if !members.contains(node) {
             members.push(node.clone());
         }
-        self.tell(News::Settled(node.clone(), standing));
+        self.push_update(Update::Settled(node.clone(), membership));
     }
 
-    fn tell(&self, news: News) {
-        self.news.borrow_mut().push_back(news);
+    fn push_update(&self, updates: Update) {
+        self.updates.borrow_mut().push_back(updates);
     }
 }
 
@@ -144,43 +144,43 @@ enum Answer {
 impl Cluster {
     /// Starts a joining node. Returns the outcome as a keyword for the history.
     pub(crate) fn join(&mut self, world: &mut World, id: &NodeId) -> &'static str {
-        if self.place(id).is_some() {
+        if self.index_of(id).is_some() {
             return "name-used-before";
         }
         let node = self.servers.len();
         self.ids.push(id.clone());
-        self.servers.push(Server::new(id, self.seed, Standing::Joining));
+        self.servers.push(Server::new(id, self.seed, Membership::Joining));
         self.restart(world, node);
-        self.describe_standing(id)
+        self.describe_membership(id)
     }
 
     /// Asks a node to leave. Returns the outcome as a keyword for the history.
     pub(crate) fn leave(&mut self, world: &mut World, id: &NodeId) -> &'static str {
-        match self.place(id).map(|node| &mut self.servers[node]) {
-            Some(server) if server.standing == Standing::Member => {
-                server.standing = Standing::Leaving;
+        match self.index_of(id).map(|node| &mut self.servers[node]) {
+            Some(server) if server.membership == Membership::Member => {
+                server.membership = Membership::Leaving;
             }
             _ => return "not-a-member",
         }
         let (host, client) = self.open_client(world);
         world.spawn(host, self.changes.clone().remove(client, id.clone()));
-        self.describe_standing(id)
+        self.describe_membership(id)
     }
 
-    /// Whether a node is about to join or leave.
+    /// Whether a node is joining or leaving.
     pub(crate) fn is_changing(&self, id: &NodeId) -> bool {
-        let standing = self.place(id).map(|node| self.servers[node].standing);
-        matches!(standing, Some(Standing::Joining | Standing::Leaving | Standing::Stopped))
+        let membership = self.index_of(id).map(|node| self.servers[node].membership);
+        matches!(membership, Some(Membership::Joining | Membership::Leaving | Membership::Stopped))
     }
 
     /// A node's membership status as a keyword for the history.
-    pub(crate) fn describe_standing(&self, id: &NodeId) -> &'static str {
-        match self.place(id).map(|node| self.servers[node].standing) {
-            Some(Standing::Member) => JOINED,
-            Some(Standing::Joining) => "joining",
-            Some(Standing::Leaving) => LEAVING,
-            Some(Standing::Stopped) => "stopped",
-            Some(Standing::Gone) => "gone",
+    pub(crate) fn describe_membership(&self, id: &NodeId) -> &'static str {
+        match self.index_of(id).map(|node| self.servers[node].membership) {
+            Some(Membership::Member) => JOINED,
+            Some(Membership::Joining) => "joining",
+            Some(Membership::Leaving) => LEAVING,
+            Some(Membership::Stopped) => "stopped",
+            Some(Membership::Gone) => "gone",
             None => "unknown",
         }
     }
@@ -188,22 +188,22 @@ impl Cluster {
     /// Applies the outcomes of membership changes, and kills the nodes that must stop. Returns an
     /// error message for each node that does not support a change.
     pub(crate) fn settle_changes(&mut self, world: &mut World) -> Vec<(NodeId, String)> {
-        let mut complaints = Vec::new();
+        let mut errors = Vec::new();
         loop {
-            let news = self.changes.news.borrow_mut().pop_front();
-            match news {
-                None => return complaints,
-                Some(News::NotSupported(node, kind)) => {
+            let updates = self.changes.updates.borrow_mut().pop_front();
+            match updates {
+                None => return errors,
+                Some(Update::NotSupported(node, kind)) => {
                     let sentence = format!(
-                        "Node {node} does not know the request {kind:?}, by which nodes join and \
-                         leave. `glomers explain membership` says what it has to do."
+                        "Node {node} does not support the request {kind:?}, which membership \
+                         changes need. See `glomers explain membership`."
                     );
-                    complaints.push((node, sentence));
+                    errors.push((node, sentence));
                 }
-                Some(News::Settled(id, standing)) => {
-                    let Some(node) = self.place(&id) else { continue };
-                    self.servers[node].standing = standing;
-                    if matches!(standing, Standing::Stopped | Standing::Gone) {
+                Some(Update::Settled(id, membership)) => {
+                    let Some(node) = self.index_of(&id) else { continue };
+                    self.servers[node].membership = membership;
+                    if matches!(membership, Membership::Stopped | Membership::Gone) {
                         self.kill(world, node);
                     }
                 }

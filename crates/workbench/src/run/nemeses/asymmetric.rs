@@ -6,43 +6,43 @@ use glomers_protocol::NodeId;
 
 use super::fault::Fault;
 use super::links::{BadLinks, all_links};
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "asymmetric",
-    doc: "cuts random links in one direction only: A may hear B although B does not hear A",
+    doc: "cuts random links in one direction only: A can send to B, but B cannot send to A",
     explanation: "\
-Each time, some pairs of nodes are drawn at random, and each of them is cut in one direction. No pair is
-cut in both, and every node may see another network: who can reach whom is neither symmetric nor
-transitive.
+Each time, some pairs of nodes are chosen at random, and the link between each pair is cut in one
+direction. No link is cut in both directions. Every node may see a different network: reachability
+is neither symmetric nor transitive.
 
-It finds protocols that assume that a reply can go where a request came from, and failure detectors that
-suspect nodes which are alive but cannot be heard.",
+It finds protocols that assume that a reply can take the request's path back, and failure detectors
+that suspect nodes that are alive but can't reach them.",
     settings: &[&LINKS],
     build: |settings| {
         let share = settings.fraction(&LINKS);
         Box::new(move |nodes, random| {
-            let cut = draw(share, nodes, random);
-            Drawn { fault: Fault::Cut(cut), asked: Value::record([("links", share)]) }
+            let cut = choose(share, nodes, random);
+            Generated { fault: Fault::Cut(cut), request: Value::record([("links", share)]) }
         })
     },
 };
 
 const LINKS: Setting = Setting {
     name: "nemesis-asymmetric-links",
-    doc: "The share of the pairs of nodes that are cut in one direction",
+    doc: "The fraction of node pairs whose link is cut in one direction",
     default: "0.5",
     kind: SettingKind::Fraction,
 };
 
-/// Draws the links to cut: at least one, if there are links and `share` is above zero.
-fn draw(share: f64, nodes: &[NodeId], random: &mut Random) -> BadLinks {
+/// Chooses the links to cut: at least one, if there are links and `share` is above zero.
+fn choose(share: f64, nodes: &[NodeId], random: &mut Random) -> BadLinks {
     let mut cut = BadLinks::default();
-    for (place, first) in nodes.iter().enumerate() {
-        for second in &nodes[place + 1..] {
-            // Draw both for every pair, so that changing the share only adds or removes links and
-            // keeps their directions.
+    for (index, first) in nodes.iter().enumerate() {
+        for second in &nodes[index + 1..] {
+            // Make both choices for every pair, so that changing the share only adds or removes
+            // links and keeps their directions.
             let (is_cut, is_forwards) = (random.chance(share), random.chance(0.5));
             if is_cut {
                 let (src, dest) = if is_forwards { (first, second) } else { (second, first) };
@@ -66,7 +66,7 @@ mod tests {
     use crate::plan::numbered_nodes;
 
     fn pairs(share: f64) -> BTreeSet<(NodeId, NodeId)> {
-        draw(share, &numbered_nodes(20), &mut Random::derive(4, "nemesis asymmetric"))
+        choose(share, &numbered_nodes(20), &mut Random::derive(4, "nemesis asymmetric"))
             .pairs()
             .collect()
     }
@@ -84,8 +84,8 @@ mod tests {
     fn in_a_small_cluster_at_least_one_link_is_cut() {
         let mut random = Random::derive(5, "nemesis asymmetric");
         for _ in 0..50 {
-            assert_eq!(draw(0.1, &numbered_nodes(2), &mut random).pairs().count(), 1);
-            assert_eq!(draw(0.1, &numbered_nodes(1), &mut random).pairs().count(), 0);
+            assert_eq!(choose(0.1, &numbered_nodes(2), &mut random).pairs().count(), 1);
+            assert_eq!(choose(0.1, &numbered_nodes(1), &mut random).pairs().count(), 0);
         }
     }
 

@@ -3,24 +3,27 @@
 use glomers_check::Value;
 
 use super::fault::Fault;
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "duplication",
     doc: "delivers random messages between nodes twice",
     explanation: "\
-While it lasts, some messages between nodes arrive twice. The copy may come at once or later, after other
-messages.
+While this fault is active, some messages between nodes arrive twice. The copy may arrive
+immediately, or later, after other messages.
 
-It finds handlers that are not idempotent: increments that are added twice, votes that are counted twice,
-replies that are taken for the reply to another request.",
+It finds handlers that are not idempotent: increments that are applied twice, votes that are counted
+twice, and replies that are matched to the wrong request.",
     settings: &[&PROBABILITY, &LAG],
     build: |settings| {
         let (probability, lag) = (settings.fraction(&PROBABILITY), settings.duration(&LAG));
         Box::new(move |_, _| {
             let strength = [("probability", probability), ("lag-ms", lag.as_secs_f64() * 1e3)];
-            Drawn { fault: Fault::Duplicate { probability, lag }, asked: Value::record(strength) }
+            Generated {
+                fault: Fault::Duplicate { probability, lag },
+                request: Value::record(strength),
+            }
         })
     },
 };
@@ -34,7 +37,7 @@ const PROBABILITY: Setting = Setting {
 
 const LAG: Setting = Setting {
     name: "nemesis-duplication-lag",
-    doc: "The longest delay of the copy",
+    doc: "The maximum delay of the copy",
     default: "1000",
     kind: SettingKind::Milliseconds,
 };

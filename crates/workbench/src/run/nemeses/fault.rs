@@ -1,5 +1,4 @@
-//! Concrete faults and their injection. A random fault draws a concrete fault, and a script lists
-//! them.
+//! Concrete faults and their injection. Random faults generate them, and scripts list them.
 
 use std::time::Duration;
 
@@ -19,15 +18,15 @@ pub(crate) enum Fault {
     Cut(BadLinks),
     /// Messages on these links are lost with this probability.
     Flaky { links: BadLinks, probability: f64 },
-    /// Messages to and from these nodes are late.
+    /// Messages to and from these nodes are delayed.
     Slow { nodes: Vec<NodeId>, delay: Duration },
-    /// Messages on these links are late.
+    /// Messages on these links are delayed.
     Delay { links: BadLinks, delay: Duration },
     /// Messages between nodes are lost with this probability.
     Lose { probability: f64 },
     /// Messages between nodes arrive twice with this probability, the copy up to `lag` later.
     Duplicate { probability: f64, lag: Duration },
-    /// Messages between nodes are late with this probability, by up to `delay`.
+    /// Messages between nodes are delayed with this probability, by up to `delay`.
     Reorder { probability: f64, delay: Duration },
     /// These nodes are dead.
     Kill(Vec<NodeId>),
@@ -35,12 +34,12 @@ pub(crate) enum Fault {
     Pause(Vec<NodeId>),
     /// A new node joins. The fault ends when the node is a member.
     Join(NodeId),
-    /// A node leaves for good.
+    /// A node leaves permanently.
     Leave(NodeId),
 }
 
 impl Fault {
-    /// The random fault that draws faults of this kind.
+    /// The name of the random fault that generates faults of this kind.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Cut(_) => "partition",
@@ -71,7 +70,7 @@ impl Fault {
                 !links.is_empty()
             }
             Self::Slow { nodes, .. } | Self::Kill(nodes) | Self::Pause(nodes) => {
-                nodes.retain(|struck| struck != node);
+                nodes.retain(|affected| affected != node);
                 !nodes.is_empty()
             }
             Self::Join(changing) | Self::Leave(changing) => changing != node,
@@ -79,14 +78,14 @@ impl Fault {
         }
     }
 
-    /// Injects the fault. `name` is the history's name for the random fault that drew it.
+    /// Injects the fault. `name` is its name in the history.
     pub(super) fn begin(
         self,
         name: &'static str,
-        asked: Value,
+        request: Value,
         context: &mut FaultContext<'_>,
     ) -> (Injection, Step) {
-        let (rule, done) = match &self {
+        let (rule, result) = match &self {
             Self::Cut(links) => {
                 let rule = Partition::directed(links.pairs());
                 (Some(context.world.install_rule(rule)), links.to_value("isolated"))
@@ -99,8 +98,8 @@ impl Fault {
                 let links = Links::around(nodes, &context.nodes());
                 let rule = Slowness { links, delay: *delay };
                 let slow = nodes.iter().map(|node| Value::from(node.as_str())).collect();
-                let done = Value::Vector(vec![Value::keyword("slowed"), Value::Set(slow)]);
-                (Some(context.world.install_rule(rule)), done)
+                let result = Value::Vector(vec![Value::keyword("slowed"), Value::Set(slow)]);
+                (Some(context.world.install_rule(rule)), result)
             }
             Self::Delay { links, delay } => {
                 let rule = Slowness { links: links.to_links(), delay: *delay };
@@ -119,14 +118,16 @@ impl Fault {
             ),
             Self::Kill(nodes) => (None, each_node(context, nodes, kill)),
             Self::Pause(nodes) => (None, each_node(context, nodes, pause)),
-            Self::Join(node) => (None, standing(node, context.cluster.join(context.world, node))),
-            Self::Leave(node) => (None, standing(node, context.cluster.leave(context.world, node))),
+            Self::Join(node) => (None, membership(node, context.cluster.join(context.world, node))),
+            Self::Leave(node) => {
+                (None, membership(node, context.cluster.leave(context.world, node)))
+            }
         };
         let f = match self {
             Self::Kill(_) | Self::Pause(_) => Name::from(name),
             _ => Name::from(format!("start-{name}").as_str()),
         };
-        let step = Step { fault: self.to_string(), has_begun: true, f, asked, done };
+        let step = Step { fault: self.to_string(), has_begun: true, f, request, result };
         (Injection { name, fault: self, rule }, step)
     }
 }
@@ -152,12 +153,12 @@ impl Injection {
         };
         let free: Vec<NodeId> = context.nodes().into_iter().filter(|node| !is_held(node)).collect();
         let all = Value::keyword("all");
-        let (f, asked, done) = match &self.fault {
+        let (f, request, result) = match &self.fault {
             Fault::Kill(_) => ("start".into(), all, each_node(context, &free, start)),
             Fault::Pause(_) => ("resume".into(), all, each_node(context, &free, resume)),
             Fault::Join(node) | Fault::Leave(node) => {
-                let done = standing(node, context.cluster.describe_standing(node));
-                ("stop-membership".into(), Value::Nil, done)
+                let result = membership(node, context.cluster.describe_membership(node));
+                ("stop-membership".into(), Value::Nil, result)
             }
             _ => {
                 if let Some(rule) = self.rule {
@@ -167,7 +168,7 @@ impl Injection {
                 (f, Value::Nil, Value::keyword("network-healed"))
             }
         };
-        Step { fault: self.fault.to_string(), has_begun: false, f, asked, done }
+        Step { fault: self.fault.to_string(), has_begun: false, f, request, result }
     }
 }
 
@@ -183,49 +184,49 @@ fn each_node(
     act: fn(&mut FaultContext<'_>, usize) -> &'static str,
 ) -> Value {
     let entry = |node: &NodeId| {
-        let place = context.cluster.place(node)?;
-        Some((Value::from(node.as_str()), Value::keyword(act(context, place))))
+        let index = context.cluster.index_of(node)?;
+        Some((Value::from(node.as_str()), Value::keyword(act(context, index))))
     };
     Value::Map(nodes.iter().filter_map(entry).collect())
 }
 
 /// A node's membership status as a value for the history.
-fn standing(node: &NodeId, word: &'static str) -> Value {
+fn membership(node: &NodeId, word: &'static str) -> Value {
     Value::Map([(Value::from(node.as_str()), Value::keyword(word))].into_iter().collect())
 }
 
-fn kill(context: &mut FaultContext<'_>, place: usize) -> &'static str {
-    if !context.cluster.is_running(context.world, place) {
+fn kill(context: &mut FaultContext<'_>, index: usize) -> &'static str {
+    if !context.cluster.is_running(context.world, index) {
         return "not-running";
     }
-    context.cluster.kill(context.world, place);
+    context.cluster.kill(context.world, index);
     "killed"
 }
 
-fn start(context: &mut FaultContext<'_>, place: usize) -> &'static str {
-    if context.cluster.is_running(context.world, place) {
+fn start(context: &mut FaultContext<'_>, index: usize) -> &'static str {
+    if context.cluster.is_running(context.world, index) {
         return "already-running";
     }
-    context.cluster.restart(context.world, place);
+    context.cluster.restart(context.world, index);
     "started"
 }
 
-fn pause(context: &mut FaultContext<'_>, place: usize) -> &'static str {
-    if !context.cluster.is_running(context.world, place) {
+fn pause(context: &mut FaultContext<'_>, index: usize) -> &'static str {
+    if !context.cluster.is_running(context.world, index) {
         "not-running"
-    } else if !context.cluster.is_ready(context.world, place) {
+    } else if !context.cluster.is_ready(context.world, index) {
         // A node paused now could not answer init in time, and would be blamed for that.
         "starting"
     } else {
-        context.cluster.pause(context.world, place);
+        context.cluster.pause(context.world, index);
         "paused"
     }
 }
 
-fn resume(context: &mut FaultContext<'_>, place: usize) -> &'static str {
-    if !context.cluster.is_paused(context.world, place) {
+fn resume(context: &mut FaultContext<'_>, index: usize) -> &'static str {
+    if !context.cluster.is_paused(context.world, index) {
         return "not-paused";
     }
-    context.cluster.resume(context.world, place);
+    context.cluster.resume(context.world, index);
     "resumed"
 }

@@ -6,32 +6,32 @@ use glomers_protocol::NodeId;
 
 use super::fault::Fault;
 use super::links::{BadLinks, all_links};
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "flaky",
     doc: "makes some links lose most messages",
     explanation: "\
-Each time, some links are drawn at random, each direction for itself. They lose most messages; the other
-links lose none.
+Each time, some links are chosen at random, each direction independently. These links lose most
+messages; the other links lose none.
 
-It finds nodes that keep trying a bad link where a detour through another node would work, and failure
-detectors that change their mind with every message that arrives.",
+It finds nodes that keep retrying a bad link when a route through another node would work, and
+failure detectors that flap with every message that arrives.",
     settings: &[&LINKS, &PROBABILITY],
     build: |settings| {
         let (share, probability) = (settings.fraction(&LINKS), settings.fraction(&PROBABILITY));
         Box::new(move |nodes, random| {
-            let links = draw(share, nodes, random);
-            let asked = Value::record([("links", share), ("probability", probability)]);
-            Drawn { fault: Fault::Flaky { links, probability }, asked }
+            let links = choose(share, nodes, random);
+            let request = Value::record([("links", share), ("probability", probability)]);
+            Generated { fault: Fault::Flaky { links, probability }, request }
         })
     },
 };
 
 const LINKS: Setting = Setting {
     name: "nemesis-flaky-links",
-    doc: "The share of the links that are flaky; each direction counts separately",
+    doc: "The fraction of links that are flaky; each direction counts separately",
     default: "0.3",
     kind: SettingKind::Fraction,
 };
@@ -43,8 +43,8 @@ const PROBABILITY: Setting = Setting {
     kind: SettingKind::Fraction,
 };
 
-/// Draws the flaky links: at least one, if there are links and `share` is above zero.
-fn draw(share: f64, nodes: &[NodeId], random: &mut Random) -> BadLinks {
+/// Chooses the flaky links: at least one, if there are links and `share` is above zero.
+fn choose(share: f64, nodes: &[NodeId], random: &mut Random) -> BadLinks {
     let all = all_links(nodes);
     let mut links = BadLinks::default();
     for (src, dest) in &all {
@@ -65,13 +65,13 @@ mod tests {
 
     #[test]
     fn about_the_share_of_the_links_is_flaky() {
-        let draw = |share| {
-            draw(share, &numbered_nodes(20), &mut Random::derive(4, "nemesis flaky"))
+        let choose = |share| {
+            choose(share, &numbered_nodes(20), &mut Random::derive(4, "nemesis flaky"))
                 .pairs()
                 .count()
         };
-        assert!((80..150).contains(&draw(0.3)), "{} of 380", draw(0.3));
-        assert_eq!(draw(1.0), 380);
-        assert_eq!(draw(0.0), 0);
+        assert!((80..150).contains(&choose(0.3)), "{} of 380", choose(0.3));
+        assert_eq!(choose(1.0), 380);
+        assert_eq!(choose(0.0), 0);
     }
 }

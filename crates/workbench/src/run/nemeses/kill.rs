@@ -7,21 +7,22 @@ use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "kill",
-    doc: "kills some nodes and restarts them; what they kept in memory is lost",
+    doc: "kills some nodes and restarts them; their in-memory state is lost",
     explanation: "\
-Each time, some nodes are drawn at random and killed. Later all dead nodes are restarted and sent init.
-Their memory is lost; files that they wrote remain, unless --nemesis-kill-storage says otherwise.
-Messages that they had sent are still delivered. What arrives while a node is down is lost.
+Each time, some nodes are chosen at random and killed. Later, all dead nodes are restarted and
+receive init again. Their memory is lost, but their files remain, unless --nemesis-kill-storage says
+otherwise. Messages that they already sent are still delivered. Messages that arrive while a node is
+down are lost.
 
-It finds data that was acknowledged but kept only in memory, and ids and counters that start again from
+It finds data that was acknowledged but kept only in memory, and IDs and counters that restart from
 the beginning.",
     settings: &[&NODES],
-    build: |settings| Target::draw_struck(settings, &NODES, Fault::Kill),
+    build: |settings| Target::generator(settings, &NODES, Fault::Kill),
 };
 
 const NODES: Setting = Setting {
     name: "nemesis-kill-nodes",
-    doc: "How many nodes are killed: one of these is drawn each time; `some` is any number",
+    doc: "How many nodes are killed: one of these is chosen each time; `some` means any number",
     default: "some,one,minority-third,minority,majority,all",
     kind: SettingKind::Words(Target::WORDS),
 };

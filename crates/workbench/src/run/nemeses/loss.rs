@@ -3,23 +3,23 @@
 use glomers_check::Value;
 
 use super::fault::Fault;
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "loss",
-    doc: "loses random messages between nodes",
+    doc: "drops random messages between nodes",
     explanation: "\
-While it lasts, every message between nodes is lost with the same probability.
+While this fault is active, every message between nodes is lost with the same probability.
 
-It finds nodes that send once and never check: a message that must arrive needs an acknowledgement, a
-timeout, and a retry that does no harm if the first attempt arrived after all.",
+It finds nodes that send a message only once. A message that must arrive needs an acknowledgment, a
+timeout, and a retry that is harmless if the first attempt did arrive.",
     settings: &[&PROBABILITY],
     build: |settings| {
         let probability = settings.fraction(&PROBABILITY);
-        Box::new(move |_, _| Drawn {
+        Box::new(move |_, _| Generated {
             fault: Fault::Lose { probability },
-            asked: Value::record([("probability", probability)]),
+            request: Value::record([("probability", probability)]),
         })
     },
 };

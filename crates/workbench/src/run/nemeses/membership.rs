@@ -4,29 +4,29 @@ use glomers_check::Value;
 use glomers_protocol::NodeId;
 
 use super::fault::Fault;
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "membership",
-    doc: "has new nodes join and others leave; the nodes must support that",
+    doc: "adds and removes nodes; the nodes must support membership changes",
     explanation: "\
-Each time, either a new node joins or one of the members leaves, so that there is at most one more or one
-fewer than at the beginning. The next change begins when the last is over. Clients talk to members only,
-and some of them move to each new member.
+Each time, either a new node joins or a member leaves, so the cluster's size stays within one of its
+initial size. The next change starts when the previous one has finished. Clients talk only to
+members, and some of them move to each new member.
 
-A node that joins is started under a name that nobody had before. Its init message names the members, and
-not itself. When it has answered, a member gets `add_member` with its name, and answers `add_member_ok`
-when the node is a member for good. If it answers with an error, or not within 5 s, the next member is
-asked.
+A joining node starts under a new name. Its init message lists the members, but not the node itself.
+Once it has replied, a member receives `add_member` with the new name, and replies `add_member_ok`
+when the node is permanently a member. After an error, or 5 s without a reply, the next member is
+.
 
-A node that leaves gets `remove_member` with its own name, and answers `remove_member_ok` when the others
-no longer need it. Then it is killed and never comes back. If it has not agreed within 10 s it is killed
-all the same, and the others are asked to take it out.
+A leaving node receives `remove_member` with its own name, and replies `remove_member_ok` when the
+others no longer need it. It is then killed and never restarted. If it has not agreed within 10 s,
+it is killed anyway, and the others are asked to remove it.
 
-A node that is no member answers clients with error 40 (not-a-member).
+A node that is not a member replies to clients with error 40 (not-a-member).
 
-It finds majorities that are counted by the first members, new nodes that miss what was there before them,
-and data that leaves with its only holder.",
+It finds majorities that are computed from the initial members, new nodes that miss earlier data,
+and data that is lost when its only replica leaves.",
     settings: &[],
     build: |_| {
         let mut first_count = None;
@@ -34,7 +34,8 @@ and data that leaves with its only holder.",
         Box::new(move |nodes, random| {
             let first_count = *first_count.get_or_insert(nodes.len());
             newest = nodes.iter().filter_map(number).chain([newest]).max().unwrap_or_default();
-            // Always draw both, so that the number of draws does not depend on the outcome.
+            // Always make both choices, so that the random stream advances the same way for either
+            // outcome.
             let (is_even, leaving) = (random.chance(0.5), random.choose(nodes).cloned());
             let joins = match nodes.len() {
                 0 | 1 => true,
@@ -49,9 +50,9 @@ and data that leaves with its only holder.",
                     (Fault::Join(node.clone()), "join", node)
                 }
             };
-            Drawn {
+            Generated {
                 fault,
-                asked: Value::Vector(vec![Value::keyword(word), Value::from(node.as_str())]),
+                request: Value::Vector(vec![Value::keyword(word), Value::from(node.as_str())]),
             }
         })
     },
@@ -71,14 +72,14 @@ mod tests {
     use crate::plan::settings::Settings;
 
     #[test]
-    fn the_cluster_keeps_its_size_and_no_name_comes_twice() {
+    fn the_cluster_keeps_its_size_and_no_name_is_reused() {
         for count in [1, 2, 5] {
             let mut nodes = numbered_nodes(count);
             let mut names = nodes.clone();
-            let mut draw = (DEFINITION.build)(&Settings::default());
+            let mut choose = (DEFINITION.build)(&Settings::default());
             let mut random = Random::derive(1, "nemesis membership");
             for _ in 0..100 {
-                match draw(&nodes, &mut random).fault {
+                match choose(&nodes, &mut random).fault {
                     Fault::Join(node) => {
                         assert!(!names.contains(&node), "{node} joins again");
                         names.push(node.clone());

@@ -1,5 +1,5 @@
-//! One-way: some nodes can't hear the others, or can't be heard by them, while the other direction
-//! works.
+//! One-way: some nodes can't receive from the others, or can't send to them, while the other
+//! direction works.
 
 use glomers_check::Value;
 use glomers_node::Random;
@@ -8,51 +8,52 @@ use glomers_protocol::NodeId;
 use super::fault::Fault;
 use super::links::BadLinks;
 use super::targets::Target;
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "one-way",
-    doc: "makes some nodes deaf or mute: they hear nobody else, or nobody else hears them",
+    doc: "stops some nodes from receiving from the others, or from sending to them",
     explanation: "\
-Each time, some nodes are drawn at random, and a direction. Deaf nodes are heard by the others but do not
-hear them; mute nodes hear the others but are not heard. Within each group nothing is cut.
+Each time, some nodes and a direction are chosen at random. Deaf nodes can send to the others but
+not receive from them; mute nodes can receive from the others but not send to them. Links within
+each group still work.
 
-It finds nodes that assume that whoever they hear can hear them: a leader that keeps sending heartbeats
-but gets no replies, a follower that starts one election after another.",
+It finds nodes that assume that links work in both directions: a leader that keeps sending
+heartbeats but receives no replies, or a follower that starts one election after another.",
     settings: &[&NODES],
     build: |settings| {
         let kinds = Target::of(settings, &NODES);
         Box::new(move |nodes, random| {
-            let (kind, direction, cut) = draw(&kinds, nodes, random);
-            let asked = Value::Vector(vec![kind.to_value(), Value::keyword(direction)]);
-            Drawn { fault: Fault::Cut(cut), asked }
+            let (kind, direction, cut) = choose(&kinds, nodes, random);
+            let request = Value::Vector(vec![kind.to_value(), Value::keyword(direction)]);
+            Generated { fault: Fault::Cut(cut), request }
         })
     },
 };
 
 const NODES: Setting = Setting {
     name: "nemesis-one-way-nodes",
-    doc: "How many nodes become deaf or mute: one of these is drawn each time; `some` is any \
+    doc: "How many nodes become deaf or mute: one of these is chosen each time; `some` means any \
         number",
     default: "one,minority-third,minority,majority",
     kind: SettingKind::Words(Target::WORDS),
 };
 
-fn draw(
+fn choose(
     kinds: &[Target],
     nodes: &[NodeId],
     random: &mut Random,
 ) -> (Target, &'static str, BadLinks) {
-    let (kind, places) = Target::draw(kinds, nodes.len(), random);
-    let struck: Vec<NodeId> = places.into_iter().map(|place| nodes[place].clone()).collect();
-    let rest: Vec<NodeId> = nodes.iter().filter(|node| !struck.contains(node)).cloned().collect();
+    let (kind, indices) = Target::choose(kinds, nodes.len(), random);
+    let affected: Vec<NodeId> = indices.into_iter().map(|index| nodes[index].clone()).collect();
+    let rest: Vec<NodeId> = nodes.iter().filter(|node| !affected.contains(node)).cloned().collect();
     let mut cut = BadLinks::default();
     let direction = if random.chance(0.5) {
-        cut.add_all(&rest, &struck);
+        cut.add_all(&rest, &affected);
         "deaf"
     } else {
-        cut.add_all(&struck, &rest);
+        cut.add_all(&affected, &rest);
         "mute"
     };
     (kind, direction, cut)
@@ -70,7 +71,7 @@ mod tests {
         let mut random = Random::derive(1, "nemesis one-way");
         let mut directions = BTreeSet::new();
         for _ in 0..50 {
-            let (_, direction, cut) = draw(&[Target::Minority], &numbered_nodes(5), &mut random);
+            let (_, direction, cut) = choose(&[Target::Minority], &numbered_nodes(5), &mut random);
             let pairs: BTreeSet<(NodeId, NodeId)> = cut.pairs().collect();
             assert_eq!(pairs.len(), 6);
             assert!(pairs.iter().all(|(src, dest)| !pairs.contains(&(dest.clone(), src.clone()))));

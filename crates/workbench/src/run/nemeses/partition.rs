@@ -1,4 +1,4 @@
-//! Partition: some nodes can't hear some others for a while. Services and clients are never cut
+//! Partition: some nodes can't reach some others for a while. Services and clients are never cut
 //! off.
 
 use glomers_check::Value;
@@ -7,37 +7,37 @@ use glomers_protocol::NodeId;
 
 use super::fault::Fault;
 use super::links::BadLinks;
-use super::targets::choose_striking;
-use super::{Definition, Drawn};
+use super::targets::choose_effective;
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "partition",
-    doc: "cuts the nodes into groups that can't hear each other",
+    doc: "splits the nodes into groups that can't reach each other",
     explanation: "\
-Each time, one of four kinds is drawn: one node against the others (one), fewer than a third of the nodes
-against the rest (minority-third), two parts of which one is a majority (majority), or a ring in which
-every node still hears a majority, but each a different one (majorities-ring). A message is lost if its
-link is cut at the moment it is due. Clients and services are never cut off. With three nodes or fewer, some
-kinds cut nobody; they are drawn only if the option allows no other.
+Each time, one of four kinds is chosen at random: one node against the others (one), fewer than a
+third of the nodes against the rest (minority-third), a majority against a minority (majority), or a
+ring in which every node reaches a different majority (majorities-ring). A message is lost if its
+link is cut when it is due to arrive. Clients and services are never cut off. With three nodes or
+fewer, some kinds cut no link; they are chosen only if the option allows no other.
 
-It finds nodes that wait for ever for a reply, act without a majority, or never resend what was lost.",
+It finds nodes that wait forever for a reply, act without a majority, or never resend lost messages.",
     settings: &[&KINDS],
     build: |settings| {
         let allowed = settings.words(&KINDS);
         let kinds: Vec<Kind> =
             Kind::ALL.into_iter().filter(|kind| allowed.contains(&kind.name())).collect();
         Box::new(move |nodes, random| {
-            let kind = choose_striking(&kinds, |kind| kind.cuts(nodes.len()), random);
-            let cut = kind.draw(nodes, random);
-            Drawn { fault: Fault::Cut(cut), asked: Value::keyword(kind.name()) }
+            let kind = choose_effective(&kinds, |kind| kind.cuts(nodes.len()), random);
+            let cut = kind.choose(nodes, random);
+            Generated { fault: Fault::Cut(cut), request: Value::keyword(kind.name()) }
         })
     },
 };
 
 const KINDS: Setting = Setting {
     name: "nemesis-partition-kinds",
-    doc: "The kinds of partition to draw from",
+    doc: "The kinds of partition to choose from",
     default: "one,minority-third,majority,majorities-ring",
     kind: SettingKind::Words(Kind::WORDS),
 };
@@ -51,12 +51,12 @@ enum Kind {
     MinorityThird,
     /// The nodes in two parts, one of them a majority.
     Majority,
-    /// Every node still hears a majority, and no two hear the same.
+    /// Every node still reaches a majority, and no two reach the same one.
     MajoritiesRing,
 }
 
 impl Kind {
-    /// All kinds, as options spell them, in the order of their declaration.
+    /// The option value of each kind, in declaration order.
     const WORDS: &[&str] = &["one", "minority-third", "majority", "majorities-ring"];
     const ALL: [Self; 4] = [Self::One, Self::MinorityThird, Self::Majority, Self::MajoritiesRing];
 
@@ -73,7 +73,7 @@ impl Kind {
         }
     }
 
-    fn draw(self, nodes: &[NodeId], random: &mut Random) -> BadLinks {
+    fn choose(self, nodes: &[NodeId], random: &mut Random) -> BadLinks {
         let mut nodes = nodes.to_vec();
         random.shuffle(&mut nodes);
         let count = nodes.len();
@@ -88,7 +88,7 @@ impl Kind {
     }
 }
 
-/// Arranges the nodes in a ring. Each hears only its nearest neighbours, enough to form a majority
+/// Arranges the nodes in a ring. Each reaches only its nearest neighbors, enough to form a majority
 /// with them.
 fn ring(nodes: &[NodeId]) -> BadLinks {
     let count = nodes.len();
@@ -111,10 +111,10 @@ mod tests {
     use crate::plan::numbered_nodes;
     use crate::plan::settings::Settings;
 
-    /// For each node, the nodes that it can't hear.
-    fn drawn(kind: Kind, node_count: usize, seed: u64) -> BTreeMap<NodeId, BTreeSet<NodeId>> {
-        let cut =
-            kind.draw(&numbered_nodes(node_count), &mut Random::derive(seed, "nemesis partition"));
+    /// For each node, the nodes that can't reach it.
+    fn chosen(kind: Kind, node_count: usize, seed: u64) -> BTreeMap<NodeId, BTreeSet<NodeId>> {
+        let cut = kind
+            .choose(&numbered_nodes(node_count), &mut Random::derive(seed, "nemesis partition"));
         let mut deaf: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
         for (src, dest) in cut.pairs() {
             deaf.entry(dest).or_default().insert(src);
@@ -126,7 +126,7 @@ mod tests {
     fn every_partition_cuts_both_ways() {
         for kind in Kind::ALL {
             for (node_count, seed) in (1..12).zip(0..) {
-                let deaf = drawn(kind, node_count, seed);
+                let deaf = chosen(kind, node_count, seed);
                 for (dest, sources) in &deaf {
                     for src in sources {
                         assert!(
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn the_small_side_has_the_size_that_its_name_says() {
         let smaller = |kind| {
-            let deaf = drawn(kind, 7, 3);
+            let deaf = chosen(kind, 7, 3);
             deaf.values().map(BTreeSet::len).min().expect("seven nodes can be cut")
         };
         assert_eq!(smaller(Kind::One), 1);
@@ -151,9 +151,9 @@ mod tests {
     }
 
     #[test]
-    fn in_a_ring_everyone_hears_a_majority_and_no_two_the_same() {
+    fn in_a_ring_every_node_reaches_a_different_majority() {
         for node_count in 5..12 {
-            let deaf = drawn(Kind::MajoritiesRing, node_count, 1);
+            let deaf = chosen(Kind::MajoritiesRing, node_count, 1);
             let mut heard = BTreeSet::new();
             for sources in deaf.values() {
                 let hears = node_count - sources.len();
@@ -165,21 +165,21 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_is_known_to_cut_if_it_does() {
+    fn cuts_predicts_whether_a_kind_cuts_a_link() {
         for kind in Kind::ALL {
             for node_count in 1..9 {
-                let cuts = !drawn(kind, node_count, 2).is_empty();
+                let cuts = !chosen(kind, node_count, 2).is_empty();
                 assert_eq!(kind.cuts(node_count), cuts, "{kind:?} with {node_count} nodes");
             }
         }
     }
 
     #[test]
-    fn every_partition_of_three_nodes_cuts_somebody_off() {
-        let mut draw = (DEFINITION.build)(&Settings::default());
+    fn every_partition_of_three_nodes_cuts_a_link() {
+        let mut choose = (DEFINITION.build)(&Settings::default());
         let mut random = Random::derive(1, "nemesis partition");
         for _ in 0..200 {
-            let Fault::Cut(links) = draw(&numbered_nodes(3), &mut random).fault else {
+            let Fault::Cut(links) = choose(&numbered_nodes(3), &mut random).fault else {
                 panic!("it cuts links")
             };
             assert!(links.pairs().next().is_some());
@@ -187,9 +187,9 @@ mod tests {
     }
 
     #[test]
-    fn a_lone_node_is_cut_off_from_nobody() {
+    fn a_single_node_has_no_link_to_cut() {
         for kind in Kind::ALL {
-            assert!(drawn(kind, 1, 0).is_empty());
+            assert!(chosen(kind, 1, 0).is_empty());
         }
     }
 }

@@ -9,19 +9,19 @@ pub(crate) const DEFINITION: Definition = Definition {
     name: "pause",
     doc: "pauses some nodes for a while, like a long garbage collection",
     explanation: "\
-Each time, some nodes are drawn at random and stopped (SIGSTOP). Later all of them continue (SIGCONT) with
-their memory intact, and receive at once all messages that came in the meantime. A node that has not
-answered init yet is not paused.
+Each time, some nodes are chosen at random and stopped (SIGSTOP). Later, all of them resume
+(SIGCONT) with their memory intact, and receive all the messages that arrived in the meantime. A
+node that has not yet replied to init is not paused.
 
-It finds nodes that continue as leader after another has been elected, locks and leases that are used
-without checking whether they have expired, and timeouts that all fire at once.",
+It finds nodes that still act as leader after another has been elected, locks and leases that are
+used after they have expired, and timeouts that all fire at once.",
     settings: &[&NODES],
-    build: |settings| Target::draw_struck(settings, &NODES, Fault::Pause),
+    build: |settings| Target::generator(settings, &NODES, Fault::Pause),
 };
 
 const NODES: Setting = Setting {
     name: "nemesis-pause-nodes",
-    doc: "How many nodes are paused: one of these is drawn each time; `some` is any number",
+    doc: "How many nodes are paused: one of these is chosen each time; `some` means any number",
     default: "some,one,minority-third,minority,majority,all",
     kind: SettingKind::Words(Target::WORDS),
 };

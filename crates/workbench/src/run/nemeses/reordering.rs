@@ -3,24 +3,27 @@
 use glomers_check::Value;
 
 use super::fault::Fault;
-use super::{Definition, Drawn};
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "reordering",
     doc: "delays some messages between nodes, so that later ones overtake them",
     explanation: "\
-While it lasts, some messages between nodes are delayed, each for a different time, and messages that were
-sent after them arrive first.
+While this fault is active, some messages between nodes are delayed, each by a different amount, so
+messages that were sent later arrive first.
 
-It finds nodes that assume that what arrives last was sent last: a stale value that replaces a newer one,
-a reply to an old request that is taken for current.",
+It finds nodes that assume that messages arrive in order: a stale value overwrites a newer one, or a
+reply to an old request is treated as current.",
     settings: &[&PROBABILITY, &DELAY],
     build: |settings| {
         let (probability, delay) = (settings.fraction(&PROBABILITY), settings.duration(&DELAY));
         Box::new(move |_, _| {
             let strength = [("probability", probability), ("delay-ms", delay.as_secs_f64() * 1e3)];
-            Drawn { fault: Fault::Reorder { probability, delay }, asked: Value::record(strength) }
+            Generated {
+                fault: Fault::Reorder { probability, delay },
+                request: Value::record(strength),
+            }
         })
     },
 };
@@ -34,7 +37,7 @@ const PROBABILITY: Setting = Setting {
 
 const DELAY: Setting = Setting {
     name: "nemesis-reordering-delay",
-    doc: "The longest delay",
+    doc: "The maximum delay",
     default: "1000",
     kind: SettingKind::Milliseconds,
 };

@@ -8,7 +8,7 @@
 //! at 8s             heal
 //! ```
 //!
-//! A run with random faults records them in this format, so that they can be repeated, edited and
+//! A run with random faults records them in this format, so that they can be replayed, edited and
 //! shrunk.
 
 mod history;
@@ -28,53 +28,53 @@ use super::links::BadLinks;
 use crate::plan::FaultScript;
 use crate::plan::span::Span;
 
-/// What a script is, in a sentence.
-pub const DOC: &str = "a file with the faults of a run and their times, for --nemesis-script FILE";
+/// A one-line description of scripts.
+pub const DOC: &str = "a file that lists faults and their times, for --nemesis-script FILE";
 
 /// The language of scripts, for `glomers explain`.
 pub const EXPLANATION: &str = "
-A statement says when, for how long, and what. Statements end at a line's end
-or at a semicolon, and `#` begins a comment.
+Each statement has a start, an optional duration, and a fault. A statement ends
+at a newline or a semicolon, and `#` starts a comment.
 
   at 2s for 4s    cut n1 from n2, n3
   at 4s           kill n2; at 4.5s pause n3
   at 8s           heal
   when n1 sends append_entries 10 times, after 50ms for 1s   kill n1
 
-When
-  at TIME                     so long after the first operation; in order
-  when NODE sends TYPE        the first time that a node sends, or
-  when NODE receives TYPE     receives, a message of this type; with
-                              `3 times` the third time; with `after TIME`
-                              so much later. Each happens once. Messages
-                              before the first operation do not count.
-How long
-  for TIME                    otherwise until `heal`, or the end of the
-                              operations, where every fault is healed
+Start
+  at TIME                     this long after the workload starts; list these
+                              statements in order of time
+  when NODE sends TYPE        the first time that the node sends or receives a
+  when NODE receives TYPE     message of this type after the workload starts.
+                              Add `3 times` for the third time, and
+                              `after TIME` for a delay. Each fires once.
+Duration
+  for TIME                    without this, the fault lasts until `heal` or the
+                              time limit
 
-What
-  cut n1, n2 from n3          messages between them are lost
-  cut n1 to n2 and n2 to n3   messages in these directions are lost
-  lose 20%                    messages between nodes are lost by chance
-  lose 20% on n1 to n2        the same, on some links
-  slow n1 by 200ms            messages to and from nodes are late
-  delay n1 to n2 by 200ms     messages in this direction are late
-  duplicate 10% within 1s     messages arrive twice, up to 1 s apart
-  reorder 10% within 1s       messages are late by chance, by up to 1 s
-  kill n1, n2                 nodes die, and are restarted at the end
-  pause n1                    nodes stand still, and go on at the end
-  n4 joins                    a new node becomes a member of the cluster
-  n2 leaves                   a member leaves the cluster for good
-  heal                        every fault ends
+Faults
+  cut n1, n2 from n3          drop messages between the two groups
+  cut n1 to n2 and n2 to n3   drop messages in these directions
+  lose 20%                    drop messages between nodes at random
+  lose 20% on n1 to n2        drop messages on these links at random
+  slow n1 by 200ms            delay messages to and from these nodes
+  delay n1 to n2 by 200ms     delay messages in this direction
+  duplicate 10% within 1s     deliver messages twice, up to 1 s apart
+  reorder 10% within 1s       delay messages at random, by up to 1 s
+  kill n1, n2                 kill nodes; they restart when the fault ends
+  pause n1                    pause nodes; they resume when the fault ends
+  n4 joins                    add a new node to the cluster
+  n2 leaves                   remove a node from the cluster permanently
+  heal                        end all faults
 
-Nodes are names, `all`, or after `from` and `to` also `others`. Times have a
-unit: ns, us, ms, s, min or h.
+Specify nodes by name or as `all`. After `from` and `to`, `others` also works.
+Times need a unit: ns, us, ms, s, min or h.
 
 Every run with faults writes them to faults.txt in its directory, in this
-language. So the faults of a random run can be repeated, edited and reduced.
+language, so you can replay, edit and reduce the faults of a random run.
 ";
 
-/// Where a script is wrong, and what was expected there.
+/// The position of an error in a script, and what was expected there.
 pub use crate::plan::document::Mistake as ScriptError;
 
 /// Checks that a script can run in a cluster of these nodes.
@@ -131,18 +131,18 @@ pub(crate) struct Statement {
     pub(crate) fault: Option<Fault>,
 }
 
-/// When a statement is carried out.
+/// When a statement is executed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Start {
-    /// This long after the first operation could start.
+    /// This long after the start of the workload.
     At(Duration),
     /// Some time after a node sent or received a message.
-    When { occasion: Occasion, after: Duration },
+    When { trigger: Trigger, after: Duration },
 }
 
 /// A message that a statement waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Occasion {
+pub(crate) struct Trigger {
     pub(crate) node: NodeId,
     pub(crate) end: MessageEnd,
     /// The type of the message.
@@ -154,8 +154,8 @@ pub(crate) struct Occasion {
 impl Statement {
     /// Removes a node from the statement. Returns `false` if nothing is left of the statement.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
-        if let Start::When { occasion, .. } = &self.start
-            && occasion.node == *node
+        if let Start::When { trigger, .. } = &self.start
+            && trigger.node == *node
         {
             return false;
         }
@@ -167,7 +167,7 @@ impl fmt::Display for Statement {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.start {
             Start::At(time) => write!(formatter, "at {}", Span(*time))?,
-            Start::When { occasion: Occasion { node, end, message_type, count }, after } => {
+            Start::When { trigger: Trigger { node, end, message_type, count }, after } => {
                 let verb = match end {
                     MessageEnd::Sent => "sends",
                     MessageEnd::Delivered => "receives",

@@ -1,4 +1,4 @@
-//! Slow: every message to or from some nodes is late.
+//! Slow: every message to or from some nodes is delayed.
 
 use super::Definition;
 use super::fault::Fault;
@@ -9,21 +9,21 @@ pub(crate) const DEFINITION: Definition = Definition {
     name: "slow",
     doc: "makes the links of some nodes slow, in both directions",
     explanation: "\
-Each time, some nodes are drawn at random. Every message between one of them and any other node is delayed
-by the same time, so messages on a link keep their order. Nothing is lost.
+Each time, some nodes are chosen at random. Every message between one of them and any other node is
+delayed by the same amount, so messages on a link keep their order. No message is lost.
 
-It finds timeouts that are too short, and elections and retries that pile up where waiting would have been
-enough.",
+It finds timeouts that are too short, and elections and retries that pile up when waiting would have
+been enough.",
     settings: &[&NODES, &DELAY],
     build: |settings| {
         let delay = settings.duration(&DELAY);
-        Target::draw_struck(settings, &NODES, move |nodes| Fault::Slow { nodes, delay })
+        Target::generator(settings, &NODES, move |nodes| Fault::Slow { nodes, delay })
     },
 };
 
 const NODES: Setting = Setting {
     name: "nemesis-slow-nodes",
-    doc: "How many nodes become slow: one of these is drawn each time; `some` is any number",
+    doc: "How many nodes become slow: one of these is chosen each time; `some` means any number",
     default: "one,minority,majority",
     kind: SettingKind::Words(Target::WORDS),
 };

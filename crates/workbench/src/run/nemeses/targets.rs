@@ -1,11 +1,12 @@
-//! Which nodes a fault affects: drawn each time from the kinds that an option allows.
+//! Which nodes a fault affects. Each time, one of the kinds that an option allows is chosen at
+//! random.
 
 use glomers_check::Value;
 use glomers_node::Random;
 use glomers_protocol::NodeId;
 
 use super::fault::Fault;
-use super::{Draw, Drawn};
+use super::{Generated, Generator};
 use crate::plan::settings::{Setting, Settings};
 
 /// Some of the nodes.
@@ -15,8 +16,8 @@ pub(super) enum Target {
     Some,
     /// One.
     One,
-    /// The most nodes that are fewer than a third. That is zero with up to three nodes; then
-    /// another kind is drawn, if the option allows one.
+    /// The largest group that is less than a third of the nodes. With up to three nodes it is
+    /// empty, so another kind is chosen if the option allows one.
     MinorityThird,
     /// All but the smallest majority.
     Minority,
@@ -27,7 +28,7 @@ pub(super) enum Target {
 }
 
 impl Target {
-    /// All kinds, as options spell them, in the order of their declaration.
+    /// The option value of each kind, in declaration order.
     pub(super) const WORDS: &[&str] =
         &["some", "one", "minority-third", "minority", "majority", "all"];
     const ALL: [Self; 6] =
@@ -40,37 +41,37 @@ impl Target {
         kinds.filter(|(word, _)| allowed.contains(word)).map(|(_, kind)| kind).collect()
     }
 
-    /// Draws a kind, and then the nodes, as indices in ascending order. The draws depend on nothing
-    /// but the number of nodes.
-    pub(super) fn draw(
+    /// Chooses a kind, and then the nodes, as indices in ascending order. The choices depend only
+    /// on the number of nodes.
+    pub(super) fn choose(
         kinds: &[Self],
         node_count: usize,
         random: &mut Random,
     ) -> (Self, Vec<usize>) {
-        let kind = choose_striking(kinds, |kind| kind.strikes(node_count), random);
-        let mut places: Vec<usize> = (0..node_count).collect();
-        random.shuffle(&mut places);
-        places.truncate(kind.size(node_count, random));
-        places.sort_unstable();
-        (kind, places)
+        let kind = choose_effective(kinds, |kind| kind.selects_any(node_count), random);
+        let mut indices: Vec<usize> = (0..node_count).collect();
+        random.shuffle(&mut indices);
+        indices.truncate(kind.size(node_count, random));
+        indices.sort_unstable();
+        (kind, indices)
     }
 
-    /// A `Draw` that picks target nodes as `setting` allows, and applies `fault` to them.
-    pub(super) fn draw_struck(
+    /// A generator that chooses target nodes as `setting` allows, and applies `fault` to them.
+    pub(super) fn generator(
         settings: &Settings,
         setting: &Setting,
         fault: impl Fn(Vec<NodeId>) -> Fault + 'static,
-    ) -> Draw {
+    ) -> Generator {
         let kinds = Self::of(settings, setting);
         Box::new(move |nodes, random| {
-            let (kind, places) = Self::draw(&kinds, nodes.len(), random);
-            let struck = places.into_iter().map(|place| nodes[place].clone()).collect();
-            Drawn { fault: fault(struck), asked: kind.to_value() }
+            let (kind, indices) = Self::choose(&kinds, nodes.len(), random);
+            let affected = indices.into_iter().map(|index| nodes[index].clone()).collect();
+            Generated { fault: fault(affected), request: kind.to_value() }
         })
     }
 
     /// Whether it selects at least one of `node_count` nodes.
-    fn strikes(self, node_count: usize) -> bool {
+    fn selects_any(self, node_count: usize) -> bool {
         match self {
             Self::MinorityThird => node_count > 3,
             Self::Minority => node_count > 1,
@@ -90,21 +91,22 @@ impl Target {
         }
     }
 
-    /// As the history shows it: `Some` is nil.
+    /// The value for the history. `Some` is nil.
     pub(super) fn to_value(self) -> Value {
         if self == Self::Some { Value::Nil } else { Value::keyword(Self::WORDS[self as usize]) }
     }
 }
 
-/// Draws one of `kinds`, preferring those that affect at least one node in a cluster of this size.
-pub(super) fn choose_striking<K: Copy>(
+/// Chooses one of `kinds`, preferring those that affect at least one node in a cluster of this
+/// size.
+pub(super) fn choose_effective<K: Copy>(
     kinds: &[K],
-    strikes: impl Fn(&K) -> bool,
+    selects_any: impl Fn(&K) -> bool,
     random: &mut Random,
 ) -> K {
-    let striking: Vec<K> = kinds.iter().copied().filter(strikes).collect();
-    let drawn = random.choose(if striking.is_empty() { kinds } else { &striking });
-    *drawn.expect("an option that names kinds names at least one")
+    let effective: Vec<K> = kinds.iter().copied().filter(selects_any).collect();
+    let chosen = random.choose(if effective.is_empty() { kinds } else { &effective });
+    *chosen.expect("an option lists at least one kind")
 }
 
 #[cfg(test)]
@@ -115,11 +117,11 @@ mod tests {
 
     fn sizes(kind: Target, node_count: usize) -> BTreeSet<usize> {
         let mut random = Random::derive(1, "targets");
-        (0..200).map(|_| Target::draw(&[kind], node_count, &mut random).1.len()).collect()
+        (0..200).map(|_| Target::choose(&[kind], node_count, &mut random).1.len()).collect()
     }
 
     #[test]
-    fn a_kind_strikes_as_many_nodes_as_its_name_says() {
+    fn a_kind_selects_as_many_nodes_as_its_name_says() {
         for (node_count, third, minority, majority) in
             [(1, 0, 0, 1), (3, 0, 1, 2), (5, 1, 2, 3), (7, 2, 3, 4)]
         {
@@ -133,24 +135,25 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_a_small_cluster_strikes_somebody() {
+    fn a_fault_in_a_small_cluster_affects_at_least_one_node() {
         let mut random = Random::derive(3, "targets");
         for node_count in 1..4 {
-            let is_struck = |_| !Target::draw(&Target::ALL, node_count, &mut random).1.is_empty();
-            assert!((0..200).all(is_struck), "{node_count} nodes");
+            let is_affected =
+                |_| !Target::choose(&Target::ALL, node_count, &mut random).1.is_empty();
+            assert!((0..200).all(is_affected), "{node_count} nodes");
         }
     }
 
     #[test]
-    fn every_node_is_struck_sooner_or_later() {
+    fn every_node_is_eventually_selected() {
         let mut random = Random::derive(2, "targets");
-        let struck: BTreeSet<usize> =
-            (0..100).flat_map(|_| Target::draw(&[Target::One], 5, &mut random).1).collect();
-        assert_eq!(struck, (0..5).collect());
+        let affected: BTreeSet<usize> =
+            (0..100).flat_map(|_| Target::choose(&[Target::One], 5, &mut random).1).collect();
+        assert_eq!(affected, (0..5).collect());
     }
 
     #[test]
-    fn words_and_kinds_stand_in_one_order() {
+    fn words_and_kinds_have_the_same_order() {
         let words: Vec<String> =
             Target::ALL[1..].iter().map(|kind| kind.to_value().to_string()).collect();
         assert_eq!(

@@ -38,17 +38,17 @@ impl Bench {
     }
 }
 
-/// A fault that strikes all nodes each time.
-struct Striking {
+/// A fault that always affects all nodes.
+struct FaultOnAll {
     fault: fn(Vec<NodeId>) -> Fault,
     active: Vec<Injection>,
 }
 
-fn striking_all(fault: fn(Vec<NodeId>) -> Fault) -> Striking {
-    Striking { fault, active: Vec::new() }
+fn affecting_all(fault: fn(Vec<NodeId>) -> Fault) -> FaultOnAll {
+    FaultOnAll { fault, active: Vec::new() }
 }
 
-impl Striking {
+impl FaultOnAll {
     fn begin(&mut self, nodes: Vec<NodeId>, context: &mut FaultContext<'_>) -> Step {
         let fault = (self.fault)(nodes);
         let (injection, step) = fault.clone().begin(fault.name(), Value::Nil, context);
@@ -73,13 +73,16 @@ impl Striking {
 #[track_caller]
 fn check(step: &Step, f: &str, word: &str) {
     let nodes = ["n0", "n1", "n2"].map(|node| format!("\"{node}\" :{word}"));
-    assert_eq!((step.f.as_str(), step.done.to_string()), (f, format!("{{{}}}", nodes.join(", "))));
+    assert_eq!(
+        (step.f.as_str(), step.result.to_string()),
+        (f, format!("{{{}}}", nodes.join(", ")))
+    );
 }
 
 #[test]
 fn a_node_that_is_just_being_started_is_not_paused() {
     let mut bench = Bench::new();
-    let mut pause = striking_all(Fault::Pause);
+    let mut pause = affecting_all(Fault::Pause);
     check(&pause.start(&mut bench.context()), "pause", "starting");
     check(&pause.stop(&mut bench.context()), "resume", "not-paused");
     bench.settle();
@@ -90,7 +93,7 @@ fn a_node_that_is_just_being_started_is_not_paused() {
 #[test]
 fn a_paused_node_can_be_killed_and_needs_no_resuming() {
     let mut bench = Bench::new();
-    let (mut kill, mut pause) = (striking_all(Fault::Kill), striking_all(Fault::Pause));
+    let (mut kill, mut pause) = (affecting_all(Fault::Kill), affecting_all(Fault::Pause));
     bench.settle();
     check(&pause.start(&mut bench.context()), "pause", "paused");
     check(&kill.start(&mut bench.context()), "kill", "killed");
@@ -106,9 +109,9 @@ fn a_paused_node_can_be_killed_and_needs_no_resuming() {
 }
 
 #[test]
-fn what_is_stopped_twice_is_stopped_once() {
+fn repeating_an_action_has_no_effect() {
     let mut bench = Bench::new();
-    let (mut kill, mut pause) = (striking_all(Fault::Kill), striking_all(Fault::Pause));
+    let (mut kill, mut pause) = (affecting_all(Fault::Kill), affecting_all(Fault::Pause));
     bench.settle();
     check(&kill.stop(&mut bench.context()), "start", "already-running");
     check(&kill.start(&mut bench.context()), "kill", "killed");
@@ -127,7 +130,7 @@ fn a_node_that_ended_by_itself_is_dead_and_is_started_again() {
         let host = bench.world.find(&id).expect("the node was started");
         bench.world.kill(host);
     }
-    let (mut kill, mut pause) = (striking_all(Fault::Kill), striking_all(Fault::Pause));
+    let (mut kill, mut pause) = (affecting_all(Fault::Kill), affecting_all(Fault::Pause));
     check(&pause.start(&mut bench.context()), "pause", "not-running");
     check(&pause.stop(&mut bench.context()), "resume", "not-paused");
     check(&kill.start(&mut bench.context()), "kill", "not-running");
@@ -140,7 +143,7 @@ fn a_node_that_ended_by_itself_is_dead_and_is_started_again() {
 }
 
 #[test]
-fn a_node_that_two_faults_strike_recovers_when_the_second_ends() {
+fn a_node_under_two_faults_recovers_when_the_second_ends() {
     let mut bench = Bench::new();
     bench.settle();
     let nodes = numbered_nodes(3);
@@ -149,10 +152,10 @@ fn a_node_that_two_faults_strike_recovers_when_the_second_ends() {
     };
     let (first, second) = (kill(&nodes[..2], &mut bench), kill(&nodes[1..2], &mut bench));
     let step = first.end(&[&second], &mut bench.context());
-    assert_eq!(step.done.to_string(), r#"{"n0" :started, "n2" :already-running}"#);
+    assert_eq!(step.result.to_string(), r#"{"n0" :started, "n2" :already-running}"#);
     let step = second.end(&[], &mut bench.context());
     assert_eq!(
-        step.done.to_string(),
+        step.result.to_string(),
         r#"{"n0" :already-running, "n1" :started, "n2" :already-running}"#
     );
 }

@@ -49,7 +49,7 @@ fn what_is_wrong_is_named_with_its_line() {
         ),
         (
             format!("{PLAN}\nat 0s client 0 add 3\nat 1s kill n7"),
-            "the script of faults, line 3, column 12: expected a node",
+            "the fault script, line 3, column 12: expected a node",
         ),
         (
             format!("{PLAN}\nat 0s client 0 add 3\n\nat 1s client 0 delete 3"),

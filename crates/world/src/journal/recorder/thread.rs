@@ -11,8 +11,8 @@ use super::{Frame, FrameFile, JournalError, Stopped};
 /// a slow disk.
 const WAITING_FRAMES: usize = 16;
 
-/// The recorder thread, and the channel to it. The channel is bounded: the world slows down rather
-/// than grow.
+/// The recorder thread, and the channel to it. The channel is bounded, so a slow disk slows the run
+/// instead of filling memory.
 pub(crate) struct Recorder {
     path: PathBuf,
     frames: SyncSender<Frame>,

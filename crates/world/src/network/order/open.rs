@@ -11,7 +11,7 @@ use crate::schedule::{Due, PlanningOrder};
 #[derive(Debug)]
 pub(super) struct OpenOrder {
     scheduler: Box<dyn Scheduler>,
-    patience: DelayBounds,
+    bounds: DelayBounds,
     /// In sending order. `open` holds the network's data for each.
     waiting: Vec<Waiting>,
     open: Vec<Open>,
@@ -35,10 +35,10 @@ pub(super) struct Open {
 impl OpenOrder {
     pub(super) fn new(
         scheduler: Box<dyn Scheduler>,
-        patience: DelayBounds,
+        bounds: DelayBounds,
         order: PlanningOrder,
     ) -> Self {
-        Self { scheduler, patience, waiting: Vec::new(), open: Vec::new(), next: None, order }
+        Self { scheduler, bounds, waiting: Vec::new(), open: Vec::new(), next: None, order }
     }
 
     pub(super) fn includes_clients(&self) -> bool {
@@ -54,11 +54,11 @@ impl OpenOrder {
     /// Asks the scheduler, if anything has changed since it was last asked.
     pub(super) fn settle(&mut self, now: Time) {
         let Some(oldest) = self.open.first().filter(|_| self.next.is_none()) else { return };
-        let latest = oldest.sent_at + self.patience.most;
-        let soon = now + self.patience.least;
+        let latest = oldest.sent_at + self.bounds.most;
+        let soon = now + self.bounds.least;
         let picked = if latest <= soon { None } else { self.pick() };
-        let (time, place) = picked.map_or((latest.max(now), 0), |place| (soon, place));
-        self.next = Some((self.order.due(time), place));
+        let (time, index) = picked.map_or((latest.max(now), 0), |index| (soon, index));
+        self.next = Some((self.order.due(time), index));
     }
 
     /// Asks the scheduler, showing it only the messages that may arrive now.
@@ -67,19 +67,19 @@ impl OpenOrder {
             return self.scheduler.next(&self.waiting);
         }
         let link = |message: &Waiting| (message.src, message.dest);
-        let may_arrive = |place: &usize| {
-            let earlier = &self.waiting[..*place];
-            !self.open[*place].keeps_order
-                || earlier.iter().all(|one| link(one) != link(&self.waiting[*place]))
+        let may_arrive = |index: &usize| {
+            let earlier = &self.waiting[..*index];
+            !self.open[*index].keeps_order
+                || earlier.iter().all(|one| link(one) != link(&self.waiting[*index]))
         };
-        let places: Vec<usize> = (0..self.waiting.len()).filter(may_arrive).collect();
-        let shown: Vec<Waiting> = places.iter().map(|place| self.waiting[*place]).collect();
-        self.scheduler.next(&shown).map(|place| places[place])
+        let indices: Vec<usize> = (0..self.waiting.len()).filter(may_arrive).collect();
+        let shown: Vec<Waiting> = indices.iter().map(|index| self.waiting[*index]).collect();
+        self.scheduler.next(&shown).map(|index| indices[index])
     }
 
     /// A delay long enough for a message to arrive after all that are waiting now.
     pub(super) fn longest(&self) -> Duration {
-        self.patience.most + Duration::from_nanos(1)
+        self.bounds.most + Duration::from_nanos(1)
     }
 
     pub(super) fn next_due(&self) -> Option<Due> {
@@ -88,8 +88,8 @@ impl OpenOrder {
 
     /// Takes the message that is due.
     pub(super) fn take(&mut self) -> Option<Open> {
-        let (_, place) = self.next.take()?;
-        self.waiting.remove(place);
-        Some(self.open.remove(place))
+        let (_, index) = self.next.take()?;
+        self.waiting.remove(index);
+        Some(self.open.remove(index))
     }
 }

@@ -40,7 +40,7 @@ impl Pct {
         }
     }
 
-    /// Draws the next part's length, change points and priorities.
+    /// Chooses the next part's length, change points and priorities.
     fn begin_part(&mut self) {
         self.left = 8 << self.random.below(7);
         self.changes = [(); CHANGES].map(|()| 1 + self.random.below(self.left));
@@ -51,12 +51,12 @@ impl Pct {
 
     fn highest(&mut self, waiting: &[Waiting]) -> (f64, usize) {
         let mut highest = (f64::NEG_INFINITY, 0);
-        for (place, message) in waiting.iter().enumerate() {
+        for (index, message) in waiting.iter().enumerate() {
             let link = (message.src, message.dest);
             let priority = *self.priorities.entry(link).or_insert_with(|| self.random.f64());
             // Within a link, the oldest message comes first.
             if priority > highest.0 {
-                highest = (priority, place);
+                highest = (priority, index);
             }
         }
         highest
@@ -68,13 +68,13 @@ impl Scheduler for Pct {
         if self.left == 0 {
             self.begin_part();
         }
-        let (mut priority, mut place) = self.highest(waiting);
+        let (mut priority, mut index) = self.highest(waiting);
         if self.changes.contains(&self.left) {
             self.lowest -= 1.0;
-            self.priorities.insert((waiting[place].src, waiting[place].dest), self.lowest);
-            (priority, place) = self.highest(waiting);
+            self.priorities.insert((waiting[index].src, waiting[index].dest), self.lowest);
+            (priority, index) = self.highest(waiting);
         }
         self.left -= 1;
-        (priority > self.clock).then_some(place)
+        (priority > self.clock).then_some(index)
     }
 }

@@ -35,12 +35,12 @@ impl Scheduler for Pos {
             .iter()
             .enumerate()
             .max_by(|(_, one), (_, other)| one.1.total_cmp(&other.1));
-        let (place, _) = highest.filter(|(_, (_, priority))| *priority > clock)?;
+        let (index, _) = highest.filter(|(_, (_, priority))| *priority > clock)?;
         for (message, priority) in waiting.iter().zip(&mut self.priorities) {
-            if message.dest == waiting[place].dest {
+            if message.dest == waiting[index].dest {
                 priority.1 = self.random.f64();
             }
         }
-        Some(place)
+        Some(index)
     }
 }

@@ -5,16 +5,16 @@ use crate::network::{EndpointKind, LinkOrder, NetworkOptions, Outgoing, Sent};
 use crate::schedule::PlanningOrder;
 
 /// A trace that ignores all events.
-struct Deaf;
+struct NullTrace;
 
-impl Trace for Deaf {
+impl Trace for NullTrace {
     fn sent(&mut self, _: Time, _: &crate::network::Message<'_>) {}
     fn delivered(&mut self, _: Time, _: &crate::network::Message<'_>) {}
     fn dropped(&mut self, _: Time, _: u64, _: &crate::network::DropReason) {}
     fn overflowed(&mut self, _: Time, _: &crate::network::Endpoint, _: &crate::network::Endpoint) {}
 }
 
-/// Four servers that each send to another now and then, and pass on half of what they get. Returns
+/// Four hosts that occasionally send to each other, and forward half of what they receive. Returns
 /// the arrival time of each message, and all delays.
 fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, Vec<LinkDelay>) {
     let options = NetworkOptions {
@@ -45,7 +45,7 @@ fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, 
             body: "{}",
             sent: None,
         };
-        assert!(matches!(network.send(now, outgoing, &mut Deaf), Sent::Accepted));
+        assert!(matches!(network.send(now, outgoing, &mut NullTrace), Sent::Accepted));
     };
     let mut arrivals = Vec::new();
     let mut to_send = (0..100).map(|number| Time::from_ns(number * 700_000 + 1)).peekable();
@@ -57,7 +57,7 @@ fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, 
             (Some(due), at) if at.is_none_or(|at| due < at) => {
                 assert!(due >= now, "time does not run backwards");
                 now = due;
-                let (arrival, _) = network.arrive(now, &mut Deaf).expect("every host lives");
+                let (arrival, _) = network.arrive(now, &mut NullTrace).expect("every host lives");
                 arrivals.push((arrival.number, now));
                 if arrival.number % 2 == 0 {
                     send(&mut network, now, arrival.dest);
@@ -79,7 +79,7 @@ fn orders(seed: u64) -> [DeliveryOrder; 3] {
 }
 
 #[test]
-fn every_order_comes_again_from_its_delays() {
+fn every_order_is_reproduced_from_its_delays() {
     for seed in 0..50 {
         for (number, order) in orders(seed).into_iter().enumerate() {
             let links = if seed % 2 == 0 { LinkOrder::Unordered } else { LinkOrder::Ordered };
@@ -105,12 +105,12 @@ fn nothing_is_held_back_for_more_than_twice_the_mean_latency() {
 }
 
 #[test]
-fn a_connection_keeps_its_order_whoever_decides() {
+fn a_connection_keeps_its_order_under_every_scheduler() {
     for seed in 0..50 {
         for order in orders(seed) {
             let (_, delays) = run(seed, LinkOrder::Ordered, order);
-            for (place, later) in delays.iter().enumerate() {
-                let mut earlier = delays[..place]
+            for (index, later) in delays.iter().enumerate() {
+                let mut earlier = delays[..index]
                     .iter()
                     .filter(|one| (&one.src, &one.dest) == (&later.src, &later.dest));
                 assert!(
@@ -137,7 +137,7 @@ fn a_given_delay_holds_until_the_next_entry_of_its_link() {
             .map(|delay| delay.as_millis())
     };
     assert_eq!((next(1, "n1"), next(3, "n1"), next(3, "n2")), (None, Some(20), None));
-    // Two messages at one moment take an entry each, and a third the last.
+    // Two messages sent at the same instant each use one entry, and a third reuses the last.
     assert_eq!([(); 3].map(|()| next(5, "n1")), [Some(50), Some(51), Some(51)]);
     assert_eq!(next(100, "n1"), Some(90));
 }

@@ -11,7 +11,7 @@ use super::{Packet, Rule, Verdict, milliseconds, percent};
 pub struct Duplication {
     /// The probability that a message arrives twice, from 0 to 1.
     pub probability: f64,
-    /// The maximum lag of the copy. The lag is drawn uniformly.
+    /// The maximum lag of the copy. Lags are uniformly distributed.
     pub lag: Duration,
 }
 

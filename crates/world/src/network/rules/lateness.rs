@@ -11,7 +11,7 @@ use super::{Links, Packet, Rule, Verdict, milliseconds, percent};
 pub struct Reordering {
     /// The probability that a message is delayed, from 0 to 1.
     pub probability: f64,
-    /// The maximum delay. The delay is drawn uniformly.
+    /// The maximum delay. Delays are uniformly distributed.
     pub delay: Duration,
 }
 

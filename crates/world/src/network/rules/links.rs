@@ -21,7 +21,7 @@ pub struct Links {
     shape: Shape,
 }
 
-/// The pattern that the links form. Nodes are listed in ascending order.
+/// The pattern that the links form.
 #[derive(Debug, Clone, Default)]
 enum Shape {
     #[default]

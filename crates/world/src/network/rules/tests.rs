@@ -83,8 +83,8 @@ fn a_probability_is_how_often_it_happens() {
         let mut random = Random::derive(1, "rule");
         let verdicts: Vec<Verdict> =
             (0..10_000).map(|_| rule.on_send(&packet, &mut random)).collect();
-        let struck = verdicts.iter().filter(|verdict| **verdict != Verdict::Pass).count();
-        assert!((2_800..3_200).contains(&struck), "{}: {struck}", rule.description());
+        let affected = verdicts.iter().filter(|verdict| **verdict != Verdict::Pass).count();
+        assert!((2_800..3_200).contains(&affected), "{}: {affected}", rule.description());
         let within = |verdict: &Verdict| match verdict {
             Verdict::Delay(lag) | Verdict::Duplicate(lag) => *lag <= delay,
             Verdict::Pass | Verdict::Drop(_) => true,
@@ -172,7 +172,7 @@ fn an_exempt_message_passes_and_other_messages_keep_their_fate() {
 }
 
 #[test]
-fn removing_one_rule_leaves_the_draws_of_another() {
+fn removing_one_rule_does_not_affect_the_choices_of_another() {
     let (left, right) = (NodeId::from("n0"), NodeId::from("n1"));
     let packet = packet(&left, &right, HostRole::Node);
     let losses =

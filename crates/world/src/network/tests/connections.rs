@@ -16,7 +16,7 @@ fn with_connections() -> Driver {
 }
 
 #[test]
-fn a_cut_breaks_the_connection_and_both_ends_are_told() {
+fn a_cut_breaks_the_connection_and_both_ends_are_notified() {
     let mut driver = with_connections();
     driver.send("n0", "n1", "1");
     driver.drive(10);
@@ -50,7 +50,7 @@ fn a_cut_breaks_the_connection_and_both_ends_are_told() {
 }
 
 #[test]
-fn a_connection_needs_both_directions_and_who_never_had_it_is_told_nothing() {
+fn a_connection_needs_both_directions_and_an_unused_end_is_not_notified() {
     let mut driver = with_connections();
     driver.network.install_rule(Box::new(Partition::directed([("n1".into(), "n0".into())])));
     driver.send("n0", "n1", "1");
@@ -64,7 +64,7 @@ fn a_connection_needs_both_directions_and_who_never_had_it_is_told_nothing() {
 }
 
 #[test]
-fn a_node_that_dies_takes_its_connections_along() {
+fn a_kill_breaks_the_connections_of_the_node() {
     let mut driver = with_connections();
     let dying = driver.host("n1");
     driver.send("n1", "n0", "1");
@@ -162,7 +162,7 @@ fn drive(network: &mut Network, until: Time, witness: &mut Witness) {
 }
 
 /// Sends numbers between three nodes under every kind of fault.
-fn run_into_trouble(seed: u64) -> Witness {
+fn run_under_faults(seed: u64) -> Witness {
     let mut random = Random::derive(seed, "trouble");
     let Driver { mut network, .. } = with_connections();
     network.options.max_scheduling_delay = Duration::from_micros(100);
@@ -178,8 +178,8 @@ fn run_into_trouble(seed: u64) -> Witness {
     for _ in 0..400 {
         now += Duration::from_nanos(random.below(8_000_000));
         drive(&mut network, now, &mut witness);
-        let place = random.below(3) as usize;
-        let (name, peer) = (&names[place], &names[(place + 1 + random.below(2) as usize) % 3]);
+        let index = random.below(3) as usize;
+        let (name, peer) = (&names[index], &names[(index + 1 + random.below(2) as usize) % 3]);
         let host = network.find(name.as_str()).expect("it was added");
         let (is_alive, is_paused) =
             (network.endpoint(host).is_alive(), network.endpoint(host).is_paused);
@@ -236,10 +236,10 @@ fn run_into_trouble(seed: u64) -> Witness {
 }
 
 #[test]
-fn whatever_happens_a_node_gets_beginnings_and_learns_of_every_loss() {
+fn a_node_always_receives_prefixes_and_is_notified_of_every_loss() {
     let (mut delivered_count, mut break_count) = (0, 0);
     for seed in 0..100 {
-        let witness = run_into_trouble(seed);
+        let witness = run_under_faults(seed);
         let silent: Vec<_> =
             witness.missing.iter().filter(|(_, numbers)| !numbers.is_empty()).collect();
         assert!(silent.is_empty(), "seed {seed}: lost without a word: {silent:?}");

@@ -1,4 +1,4 @@
-//! Tests that the store shows past states, never goes backwards, and has one total order.
+//! Tests that the store returns past states, never goes backward, and has one total order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,18 +31,18 @@ type State = BTreeMap<Key, String>;
 
 fn explore(
     tracks: &[Vec<&Step>],
-    places: &mut Vec<usize>,
+    positions: &mut Vec<usize>,
     state: &State,
     seen: &mut BTreeSet<(Vec<usize>, State)>,
 ) -> bool {
-    if tracks.iter().zip(&*places).all(|(track, place)| *place == track.len()) {
+    if tracks.iter().zip(&*positions).all(|(track, position)| *position == track.len()) {
         return true;
     }
-    if !seen.insert((places.clone(), state.clone())) {
+    if !seen.insert((positions.clone(), state.clone())) {
         return false;
     }
     for index in 0..tracks.len() {
-        let Some((_, operation, answer)) = tracks[index].get(places[index]) else { continue };
+        let Some((_, operation, answer)) = tracks[index].get(positions[index]) else { continue };
         let current = state.get(&operation.key).map(|text| json(text));
         let mut next = state.clone();
         let expected = match operation.act_on(current.as_ref()) {
@@ -53,11 +53,11 @@ fn explore(
             Err(error) => Err(error.code.0),
         };
         if expected == *answer {
-            places[index] += 1;
-            if explore(tracks, places, &next, seen) {
+            positions[index] += 1;
+            if explore(tracks, positions, &next, seen) {
                 return true;
             }
-            places[index] -= 1;
+            positions[index] -= 1;
         }
     }
     false
@@ -224,7 +224,7 @@ fn a_client_reads_its_own_writes() {
 }
 
 #[test]
-fn a_compare_and_set_may_fail_for_what_has_gone() {
+fn a_compare_and_set_may_fail_on_a_stale_value() {
     let answer = |seed| {
         let mut store = Harness::new(SeqKv::default(), seed);
         store.apply("n0", &write("x", 1)).expect("a write always succeeds");

@@ -7,8 +7,8 @@ use glomers_world::MessageEnd;
 
 use super::super::fault::Fault;
 use super::super::links::BadLinks;
-use super::{Occasion, ScriptError, Start, Statement};
-use crate::plan::problem_of_name;
+use super::{ScriptError, Start, Statement, Trigger};
+use crate::plan::name_problem;
 use crate::plan::span::Span;
 
 const FAULTS: &str =
@@ -27,8 +27,7 @@ pub(super) fn statements(text: &str, nodes: &[NodeId]) -> Result<Vec<Statement>,
         if let Start::At(time) = statement.start {
             if let Some((earlier, earlier_line)) = latest.filter(|(earlier, _)| time < *earlier) {
                 let problem = format!(
-                    "{} is before {} of line {earlier_line}; write the statements in the order of \
-                     their times",
+                    "{} is before {} of line {earlier_line}; list the statements in order of time",
                     Span(time),
                     Span(earlier)
                 );
@@ -125,21 +124,21 @@ impl<'a> Reader<'a> {
             }
             // A `when` statement may fire after statements that follow it in the text.
             "when" => {
-                let occasion = self.occasion()?;
+                let trigger = self.trigger()?;
                 let after = if self.accept("after") { self.duration()? } else { Duration::ZERO };
-                Start::When { occasion, after }
+                Start::When { trigger, after }
             }
             _ => return Err(word.expected("`at TIME` or `when NODE sends TYPE`")),
         };
         self.accept(",");
-        let place = self.peek();
+        let after_start = self.peek();
         let lasts = if self.accept("for") { Some(self.duration()?) } else { None };
         self.accept(",");
         let fault = self.fault()?;
         let is_lasting = fault.as_ref().is_some_and(|fault| fault.changing_node().is_none());
         if !is_lasting && lasts.is_some() {
             let what = if fault.is_none() { "`heal` does" } else { "joining and leaving do" };
-            return Err(place.error(format!("{what} not last: leave out `for`")));
+            return Err(after_start.error(format!("{what} not have a duration: remove `for`")));
         }
         match self.peek() {
             Word { text: "", .. } => Ok(Statement { start, lasts, fault }),
@@ -147,7 +146,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn occasion(&mut self) -> Result<Occasion, ScriptError> {
+    fn trigger(&mut self) -> Result<Trigger, ScriptError> {
         let node = self.node()?;
         let verb = self.take();
         let end = match verb.text {
@@ -172,7 +171,7 @@ impl<'a> Reader<'a> {
             }
         }
         self.accept(",");
-        Ok(Occasion { node, end, message_type: message_type.text.to_owned(), count })
+        Ok(Trigger { node, end, message_type: message_type.text.to_owned(), count })
     }
 
     fn fault(&mut self) -> Result<Option<Fault>, ScriptError> {
@@ -247,7 +246,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// `n1, n2`, `all` or `nobody`.
+    /// `n1, n2`, `all`, or the keyword for an empty list.
     fn some_nodes(&mut self) -> Result<Vec<NodeId>, ScriptError> {
         if self.accept("all") {
             return Ok(self.nodes.to_vec());
@@ -284,10 +283,10 @@ impl<'a> Reader<'a> {
         let node = NodeId::from(word.text);
         if self.nodes.contains(&node) {
             return Err(word.error(format!(
-                "{node} was in this cluster before: a node joins under a new name"
+                "{node} was in this cluster before; a joining node needs a new name"
             )));
         }
-        match problem_of_name(&node) {
+        match name_problem(&node) {
             Some(problem) => Err(word.error(format!("the node name {:?} {problem}", word.text))),
             None => Ok(node),
         }

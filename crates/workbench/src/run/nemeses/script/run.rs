@@ -9,13 +9,13 @@ use glomers_protocol::{Header, RawValue};
 use glomers_world::{MessageEnd, MessageEvent, World};
 
 use super::super::fault::Fault;
-use super::{Occasion, Start, Statement};
+use super::{Start, Statement, Trigger};
 use crate::run::nemeses::InjectionId;
 
-/// What a script asks for next.
+/// The next action of a script.
 #[derive(Debug, Clone)]
 pub(in crate::run::nemeses) enum Request {
-    /// Begin the fault that this statement asks for.
+    /// Start the fault of a statement.
     Begin {
         fault: Fault,
         lasts: Option<Duration>,
@@ -39,7 +39,7 @@ pub(in crate::run::nemeses) struct ScriptRun {
 /// The statements that wait for a message.
 #[derive(Default)]
 struct Waiting {
-    statements: Vec<(Occasion, Statement)>,
+    statements: Vec<(Trigger, Statement)>,
     /// The statements whose message has been seen.
     fired: Vec<Statement>,
 }
@@ -52,8 +52,8 @@ impl ScriptRun {
         for statement in statements {
             match &statement.start {
                 Start::At(after) => run.plan(Time::ZERO + *after, statement),
-                Start::When { occasion, .. } => {
-                    run.waiting.borrow_mut().statements.push((occasion.clone(), statement));
+                Start::When { trigger, .. } => {
+                    run.waiting.borrow_mut().statements.push((trigger.clone(), statement));
                 }
             }
         }
@@ -99,30 +99,30 @@ impl ScriptRun {
     }
 
     fn insert(&mut self, due: Time, request: Request) {
-        let place = self.planned.partition_point(|(planned, _)| *planned <= due);
-        self.planned.insert(place, (due, request));
+        let index = self.planned.partition_point(|(planned, _)| *planned <= due);
+        self.planned.insert(index, (due, request));
     }
 }
 
 impl Waiting {
     fn observe(&mut self, event: &MessageEvent<'_>) {
         let node = if event.end == MessageEnd::Sent { event.src } else { event.dest };
-        let concerns = |occasion: &Occasion| occasion.node == *node && occasion.end == event.end;
-        if !self.statements.iter().any(|(occasion, _)| concerns(occasion)) {
+        let concerns = |trigger: &Trigger| trigger.node == *node && trigger.end == event.end;
+        if !self.statements.iter().any(|(trigger, _)| concerns(trigger)) {
             return;
         }
         let Ok(body) = serde_json::from_str::<&RawValue>(event.body) else { return };
         let Ok(header) = Header::parse(body) else { return };
         let fired = &mut self.fired;
-        self.statements.retain_mut(|(occasion, statement)| {
-            if !concerns(occasion) || occasion.message_type != header.kind {
+        self.statements.retain_mut(|(trigger, statement)| {
+            if !concerns(trigger) || trigger.message_type != header.kind {
                 return true;
             }
-            occasion.count -= 1;
-            if occasion.count == 0 {
+            trigger.count -= 1;
+            if trigger.count == 0 {
                 fired.push(statement.clone());
             }
-            occasion.count > 0
+            trigger.count > 0
         });
     }
 }

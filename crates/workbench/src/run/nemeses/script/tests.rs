@@ -60,7 +60,7 @@ fn a_script_may_be_written_in_several_ways() {
 }
 
 #[test]
-fn what_is_wrong_is_named_with_line_and_column() {
+fn errors_have_a_line_and_a_column() {
     for (text, expected) in [
         (
             "at 1s kill n9",
@@ -88,8 +88,8 @@ fn what_is_wrong_is_named_with_line_and_column() {
             "at 1s lose 120%",
             "line 1, column 12: expected a probability such as 20% or 0.2, found \"120%\"",
         ),
-        ("at 1s for 2s heal", "line 1, column 7: `heal` does not last"),
-        ("at 1s for 2s n4 joins", "line 1, column 7: joining and leaving do not last"),
+        ("at 1s for 2s heal", "line 1, column 7: `heal` does not have a duration"),
+        ("at 1s for 2s n4 joins", "line 1, column 7: joining and leaving do not have a duration"),
         ("at 1s n2 joins", "line 1, column 7: n2 was in this cluster before"),
         ("at 1s n2 leaves\nat 2s n2 joins", "line 2, column 7: n2 was in this cluster before"),
         (
