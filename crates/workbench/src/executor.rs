@@ -113,7 +113,7 @@ impl<'a> Executor<'a> {
         &self.cancel
     }
 
-    /// Tells a caller between two runs whether to continue.
+    /// Checks for cancellation between two runs.
     ///
     /// # Errors
     /// If the executor is canceled.

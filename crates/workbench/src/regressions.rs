@@ -1,4 +1,4 @@
-//! Failed runs that are kept as tests: a folder of replays, which pass once the bug is fixed.
+//! Regression tests: a folder of replays of failed runs, which pass once the bug is fixed.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -18,7 +18,7 @@ pub const FOLDER: &str = "regressions";
 /// The file extension of replays. Other files in the folder are ignored.
 const EXTENSION: &str = "txt";
 
-/// A failed run that was kept.
+/// A regression test.
 #[derive(Debug, Clone)]
 pub struct Regression {
     /// Its file.
@@ -42,7 +42,7 @@ impl Regression {
     /// Runs the test.
     ///
     /// A shrunk run has few operations, and correct nodes may fail all of them because of its
-    /// faults. Such a run is repeated without faults or delays, and passes only if the nodes then
+    /// faults. Such a run is replayed without faults or delays, and passes only if the nodes then
     /// serve its operations. Nodes that never reply therefore can't pass.
     ///
     /// # Errors

@@ -98,7 +98,7 @@ fn or_panic<T>(result: Result<T, ExecuteError>) -> T {
 }
 
 impl Simulation {
-    /// Runs the test on nodes made by `start`, which takes the place of the node's program.
+    /// Runs the test on nodes created by `start`, which replaces the node's program.
     ///
     /// # Panics
     /// If the test is misconfigured: an unknown workload, fault or setting, or a number out of
@@ -204,7 +204,7 @@ impl Simulation {
         })
     }
 
-    /// Runs the test once for each seed, on all CPUs. Each seed draws its own nodes, clients,
+    /// Runs the test once for each seed, on all CPUs. Each seed chooses its own nodes, clients,
     /// faults, latencies and rates, within the bounds that this simulation sets; see
     /// [`sweep::vary`]. The report groups the failures.
     ///
@@ -247,7 +247,7 @@ impl Simulation {
         one
     }
 
-    /// Repeats the failed runs that `glomers keep` has written into a folder, on nodes made by
+    /// Runs the regression tests that `glomers keep` has written to a folder, on nodes created by
     /// `start`. A missing folder counts as empty.
     ///
     /// # Panics

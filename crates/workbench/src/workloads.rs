@@ -11,15 +11,15 @@
 //! - [`generator`] chooses its operations;
 //! - [`clients`] execute them, each against the node that [`assignment`] selects.
 //!
-//! A workload of your own is one file. This one asks nodes to store a number, and its checker
-//! accepts whatever comes back:
+//! A workload of your own fits in one file. This one asks nodes for tickets, and checks that they
+//! are unique:
 //!
 //! ```
 //! use glomers_workbench::{Simulation, workloads::prelude::*};
 //!
 //! pub static TICKETS: Definition = Definition {
 //!     name: "tickets",
-//!     doc: "Whoever asks for a ticket gets one, and no two tickets are equal.",
+//!     doc: "Every request gets a ticket, and no two tickets are equal.",
 //!     rpcs: &[&TAKE],
 //!     build: |_| Workload::new(repeat(|_| ("generate".into(), Value::Nil)), Visitor),
 //!     settings: &[],
@@ -62,12 +62,12 @@
 //! #         Ok(Taken { ticket: self.taken.get() })
 //! #     }
 //! # }
-//! // Each node counts by itself, so two of them give the same ticket.
+//! // Each node counts by itself, so two of them return the same ticket.
 //! Simulation::of(&TICKETS).node_count(1).run(Booth::router).assert_valid();
 //! Simulation::of(&TICKETS)
 //!     .node_count(2)
 //!     .run(Booth::router)
-//!     .assert_invalid("The id 1 was given to");
+//!     .assert_invalid("Id 1 was returned twice");
 //! ```
 
 pub mod assignment;
@@ -215,7 +215,7 @@ static ADDED: RwLock<Vec<&'static Definition>> = RwLock::new(Vec::new());
 /// # Panics
 /// If another workload has that name, or if the name is not valid for a directory.
 pub fn add(workload: &'static Definition) {
-    assert!(is_name(workload.name), "{:?} is no name for a workload: use {NAME}", workload.name);
+    assert!(is_name(workload.name), "{:?} is not a valid workload name: use {NAME}", workload.name);
     let mut added = ADDED.write().unwrap_or_else(PoisonError::into_inner);
     match MAELSTROMS.iter().chain(added.iter().copied()).find(|other| other.name == workload.name) {
         // A constant may have several addresses, so compare contents.
@@ -236,7 +236,7 @@ fn is_name(name: &str) -> bool {
     name.starts_with(is_plain) && name.chars().all(|next| is_plain(next) || next == '-')
 }
 
-/// Every workload: ours, and those that this program has added.
+/// Every workload: the built-in ones, and those that this program has added.
 pub fn all() -> impl Iterator<Item = &'static Definition> {
     let added = ADDED.read().unwrap_or_else(PoisonError::into_inner).clone();
     MAELSTROMS.iter().chain(added)
@@ -252,7 +252,7 @@ pub fn find(name: &str) -> Option<&'static Definition> {
     all().find(|definition| definition.name == name)
 }
 
-/// The workload of a plan: that of its file, if it has one, or else the one that it names.
+/// The workload of a plan: the one in its file, if it has a file, or else the one that it names.
 ///
 /// # Errors
 /// [`WorkloadError`]. [`CheckedPlan::new`](crate::run::CheckedPlan::new) refuses such a plan.
@@ -277,7 +277,7 @@ pub fn of(plan: &Plan) -> Result<&'static Definition, WorkloadError> {
 /// Why a plan has no workload.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WorkloadError {
-    /// There is no workload of that name.
+    /// The name is unknown.
     #[error("there is no workload {name:?}. Choose one of {known}.")]
     Unknown {
         /// The name.
@@ -289,7 +289,7 @@ pub enum WorkloadError {
     #[error("workload file, {0}")]
     File(#[from] FileError),
     /// The plan and its file have different names for it.
-    #[error("the workload is called {name:?}, but its file describes {described:?}")]
+    #[error("the workload is named {name:?}, but its file describes {described:?}")]
     Misnamed {
         /// The name in the plan.
         name: String,

@@ -31,7 +31,7 @@ const TIMER_SLACK: Duration = Duration::from_millis(100);
 const STEP: Duration = Duration::from_millis(20);
 
 /// The settings of a node's replay.
-pub(crate) struct Repeat<'a> {
+pub(crate) struct NodeReplay<'a> {
     pub(crate) node: &'a str,
     pub(crate) program: &'a NodeProgram,
     /// The run's seed.
@@ -42,7 +42,7 @@ pub(crate) struct Repeat<'a> {
     pub(crate) is_fast: bool,
 }
 
-impl Repeat<'_> {
+impl NodeReplay<'_> {
     /// Starts the program, feeds it the recorded input, and compares its output. `show` receives
     /// the lines of its stderr.
     ///
@@ -177,7 +177,7 @@ impl Feeder<'_, '_> {
             return false;
         }
         self.process.push(&self.comparison.with_ids(line));
-        self.comparison.given += 1;
+        self.comparison.lines_sent += 1;
         true
     }
 

@@ -112,7 +112,7 @@ impl ShardArgument {
             Self::Explicit(shard) => Ok(shard),
             Self::Auto { count } => {
                 let shard = find_in(&variable, count)?;
-                // Bazel takes this file as the sign that a test supports shards.
+                // This file tells Bazel that the test supports sharding.
                 if let Some(file) = variable("TEST_SHARD_STATUS_FILE") {
                     fs::write(&file, "").map_err(|error| {
                         format!("{file}, Bazel's shard status file, can't be written: {error}")

@@ -181,7 +181,7 @@ impl Collected {
         Ok(())
     }
 
-    /// Adds a header, or says how its test differs from that of the others.
+    /// Adds a header. The error describes how its test differs from the first header's.
     fn add_header(&mut self, header: Header) -> Result<(), String> {
         if let Some(first) = &self.header
             && let Some(difference) = first_difference("", &first.test, &header.test)

@@ -19,7 +19,7 @@ exec HOSTILE wrong-echo
 /// at least twice this long.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A sandbox with `./node`, and a failed run of so many nodes that is stored and kept.
+/// A sandbox with `./node`, and a failed run on this many nodes that is stored and kept.
 fn sandbox_with_failure(nodes: usize) -> Sandbox {
     let (sandbox, hostile) = (Sandbox::new(), program("hostile"));
     let path = sandbox.path().display().to_string();
@@ -77,6 +77,13 @@ fn a_signal_ends_every_search_without_a_verdict() {
             "spinning",
             "no order was tried",
         ),
+        // The node spins in the run that would store the failed seed.
+        (
+            &one,
+            "sweep -w echo --node-count 1 --seeds 0..1 --bin ./node -- started".to_owned(),
+            "spinning",
+            "To replay and store seed 0",
+        ),
         (&one, format!("diff ./node ./node {long}"), "started", ""),
         (&one, format!("diff ./node ./node {spin}"), "spinning", ""),
         (&many, "keep --bin ./node -- node".to_owned(), "spinning", ""),
@@ -114,6 +121,7 @@ fn a_signal_ends_every_search_without_a_verdict() {
                 "inevitable from",
                 "is now saved",
                 "passed",
+                "Stored ",
                 "Everything looks good",
             ] {
                 assert!(!ended.stdout.contains(claim), "{}", ended.stdout);
@@ -155,4 +163,52 @@ fn a_thread_that_cannot_be_started_is_an_error() {
     // No address space has room for such a stack.
     let ended = sandbox.run(sweep.env("RUST_MIN_STACK", (1_u64 << 60).to_string()));
     ended.expect_code(255).expect_noted(&["error: can't start a thread for parallel runs"]);
+}
+
+#[test]
+fn a_regression_test_that_gets_no_replies_is_inconclusive() {
+    if !has_virtual_time() {
+        return;
+    }
+    let (sandbox, hostile) = (Sandbox::new(), program("hostile"));
+    fs::write(sandbox.path().join("cut.txt"), "at 0s for 1s cut n0 from n1").expect("writable");
+    let options = "--node-count 2 --time-limit 0.5 --nemesis-script cut.txt --seed 1";
+    let test = format!("test --virtual -w echo --bin {hostile} {options} -- wrong-echo");
+    sandbox.glomers(test).expect_code(1);
+    sandbox.glomers("keep").expect_code(0);
+    let replay = |kind| sandbox.glomers(format!("replay regressions --bin {hostile} -- {kind}"));
+    replay("wrong-echo").expect_code(1).expect_said(&["0 passed, 1 failed"]);
+    replay("none").expect_code(0).expect_said(&["1 passed, 0 failed"]);
+    replay("SILENT").expect_code(2).expect_said(&["0 passed, 0 failed, 1 inconclusive"]);
+}
+
+#[test]
+fn a_merge_that_lacks_seeds_is_not_valid() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let test = format!("sweep -w echo --bin {} --time-limit 1 --seeds 0..2", program("echo"));
+    for shard in [1, 2] {
+        sandbox.glomers(format!("{test} --shard {shard}/2 --out {shard}.jsonl")).expect_code(0);
+    }
+    sandbox.glomers("merge 1.jsonl").expect_code(2).expect_said(&["No verdict.", "1 not run"]);
+    sandbox.glomers("merge 1.jsonl 2.jsonl").expect_code(0);
+}
+
+#[test]
+fn a_killed_run_replays_with_the_faults_of_its_history() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let options = "--node-count 3 --time-limit 3 --nemesis partition,pause --nemesis-interval 0.5";
+    let test = format!("test --virtual -w echo --bin {} {options} --seed 1", program("echo"));
+    sandbox.glomers(test).expect_code(0);
+    let faults = sandbox.read("faults.txt");
+    assert!(faults.contains("cut ") && faults.contains("pause "), "{faults}");
+    // A run writes this file at its end.
+    fs::remove_file(sandbox.path().join("store/latest/faults.txt")).expect("it was written");
+    sandbox.glomers("replay").expect_code(0);
+    assert_eq!(sandbox.read("faults.txt"), faults);
 }

@@ -10,7 +10,7 @@ use glomers_workbench::search::sweep::GENERATION;
 use crate::support::requirements::{is_installed, ran_in_own_process, skip};
 use crate::support::{Ended, Sandbox, has_virtual_time, program, workbench_program};
 
-/// The options on the page, and those that take their place here.
+/// The options on the page, and their replacement in these tests.
 const TEST: (&str, &str) = (
     "-w broadcast --bin ./my-node --nemesis partition --seeds 0..10000",
     "-w echo --bin ./my-node --nemesis partition --seeds 0..16 --time-limit 1",
@@ -20,11 +20,11 @@ fn page_file(name: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/shards").join(name);
     let text =
         fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    assert!(text.contains(TEST.0), "{name} has another test than the other files");
+    assert!(text.contains(TEST.0), "{name} does not have the same test as the other files");
     text.replace(TEST.0, TEST.1)
 }
 
-/// A directory with `glomers` and a node, `./my-node`, that answers wrongly.
+/// A directory with `glomers` and a broken echo node, `./my-node`.
 fn sandbox_with_node() -> Sandbox {
     let sandbox = Sandbox::new();
     sandbox

@@ -185,11 +185,11 @@ impl Orders {
     }
 }
 
-/// The choices that lead to the present run, and what is left to try at each.
+/// The choices that lead to the current run, and the untried alternatives of each.
 #[derive(Debug)]
 struct Search<P> {
     choices: Vec<Choice<P>>,
-    /// How many of them the present run has made.
+    /// How many of these choices the current run has made.
     made: usize,
     depth: usize,
     /// Whether a run had a choice beyond the depth.

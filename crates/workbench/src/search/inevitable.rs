@@ -1,8 +1,8 @@
 //! Finds the moment at which a run's failure became inevitable.
 //!
-//! The run is replayed up to a moment. After that moment no new fault begins, and the network draws
-//! fresh delays and losses. The operations are kept, since the failure would not show without them.
-//! The share of runs that still fail is 0 before the cause and 1 after it. The failure became
+//! The run is replayed up to a moment. After that moment no new fault begins, and the network is
+//! reseeded. The operations are kept, since the failure would not be visible without them. The
+//! share of runs that still fail is 0 before the cause and 1 after it. The failure became
 //! inevitable where that share rises most.
 
 use std::fmt;
@@ -207,7 +207,7 @@ fn rise(before: &Point, after: &Point) -> u64 {
     after.failed.saturating_sub(before.failed)
 }
 
-/// A plan that repeats the run up to `after`, then drops later faults and reseeds the network.
+/// A plan that replays the run up to `after`, then drops later faults and reseeds the network.
 fn reseeded(plan: &CheckedPlan, after: Option<Duration>, seed: u64) -> Plan {
     let mut faults = plan.faults().to_vec();
     script::remove(&mut faults, |statement| match statement.start {

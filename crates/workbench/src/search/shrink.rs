@@ -31,7 +31,7 @@ use crate::run::CheckedPlan;
 use crate::run::replay::Replay;
 use crate::verdict::{Conclusion, Failure};
 
-/// How many runs a shrink takes at most, unless the caller says otherwise.
+/// The default limit on the number of runs.
 pub const DEFAULT_MAX_RUNS: u64 = 5_000;
 
 /// How large a run is.
@@ -71,7 +71,7 @@ impl fmt::Display for Size {
 pub struct Attempt {
     /// How it failed, if it did.
     pub failure: Option<Failure>,
-    /// How long each message between servers took, if that is known.
+    /// The delay of each message between nodes, if known.
     pub delays: Option<Vec<LinkDelay>>,
 }
 
@@ -118,7 +118,7 @@ pub struct Shrunk {
     pub is_minimal: bool,
 }
 
-/// The run to be shrunk did not fail in the same way when it was repeated.
+/// The replay of the run to be shrunk did not fail in the same way.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the replay does not reproduce the failure ({expected}): {}. The nodes depend on something \
@@ -164,7 +164,7 @@ impl Shrinker {
     /// and counts as one of them.
     ///
     /// # Errors
-    /// If `first` does not show `failure`.
+    /// If `first` does not fail with `failure`.
     pub fn new(
         first: TriedRun,
         replay: &Replay,

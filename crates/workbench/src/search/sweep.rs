@@ -5,7 +5,7 @@
 //!   their strength, the latency and the rate, within the bounds of the plan. Groce, Zhang, Eide,
 //!   Chen and Regehr, "Swarm Testing" (2012): a test that omits features finds bugs that a test
 //!   with all of them hides.
-//! - `inconclusive`: runs that say too little about the nodes;
+//! - `inconclusive`: runs with too few operations for a verdict;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `report`: the failures in groups, and the verdict.
@@ -45,21 +45,21 @@ pub const GENERATION: u32 = 1;
 pub struct SeedResult {
     /// The seed.
     pub seed: u64,
-    /// The variation of the plan that the seed drew; empty if nothing is varied.
+    /// The variation of the plan that the seed chose; empty if nothing is varied.
     pub variation: String,
     /// Whether the run is valid.
     pub validity: Verdict,
     /// How it failed, if it is invalid.
     pub failure: Option<Failure>,
-    /// Whether it tested so little that it counts neither as valid nor as invalid; its verdict is
-    /// [`Verdict::Unknown`] then.
+    /// Whether the run is inconclusive, and so counts neither as valid nor as invalid. Its verdict
+    /// is then [`Verdict::Unknown`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tested_too_little: bool,
     /// The verdict in one sentence.
     pub sentence: String,
     /// How many operations were invoked.
     pub operations: u64,
-    /// How long the run took on its own clock, in milliseconds.
+    /// How long the run took in virtual time, in milliseconds.
     pub virtual_ms: u64,
     /// The hash over every event.
     #[serde(with = "hex")]

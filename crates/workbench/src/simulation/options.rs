@@ -70,7 +70,7 @@ impl Simulation {
         self
     }
 
-    /// How many clients work at once.
+    /// The number of concurrent clients.
     pub fn concurrency(mut self, clients: usize) -> Self {
         self.plan.concurrency = clients;
         self
@@ -101,7 +101,7 @@ impl Simulation {
         self
     }
 
-    /// How the delivery order of messages between servers is chosen.
+    /// How the delivery order of messages between nodes is chosen.
     pub fn schedule(mut self, schedule: Schedule) -> Self {
         self.plan.schedule = schedule;
         self
@@ -152,8 +152,7 @@ impl Simulation {
         self
     }
 
-    /// The limit for a figure, such as `net.servers.msgs-per-op<20`. A run that misses it is
-    /// invalid.
+    /// A limit for a metric, such as `net.servers.msgs-per-op<20`. A run that misses it is invalid.
     ///
     /// # Panics
     /// When the text is not a comparison.
@@ -183,13 +182,13 @@ impl Simulation {
     ///
     /// If it is a multiple of eight, nodes parse each other's messages from JSON, as they do when
     /// run as programs. With other seeds they receive the payloads directly, which is faster. So
-    /// one seed in eight finds a payload that does not survive serialisation.
+    /// one seed in eight finds a payload that does not survive serialization.
     pub fn seed(mut self, seed: u64) -> Self {
         self.plan.seed = seed;
         self
     }
 
-    /// Whether the verdict is ours or Maelstrom's.
+    /// Whether to check strictly, or only as Maelstrom does.
     pub fn mode(mut self, mode: Mode) -> Self {
         self.mode = mode;
         self

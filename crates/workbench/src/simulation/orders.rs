@@ -8,8 +8,8 @@ use crate::search::exhaustive::{self, Bounds, Orders};
 
 impl Simulation {
     /// Runs the test in every order in which its messages can arrive; see [`exhaustive`]. The seed
-    /// draws the operations, but they all begin at once. Use a few operations on a few nodes: the
-    /// number of orders grows faster than exponentially with both.
+    /// generates the operations, but they all begin at once. Use a few operations on a few nodes:
+    /// the number of orders grows faster than exponentially with both.
     ///
     /// ```
     /// use std::time::Duration;

@@ -30,10 +30,9 @@ pub struct Outcome {
     pub results: Value,
     /// Every operation, in order.
     pub history: Vec<Operation>,
-    /// The faults that were injected, as a script for [`Simulation::nemesis_script`] that repeats
-    /// them.
+    /// The injected faults, as a script for [`Simulation::nemesis_script`].
     pub faults: String,
-    /// The replay, which repeats the run operation by operation; see [`Simulation::replay`].
+    /// The replay of the run; see [`Simulation::replay`].
     pub replay: Replay,
     /// The journal, as `run.journal` holds it. Empty for the valid runs of a [`Simulation::sweep`].
     pub journal: Vec<u8>,
@@ -72,11 +71,11 @@ impl Outcome {
         self
     }
 
-    /// A figure of the results by its path, as expectations name it: `net.servers.msgs-per-op`,
-    /// `stable-latency.p50` (in milliseconds). `None` where the results don't have it.
+    /// A metric of the results, by the path that expectations use: `net.servers.msgs-per-op`,
+    /// `stable-latency.p50` (in milliseconds). `None` if the results don't have it.
     ///
     /// # Panics
-    /// When no run has a figure of that name.
+    /// If there is no metric with that name.
     #[track_caller]
     pub fn figure(&self, path: &str) -> Option<f64> {
         match path.parse() {

@@ -67,7 +67,7 @@ messages! {
 struct Copier {
     node: Node,
     messages: Rc<RefCell<Vec<u64>>>,
-    /// Whether it uses a field that is not serialised to tell the others which values to keep.
+    /// Whether its peers rely on a field that is not serialized.
     relies_on_forgotten: Rc<Cell<bool>>,
 }
 
@@ -155,4 +155,16 @@ fn a_sweep_checks_that_nodes_recover_after_the_faults() {
         Router::new(()).on(async |(): &(), Echo { echo }| Ok::<_, RpcError>(EchoOk { echo }))
     });
     assert!(report.groups().is_empty(), "{report}");
+}
+
+/// If this fails, seeds give other runs than in the last release. Increase `GENERATION`, unless
+/// that was already done since then, and update the snapshot.
+#[test]
+fn the_runs_of_a_sweep_change_only_with_its_generation() {
+    let simulation = Simulation::new("broadcast")
+        .nemesis(&["partition", "kill"], Duration::from_secs(1))
+        .time_limit(Duration::from_secs(1));
+    let report = simulation.swarm(0..4, |node| Copier::router(node, false));
+    let hash = report.results().iter().fold(0, |hash, run| hash ^ run.trace_hash);
+    insta::assert_snapshot!(format!("generation {}: {hash:016x}", sweep::GENERATION));
 }

@@ -18,7 +18,7 @@ use crate::diagnosis::trail::Trail;
 use crate::plan::{FaultScript, Plan};
 use crate::run::{Ended, Ending};
 
-/// How a run ended, its verdict and its figures.
+/// How a run ended, its verdict and its metrics.
 pub struct Conclusion {
     /// How it ended.
     pub ending: Ending,
@@ -50,12 +50,12 @@ pub struct Conclusion {
     pub perf: Perf,
     /// The messages, counted.
     pub statistics: NetworkStatistics,
-    /// What the nodes' assertions have shown.
+    /// The results of the nodes' assertions.
     pub properties: Properties,
-    /// How long each message between servers took. `None` in real time, or if there were more than
-    /// 20,000.
+    /// The delay of each message between nodes. `None` in real time, or if there were more than
+    /// 20,000 messages.
     pub delays: Option<Vec<LinkDelay>>,
-    /// The faults that were injected, as a script that repeats them. Empty if there were none.
+    /// The injected faults, as a script. Empty if there were none.
     pub faults: FaultScript,
     /// The hash over every event.
     pub trace_hash: u64,

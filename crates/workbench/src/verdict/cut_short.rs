@@ -1,6 +1,6 @@
 //! Verdicts on a run that ended early: by Ctrl-C, or at the first violation.
 //!
-//! Anything that is missing at an early end might have come later, so it does not count: elements
+//! Anything that is missing at an early end might have come later, so it does not count: values
 //! that no read has returned yet, messages that no poll has returned, functions without a
 //! successful operation.
 
@@ -16,7 +16,7 @@ pub(super) fn verdict_so_far(verdict: Verdict, is_certain: bool) -> Verdict {
     }
 }
 
-/// Like `verdict_so_far`, for a part whose results are metrics. The figures are kept.
+/// Like `verdict_so_far`, for a part whose results are metrics. The metrics are kept.
 pub(super) fn metrics_so_far(verdict: Verdict) -> Verdict {
     let Verdict { validity, results, .. } = verdict;
     let validity = if validity == Validity::Invalid { Validity::Unknown } else { validity };

@@ -1,4 +1,4 @@
-//! Whether the figures of a run are within the plan's limits.
+//! Whether the metrics of a run are within the plan's limits.
 
 use glomers_check::{Finding, Validity, Value};
 
@@ -10,14 +10,14 @@ use crate::plan::expectation::{Expectation, Figure, quantile};
 /// The key of the warnings in the results. The metric `warnings.KIND` counts those of one kind.
 const WARNINGS: &str = "warnings";
 
-/// Whether a figure is within its limit.
+/// Whether a metric is within its limit.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Judgement {
     /// The expectation as given.
     pub expectation: String,
-    /// The figure, if the run has such a figure.
+    /// The value of the metric, if the run has it.
     pub figure: Option<f64>,
-    /// Whether the figure is as expected. A figure that is missing is not.
+    /// Whether the metric is within the limit. A missing metric is not.
     pub is_met: bool,
     /// See [`Expectation::margin`].
     pub margin: Option<f64>,
@@ -56,7 +56,7 @@ pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> 
     judgements
 }
 
-/// A figure of the results. `latencies` are those of the successful operations.
+/// A metric of the results. `latencies` are those of the successful operations.
 pub fn figure(figure: &Figure, results: &Value, latencies: &Latencies) -> Option<f64> {
     match figure.latency_quantile() {
         Some("p50") => Some(latencies.p50_ms),
@@ -121,7 +121,7 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
     };
     let mut finding = Finding::of(format!("limit: {expectation}"), sentence, []);
     finding.limit = Some(expectation.to_string());
-    // The results list the elements that took longest to become visible. Name the worst.
+    // The results list the values that took longest to become visible. Name the slowest.
     let is_about_values = path.iter().any(|part| part == "stable-latencies");
     let worst = results
         .get("workload")
@@ -132,7 +132,7 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
     })
 }
 
-/// Rounds a figure that missed its limit to two decimals, unless it would then appear to meet the
+/// Rounds a metric that missed its limit to two decimals, unless it would then appear to meet the
 /// limit.
 fn rounded(figure: f64, expectation: &Expectation) -> f64 {
     let rounded = (figure * 100.0).round() / 100.0;

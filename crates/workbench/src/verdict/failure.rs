@@ -1,4 +1,4 @@
-//! The kind of a failure, without its specific values. Used to group failures, and to recognise the
+//! The kind of a failure, without its specific values. Used to group failures, and to recognize the
 //! same failure in a smaller run.
 
 use std::fmt;
@@ -7,8 +7,8 @@ use glomers_check::Finding;
 use glomers_protocol::text::{escape, list};
 use serde::{Deserialize, Serialize};
 
-/// What is wrong with an invalid run: the kinds of its findings ("signs"), the most important
-/// first. Equal signs need not mean the same cause, but different signs mean different failures.
+/// What is wrong with an invalid run: the kinds of its findings, the most important first. Equal
+/// kinds need not have the same cause, but different kinds mean different failures.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Failure {
@@ -37,13 +37,14 @@ impl Failure {
         }
     }
 
-    /// A failure with these signs.
+    /// A failure with these kinds.
     #[cfg(test)]
     pub(crate) fn of(kinds: &[&str]) -> Self {
         Self { kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect() }
     }
 
-    /// The signs, the most important first.
+    /// The kinds, the most important first. Those of the workload's checker begin with `workload:
+    /// `.
     pub fn signs(&self) -> &[String] {
         &self.kinds
     }
@@ -99,9 +100,9 @@ impl Failure {
         self.kinds.iter().all(|kind| kind == "stats" || kind == "availability")
     }
 
-    /// Whether another run fails for the same reason: it has this failure's first sign, and its own
-    /// first sign is among this failure's. For instance, lost values are no longer a failure of
-    /// their own once a node has crashed.
+    /// Whether another run fails for the same reason: it has this failure's first kind, and its own
+    /// first kind is among this failure's. For instance, lost values are no longer a separate
+    /// failure once a node has crashed.
     pub fn is_shown_by(&self, other: &Self) -> bool {
         let (Some(kind), Some(first)) = (self.kinds.first(), other.kinds.first()) else {
             return false;

@@ -75,7 +75,11 @@ pub(super) fn bounded(findings: Vec<Finding>) -> Vec<Finding> {
 
 #[cfg(test)]
 mod tests {
+    use glomers_check::{Mode, Operation, OperationKind};
+
     use super::*;
+    use crate::plan::Plan;
+    use crate::workloads;
 
     #[test]
     fn findings_are_deduplicated_and_bounded_in_number_and_length() {
@@ -88,5 +92,22 @@ mod tests {
         assert_eq!(bounded[1].operations, [1]);
         assert!(bounded.iter().all(|finding| finding.sentence.len() < MAX_SENTENCE_BYTES + 100));
         assert_eq!(bounded[MAX_FINDINGS].sentence, "… and 9,134 more.");
+    }
+
+    #[test]
+    fn maelstroms_verdict_is_omitted_if_it_agrees() {
+        let plan = Plan::new("g-counter", 0);
+        let definition = workloads::of(&plan).expect("a built-in workload");
+        let mut checker = definition.build_checker(&plan.settings, Mode::Strict);
+        let read = Operation::invoke(0, "read", ());
+        checker.observe(&read);
+        checker.observe(&read.completed(OperationKind::Fail, ()).at(1, 1));
+        // The checker can't decide, but Maelstrom rejects a run in which no read succeeded.
+        let workload = checker.finish();
+        let mentions_maelstrom = |stats| {
+            let parts = vec![("workload", workload.clone()), ("stats", Verdict::bare(stats))];
+            Combined::new(parts, false).doubts.iter().any(|it| it.upstream_validity().is_some())
+        };
+        assert_eq!([Validity::Valid, Validity::Invalid].map(mentions_maelstrom), [true, false]);
     }
 }

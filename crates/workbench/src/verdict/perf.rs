@@ -80,8 +80,8 @@ pub struct ByOutcome<T> {
 }
 
 impl<T> ByOutcome<T> {
-    /// Each value with its outcome, in the order in which they are always drawn: the most frequent
-    /// at the bottom.
+    /// Each value with its outcome, in the order in which plots stack them: the most frequent at
+    /// the bottom.
     pub fn iter(&self) -> impl Iterator<Item = (OperationKind, &T)> {
         let kinds = [OperationKind::Ok, OperationKind::Info, OperationKind::Fail];
         kinds.into_iter().zip([&self.ok, &self.info, &self.fail])
@@ -137,7 +137,7 @@ impl Perf {
         }
     }
 
-    /// The figures of the whole run, function by function.
+    /// The metrics of the whole run, by function.
     pub fn summary(&self) -> Summary {
         Summary::of(&self.functions)
     }

@@ -16,7 +16,7 @@ pub struct RunFacts<'a> {
     pub network: &'a NetworkStatistics,
     /// Violations of the protocol, the first of each kind and node.
     pub violations: &'a ProtocolViolations,
-    /// What the nodes' assertions have shown.
+    /// The results of the nodes' assertions.
     pub properties: &'a Properties,
     /// The nodes that died before they were stopped.
     pub exits: &'a [ExitReport],
@@ -33,8 +33,7 @@ pub struct RunFacts<'a> {
     pub not_started: Option<&'a str>,
 }
 
-/// Whether an operation sends no request: kafka's clients crash on purpose, so that others take
-/// their place.
+/// Whether an operation sends no request: kafka's clients crash on purpose, and are replaced.
 pub(super) fn asks_nothing(operation: &Operation) -> bool {
     operation.f == "crash"
 }

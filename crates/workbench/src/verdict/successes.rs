@@ -28,7 +28,7 @@ const FEW: u64 = 5;
 /// More may all have hit a fault too, unless the other functions' failure rate puts the probability
 /// of that below this.
 const UNLIKELY: f64 = 0.001;
-/// If a greater share of the replies has the wrong shape, the other operations prove little.
+/// If a greater share of the replies is malformed, the run has no verdict.
 const MAX_MALFORMED: f64 = 0.1;
 /// With fewer empty reads of written keys than this, the reads may just have come too early.
 const MIN_READS: u64 = 10;
@@ -38,7 +38,7 @@ const MIN_READS: u64 = 10;
 pub(super) struct Successes {
     /// The operations by function.
     by_f: BTreeMap<Name, Outcomes>,
-    /// How many had replies of the wrong shape, and the first of them.
+    /// The number of operations with a malformed reply, and the index of the first.
     malformed: u64,
     first_malformed: Option<u64>,
     /// The keys that acknowledged transactions have written.
@@ -144,8 +144,8 @@ impl Successes {
     }
 
     /// Turns `valid` into `unknown` if no operation succeeded, no read returned anything, or many
-    /// replies had the wrong shape. Without faults and without an availability goal, also if nearly
-    /// all operations of a function were refused.
+    /// replies were malformed. Without faults and without an availability goal, also if nearly all
+    /// operations of a function were rejected.
     pub(super) fn doubt(&self, stats: &mut Verdict, goal: AvailabilityGoal, has_faults: bool) {
         if stats.validity != Validity::Valid {
             return;

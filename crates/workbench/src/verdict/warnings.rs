@@ -1,5 +1,5 @@
-//! Warnings, which do not affect the verdict: unusable replies, panics, a run in which little
-//! worked, faults without effect, an overloaded machine.
+//! Warnings, which do not affect the verdict: unusable replies, panics, many failed operations,
+//! faults without effect, an overloaded machine.
 
 use glomers_check::{Finding, Value};
 use glomers_protocol::ErrorCode;
@@ -13,15 +13,14 @@ use crate::run::Lateness;
 use crate::text::{count, grouped, listed};
 use crate::workloads::clients::{ErrorTally, ReplyFault, ReplyLog, RequestTally};
 
-/// If a smaller share of the operations has a result, a verdict says little.
+/// A run gets a warning if a smaller share of its operations has a result.
 const MIN_RESULT_SHARE: f64 = 0.8;
-/// If faults are injected, time-outs are expected up to this share of the requests.
+/// If faults are injected, timeouts are expected up to this share of the requests.
 const EXPECTED_TIMEOUTS: f64 = 0.2;
 /// If the 99th percentile of the workbench's lateness reaches this, it measures its machine and not
 /// the nodes.
 const SLOW_P99_MS: f64 = 10.0;
-/// If fewer operations than this share of what the rate asks for were invoked, the rate was not
-/// kept.
+/// The clients fell behind if they invoked less than this share of the planned operations.
 const MIN_RATE_SHARE: f64 = 0.8;
 
 /// Something worth knowing about a run that does not affect the verdict.
@@ -54,7 +53,7 @@ pub enum WarningKind {
     TimeOut,
     /// Requests that were answered more than once.
     SecondReply,
-    /// Replies that came after the time-out.
+    /// Replies that came after the timeout.
     LateReply,
     /// Reads rarely return the writes that their own node acknowledged.
     WritesNotRead,

@@ -1,6 +1,6 @@
 //! The workloads that Maelstrom has too, one per file.
 //!
-//! `adds_and_reads` and `counters` hold what several of them share.
+//! `adds_and_reads` and `counters` have the shared code.
 
 mod adds_and_reads;
 mod broadcast;

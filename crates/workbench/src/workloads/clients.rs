@@ -35,18 +35,18 @@ pub(crate) const TIMED_OUT: &str = "net-timeout";
 /// The error name for an error reply without a `code`.
 const MISSING_CODE: &str = "missing-code";
 
-/// The class of the exception of an operation whose reply had the wrong shape.
+/// The class of the exception of an operation whose reply was malformed.
 const MALFORMED: &str = "malformed-rpc-response";
 
 /// How much of an error's text a history keeps.
 const MAX_ERROR_TEXT_BYTES: usize = 4096;
 
-/// How long a client waits for a reply unless its workload says otherwise.
+/// The default timeout of a request.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A workload's side of the conversation.
 pub trait Client {
-    /// Carries out one operation against a node and returns it completed.
+    /// Executes one operation against a node, and returns its completion.
     fn invoke(&self, connection: Connection, operation: Operation) -> Completion;
 
     /// Checks that the client can invoke a hand-written operation, as in a replay. It must accept
@@ -58,8 +58,8 @@ pub trait Client {
         Ok(())
     }
 
-    /// Whether a client keeps its id after an operation with an unknown outcome. Otherwise a new
-    /// client with a new id takes its place.
+    /// Whether a client keeps its id after an operation with an unknown outcome. Otherwise it is
+    /// replaced by a client with a new id.
     fn is_reusable(&self) -> bool {
         false
     }
@@ -217,7 +217,7 @@ impl Connection {
     }
 
     /// Sends a request and waits for its reply, which is the whole body with keyword keys. The
-    /// payload is made by [`fields`], or is anything that serialises as an object.
+    /// payload is made by [`fields`], or is anything that serializes as an object.
     ///
     /// # Errors
     /// [`RequestFailure`], if there was no usable reply.
@@ -293,7 +293,7 @@ pub enum RequestFailure {
         /// How long the client waited.
         timeout: Duration,
     },
-    /// The node answered with an error.
+    /// The node replied with an error.
     #[error(transparent)]
     Error(RpcError),
     /// The node replied with an error that has no `code`, so the outcome is unknown.
@@ -302,7 +302,7 @@ pub enum RequestFailure {
         /// The error's text; empty if it has none.
         text: String,
     },
-    /// The node answered with something else.
+    /// The node's reply does not match the schema.
     #[error(transparent)]
     Malformed(MalformedReply),
 }
@@ -331,7 +331,7 @@ pub(crate) fn is_timeout(operation: &Operation) -> bool {
     operation.error.as_ref().and_then(Value::as_keyword) == Some(TIMED_OUT)
 }
 
-/// Whether the operation has no result because its reply had the wrong shape.
+/// Whether the operation has no result because its reply was malformed.
 pub(crate) fn is_malformed(operation: &Operation) -> bool {
     let exception = operation.get("exception").and_then(|exception| exception.get("via"));
     let first = exception.and_then(|via| via.as_sequence()?.first()?.get("type")?.as_keyword());

@@ -17,7 +17,7 @@
 //! "#)?;
 //! assert_eq!((workload.name, workload.rpcs.len()), ("queue", 2));
 //!
-//! let error = file::read("name = \"queue\"\nchecker = \"queu\"").err().expect("a slip");
+//! let error = file::read("name = \"queue\"\nchecker = \"queu\"").err().expect("a typo");
 //! assert!(
 //!     error
 //!         .to_string()
@@ -79,12 +79,12 @@ struct FileOperation {
     has_key: bool,
     weight: u64,
     values: Vec<Value>,
-    last: Last,
+    last: FinalPhase,
 }
 
 /// Whether and how clients invoke an operation in the final phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Last {
+enum FinalPhase {
     Nothing,
     /// Each client invokes it once.
     Once,
@@ -145,9 +145,9 @@ fn build(plan: &Plan) -> Workload {
     let workload =
         file.unwrap_or_else(|| panic!("{} is built for the plan that has its file", plan.workload));
     let mut traffic = Traffic::new(workload, plan);
-    let generator = repeat(move |random| traffic.draw(random));
+    let generator = repeat(move |random| traffic.generate(random));
     let mut built = Workload::new(generator, FileClient(workload));
-    built.final_generator = traffic::last_operations(workload);
+    built.final_generator = traffic::final_operations(workload);
     built.set_up = workload.set_up.as_ref().map(|set_up| {
         let nodes = Value::Vector(plan.nodes.iter().map(Value::string).collect());
         SetUp { rpc: set_up.rpc, payload: payload(&set_up.request, &[("nodes", nodes)]) }

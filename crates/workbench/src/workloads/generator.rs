@@ -1,9 +1,8 @@
 //! Which operations the clients invoke, and when.
 //!
-//! A generator is a pure state machine: it is asked for the next operation with the time, the free
-//! threads and its random stream, and answers with one, with "later", or with "done". It never
-//! looks at a clock and never sleeps, so that the same seed gives the same operations under real
-//! and under virtual time.
+//! A generator is a pure state machine. Given the time, the free threads and its random stream, it
+//! returns the next operation, "later" or "done". It never reads a clock and never sleeps, so the
+//! same seed gives the same operations under real and virtual time.
 
 mod each_thread;
 mod scripted;
@@ -57,12 +56,12 @@ impl OperationRequest {
     }
 }
 
-/// A generator's answer.
+/// The result of [`Generator::next`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum Next {
     /// Invoke this now.
     Operation(OperationRequest),
-    /// Nothing before that time. Ask again then, or when an operation has completed.
+    /// No operation before this time. Call again then, or when an operation has completed.
     Later(Time),
     /// Nothing before an operation has completed.
     WhenFree,
@@ -80,29 +79,29 @@ pub trait Generator {
     fn observe(&mut self, thread: usize, operation: &Operation);
 }
 
-/// An endless generator from a function that draws one operation's function and argument for any
-/// free thread.
-pub fn repeat(draw: impl FnMut(&mut Random) -> (Name, Value) + 'static) -> impl Generator {
-    Repeat { draw }
+/// An endless generator that calls `generate` for the function and argument of each operation, on
+/// any free thread.
+pub fn repeat(generate: impl FnMut(&mut Random) -> (Name, Value) + 'static) -> impl Generator {
+    Repeat { generate }
 }
 
 struct Repeat<F> {
-    draw: F,
+    generate: F,
 }
 
 impl<F: FnMut(&mut Random) -> (Name, Value)> Generator for Repeat<F> {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
         let Some(thread) = context.free.pick(context.random) else { return Next::WhenFree };
-        let (f, value) = (self.draw)(context.random);
+        let (f, value) = (self.generate)(context.random);
         Next::Operation(OperationRequest::new(thread, f, value))
     }
 
     fn observe(&mut self, _: usize, _: &Operation) {}
 }
 
-/// Spreads operations so that over all threads together their mean rate is `rate_hz`: the pauses
-/// between them are drawn uniformly from zero to twice the mean. Time in which every thread is busy
-/// is not made up for.
+/// Spreads operations so that their mean rate over all threads is `rate_hz`. The pauses between
+/// them are uniform from zero to twice the mean. It does not catch up on time in which every thread
+/// was busy.
 pub struct Stagger<G> {
     inner: G,
     mean_pause_ns: f64,
@@ -113,7 +112,7 @@ pub struct Stagger<G> {
 impl<G: Generator> Stagger<G> {
     /// Spreads `inner`. The rate is in operations a second and above zero.
     pub fn new(rate_hz: f64, inner: G) -> Self {
-        assert!(rate_hz > 0.0, "a rate of {rate_hz} operations a second can't be spread");
+        assert!(rate_hz > 0.0, "the rate must be above zero, but is {rate_hz}");
         Self { inner, mean_pause_ns: 1e9 / rate_hz, due: Time::ZERO, was_blocked: false }
     }
 }
@@ -244,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_owed_for_the_time_when_all_threads_were_busy() {
+    fn no_burst_follows_a_period_in_which_all_threads_were_busy() {
         let mut random = Random::derive(1, "workload");
         let mut free = FreeThreads::all(1);
         let mut generator = Stagger::new(1_000.0, echo());

@@ -16,7 +16,7 @@ use crate::text::joined;
 pub struct Rpc {
     /// The `type` of the request.
     pub name: &'static str,
-    /// What it asks a node to do, for the person who writes the node.
+    /// Its documentation, for the author of a node.
     pub doc: &'static str,
     /// The request's own fields, without `type` and `msg_id`.
     pub request: &'static [Field],
@@ -49,7 +49,7 @@ pub struct Field {
 pub enum Shape {
     /// Anything at all.
     Any,
-    /// A whole number.
+    /// An integer.
     Integer,
     /// Any text.
     Text,
@@ -73,9 +73,9 @@ pub enum Shape {
 }
 
 impl Shape {
-    /// Adds the problems of the value at `place` in its body. The place is formatted only if there
-    /// is a problem: a reply may hold thousands of values.
-    fn check(&self, value: &Value, place: &dyn fmt::Display, wrong: &mut Vec<String>) {
+    /// Adds the problems of the value at `path` in its body. The path is formatted only if there is
+    /// a problem: a reply may hold thousands of values.
+    fn check(&self, value: &Value, path: &dyn fmt::Display, wrong: &mut Vec<String>) {
         let fits = match (self, value) {
             // A list of arbitrary values may be long, and its elements need no check.
             (Self::Any, _)
@@ -89,13 +89,13 @@ impl Shape {
             (Self::Exactly(expected), value) => value == *expected,
             (Self::List(shape), Value::Vector(items) | Value::List(items)) => {
                 for (position, item) in items.iter().enumerate() {
-                    shape.check(item, &format_args!("{place}[{position}]"), wrong);
+                    shape.check(item, &format_args!("{path}[{position}]"), wrong);
                 }
                 true
             }
             (Self::Object(shape), Value::Map(entries)) => {
                 for (key, item) in entries {
-                    shape.check(item, &format_args!("{place}.{}", plain(key)), wrong);
+                    shape.check(item, &format_args!("{path}.{}", plain(key)), wrong);
                 }
                 true
             }
@@ -104,15 +104,15 @@ impl Shape {
                     let key = plain(key);
                     match fields.iter().find(|field| field.name == key) {
                         Some(field) => {
-                            field.shape.check(item, &format_args!("{place}.{key}"), wrong);
+                            field.shape.check(item, &format_args!("{path}.{key}"), wrong);
                         }
-                        None => wrong.push(format!("`{place}.{key}` does not belong there")),
+                        None => wrong.push(format!("`{path}.{key}` is not expected")),
                     }
                 }
                 let is_missing =
                     |field: &&Field| !entries.iter().any(|(key, _)| plain(key) == field.name);
                 for field in fields.iter().filter(is_missing) {
-                    wrong.push(format!("`{place}.{}` is missing", field.name));
+                    wrong.push(format!("`{path}.{}` is missing", field.name));
                 }
                 true
             }
@@ -120,7 +120,7 @@ impl Shape {
                 if items.len() == shapes.len() =>
             {
                 for (position, (shape, item)) in shapes.iter().zip(items).enumerate() {
-                    shape.check(item, &format_args!("{place}[{position}]"), wrong);
+                    shape.check(item, &format_args!("{path}[{position}]"), wrong);
                 }
                 true
             }
@@ -128,7 +128,7 @@ impl Shape {
             _ => false,
         };
         if !fits {
-            wrong.push(format!("`{place}` should be {self}, but is {}", value.to_json()));
+            wrong.push(format!("`{path}` should be {self}, but is {}", value.to_json()));
         }
     }
 
@@ -271,8 +271,8 @@ impl Rpc {
 /// If no reply matches: the mismatch against the first reply of the same type.
 pub(crate) fn which(replies: &[Reply], body: &Value) -> Result<usize, Mismatch> {
     let kind = body.get("type").and_then(Value::as_str);
-    if let Some(place) = replies.iter().position(|reply| reply.check(body).is_ok()) {
-        return Ok(place);
+    if let Some(index) = replies.iter().position(|reply| reply.check(body).is_ok()) {
+        return Ok(index);
     }
     let closest = replies.iter().find(|reply| kind == Some(reply.name)).or(replies.first());
     let mismatch = closest.and_then(|reply| reply.check(body).err());
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_does_not_fit_is_named() {
+    fn every_mismatch_is_reported() {
         assert_eq!(check(r#"{"type":"echo_ok","in_reply_to":1}"#), "`echo` is missing");
         assert_eq!(
             check(r#"{"type":"echo","echo":1,"in_reply_to":1}"#),
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_inside_a_value_is_named_by_its_place() {
+    fn a_nested_mismatch_is_reported_with_its_path() {
         const READ: Shape =
             Shape::Tuple(&[Shape::Word("r"), Shape::Any, Shape::List(&Shape::Integer)]);
         const APPEND: Shape = Shape::Tuple(&[Shape::Word("append"), Shape::Any, Shape::Integer]);
@@ -348,7 +348,7 @@ mod tests {
         assert_eq!(wrong(&ITEM, r#"{"id": 1, "is_new": true}"#), "");
         assert_eq!(
             wrong(&ITEM, r#"{"is_new": false, "x": 1}"#),
-            "`txn.is_new` should be true, but is false; `txn.x` does not belong there; `txn.id` is \
+            "`txn.is_new` should be true, but is false; `txn.x` is not expected; `txn.id` is \
              missing"
         );
         assert_eq!(ITEM.to_string(), r#"{"id": an integer, "is_new": true}"#);

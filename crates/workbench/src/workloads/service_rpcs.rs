@@ -22,7 +22,7 @@ pub const ALL: &[ServiceRpcs] = &[
         rpcs: &[
             Rpc {
                 name: "read",
-                doc: "Asks for the value of a key. The answer is error 20 if the key does not \
+                doc: "Reads the value of a key. The reply is error 20 if the key does not \
                     exist.",
                 request: &[KEY],
                 reply_name: "read_ok",
@@ -30,7 +30,7 @@ pub const ALL: &[ServiceRpcs] = &[
             },
             Rpc {
                 name: "write",
-                doc: "Sets the value of a key, whether or not it exists. The answer is error 11 if \
+                doc: "Sets the value of a key, whether or not it exists. The reply is error 11 if \
                     the store is full.",
                 request: &[KEY, VALUE],
                 reply_name: "write_ok",
@@ -38,7 +38,7 @@ pub const ALL: &[ServiceRpcs] = &[
             },
             Rpc {
                 name: "cas",
-                doc: "Atomically replaces the value of a key with `to` if it is `from`. The answer \
+                doc: "Atomically replaces the value of a key with `to` if it is `from`. The reply \
                     is error 20 if the key does not exist, and error 22 if it has another value. \
                     With `\"create_if_not_exists\": true`, a key that does not exist is set to \
                     `to`.",
@@ -56,7 +56,7 @@ pub const ALL: &[ServiceRpcs] = &[
         services: &["lin-tso"],
         rpcs: &[Rpc {
             name: "ts",
-            doc: "Asks for a timestamp: the next integer, from 0 on.",
+            doc: "Returns the next timestamp: an integer that starts at 0.",
             request: &[],
             reply_name: "ts_ok",
             reply: &[Field { name: "ts", shape: Shape::Integer }],

@@ -1,7 +1,7 @@
-//! What the two transactional workloads share: which transactions are drawn, how they are sent, and
-//! the options for both. The logs of kafka draw their keys and messages from here too.
+//! Shared code of the two transactional workloads: how transactions are generated and sent, and the
+//! options for both. The kafka workload takes its keys and messages from here too.
 //!
-//! Keys are drawn from a small set, some much more often than others, so that some are contended
+//! Keys are chosen from a small set, some much more often than others, so that some are contended
 //! and others live long. A key that has been written often enough is replaced by a new one, so no
 //! value grows without bound.
 
@@ -27,21 +27,21 @@ const CONSISTENCY_MODELS: Setting = Setting {
 
 pub(super) const KEY_COUNT: Setting = Setting {
     name: "key-count",
-    doc: "How many keys are in use at a time",
+    doc: "The number of keys in use at any time",
     default: "10",
     kind: SettingKind::Count,
 };
 
 pub(super) const MAX_TXN_LENGTH: Setting = Setting {
     name: "max-txn-length",
-    doc: "The largest number of micro-operations in a transaction",
+    doc: "The maximum number of micro-operations per transaction",
     default: "4",
     kind: SettingKind::Count,
 };
 
 pub(super) const MAX_WRITES_PER_KEY: Setting = Setting {
     name: "max-writes-per-key",
-    doc: "How often a key is written before a new key replaces it",
+    doc: "The number of writes after which a key is replaced by a new one",
     default: "16",
     kind: SettingKind::Count,
 };
@@ -49,7 +49,7 @@ pub(super) const MAX_WRITES_PER_KEY: Setting = Setting {
 /// A read in a request.
 pub(super) const READ_REQUEST: Shape = Shape::Tuple(&[Shape::Word("r"), Shape::Any, Shape::Null]);
 
-/// The keys in use. Each is drawn twice as often as the one before it. A key is replaced once it
+/// The keys in use. Each is chosen twice as often as the one before it. A key is replaced once it
 /// has been written often enough.
 pub(super) struct Keys {
     in_use: Vec<u64>,
@@ -60,33 +60,33 @@ pub(super) struct Keys {
 
 impl Keys {
     pub(super) fn new(settings: &Settings) -> Self {
-        /// With more keys than this, the first ones are never drawn.
-        const MAX_DRAWN: u64 = 64;
+        /// With more keys than this, the first ones are never chosen.
+        const MAX_CHOSEN: u64 = 64;
         let count = settings.count(&KEY_COUNT) as u64;
         let max_writes = settings.count(&MAX_WRITES_PER_KEY);
-        let in_use = (count.saturating_sub(MAX_DRAWN)..count).collect();
+        let in_use = (count.saturating_sub(MAX_CHOSEN)..count).collect();
         Self { in_use, next: count, write_counts: BTreeMap::new(), max_writes }
     }
 
-    /// Draws the index of a key.
-    pub(super) fn draw(&self, random: &mut Random) -> usize {
+    /// Chooses the index of a key.
+    pub(super) fn generate(&self, random: &mut Random) -> usize {
         let from_the_end = (1.0 - random.f64()).log2().abs() as usize;
-        // Draws beyond the first key wrap around to the last.
+        // Indices before the first key wrap around to the last.
         self.in_use.len() - 1 - from_the_end % self.in_use.len()
     }
 
     /// The key at this index, for a read.
-    pub(super) fn read(&self, place: usize) -> u64 {
-        self.in_use[place]
+    pub(super) fn read(&self, index: usize) -> u64 {
+        self.in_use[index]
     }
 
     /// The key at this index, for a write, and the number of that write to the key, from 1.
-    pub(super) fn write(&mut self, place: usize) -> (u64, u64) {
-        let mut key = self.in_use[place];
+    pub(super) fn write(&mut self, index: usize) -> (u64, u64) {
+        let mut key = self.in_use[index];
         if self.write_counts.get(&key).is_some_and(|count| *count >= self.max_writes) {
             self.write_counts.remove(&key);
             key = self.next;
-            self.in_use[place] = key;
+            self.in_use[index] = key;
             self.next += 1;
         }
         let count = self.write_counts.entry(key).or_insert(0);
@@ -95,7 +95,7 @@ impl Keys {
     }
 }
 
-/// Draws transactions: reads, and writes whose values are 1, 2, 3, … for each key.
+/// Generates transactions: reads, and writes whose values are 1, 2, 3, … for each key.
 pub(super) struct Transactions {
     /// The function that writes: `append` or `w`.
     write: &'static str,
@@ -120,24 +120,24 @@ impl Transactions {
     }
 
     /// The next transaction.
-    pub(super) fn draw(&mut self, random: &mut Random) -> (Name, Value) {
+    pub(super) fn generate(&mut self, random: &mut Random) -> (Name, Value) {
         let length = 1 + random.below(self.max_length);
-        let micro_operations = (0..length).map(|_| self.draw_micro_operation(random)).collect();
+        let micro_operations = (0..length).map(|_| self.next_micro_operation(random)).collect();
         ("txn".into(), Value::Vector(micro_operations))
     }
 
-    fn draw_micro_operation(&mut self, random: &mut Random) -> Value {
-        let Access { key, written } = self.draw_access(random);
+    fn next_micro_operation(&mut self, random: &mut Random) -> Value {
+        let Access { key, written } = self.next_access(random);
         micro_operation(if written.is_some() { self.write } else { "r" }, key, written.into())
     }
 
-    /// Draws a micro-operation: reads and writes are equally frequent.
-    pub(super) fn draw_access(&mut self, random: &mut Random) -> Access {
-        let place = self.keys.draw(random);
+    /// Generates a micro-operation. Reads and writes are equally frequent.
+    pub(super) fn next_access(&mut self, random: &mut Random) -> Access {
+        let index = self.keys.generate(random);
         if random.chance(0.5) {
-            return Access { key: self.keys.read(place), written: None };
+            return Access { key: self.keys.read(index), written: None };
         }
-        let (key, written) = self.keys.write(place);
+        let (key, written) = self.keys.write(index);
         Access { key, written: Some(written) }
     }
 }
@@ -149,7 +149,10 @@ pub(super) fn micro_operation(f: &'static str, key: u64, value: Value) -> Value 
 /// A workload of transactions that are sent as `rpc`. `write` is the function that writes.
 pub(super) fn workload(plan: &Plan, rpc: &'static Rpc, write: &'static str) -> Workload {
     let mut transactions = Transactions::new(write, &plan.settings);
-    Workload::new(repeat(move |random| transactions.draw(random)), TransactionClient { rpc, write })
+    Workload::new(
+        repeat(move |random| transactions.generate(random)),
+        TransactionClient { rpc, write },
+    )
 }
 
 /// Sends each transaction as one request, and completes it by the reply.
@@ -199,7 +202,7 @@ pub(super) fn with_keywords(transaction: Value) -> Value {
 mod tests {
     use super::*;
 
-    fn drawn(settings: &Settings, count: usize) -> Vec<Vec<(String, u64, Value)>> {
+    fn generated(settings: &Settings, count: usize) -> Vec<Vec<(String, u64, Value)>> {
         let mut random = Random::derive(3, "workload");
         let mut transactions = Transactions::new("append", settings);
         let parts = |micro: &Value| match micro.as_sequence() {
@@ -208,11 +211,11 @@ mod tests {
                 key.as_int().expect("a key") as u64,
                 value.clone(),
             ),
-            _ => panic!("{micro} is no micro-operation"),
+            _ => panic!("{micro} is not a micro-operation"),
         };
-        let draw = |_| {
+        let generate = |_| {
             transactions
-                .draw(&mut random)
+                .generate(&mut random)
                 .1
                 .as_sequence()
                 .expect("a list")
@@ -220,13 +223,13 @@ mod tests {
                 .map(parts)
                 .collect()
         };
-        (0..count).map(draw).collect()
+        (0..count).map(generate).collect()
     }
 
     #[test]
     fn every_value_is_written_once_to_a_key_and_in_order() {
         let mut last = BTreeMap::new();
-        for (f, key, value) in drawn(&Settings::default(), 2_000).into_iter().flatten() {
+        for (f, key, value) in generated(&Settings::default(), 2_000).into_iter().flatten() {
             if f == "append" {
                 let former = last.insert(key, value.as_int().expect("a number")).unwrap_or(0);
                 assert_eq!(value.as_int(), Some(former + 1), "key {key}");
@@ -238,14 +241,14 @@ mod tests {
 
     #[test]
     fn transactions_have_every_length_and_keys_differ_in_how_often_they_are_used() {
-        let transactions = drawn(&Settings::default(), 2_000);
+        let transactions = generated(&Settings::default(), 2_000);
         let lengths: std::collections::BTreeSet<usize> =
             transactions.iter().map(Vec::len).collect();
         assert_eq!(lengths.into_iter().collect::<Vec<_>>(), [1, 2, 3, 4]);
         let mut settings = Settings::default();
         settings.set(&MAX_WRITES_PER_KEY, "1000000").expect("a count");
         let mut uses = BTreeMap::new();
-        for (_, key, _) in drawn(&settings, 5_000).into_iter().flatten() {
+        for (_, key, _) in generated(&settings, 5_000).into_iter().flatten() {
             *uses.entry(key).or_insert(0) += 1;
         }
         assert_eq!(uses.len(), 10);

@@ -68,7 +68,7 @@ impl Stored {
     }
 }
 
-/// All servers share one counter, or each keeps its own and tells nobody.
+/// All nodes share one counter, or each keeps a private one.
 fn run(workload: &str, is_shared: bool) -> Outcome {
     let shared = Rc::new(Cell::new(0));
     busy(workload, 5).run(move |_: Node| {
@@ -85,14 +85,14 @@ fn a_counter_that_all_share_is_valid() {
 }
 
 #[test]
-fn counters_that_are_never_told_of_each_other_are_caught() {
+fn unreplicated_counters_are_caught() {
     for workload in ["g-counter", "pn-counter"] {
         assert_caught(&run(workload, false), &["read"]);
     }
 }
 
 #[test]
-fn a_swarm_without_faults_finds_a_compare_and_set_that_is_repeated_after_a_timeout() {
+fn a_swarm_without_faults_finds_a_compare_and_set_that_is_retried_after_a_timeout() {
     let swarm = |retries_after_timeout| {
         Simulation::new("g-counter").time_limit(Duration::from_secs(20)).swarm(0..40, move |node| {
             Router::new(Stored { node, retries_after_timeout }).on(Stored::add).on(Stored::read)

@@ -69,7 +69,7 @@ fn replay(plan: &Plan, lines: &str) -> String {
 }
 
 #[test]
-fn an_operation_is_carried_out_or_refused_with_those_that_there_are() {
+fn an_operation_is_executed_or_rejected_with_the_valid_forms() {
     let own = Plan { workload_file: Some(WorkloadFile::new(FILE)), ..Plan::new("accounts", 1) };
     let plans = workloads::names().map(|name| Plan::new(name, 1)).chain([own]);
     for plan in plans {
@@ -98,7 +98,7 @@ fn an_operation_is_carried_out_or_refused_with_those_that_there_are() {
 }
 
 #[test]
-fn whatever_a_workload_draws_can_be_repeated() {
+fn every_generated_operation_can_be_replayed() {
     let settings = [
         ("broadcast", "message-values", "objects"),
         ("g-set", "repeated-adds", "0.5"),

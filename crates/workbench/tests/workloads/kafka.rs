@@ -10,7 +10,7 @@ use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
 use glomers_workbench::{Outcome, Simulation};
 use serde::{Deserialize, Serialize};
 
-use super::{assert_caught, busy};
+use super::{busy, kinds};
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Send {
@@ -52,9 +52,9 @@ messages! {
         => "list_committed_offsets_ok" ListCommittedOffsetsOk;
 }
 
-/// What a server does with the logs.
+/// How a node handles the logs.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Habit {
+enum Behavior {
     Correct,
     /// Offsets are far apart, as 64 bits allow.
     Sparse,
@@ -62,7 +62,7 @@ enum Habit {
     Forgets,
     /// Every fifth message is stored twice.
     Repeats,
-    /// Every server has logs of its own.
+    /// Every node has its own logs.
     Splits,
     /// A poll leaves out the second of its messages.
     Skips,
@@ -70,9 +70,9 @@ enum Habit {
     GoesBack,
     /// Every fifth send is refused, and stored all the same.
     Lies,
-    /// A poll shows a message that was never sent.
+    /// A poll returns a message that was never sent.
     Invents,
-    /// Messages are acknowledged; no poll ever shows one.
+    /// Messages are acknowledged, but no poll returns one.
     Silent,
     /// Commits are refused every other time, as a node may.
     RefusesCommits,
@@ -90,28 +90,28 @@ struct Logs {
 }
 
 struct Server {
-    habit: Habit,
+    behavior: Behavior,
     logs: Rc<RefCell<Logs>>,
 }
 
 impl Server {
     async fn send(&self, Send { key, msg }: Send) -> Result<SendOk, RpcError> {
-        let step = if self.habit == Habit::Sparse { 1 << 48 } else { 1 };
+        let step = if self.behavior == Behavior::Sparse { 1 << 48 } else { 1 };
         let logs = &mut *self.logs.borrow_mut();
         let log = logs.messages.entry(key).or_default();
         let offset = log.last().map_or(0, |(offset, _)| offset + step);
         let is_fifth = msg % 5 == 3;
-        match self.habit {
-            Habit::RefusesMost if msg % 10 != 3 => {
+        match self.behavior {
+            Behavior::RefusesMost if msg % 10 != 3 => {
                 return Err(RpcError::new(ErrorCode::PRECONDITION_FAILED, "expected null"));
             }
-            Habit::Forgets if is_fifth => {
+            Behavior::Forgets if is_fifth => {
                 // The offset is used up all the same: the next message gets another.
                 log.push((offset, u64::MAX));
                 return Ok(SendOk { offset });
             }
-            Habit::Repeats if is_fifth => log.extend([(offset, msg), (offset + step, msg)]),
-            Habit::Lies if is_fifth => {
+            Behavior::Repeats if is_fifth => log.extend([(offset, msg), (offset + step, msg)]),
+            Behavior::Lies if is_fifth => {
                 log.push((offset, msg));
                 return Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "come back later"));
             }
@@ -125,18 +125,18 @@ impl Server {
         let of = |(key, from): (&String, &u64)| {
             let log = logs.messages.get(key)?;
             let stored = log.iter().filter(|(_, message)| *message != u64::MAX).copied();
-            let start = from.saturating_sub(u64::from(self.habit == Habit::GoesBack));
+            let start = from.saturating_sub(u64::from(self.behavior == Behavior::GoesBack));
             let mut batch: Vec<(u64, u64)> =
                 stored.filter(|(offset, _)| *offset >= start).take(4).collect();
-            match self.habit {
-                Habit::Skips if batch.len() > 2 => {
+            match self.behavior {
+                Behavior::Skips if batch.len() > 2 => {
                     batch.remove(1);
                 }
-                Habit::Invents => {
+                Behavior::Invents => {
                     batch.push((batch.last().map_or(*from, |(offset, _)| offset + 1), 1_000_000));
                 }
-                Habit::Silent => batch.clear(),
-                Habit::OneAtATime => batch.truncate(1),
+                Behavior::Silent => batch.clear(),
+                Behavior::OneAtATime => batch.truncate(1),
                 _ => {}
             }
             Some((key.clone(), batch))
@@ -147,7 +147,7 @@ impl Server {
     async fn commit_offsets(&self, request: CommitOffsets) -> Result<CommitOffsetsOk, RpcError> {
         let mut logs = self.logs.borrow_mut();
         logs.commits += 1;
-        if self.habit == Habit::RefusesCommits && logs.commits.is_multiple_of(2) {
+        if self.behavior == Behavior::RefusesCommits && logs.commits.is_multiple_of(2) {
             return Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "come back later"));
         }
         for (key, offset) in request.offsets {
@@ -167,11 +167,11 @@ impl Server {
     }
 }
 
-fn run(simulation: &Simulation, habit: Habit) -> Outcome {
+fn run(simulation: &Simulation, behavior: Behavior) -> Outcome {
     let shared = Rc::new(RefCell::new(Logs::default()));
     simulation.run(move |_: Node| {
-        let logs = if habit == Habit::Splits { Rc::default() } else { Rc::clone(&shared) };
-        Router::new(Server { habit, logs })
+        let logs = if behavior == Behavior::Splits { Rc::default() } else { Rc::clone(&shared) };
+        Router::new(Server { behavior, logs })
             .on(Server::send)
             .on(Server::poll)
             .on(Server::commit_offsets)
@@ -181,50 +181,48 @@ fn run(simulation: &Simulation, habit: Habit) -> Outcome {
 
 #[test]
 fn logs_that_keep_everything_are_valid() {
-    let correct = [Habit::Correct, Habit::Sparse, Habit::RefusesCommits, Habit::OneAtATime];
-    for (seed, habit) in correct.into_iter().enumerate() {
-        let outcome = run(&busy("kafka", seed as u64), habit);
-        assert_eq!(outcome.validity, Validity::Valid, "{habit:?}: {}", outcome.sentence);
+    let correct =
+        [Behavior::Correct, Behavior::Sparse, Behavior::RefusesCommits, Behavior::OneAtATime];
+    for (seed, behavior) in correct.into_iter().enumerate() {
+        let outcome = run(&busy("kafka", seed as u64), behavior);
+        assert_eq!(outcome.validity, Validity::Valid, "{behavior:?}: {}", outcome.sentence);
         let types =
             outcome.results.get("workload").and_then(|workload| workload.get("error-types"));
-        assert_eq!(types, Some(&Value::List(Vec::new())), "{habit:?}");
+        assert_eq!(types, Some(&Value::List(Vec::new())), "{behavior:?}");
     }
 }
 
 #[test]
-fn logs_that_break_their_promise_are_caught() {
-    for (habit, words) in [
-        (Habit::Forgets, ["lost-write: in key ", "was never polled"]),
-        (Habit::Repeats, ["duplicate: in key ", "stands at the offsets"]),
-        (Habit::Splits, ["inconsistent-offsets: in key ", "is said to hold"]),
-        (Habit::Skips, ["poll-skip: of key ", "skipping"]),
-        (Habit::GoesBack, ["nonmonotonic-poll: of key ", "the same place in the log"]),
-        (Habit::Lies, ["G1a: ", "whose sending by operation"]),
-        (Habit::Invents, ["unsent-read: ", "which nobody sent"]),
-        (Habit::Silent, ["unseen: message ", "polled by nobody before the end"]),
+fn each_broken_log_is_caught_by_its_anomaly() {
+    for (behavior, kind) in [
+        (Behavior::Forgets, "lost-write"),
+        (Behavior::Repeats, "duplicate"),
+        (Behavior::Splits, "inconsistent-offsets"),
+        (Behavior::Skips, "poll-skip"),
+        (Behavior::GoesBack, "nonmonotonic-poll"),
+        (Behavior::Lies, "G1a"),
+        (Behavior::Invents, "unsent-read"),
+        (Behavior::Silent, "unseen"),
     ] {
-        assert_caught(&run(&busy("kafka", 7), habit), &words);
+        let outcome = run(&busy("kafka", 7), behavior);
+        assert!(kinds(&outcome).contains(&kind), "{behavior:?}: {}", outcome.sentence);
     }
 }
 
 #[test]
-fn a_log_that_refuses_nearly_everything_is_not_called_right() {
-    let outcome = run(&busy("kafka", 7), Habit::RefusesMost);
+fn a_log_that_rejects_nearly_everything_has_no_verdict() {
+    let outcome = run(&busy("kafka", 7), Behavior::RefusesMost);
     assert_eq!(outcome.validity, Validity::Unknown, "{}", outcome.sentence);
-    assert!(
-        outcome.sentence.contains("`send` operations succeeded, and no fault was injected"),
-        "{}",
-        outcome.sentence
-    );
-    let is_told = |warning: &glomers_workbench::verdict::Warning| {
+    assert_eq!(outcome.headline.and_then(|it| it.kind).as_deref(), Some("mostly-refused"));
+    let names_the_error = |warning: &glomers_workbench::verdict::Warning| {
         warning.sentence.contains("error 22 (precondition-failed)")
     };
-    assert!(outcome.warnings.iter().any(is_told), "{:?}", outcome.warnings);
+    assert!(outcome.warnings.iter().any(names_the_error), "{:?}", outcome.warnings);
 }
 
 #[test]
-fn in_the_end_every_client_begins_anew_and_polls_all() {
-    let outcome = run(&busy("kafka", 3), Habit::Correct);
+fn in_the_end_every_client_restarts_and_polls_everything() {
+    let outcome = run(&busy("kafka", 3), Behavior::Correct);
     let is_rewind =
         |operation: &&Operation| operation.get("seek-to-beginning?").is_some() && operation.is_ok();
     let rewinds: Vec<&Operation> = outcome.history.iter().filter(is_rewind).collect();
@@ -242,15 +240,15 @@ fn in_the_end_every_client_begins_anew_and_polls_all() {
 
 /// The earlier operations determine what the final polls must see, even if they come from a list.
 #[test]
-fn a_run_that_is_repeated_from_its_operations_also_polls_all_in_the_end() {
-    let replay = run(&busy("kafka", 3), Habit::Correct).replay;
-    let outcome = run(&Simulation::replay(&replay.to_string()), Habit::Correct);
+fn a_replay_also_polls_everything_in_the_end() {
+    let replay = run(&busy("kafka", 3), Behavior::Correct).replay;
+    let outcome = run(&Simulation::replay(&replay.to_string()), Behavior::Correct);
     assert_eq!(outcome.validity, Validity::Valid, "{}", outcome.sentence);
 }
 
 #[test]
 fn final_polls_end_where_messages_are_lost() {
-    let outcome = run(&busy("kafka", 4), Habit::Silent);
+    let outcome = run(&busy("kafka", 4), Behavior::Silent);
     assert!(
         (Duration::from_secs(29)..Duration::from_secs(32)).contains(&outcome.virtual_time),
         "{:?}",
@@ -261,6 +259,6 @@ fn final_polls_end_where_messages_are_lost() {
 #[test]
 fn messages_of_slow_nodes_under_faults_are_no_anomaly() {
     let simulation = busy("kafka", 5).nemesis(&["partition"], Duration::from_secs(2));
-    let outcome = run(&simulation, Habit::Correct);
+    let outcome = run(&simulation, Behavior::Correct);
     assert_eq!(outcome.validity, Validity::Valid, "{}", outcome.sentence);
 }

@@ -1,22 +1,24 @@
-//! Every workload in simulation, on small servers: one that keeps its promise, and some that are
-//! known to break it.
+//! Every workload in simulation, on small nodes: a correct one, and some with known bugs.
 //!
 //! They share a process, as no real cluster does: that is what makes the good ones so short.
 
 mod counters;
-mod diagnosis;
 mod edited;
 mod kafka;
 mod lin_kv;
 mod phases;
+mod recovery;
+mod regressions;
 mod schedules;
 mod sets;
 mod transactions;
 mod unique_ids;
+mod warnings;
 
 use std::time::Duration;
 
 use glomers_check::Validity;
+use glomers_workbench::verdict::{Failure, WarningKind};
 use glomers_workbench::{Outcome, Simulation};
 
 /// A short, busy test.
@@ -29,7 +31,16 @@ fn busy(workload: &str, seed: u64) -> Simulation {
         .seed(seed)
 }
 
-/// Asserts that a run is invalid, and that it says so in these words.
+/// The kinds of a run's failure, the most important first.
+fn kinds(outcome: &Outcome) -> Vec<&str> {
+    outcome.failure.iter().flat_map(Failure::short_kinds).collect()
+}
+
+fn warning_kinds(outcome: &Outcome) -> Vec<WarningKind> {
+    outcome.warnings.iter().map(|warning| warning.kind).collect()
+}
+
+/// Asserts that a run is invalid, and that its findings contain these words.
 fn assert_caught(outcome: &Outcome, words: &[&str]) {
     let text = format!("{}\n{}", outcome.sentence, outcome.findings.join("\n"));
     assert_eq!(outcome.validity, Validity::Invalid, "seed {}: {text}", outcome.seed);

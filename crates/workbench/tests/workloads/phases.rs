@@ -29,7 +29,7 @@ messages! {
     "read" Read => "read_ok" ReadOk;
 }
 
-/// A server that only wants to be set up.
+/// A node that implements only the setup and reads.
 struct Server {
     set_ups: Rc<Cell<u64>>,
     refuses: bool,
@@ -38,10 +38,7 @@ struct Server {
 impl Server {
     async fn topology(&self, request: Topology) -> Result<TopologyOk, RpcError> {
         if self.refuses {
-            return Err(RpcError::new(
-                ErrorCode::MALFORMED_REQUEST,
-                "a line is no topology for me",
-            ));
+            return Err(RpcError::new(ErrorCode::MALFORMED_REQUEST, "lines are not supported"));
         }
         self.set_ups.set(self.set_ups.get() + 1);
         assert!(
@@ -69,7 +66,7 @@ fn run(simulation: &Simulation, refuses: bool) -> (Outcome, u64) {
 }
 
 #[test]
-fn every_node_is_told_its_topology_before_the_first_operation() {
+fn every_node_gets_the_topology_before_the_first_operation() {
     let (_, set_ups) = run(&busy("broadcast", 1).setting("topology", "line"), false);
     assert_eq!(set_ups, 3);
 }
@@ -80,7 +77,7 @@ fn a_node_that_refuses_its_set_up_is_named() {
     assert!(outcome.history.is_empty());
     assert_caught(
         &outcome,
-        &["did not answer its \"topology\" message", "a line is no topology for me"],
+        &["did not answer its \"topology\" message", "lines are not supported"],
     );
 }
 
@@ -102,12 +99,12 @@ fn final_reads_come_after_every_fault_has_healed_and_the_nodes_had_time() {
 }
 
 #[test]
-fn an_expectation_that_is_missed_makes_a_run_invalid_and_names_the_figure() {
+fn a_missed_expectation_makes_a_run_invalid_and_names_the_metric() {
     let reads = busy("broadcast", 4).setting("topology", "line");
     let (outcome, _) = run(&reads.clone().expect("net.all.msgs-per-op<0.5"), false);
     assert_caught(&outcome, &["Expected net.all.msgs-per-op<0.5, but it was"]);
     let (outcome, _) = run(&reads.expect("workload.lost<5"), false);
-    assert_caught(&outcome, &["no figure workload.lost", "lost-count"]);
+    assert_caught(&outcome, &["no metric workload.lost", "lost-count"]);
     assert_eq!(outcome.validity, Validity::Invalid);
 }
 

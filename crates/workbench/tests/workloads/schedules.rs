@@ -28,7 +28,7 @@ impl Ring {
         Router::new(ring).on(Self::echo).on_notice(Self::direct).on_notice(Self::around)
     }
 
-    fn neighbour(&self, steps: usize) -> NodeId {
+    fn neighbor(&self, steps: usize) -> NodeId {
         let nodes = self.node.node_ids();
         let own = nodes.iter().position(|id| id == self.node.id()).expect("a node knows itself");
         nodes[(own + steps) % nodes.len()].clone()
@@ -36,9 +36,9 @@ impl Ring {
 
     async fn echo(&self, request: Echo) -> Result<EchoOk, RpcError> {
         let (number, last) =
-            (self.node.rng().next_u64(), self.neighbour(self.node.node_ids().len() - 1));
+            (self.node.rng().next_u64(), self.neighbor(self.node.node_ids().len() - 1));
         self.node.send(last.clone(), &Direct { number });
-        self.node.send(self.neighbour(1), &Around { number, last });
+        self.node.send(self.neighbor(1), &Around { number, last });
         Ok(EchoOk { echo: request.echo })
     }
 
@@ -51,7 +51,7 @@ impl Ring {
             let is_known = self.heard.borrow().contains(&message.number);
             assert_always!(is_known, "the direct way is faster");
         } else {
-            self.node.send(self.neighbour(1), &message);
+            self.node.send(self.neighbor(1), &message);
         }
     }
 }
@@ -76,7 +76,7 @@ fn first_found(schedule: Schedule) -> Option<u64> {
 }
 
 #[test]
-fn priorities_find_an_order_that_random_delays_hardly_ever_bring() {
+fn priorities_find_an_order_that_random_delays_rarely_produce() {
     let [random, pct, pos] = [Schedule::Random, Schedule::Pct, Schedule::Pos].map(first_found);
     println!("first found with seed: random {random:?}, pct {pct:?}, pos {pos:?}");
     let (pct, pos) = (pct.expect("pct finds it"), pos.expect("pos finds it"));
@@ -84,7 +84,7 @@ fn priorities_find_an_order_that_random_delays_hardly_ever_bring() {
 }
 
 #[test]
-fn a_run_with_priorities_comes_again_and_is_shrunk_to_the_message_that_was_late() {
+fn a_run_with_priorities_is_deterministic_and_shrinks_to_the_late_message() {
     let seed = first_found(Schedule::Pct).expect("pct finds it");
     let simulation = ring(7, Schedule::Pct).seed(seed);
     simulation.assert_deterministic(Ring::router);

@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use glomers_node::{Node, RawValue, Router, RpcError, messages};
+use glomers_node::{ErrorCode, Node, RawValue, Router, RpcError, messages};
 use glomers_workbench::{Outcome, Simulation};
 use serde::{Deserialize, Serialize};
 
-use super::{assert_caught, busy};
+use super::{assert_caught, busy, kinds};
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Topology {
@@ -34,20 +34,22 @@ messages! {
     "read" ReadMessages => "read_ok" Messages;
 }
 
-/// What a server does with the set that all of them share.
+/// How a node handles the set that all nodes share.
 #[derive(Clone, Copy, PartialEq)]
-enum Habit {
+enum Behavior {
     Correct,
     /// Every tenth message is acknowledged and forgotten.
     Forgets,
-    /// A read shows its first element twice.
+    /// A read returns its first value twice.
     Repeats,
-    /// A read shows an element that was never sent.
+    /// A read returns a value that was never sent.
     Invents,
+    /// Every broadcast is stored, but then fails, and `n0` shares nothing with the others.
+    Crashes,
 }
 
 struct Server {
-    habit: Habit,
+    behavior: Behavior,
     known: Rc<RefCell<Vec<u64>>>,
 }
 
@@ -57,56 +59,70 @@ impl Server {
     }
 
     async fn broadcast(&self, request: Broadcast) -> Result<BroadcastOk, RpcError> {
-        if self.habit != Habit::Forgets || request.message % 10 != 3 {
+        if self.behavior != Behavior::Forgets || request.message % 10 != 3 {
             self.known.borrow_mut().push(request.message);
         }
-        Ok(BroadcastOk {})
+        match self.behavior {
+            Behavior::Crashes => Err(RpcError::new(ErrorCode::CRASH, "KeyError('gossip')")),
+            _ => Ok(BroadcastOk {}),
+        }
     }
 
     async fn read(&self, _: ReadMessages) -> Result<Messages, RpcError> {
         let mut messages = self.known.borrow().clone();
-        match self.habit {
-            Habit::Repeats => messages.extend(messages.first().copied()),
-            Habit::Invents => messages.push(1_000_000),
-            Habit::Correct | Habit::Forgets => {}
+        match self.behavior {
+            Behavior::Repeats => messages.extend(messages.first().copied()),
+            Behavior::Invents => messages.push(1_000_000),
+            Behavior::Correct | Behavior::Forgets | Behavior::Crashes => {}
         }
         Ok(Messages { messages })
     }
 }
 
-fn run(simulation: &Simulation, habit: Habit) -> Outcome {
+fn run(simulation: &Simulation, behavior: Behavior) -> Outcome {
     let known = Rc::new(RefCell::new(Vec::new()));
-    simulation.run(move |_: Node| {
-        Router::new(Server { habit, known: Rc::clone(&known) })
-            .on(Server::topology)
-            .on(Server::broadcast)
-            .on(Server::read)
+    simulation.run(move |node: Node| {
+        let is_alone = behavior == Behavior::Crashes && node.id().as_str() == "n0";
+        Router::new(Server {
+            behavior,
+            known: if is_alone { Rc::default() } else { Rc::clone(&known) },
+        })
+        .on(Server::topology)
+        .on(Server::broadcast)
+        .on(Server::read)
     })
 }
 
 #[test]
 fn a_broadcast_that_reaches_all_is_valid() {
     for topology in ["grid", "line", "tree3", "total"] {
-        let outcome = run(&busy("broadcast", 1).setting("topology", topology), Habit::Correct);
+        let outcome = run(&busy("broadcast", 1).setting("topology", topology), Behavior::Correct);
         outcome.assert_valid();
         assert_eq!(outcome.figure("stable-latency.max"), Some(0.0));
     }
 }
 
 #[test]
-fn a_message_that_is_forgotten_is_named() {
-    assert_caught(&run(&busy("broadcast", 2), Habit::Forgets), &["3"]);
+fn a_lost_value_is_named() {
+    assert_caught(&run(&busy("broadcast", 2), Behavior::Forgets), &["3"]);
 }
 
 #[test]
-fn a_message_twice_in_one_read_is_named_with_what_upstream_would_say() {
+fn a_duplicate_is_reported_with_maelstroms_verdict() {
     assert_caught(
-        &run(&busy("broadcast", 3), Habit::Repeats),
+        &run(&busy("broadcast", 3), Behavior::Repeats),
         &["Maelstrom would call this valid"],
     );
 }
 
 #[test]
-fn a_message_that_nobody_sent_is_named() {
-    assert_caught(&run(&busy("broadcast", 4), Habit::Invents), &["1000000"]);
+fn a_failing_handler_is_reported_before_the_values_that_it_loses() {
+    let outcome = run(&busy("broadcast", 5), Behavior::Crashes);
+    assert_eq!(kinds(&outcome), ["stats", "lost"]);
+    assert!(outcome.sentence.contains("KeyError('gossip')"), "{}", outcome.sentence);
+}
+
+#[test]
+fn a_value_that_was_never_sent_is_named() {
+    assert_caught(&run(&busy("broadcast", 4), Behavior::Invents), &["1000000"]);
 }

@@ -91,7 +91,7 @@ impl KeepArguments {
     }
 }
 
-/// The folder in which a run is kept.
+/// The folder of a regression test.
 fn folder_of(path: Option<&Path>) -> &Path {
     match path.map(|path| path.parent().unwrap_or(path)) {
         None => Path::new(FOLDER),
@@ -129,8 +129,8 @@ fn name(words: &str) -> String {
     words.join("-").chars().take(MAX_CHARS).collect()
 }
 
-/// Explains how to run the kept runs in a folder: with the project's own test, or with a line to
-/// add to it.
+/// Explains how to run the regression tests in a folder: with the project's own test command, or
+/// with a line to add to it.
 fn how_to_run(folder: &Path, Settings { program, mode, .. }: &Settings) -> String {
     let folder_name = shell::path(folder);
     let mut replay = format!("replay {folder_name} --bin {}", shell::path(&program.program));

@@ -27,7 +27,7 @@ use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::manifest::RunFile;
 use crate::store::run_directory::{files, reading};
 
-/// The most seeds that are tried to make a repeated run fail.
+/// The maximum number of seeds that are tried to reproduce a failure.
 const SEEDS: u64 = 10;
 
 /// A recorded run, and what to change about it.
@@ -75,7 +75,7 @@ impl RecordedArguments {
         Ok(Settings { program, mode, store, argv: sources.to_argv() })
     }
 
-    /// The choices of the run: its operations, faults and delays.
+    /// The replay of the run: its operations, faults and delays.
     pub(super) fn replay(&self) -> Result<Replay, CliError> {
         let path = &self.path;
         if path.is_dir() {
@@ -93,9 +93,9 @@ pub(super) fn read_run_file(path: &Path) -> Result<RunFile, CliError> {
     })
 }
 
-/// Repeats the run under virtual time until it fails, or else returns the first attempt. In
-/// real time the order of messages is not determined by the seed, so the run's own seed may not
-/// reproduce the failure. The replay has the seed that was used.
+/// Replays the run under virtual time with new seeds until it fails, or else returns the first
+/// attempt. In real time the seed does not determine the order of messages, so the run's own seed
+/// may not reproduce the failure. The returned replay has the seed that was used.
 pub(crate) fn reproduce(
     recorded: &Replay,
     command: &str,
@@ -121,7 +121,7 @@ pub(crate) fn reproduce(
     Ok(result)
 }
 
-/// A sentence that says that the failure could not be reproduced.
+/// Explains that the failure could not be reproduced.
 pub(crate) fn not_reproduced(first: &Conclusion) -> String {
     format!(
         "the run did not fail in {SEEDS} replays with different seeds. The first replay: {}",
@@ -129,13 +129,13 @@ pub(crate) fn not_reproduced(first: &Conclusion) -> String {
     )
 }
 
-/// The choices of a stored run: its plan, the operations of its journal and its faults.
+/// The replay of a stored run: its plan, the operations of its journal and its faults.
 fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
     // The run may come from another program with a workload of its own.
     let plan = CheckedPlan::new(run.plan.clone()).map_err(|error| cannot_replay(path, error))?;
     let (history, damage) =
         open_journal(path)?.read(|journal| journal.operations().collect::<Vec<Operation>>());
-    // A kill truncates the journal. The operations before that point can still be repeated.
+    // A kill truncates the journal. The operations before that point can still be replayed.
     if let Some(damage) = damage {
         if history.is_empty() {
             return Err(cannot_replay(path, damage));

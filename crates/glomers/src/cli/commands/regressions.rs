@@ -22,7 +22,7 @@ use crate::text::shell;
 /// How many failures are stored and explained.
 const MAX_STORED: usize = 5;
 
-/// Whether a path is a folder of kept runs, as opposed to a run directory.
+/// Whether a path is a folder of regression tests, as opposed to a run directory.
 pub(crate) fn is_folder(path: &Path) -> bool {
     let is_run = [files::RUN, files::JOURNAL, files::HISTORY_EDN]
         .iter()
@@ -30,7 +30,7 @@ pub(crate) fn is_folder(path: &Path) -> bool {
     path.is_dir() && !is_run
 }
 
-/// Repeats all runs of a folder, and stores those that still fail.
+/// Runs all regression tests in a folder, and stores the runs that still fail.
 pub(super) fn run_all(
     recorded: &RecordedArguments,
     sources: &Sources,
@@ -69,8 +69,8 @@ pub(super) fn run_all(
         output::print(&format!("\n{}\n", shell::path(path)))?;
         let mut report = settings.record(replay.checked())?;
         executor.check()?;
-        // The run is already kept, and usually shrunk. Without a failure, the report does not
-        // suggest either again.
+        // The run is usually shrunk already. Without a failure, the report does not suggest
+        // shrinking.
         report.conclusion.failure = None;
         verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
     }
@@ -83,6 +83,6 @@ pub(super) fn run_all(
         "\n{all}: {} passed, {} failed{inconclusive}\n",
         tally.valid, tally.invalid
     ))?;
-    // A project without regression tests claims nothing, and its `make test` must go on.
+    // A project may have no regression tests yet, and its `make test` must still pass.
     Ok(if kept.is_empty() { ExitStatus::Valid } else { ExitStatus::of(tally.validity()) })
 }

@@ -1,4 +1,4 @@
-//! `glomers replay`: repeats a run, operation by operation.
+//! `glomers replay`: runs a recorded run again, operation by operation.
 
 use std::fs;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::verdict::Format;
 use crate::cli::terminal::{output, verdict};
-use crate::execution::node_replay::{self, Comparison, Difference, Recording, Repeat};
+use crate::execution::node_replay::{self, Comparison, Difference, NodeReplay, Recording};
 use crate::platform::atomic_file;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::store::run_directory::{files, is_under_way};
@@ -72,7 +72,7 @@ impl ReplayArguments {
         Ok(verdict::exit_status(&report))
     }
 
-    /// Repeats one node alone.
+    /// Replays the input of one node.
     fn replay_node(&self, node: &str, sources: &Sources) -> Result<ExitStatus, CliError> {
         let directory = &self.recorded.path;
         let run = read_run_file(directory)?;
@@ -161,8 +161,9 @@ impl ReplayArguments {
             "Sending {node} its {} of recorded input",
             count(recording.inputs.len() as u64, "line")
         ));
-        let repeat = Repeat { node, program, seed, log_file: log_file.clone(), is_fast: self.fast };
-        let compared = repeat
+        let replay =
+            NodeReplay { node, program, seed, log_file: log_file.clone(), is_fast: self.fast };
+        let compared = replay
             .run(earlier, recording, &mut output::note)
             .map_err(|error| CliError::Arguments(escape_lines(&error.to_string())))?;
         output::print(&escape_lines(&describe(node, recording, &compared)))?;
@@ -182,7 +183,7 @@ impl ReplayArguments {
 /// The outcome of a node's replay, as text for a terminal.
 fn describe(node: &str, recording: &Recording, compared: &Comparison<'_>) -> String {
     let recorded = compared.recorded();
-    let lines = count(compared.given as u64, "line");
+    let lines = count(compared.lines_sent as u64, "line");
     let mut text = String::new();
     match &compared.difference {
         None => {
@@ -207,7 +208,7 @@ fn describe(node: &str, recording: &Recording, compared: &Comparison<'_>) -> Str
             );
         }
     }
-    if let Some((first, number)) = &compared.rubbish {
+    if let Some((first, number)) = &compared.invalid_lines {
         let lines = count(*number, "line");
         text += &format!("\nThe output also had {lines} without a message, starting with: {first}");
     }

@@ -25,7 +25,7 @@ use crate::report::page::one_file;
 use crate::store::run_directory::{StoreError, files};
 use crate::text::shell;
 
-/// The file with the choices of a shrunk run, in its directory.
+/// The replay file in the directory of a shrunk run.
 const SHRUNK: &str = "shrunk.txt";
 
 /// The options of `glomers shrink`.

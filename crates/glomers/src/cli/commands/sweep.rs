@@ -136,10 +136,7 @@ impl SweepArguments {
         let report = results.report().with_skipped(skipped);
         let mut summary = Summary::of_sweep(&plan, &self.seeds, &report);
         self.format.print_prose(&summary.details)?;
-        // A sweep with `--out`, or an interrupted one, stores no runs.
-        if file.is_some() || is_interrupted {
-            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
-        } else {
+        if file.is_none() && !is_interrupted {
             for (group, failure) in
                 report.groups().iter().zip(&mut summary.failures).take(MAX_STORED)
             {
@@ -149,6 +146,10 @@ impl SweepArguments {
                     Settings { argv: shell::with_seeds(&settings.argv, seed), ..settings.clone() };
                 failure.store(&format!("seed {seed}"), &varied, &settings, self.format)?;
             }
+        }
+        // These sweeps have not stored all their failures.
+        if file.is_some() || executor.check().is_err() {
+            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
         }
         if executor.check().is_err() {
             output::note("The sweep was interrupted.");
@@ -178,7 +179,7 @@ pub(super) fn is_interrupted(ended: Result<(), ExecuteError>) -> Result<bool, Ex
     }
 }
 
-/// The commands that repeat and store the quickest failure of each group.
+/// The commands that replay and store the shortest failure of each group.
 pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> String {
     let mut text = String::new();
     for group in report.groups().iter().take(MAX_STORED) {

@@ -18,11 +18,11 @@ pub(crate) struct Comparison<'a> {
     recording: &'a Recording,
     equal: usize,
     /// The number of input lines sent to the node.
-    pub(crate) given: usize,
+    pub(crate) lines_sent: usize,
     /// The first difference.
     pub(crate) difference: Option<Difference>,
     /// The lines that were not messages: the first one, and their number.
-    pub(crate) rubbish: Option<(String, u64)>,
+    pub(crate) invalid_lines: Option<(String, u64)>,
     /// How the node exited, if it did so by itself.
     pub(crate) exit: Option<String>,
     /// The time from which the node may exit, as it did in the recording.
@@ -50,9 +50,9 @@ impl<'a> Comparison<'a> {
         Self {
             recording,
             equal: 0,
-            given: 0,
+            lines_sent: 0,
             difference: None,
-            rubbish: None,
+            invalid_lines: None,
             exit: None,
             end_from: None,
             are_timers_ignored: false,
@@ -97,7 +97,7 @@ impl<'a> Comparison<'a> {
         let Some(message) = parsed else {
             // The world drops such a line with a protocol error, and the journal does not count it
             // as a message.
-            self.rubbish.get_or_insert_with(|| (excerpt(line, 200), 0)).1 += 1;
+            self.invalid_lines.get_or_insert_with(|| (excerpt(line, 200), 0)).1 += 1;
             return;
         };
         let body = message.body.get();
@@ -280,7 +280,7 @@ mod tests {
         let mut comparison = Comparison::new(&one);
         comparison.compare(b"Server started \xff");
         comparison.compare(&line(r#"{"type":"a"}"#));
-        assert_eq!(comparison.rubbish.as_ref().map(|(_, count)| *count), Some(1));
+        assert_eq!(comparison.invalid_lines.as_ref().map(|(_, count)| *count), Some(1));
         comparison.ignore_extra_timer_messages();
         comparison.compare(&line(r#"{"type":"gossip"}"#));
         assert!(comparison.difference.is_none());

@@ -297,7 +297,7 @@ fn gaps(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let &[from, to] = events.get(index..index + 2)? else { return None };
     let gap = to - from;
     let share = SHARES[position.next_step()];
-    // Less than a millisecond is worth taking out only as a whole.
+    // A gap of less than a millisecond is removed entirely or not at all.
     let is_long = share == 1 || gap / share >= Duration::from_millis(1);
     Some(if is_long { run.without_time(from, gap / share) } else { run.clone() })
 }

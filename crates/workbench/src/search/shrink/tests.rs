@@ -256,7 +256,7 @@ fn the_number_of_threads_changes_nothing() {
 
 #[test]
 fn a_parallel_search_can_be_canceled() {
-    // Each run lasts until it is cancelled.
+    // Each run lasts until it is canceled.
     let run = |_: &Plan, worker: &Worker| {
         while worker.stop().load(std::sync::atomic::Ordering::Relaxed) == 0 {
             std::thread::yield_now();
@@ -337,7 +337,7 @@ struct Gossip {
 }
 
 impl Gossip {
-    /// With the bug, a batch without an answer replaces what has been added since it was sent.
+    /// With the bug, an unacknowledged batch replaces the values that were added since it was sent.
     fn router(node: &Node, has_bug: bool) -> Router<Self> {
         let gossip = Self::default();
         for (index, peer) in node.peers().iter().cloned().enumerate() {
@@ -408,7 +408,7 @@ fn a_shrunk_run_fails_with_the_bug_and_passes_without_it() {
         std::panic::catch_unwind(|| assert_no_regression(true)).expect_err("the bug is there");
     let message = panic.downcast_ref::<String>().expect("the panic has a message");
     assert!(message.contains("lost.txt still fails"), "{message}");
-    // One addition is lost because another arrives while it is in flight, and a fault prevents its
-    // confirmation.
+    // One value is lost because it arrives while another is in flight, and a fault prevents the
+    // acknowledgment.
     assert_eq!((shrunk.after.operations, shrunk.after.faults), (2, 1), "{}", shrunk.replay);
 }

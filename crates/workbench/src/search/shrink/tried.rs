@@ -13,10 +13,10 @@ use crate::verdict::{Conclusion, Failure};
 #[derive(Debug, Clone, Default)]
 pub struct TriedRun {
     pub(super) attempt: Attempt,
-    /// Whether it tested so little that correct nodes may fail as well.
+    /// Whether the run is inconclusive, so that correct nodes may fail it too.
     pub(super) is_inconclusive: bool,
-    /// The weakest isolation levels that the transactions violate. One bug can show as many kinds
-    /// of anomaly.
+    /// The weakest isolation levels that the transactions violate. One bug can cause many kinds of
+    /// anomaly.
     pub(super) broken_levels: Option<Value>,
     pub(super) suspects: Suspects,
     pub(super) sentence: String,
@@ -85,7 +85,7 @@ pub(super) struct Suspects {
     pub(super) named: BTreeSet<OperationId>,
     /// All operations on the same keys, up to the last named one.
     pub(super) related: BTreeSet<OperationId>,
-    /// All operations on the same keys: the effects of transactions may show only later.
+    /// All operations on the same keys: a transaction's effects may become visible only later.
     pub(super) same_keys: BTreeSet<OperationId>,
 }
 

@@ -1,4 +1,4 @@
-//! The behaviour of a run as a set of features, and an estimate of how many features are still
+//! The behavior of a run as a set of features, and an estimate of how many features are still
 //! unseen.
 
 use std::cell::RefCell;
@@ -88,7 +88,7 @@ fn hash(value: &impl Hash) -> u64 {
     FxBuildHasher.hash_one(value) >> 11
 }
 
-/// How much of the nodes' behaviour a sweep has seen.
+/// How much of the nodes' behavior a sweep has seen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
     /// How many runs there were.

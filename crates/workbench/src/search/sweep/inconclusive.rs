@@ -1,4 +1,4 @@
-//! Runs that say too little about their nodes.
+//! Runs with too few operations for a verdict.
 //!
 //! A seed may choose a short test in which the only client waits for a dead node. Correct nodes
 //! look broken in such a run, and broken ones look correct.
@@ -39,12 +39,12 @@ fn has_headline(conclusion: &Conclusion, kind: &str) -> bool {
 }
 
 /// Whether `ok` successes out of `invoked` operations are too few to call a run valid. If all
-/// succeeded, the user's options made the run that short: a seed draws more operations than that.
+/// succeeded, the user's options made the run that short: a seed always chooses more operations.
 fn is_scarce(ok: u64, invoked: u64) -> bool {
     ok < ENOUGH && ok < invoked
 }
 
-/// Whether there are functions that never worked, each of them tried only a few times.
+/// Whether some functions never succeeded, and each of them was tried only a few times.
 fn was_hardly_tried(results: &Value) -> bool {
     let Some(Value::Map(by_f)) = results.get("stats").and_then(|stats| stats.get("by-f")) else {
         return false;

@@ -28,19 +28,18 @@ pub struct Report {
     skipped: u64,
 }
 
-/// Runs that failed in the same way, sorted by number of operations, so that the first is the
-/// quickest to repeat.
+/// Runs that failed in the same way, sorted by number of operations, shortest first.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Group {
     /// How they failed.
     pub failure: Failure,
     /// Their seeds.
     pub seeds: Vec<u64>,
-    /// The verdict on the first of them, in one sentence.
+    /// The verdict on the shortest run, in one sentence.
     pub sentence: String,
-    /// The variation that the first of them drew.
+    /// The variation of the shortest run.
     pub variation: String,
-    /// The number of operations in the first of them.
+    /// The number of operations in the shortest run.
     pub operations: u64,
 }
 
@@ -71,17 +70,17 @@ impl Report {
         Self { skipped, ..self }
     }
 
-    /// The results, by seed, without their behaviour.
+    /// The results, by seed, without their behavior.
     pub fn results(&self) -> &[SeedResult] {
         &self.results
     }
 
-    /// The failures, the quickest to repeat first.
+    /// The failures, the one with the shortest run first.
     pub fn groups(&self) -> &[Group] {
         &self.groups
     }
 
-    /// How much of the nodes' behaviour was seen.
+    /// How much of the nodes' behavior was seen.
     pub fn coverage(&self) -> &Coverage {
         &self.coverage
     }
@@ -134,7 +133,7 @@ impl Report {
                 (true, 1) => "was inconclusive",
                 (true, _) => "were inconclusive",
             };
-            // Next to a failure, these seeds are of little interest.
+            // These seeds matter less than a failure, so they get no example then.
             let rank = if is_invalid { MAX_DETAILED } else { 0 };
             text += &Group::new(&Failure::default(), runs).describe(outcome, rank);
         }
@@ -162,7 +161,7 @@ impl Report {
     /// Returns the report if no run is invalid.
     ///
     /// # Panics
-    /// If one is, with all failures and the command that repeats the quickest of them.
+    /// If one is, with all failures and the command that replays the shortest.
     #[track_caller]
     pub fn assert_none_invalid(&self) -> &Self {
         let Some(group) = self.groups.first() else { return self };

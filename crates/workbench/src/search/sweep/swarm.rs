@@ -11,25 +11,24 @@ use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan, numbered_nodes};
 use crate::{text, workloads};
 
-/// The options of a plan that a seed may draw. The others stay as the user set them.
+/// The options of a plan that a seed may choose. The others stay as the user set them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Swarm {
-    /// The number of nodes, from 1 to the plan's; at least 2 where there are faults, so that each
-    /// of them can act.
+    /// The number of nodes, from 1 to the plan's, and at least 2 if there are faults. The nodes are
+    /// named `n0`, `n1`, …, as in the official tests.
     pub nodes: bool,
-    /// Which of the plan's faults are on, always at least one, and the interval, from a fifth of
-    /// the plan's to twice it, but at most a quarter of the time limit, so that they begin and end
-    /// several times. Runs with faults whose workload has no final operations last ten seconds
-    /// longer, without faults, to show that the nodes recover.
+    /// Which of the plan's faults are enabled, always at least one, and their interval. The
+    /// interval ranges from a fifth of the plan's to twice the plan's, but is at most a quarter of
+    /// the time limit, so that faults begin and end several times.
     pub faults: bool,
     /// The mean latency, from none to twice the plan's (or to 50 ms, where it has none), and its
     /// distribution. A long tail makes requests to services time out, which no fault of the network
     /// does.
     pub latency: bool,
-    /// The rate, from a quarter of the plan's to four times it, or to 100 operations a second if
-    /// that is more: races need operations at once.
+    /// The rate, from a quarter of the plan's to four times the plan's, or to 100 operations per
+    /// second if that is more: races need concurrent operations.
     pub rate: bool,
-    /// The number of clients, from one for each node to two, or to the plan's if that is more.
+    /// The number of clients, from one to two per node, or up to the plan's if that is more.
     pub clients: bool,
 }
 
@@ -47,13 +46,14 @@ impl Swarm {
     /// Everything may be distinct.
     pub const ALL: Self =
         Self { nodes: true, faults: true, latency: true, rate: true, clients: true };
-    /// Nothing is drawn: the runs differ by their seed alone.
+    /// Nothing is varied: the runs differ only in their seed.
     pub const NONE: Self =
         Self { nodes: false, faults: false, latency: false, rate: false, clients: false };
 }
 
 /// A seed's variation of a plan, and a description of it. Each choice has its own random stream, so
-/// fixing one does not change the others.
+/// fixing one does not change the others. Whatever `swarm` says, a plan with faults and without
+/// final operations is extended by ten fault-free seconds, in which the nodes must recover.
 pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     let mut varied = Plan { seed, ..plan.clone() };
     let mut choices = Vec::new();
@@ -150,7 +150,7 @@ fn add_calm_period(plan: &mut Plan) {
 }
 
 /// The largest mean of a long-tailed latency with which correct nodes still pass. `None` if a
-/// single slow message could fail them: by a limit on timeouts or figures, or by holding up an
+/// single slow message could fail them: by a limit on timeouts or metrics, or by blocking an
 /// ordered link.
 fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
     let allows_stragglers = plan.availability == AvailabilityGoal::None

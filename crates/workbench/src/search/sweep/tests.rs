@@ -163,7 +163,7 @@ fn report_of_failures_and(other: SeedResult) -> Verdict {
     collect([other, result(3, 50, Some("lost"))].into_iter(), 1).verdict()
 }
 
-/// Runs whose features are drawn from a few common and many rare ones.
+/// Runs with random features, a few common and many rare.
 fn behaviors(seeds: Range<u64>) -> Vec<SeedResult> {
     let mut random = glomers_node::Random::derive(5, "features");
     let mut features = || -> Vec<u64> {

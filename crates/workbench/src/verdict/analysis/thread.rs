@@ -10,7 +10,7 @@ use glomers_check::{Interrupt, Mode};
 use super::checkers::{Checked, Checkers, Input};
 use crate::run::CheckedPlan;
 
-/// How many events are handed over at once.
+/// How many events are sent to the thread in one batch.
 const BATCH_EVENTS: usize = 1024;
 /// An operation that comes this long after the first of its batch is the last, so that at the end
 /// of a slow run nearly everything has been input.
@@ -23,7 +23,7 @@ const WAITING_BATCHES: usize = 64;
 pub(super) struct CheckerThread {
     /// None once the run has ended.
     batches: Option<SyncSender<Vec<Input>>>,
-    /// Memory that the thread gives back.
+    /// Empty batches that the thread returns for reuse.
     spare: Receiver<Vec<Input>>,
     thread: JoinHandle<Checked>,
     batch: Vec<Input>,
@@ -35,7 +35,7 @@ impl CheckerThread {
     /// Starts the thread.
     ///
     /// # Errors
-    /// Where there are no threads, or no more of them.
+    /// If the platform has no threads, or can't start another.
     pub(super) fn start(plan: &CheckedPlan, mode: Mode) -> io::Result<Self> {
         let (batches, waiting) = sync_channel(WAITING_BATCHES);
         let (used, spare) = channel();

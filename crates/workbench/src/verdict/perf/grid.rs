@@ -1,6 +1,6 @@
 //! Latencies over time, thinned to a grid as fine as a plot can show.
 
-/// Rows of the grid per factor of ten in latency. Neighbouring rows differ by less than two
+/// Rows of the grid per factor of ten in latency. Neighboring rows differ by less than two
 /// percent.
 const ROWS_PER_DECADE: f64 = 128.0;
 
@@ -9,9 +9,8 @@ const LOWEST_NS: f64 = 1_000.0;
 
 /// How many operations began in each window of time with each latency, by bands two percent wide.
 ///
-/// It stores only bands that occur. Where a window has one operation, its place in time is kept to
-/// a 256th of the window, so that a sparse plot shows operations where they were and not where the
-/// grid is.
+/// It stores only bands that occur. If a window has a single operation, its time is kept to a 256th
+/// of the window, so that a sparse plot does not snap operations to the grid.
 #[derive(Debug, Default)]
 pub struct LatencyGrid {
     columns: Vec<Vec<Cell>>,
@@ -88,8 +87,7 @@ fn row(latency_ns: u64) -> u16 {
     if ratio <= 1.0 { 0 } else { (ratio.log10() * ROWS_PER_DECADE).round() as u16 }
 }
 
-/// Adds a cell to a column, which is sorted by row; the first operation of a cell gives it its
-/// place in time.
+/// Adds a cell to a column, which is sorted by row. A cell has the time of its first operation.
 fn insert(column: &mut Vec<Cell>, cell: Cell) {
     match column.binary_search_by_key(&cell.row, |cell| cell.row) {
         Ok(at) => column[at].count = column[at].count.saturating_add(cell.count),
@@ -97,7 +95,7 @@ fn insert(column: &mut Vec<Cell>, cell: Cell) {
     }
 }
 
-/// Merges neighbouring columns into one.
+/// Merges neighboring columns into one.
 fn merge(columns: &[Vec<Cell>], factor: usize) -> Vec<Cell> {
     let mut merged = Vec::new();
     for (index, column) in columns.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! The figures of a whole run.
+//! The metrics of a whole run.
 
 use glomers_check::Name;
 use hdrhistogram::Histogram;
@@ -12,18 +12,18 @@ pub struct Summary {
     pub completed: u64,
     /// The successful operations of all functions together.
     pub ok: Latencies,
-    /// The figures of each function, in order of first appearance.
+    /// The metrics of each function, in order of first appearance.
     pub functions: Vec<FunctionSummary>,
 }
 
-/// The figures of one function.
+/// The metrics of one function.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FunctionSummary {
     /// Its name.
     pub name: Name,
     /// The successful operations.
     pub ok: Latencies,
-    /// Those whose outcome is unknown; their latency is mostly the client's time-out.
+    /// Those whose outcome is unknown; their latency is mostly the client's timeout.
     pub info: Latencies,
     /// The failed ones.
     pub fail: Latencies,
@@ -97,7 +97,7 @@ fn empty_histogram() -> Histogram<u64> {
     Histogram::new(3).expect("three significant figures are within what a histogram can do")
 }
 
-/// The figures of several totals together.
+/// The metrics of several totals together.
 fn latencies(totals: &[&LatencyTotals]) -> Latencies {
     let mut together = empty_histogram();
     for histogram in totals.iter().filter_map(|total| total.histogram.as_ref()) {

@@ -1,4 +1,4 @@
-//! What the workloads that add values and read all of them have in common: broadcast, g-set and the
+//! Shared code of the workloads that add values and read all of them: broadcast, g-set and the
 //! counters.
 
 use crate::workloads::prelude::*;

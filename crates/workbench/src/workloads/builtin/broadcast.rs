@@ -8,7 +8,7 @@ use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "broadcast",
-    doc: "Every message that is broadcast to one node must reach every node.",
+    doc: "Every value that is broadcast to one node must reach every node.",
     rpcs: &[&TOPOLOGY, &BROADCAST, &READ],
     build,
     settings: &[&TOPOLOGY_SETTING, &MESSAGE_VALUES],
@@ -18,7 +18,7 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const MESSAGE_VALUES: Setting = Setting {
     name: "message-values",
-    doc: "What is broadcast: integers, or objects with several fields",
+    doc: "The values to broadcast: integers, or objects with several fields",
     default: "integers",
     kind: SettingKind::Word(&["integers", "objects"]),
 };
@@ -26,7 +26,7 @@ const MESSAGE_VALUES: Setting = Setting {
 const TOPOLOGY: Rpc = Rpc {
     name: "topology",
     doc: "Suggests a topology before the first operation, as a map from every node to its \
-        neighbours. A node may ignore it and send to any other node.",
+        neighbors. A node may ignore it and send to any other node.",
     request: &[Field { name: "topology", shape: Shape::Object(&Shape::List(&Shape::Any)) }],
     reply_name: "topology_ok",
     reply: &[],
@@ -34,8 +34,8 @@ const TOPOLOGY: Rpc = Rpc {
 
 const BROADCAST: Rpc = Rpc {
     name: "broadcast",
-    doc: "Gives a node a message to pass on to all others. Answer only when the message can no \
-        longer be lost.",
+    doc: "Asks a node to deliver a value to all nodes. Reply only when the value can no longer be \
+        lost.",
     request: &[Field { name: "message", shape: Shape::Any }],
     reply_name: "broadcast_ok",
     reply: &[],
@@ -43,17 +43,17 @@ const BROADCAST: Rpc = Rpc {
 
 const READ: Rpc = Rpc {
     name: "read",
-    doc: "Reads all messages that the node has, each once, in any order.",
+    doc: "Reads all values that the node has received, each once, in any order.",
     request: &[],
     reply_name: "read_ok",
     reply: &[Field { name: "messages", shape: Shape::List(&Shape::Any) }],
 };
 
 fn build(plan: &Plan) -> Workload {
-    let neighbours = topology::neighbours(plan.settings.text(&TOPOLOGY_SETTING), &plan.nodes);
-    let topology = neighbours.into_iter().map(|(node, neighbours)| {
-        let neighbours = neighbours.iter().map(|neighbour| Value::from(neighbour.as_str()));
-        (Value::from(node.as_str()), Value::Vector(neighbours.collect()))
+    let neighbors = topology::neighbors(plan.settings.text(&TOPOLOGY_SETTING), &plan.nodes);
+    let topology = neighbors.into_iter().map(|(node, neighbors)| {
+        let neighbors = neighbors.iter().map(|neighbor| Value::from(neighbor.as_str()));
+        (Value::from(node.as_str()), Value::Vector(neighbors.collect()))
     });
     let payload = fields([("topology", &Value::Map(topology.collect()))]);
     let client = AddAndRead { add: &BROADCAST, read: &READ };

@@ -5,8 +5,7 @@ use crate::workloads::prelude::*;
 
 pub(super) const ADD: Rpc = Rpc {
     name: "add",
-    doc: "Adds `delta`, an integer, to the counter. Answer only when the addition can no longer be \
-        lost.",
+    doc: "Adds `delta`, an integer, to the counter. Reply only when the add can no longer be lost.",
     request: &[Field { name: "delta", shape: Shape::Integer }],
     reply_name: "add_ok",
     reply: &[],
@@ -14,7 +13,7 @@ pub(super) const ADD: Rpc = Rpc {
 
 pub(super) const READ: Rpc = Rpc {
     name: "read",
-    doc: "Reads the sum of all additions that the node knows of.",
+    doc: "Reads the sum of all adds that the node knows about.",
     request: &[],
     reply_name: "read_ok",
     reply: &[Field { name: "value", shape: Shape::Integer }],
@@ -30,6 +29,6 @@ pub(super) fn workload(generator: impl Generator + 'static) -> Workload {
 }
 
 /// A delta from a number below [`DELTA_COUNT`].
-pub(super) fn delta(drawn: u64) -> Value {
-    Value::Int(i128::from(LOWEST_DELTA) + i128::from(drawn))
+pub(super) fn delta(number: u64) -> Value {
+    Value::Int(i128::from(LOWEST_DELTA) + i128::from(number))
 }

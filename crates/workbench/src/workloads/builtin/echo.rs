@@ -4,7 +4,7 @@ use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "echo",
-    doc: "Every reply must contain what the request contained.",
+    doc: "Every reply must contain the value of its request.",
     rpcs: &[&ECHO],
     build,
     settings: &[],
@@ -14,7 +14,7 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const ECHO: Rpc = Rpc {
     name: "echo",
-    doc: "Sends any JSON value. Answer `echo_ok` with the same value.",
+    doc: "Sends any JSON value. Reply with `echo_ok` and the same value.",
     request: &[Field { name: "echo", shape: Shape::Any }],
     reply_name: "echo_ok",
     reply: &[Field { name: "echo", shape: Shape::Any }],

@@ -5,7 +5,7 @@ use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "g-counter",
-    doc: "A counter that only grows: in the end every node must return the sum of all additions.",
+    doc: "A grow-only counter: in the end every node must return the sum of all adds.",
     rpcs: &[&counters::ADD, &counters::READ],
     build,
     settings: &[],
@@ -14,16 +14,16 @@ pub(crate) const DEFINITION: Definition = Definition {
 };
 
 fn build(_: &Plan) -> Workload {
-    // As in Maelstrom: the draws of pn-counter without the negative ones, so there are fewer adds
-    // than reads.
+    // As in Maelstrom, these are pn-counter's operations without the negative deltas, so there are
+    // fewer adds than reads.
     counters::workload(repeat(|random| {
         loop {
             if random.chance(0.5) {
                 return ("read".into(), Value::Nil);
             }
-            let drawn = random.below(DELTA_COUNT);
-            if drawn >= LOWEST_DELTA.unsigned_abs() {
-                return ("add".into(), counters::delta(drawn));
+            let number = random.below(DELTA_COUNT);
+            if number >= LOWEST_DELTA.unsigned_abs() {
+                return ("add".into(), counters::delta(number));
             }
         }
     }))

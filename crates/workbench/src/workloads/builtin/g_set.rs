@@ -1,11 +1,11 @@
-//! g-set: a set that only grows. In the end every node must return every element.
+//! g-set: a grow-only set. In the end every node must return every value.
 
 use super::adds_and_reads::{self, AddAndRead};
 use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "g-set",
-    doc: "A set that only grows: an element that was added at one node must appear at all of them.",
+    doc: "A grow-only set: a value that is added on one node must appear on every node.",
     rpcs: &[&ADD, &READ],
     build,
     settings: &[&REPEATED_ADDS],
@@ -15,14 +15,14 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const REPEATED_ADDS: Setting = Setting {
     name: "repeated-adds",
-    doc: "The share of additions that repeat an earlier element, from 0 to 1",
+    doc: "The share of adds that repeat an earlier value, from 0 to 1",
     default: "0",
     kind: SettingKind::Fraction,
 };
 
 const ADD: Rpc = Rpc {
     name: "add",
-    doc: "Adds an element to the set. Answer only when the element can no longer be lost.",
+    doc: "Adds a value to the set. Reply only when the value can no longer be lost.",
     request: &[Field { name: "element", shape: Shape::Any }],
     reply_name: "add_ok",
     reply: &[],
@@ -30,7 +30,7 @@ const ADD: Rpc = Rpc {
 
 const READ: Rpc = Rpc {
     name: "read",
-    doc: "Reads all elements that the node has, each once, in any order.",
+    doc: "Reads all values in the set, each once, in any order.",
     request: &[],
     reply_name: "read_ok",
     reply: &[Field { name: "value", shape: Shape::List(&Shape::Any) }],
@@ -40,7 +40,7 @@ fn build(plan: &Plan) -> Workload {
     let repeated = plan.settings.fraction(&REPEATED_ADDS);
     let mut count = 0;
     let elements = move |random: &mut Random| {
-        // Skip the draw if repetition is off, so that existing seeds keep their runs.
+        // Use no random number if repetition is off, so that existing seeds keep their runs.
         if count > 0 && repeated > 0.0 && random.chance(repeated) {
             return Value::from(random.below(count));
         }

@@ -19,8 +19,8 @@ use crate::workloads::transactions;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "kafka",
-    doc: "Append-only logs, one for each key: every acknowledged message is polled once, in the \
-        order of the offsets.",
+    doc: "Append-only logs, one per key: every acknowledged message is polled once, in offset \
+        order.",
     rpcs: &[&SEND, &POLL, &COMMIT_OFFSETS, &LIST_COMMITTED_OFFSETS, &SUBSCRIBE, &TXN],
     build,
     settings: &[
@@ -35,7 +35,7 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const SEND: Rpc = Rpc {
     name: "send",
-    doc: "Appends a message to the log of a key. Answer with the message's offset, which must be \
+    doc: "Appends a message to the log of a key. Reply with the message's offset, which must be \
         greater than those of all earlier messages in that log. Offsets may have gaps.",
     request: &[Field { name: "key", shape: Shape::Text }, Field { name: "msg", shape: Shape::Any }],
     reply_name: "send_ok",
@@ -45,9 +45,9 @@ const SEND: Rpc = Rpc {
 const POLL: Rpc = Rpc {
     name: "poll",
     doc: "Reads messages from some logs: `offsets` maps each key to the offset to start from. \
-        Answer with `[offset, message]` pairs for each key, in ascending order and without \
+        Reply with `[offset, message]` pairs for each key, in ascending order and without \
         skipping any, from the first message at or above that offset. The lists may end anywhere, \
-        and keys without messages may be left out.",
+        and keys without messages may be omitted.",
     request: &[Field { name: "offsets", shape: Shape::Object(&Shape::Integer) }],
     reply_name: "poll_ok",
     reply: &[Field { name: "msgs", shape: MESSAGES }],
@@ -67,7 +67,7 @@ const COMMIT_OFFSETS: Rpc = Rpc {
 
 const LIST_COMMITTED_OFFSETS: Rpc = Rpc {
     name: "list_committed_offsets",
-    doc: "Reads the committed offset of each of these keys. Leave out keys without one.",
+    doc: "Reads the committed offset of each of these keys. Omit keys that have none.",
     request: &[Field { name: "keys", shape: Shape::List(&Shape::Text) }],
     reply_name: "list_committed_offsets_ok",
     reply: &[Field { name: "offsets", shape: Shape::Object(&Shape::Integer) }],
@@ -76,10 +76,10 @@ const LIST_COMMITTED_OFFSETS: Rpc = Rpc {
 const SUBSCRIBE: Rpc = Rpc {
     name: "subscribe",
     doc: "Joins the consumer group, or changes which keys this client asks for. The keys that the \
-        members ask for are divided among them. Answer with this client's share: each key with the \
+        members ask for are divided among them. Reply with this client's share: each key with the \
         offset to start from, which is the one after the committed offset, or 0. When a client's \
-        share changes later, answer its next `poll` with error 22, and it subscribes again. A \
-        member may disappear without a word, and others have to get its keys within a few seconds. \
+        share changes later, reply to its next `poll` with error 22, and it subscribes again. A \
+        member may disappear without notice, and its keys must be reassigned within a few seconds. \
         Only sent with `--sub-via subscribe`.",
     request: &[Field { name: "keys", shape: Shape::List(&Shape::Text) }],
     reply_name: "subscribe_ok",
@@ -88,11 +88,10 @@ const SUBSCRIBE: Rpc = Rpc {
 
 const TXN: Rpc = Rpc {
     name: "txn",
-    doc: "Polls from `offsets` as `poll` does, commits the offsets of what was polled, and sends \
-        `[key, message]` pairs to their logs: all of it or nothing. The poll does not show the \
-        messages of this transaction, nor of any other before it has succeeded. Answer with what \
-        was polled and the offsets of the messages that were sent, in their order. Only sent with \
-        `--txn`.",
+    doc: "Atomically polls from `offsets` as `poll` does, commits the polled offsets, and appends \
+        `[key, message]` pairs to their logs. The poll must not return messages of this \
+        transaction, or of any other that has not committed. Reply with the polled messages and \
+        the offsets of the sent messages, in order. Only sent with `--txn`.",
     request: &[
         Field { name: "offsets", shape: Shape::Object(&Shape::Integer) },
         Field { name: "sends", shape: Shape::List(&Shape::Tuple(&[Shape::Text, Shape::Any])) },
@@ -108,8 +107,8 @@ const MAX_TXN_LENGTH: Setting = Setting { default: "1", ..transactions::MAX_TXN_
 
 const SUB_VIA: Setting = Setting {
     name: "sub-via",
-    doc: "How clients get the keys that they poll: assign, where each chooses its own, or \
-        subscribe, where a consumer group divides them",
+    doc: "How clients get their keys: assign (each chooses its own) or subscribe (a consumer group \
+        divides them)",
     default: ASSIGN,
     kind: SettingKind::Word(&[ASSIGN, SUBSCRIBE.name]),
 };

@@ -20,7 +20,7 @@ const KEY: Field = Field { name: "key", shape: Shape::Any };
 
 const READ: Rpc = Rpc {
     name: "read",
-    doc: "Reads the value of a key. Answer with error 20 if the key does not exist.",
+    doc: "Reads the value of a key. Reply with error 20 if the key does not exist.",
     request: &[KEY],
     reply_name: "read_ok",
     reply: &[Field { name: "value", shape: Shape::Any }],
@@ -36,7 +36,7 @@ const WRITE: Rpc = Rpc {
 
 const CAS: Rpc = Rpc {
     name: "cas",
-    doc: "Atomically replaces the value of a key with `to` if it is `from`. Answer with error 20 \
+    doc: "Atomically replaces the value of a key with `to` if it is `from`. Reply with error 20 \
         if the key does not exist, and with error 22 if it has another value.",
     request: &[
         KEY,
@@ -113,7 +113,7 @@ impl Registers {
 
     /// The group of a thread, and its index in that group. Threads that are left over join the last
     /// group.
-    fn place(&self, thread: usize) -> (usize, usize) {
+    fn position(&self, thread: usize) -> (usize, usize) {
         let group = (thread / self.group_size).min(self.groups.len() - 1);
         (group, thread - group * self.group_size)
     }
@@ -122,7 +122,7 @@ impl Registers {
 impl Generator for Registers {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
         let Some(thread) = context.free.pick(context.random) else { return Next::WhenFree };
-        let (group, place) = self.place(thread);
+        let (group, index) = self.position(thread);
         let process = context.processes[thread];
         let limit = PROCESSES_PER_KEY.max(2 * self.group_size);
         let Group { key, processes } = &mut self.groups[group];
@@ -135,17 +135,17 @@ impl Generator for Registers {
         let key = Value::from(*key);
         // Half of the operations are reads; the others write once for every two compare-and-sets.
         let reads =
-            if self.is_mixed { context.random.chance(0.5) } else { place < self.group_size / 2 };
+            if self.is_mixed { context.random.chance(0.5) } else { index < self.group_size / 2 };
         let (f, argument) = if reads {
             ("read", Value::Nil)
         } else if context.random.below(3) == 0 {
-            // Skip the draw if deletes are off, so that existing seeds keep their runs.
+            // Use no random number if deletes are off, so that existing seeds keep their runs.
             match self.deletes > 0.0 && context.random.chance(self.deletes) {
                 true => ("delete", Value::Nil),
-                false => ("write", drawn(context.random)),
+                false => ("write", random_value(context.random)),
             }
         } else {
-            ("cas", Value::Vector(vec![drawn(context.random), drawn(context.random)]))
+            ("cas", Value::Vector(vec![random_value(context.random), random_value(context.random)]))
         };
         Next::Operation(OperationRequest::new(thread, f, Value::Vector(vec![key, argument])))
     }
@@ -153,7 +153,7 @@ impl Generator for Registers {
     fn observe(&mut self, _: usize, _: &Operation) {}
 }
 
-fn drawn(random: &mut Random) -> Value {
+fn random_value(random: &mut Random) -> Value {
     Value::from(random.below(VALUES))
 }
 

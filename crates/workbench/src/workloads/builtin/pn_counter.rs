@@ -6,8 +6,7 @@ use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "pn-counter",
-    doc: "A counter that goes up and down: in the end every node must return the sum of all \
-        additions.",
+    doc: "A counter that goes up and down: in the end every node must return the sum of all adds.",
     rpcs: &[&counters::ADD, &counters::READ],
     build,
     settings: &[],

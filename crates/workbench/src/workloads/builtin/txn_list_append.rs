@@ -15,10 +15,10 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const TXN: Rpc = Rpc {
     name: "txn",
-    doc: "Carries out a transaction: micro-operations `[f, key, value]`, in order and atomically. \
+    doc: "Executes a transaction: micro-operations `[f, key, value]`, in order and atomically. \
         `[\"r\", key, null]` reads the list of a key: the reply has the list in place of `null`, \
-        or `[]` or `null` if the key does not exist. `[\"append\", key, element]` appends an \
-        element, and the reply repeats it.",
+        or `[]` or `null` if the key does not exist. `[\"append\", key, value]` appends a value, \
+        and the reply repeats it.",
     request: &[Field { name: "txn", shape: Shape::List(&Shape::Either(&[READ_REQUEST, APPEND])) }],
     reply_name: "txn_ok",
     reply: &[Field { name: "txn", shape: Shape::List(&Shape::Either(&[READ_REPLY, APPEND])) }],

@@ -15,7 +15,7 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const TXN: Rpc = Rpc {
     name: "txn",
-    doc: "Carries out a transaction: micro-operations `[f, key, value]`, in order. `[\"r\", key, \
+    doc: "Executes a transaction: micro-operations `[f, key, value]`, in order. `[\"r\", key, \
         null]` reads the value of a key: the reply has the value in place of `null`, which stays \
         if the key does not exist. `[\"w\", key, value]` sets the value, and the reply repeats it.",
     request: &[Field { name: "txn", shape: Shape::List(&Shape::Either(&[READ_REQUEST, WRITE])) }],

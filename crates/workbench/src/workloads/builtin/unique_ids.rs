@@ -14,7 +14,7 @@ pub(crate) const DEFINITION: Definition = Definition {
 
 const GENERATE: Rpc = Rpc {
     name: "generate",
-    doc: "Asks for a new id, which may be any JSON value. No node may ever return the same id \
+    doc: "Generates a new id, which may be any JSON value. No node may ever return the same id \
         again, not even during a partition.",
     request: &[],
     reply_name: "generate_ok",

@@ -1,4 +1,4 @@
-//! The outcomes of the clients' requests: errors, time-outs, and replies that match no request.
+//! The outcomes of the clients' requests: errors, timeouts, and replies that match no request.
 //!
 //! A history shows how an operation ended, but not why a node's reply could not be used. The
 //! reasons are counted here, with the first example of each kind.
@@ -17,7 +17,7 @@ use crate::text::{self, QUOTE_CHARS, excerpt, listed};
 /// How many error codes are counted separately for one kind of request; the others are counted
 /// together.
 const MAX_CODES: usize = 16;
-/// How many time-outs a client remembers, to tell late replies from second ones.
+/// How many timeouts a client remembers, to distinguish late replies from second replies.
 const MAX_TIMED_OUT: usize = 1024;
 
 /// The outcomes of the requests of all clients of a run.
@@ -98,7 +98,7 @@ pub enum ReplyFault {
 }
 
 impl ReplyFault {
-    /// The problem and the expected behaviour, worded to end a sentence about several replies.
+    /// The problem and the expected behavior, worded to end a sentence about several replies.
     pub fn description(self) -> &'static str {
         match self {
             Self::NoInReplyTo => "had no `in_reply_to`, which must be the request's `msg_id`",

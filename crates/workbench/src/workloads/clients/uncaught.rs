@@ -6,7 +6,7 @@ use glomers_check::{Operation, OperationKind, Value};
 
 use super::{Client, Completion, Connection, TIMED_OUT};
 
-/// Reports errors and time-outs as exceptions. As with an uncaught exception in Jepsen, the
+/// Reports errors and timeouts as exceptions. As with an uncaught exception in Jepsen, the
 /// operation's outcome is then unknown even if the error is definite, which can change the verdict.
 pub(crate) struct UncaughtErrors(pub(crate) Rc<dyn Client>);
 
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn a_definite_error_and_a_time_out_are_exceptions_with_an_unknown_outcome() {
+    fn definite_errors_and_timeouts_become_exceptions() {
         let refused =
             Value::Vector(vec![Value::keyword("temporarily-unavailable"), Value::from("later")]);
         for error in [refused, Value::keyword(TIMED_OUT)] {
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_succeeded_stays_as_it_is() {
+    fn a_successful_operation_is_unchanged() {
         let operation = read(OperationKind::Ok, None);
         assert_eq!(uncaught(operation.clone()), operation);
     }

@@ -2,7 +2,7 @@
 
 use glomers_check::{Operation, OperationKind, Value};
 
-use super::functions::Shown;
+use super::functions::Output;
 use super::pattern::Pattern;
 use super::{FileOperation, FileWorkload, payload};
 use crate::workloads::clients::{Client, Completion, Connection, RequestFailure, complete};
@@ -41,8 +41,8 @@ impl Client for FileClient {
                     if *outcome == OperationKind::Ok {
                         let find =
                             |(name, part): &(&str, Pattern)| part.find("value", body.get(name)?);
-                        let shown = fields.iter().find_map(find).cloned().unwrap_or_default();
-                        return described.succeeded(operation, key, shown);
+                        let output = fields.iter().find_map(find).cloned().unwrap_or_default();
+                        return described.succeeded(operation, key, output);
                     }
                     let error = Value::from(replies[reply].name);
                     Operation { kind: *outcome, error: Some(error), ..operation }
@@ -88,13 +88,13 @@ impl FileOperation {
     }
 
     /// The successful completion of an operation, with the result from the reply.
-    fn succeeded(&self, invoked: Operation, key: Option<Value>, shown: Value) -> Operation {
-        let value = match self.function.shows {
-            Shown::Nothing => return Operation { kind: OperationKind::Ok, ..invoked },
-            Shown::Transaction => with_keywords(shown),
+    fn succeeded(&self, invoked: Operation, key: Option<Value>, output: Value) -> Operation {
+        let value = match self.function.output {
+            Output::Nothing => return Operation { kind: OperationKind::Ok, ..invoked },
+            Output::Transaction => with_keywords(output),
             // As Maelstrom records it.
-            Shown::Value if self.function.name == "echo" => Value::record([("echo", shown)]),
-            _ => shown,
+            Output::Value if self.function.name == "echo" => Value::record([("echo", output)]),
+            _ => output,
         };
         let value = match key {
             Some(key) => Value::Vector(vec![key, value]),

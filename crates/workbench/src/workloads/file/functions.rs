@@ -5,8 +5,8 @@ use glomers_node::Random;
 
 use crate::workloads::transactions::micro_operation;
 
-/// The operations of an object, and the checkers that judge them.
-pub(super) struct Judged {
+/// The operations of a data type, and the checkers that support them.
+pub(super) struct DataType {
     pub(super) checkers: &'static [&'static str],
     /// Empty if the checker accepts any operation.
     pub(super) functions: &'static [Function],
@@ -17,7 +17,7 @@ pub(super) struct Judged {
 pub(super) struct Function {
     pub(super) name: &'static str,
     pub(super) takes: Argument,
-    pub(super) shows: Shown,
+    pub(super) output: Output,
     /// Whether it changes nothing, so that a request without an answer has simply failed.
     pub(super) is_read: bool,
 }
@@ -49,7 +49,7 @@ pub(super) enum Argument {
 
 /// The result that a reply carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Shown {
+pub(super) enum Output {
     /// Nothing that a checker looks at.
     Nothing,
     /// Any value.
@@ -57,7 +57,7 @@ pub(super) enum Shown {
     /// A value, or that there is none.
     ValueOrNothing,
     Integer,
-    /// All elements.
+    /// All values.
     Elements,
     /// The balance of each account.
     Balances,
@@ -73,72 +73,72 @@ pub(super) const ACCOUNTS: u64 = 8;
 pub(super) const MAX_TRANSFER: u64 = 5;
 
 const fn changes(name: &'static str, takes: Argument) -> Function {
-    Function { name, takes, shows: Shown::Nothing, is_read: false }
+    Function { name, takes, output: Output::Nothing, is_read: false }
 }
 
-const fn reads(name: &'static str, shows: Shown) -> Function {
-    Function { name, takes: Argument::Nothing, shows, is_read: true }
+const fn reads(name: &'static str, output: Output) -> Function {
+    Function { name, takes: Argument::Nothing, output, is_read: true }
 }
 
 const fn transaction(write: &'static str) -> Function {
     let takes = Argument::Transaction(write);
-    Function { name: "txn", takes, shows: Shown::Transaction, is_read: false }
+    Function { name: "txn", takes, output: Output::Transaction, is_read: false }
 }
 
 /// All checkers that a workload file can use.
-pub(super) const ALL: &[Judged] = &[
-    Judged {
+pub(super) const ALL: &[DataType] = &[
+    DataType {
         checkers: &["register", "cas-register"],
         functions: &[
-            reads("read", Shown::ValueOrNothing),
+            reads("read", Output::ValueOrNothing),
             changes("write", Argument::Few),
             changes("cas", Argument::Change),
             changes("delete", Argument::Nothing),
         ],
     },
-    Judged {
+    DataType {
         checkers: &["mutex"],
         functions: &[changes("acquire", Argument::Nothing), changes("release", Argument::Nothing)],
     },
-    Judged {
+    DataType {
         checkers: &["set", "set-full"],
-        functions: &[changes("add", Argument::New), reads("read", Shown::Elements)],
+        functions: &[changes("add", Argument::New), reads("read", Output::Elements)],
     },
-    Judged {
+    DataType {
         checkers: &["broadcast"],
-        functions: &[changes("broadcast", Argument::New), reads("read", Shown::Elements)],
+        functions: &[changes("broadcast", Argument::New), reads("read", Output::Elements)],
     },
-    Judged {
+    DataType {
         checkers: &["queue", "unordered-queue", "total-queue"],
         functions: &[
             changes("enqueue", Argument::New),
-            Function { is_read: false, ..reads("dequeue", Shown::ValueOrNothing) },
+            Function { is_read: false, ..reads("dequeue", Output::ValueOrNothing) },
         ],
     },
-    Judged {
+    DataType {
         checkers: &["log"],
         functions: &[
             changes("append", Argument::New),
             changes("put", Argument::New),
-            reads("read", Shown::Elements),
+            reads("read", Output::Elements),
         ],
     },
-    Judged {
+    DataType {
         checkers: &["counter"],
         functions: &[
             changes("add", Argument::Amount { lowest: 1, count: 5 }),
-            reads("read", Shown::Integer),
+            reads("read", Output::Integer),
         ],
     },
-    Judged {
+    DataType {
         checkers: &["pn-counter"],
         functions: &[
             changes("add", Argument::Amount { lowest: -5, count: 10 }),
-            reads("read", Shown::Integer),
+            reads("read", Output::Integer),
         ],
     },
-    Judged { checkers: &["list-append"], functions: &[transaction("append")] },
-    Judged {
+    DataType { checkers: &["list-append"], functions: &[transaction("append")] },
+    DataType {
         checkers: &[
             "rw-register",
             "multi-register",
@@ -149,55 +149,52 @@ pub(super) const ALL: &[Judged] = &[
         ],
         functions: &[transaction("w")],
     },
-    Judged {
+    DataType {
         checkers: &["unique-ids"],
-        functions: &[Function { is_read: false, ..reads("generate", Shown::Value) }],
+        functions: &[Function { is_read: false, ..reads("generate", Output::Value) }],
     },
-    Judged {
+    DataType {
         checkers: &["echo"],
-        functions: &[Function { takes: Argument::New, ..reads("echo", Shown::Value) }],
+        functions: &[Function { takes: Argument::New, ..reads("echo", Output::Value) }],
     },
-    Judged {
+    DataType {
         checkers: &["bank"],
-        functions: &[changes("transfer", Argument::Transfer), reads("read", Shown::Balances)],
+        functions: &[changes("transfer", Argument::Transfer), reads("read", Output::Balances)],
     },
-    Judged {
+    DataType {
         checkers: &["comments"],
-        functions: &[changes("write", Argument::New), reads("read", Shown::Elements)],
+        functions: &[changes("write", Argument::New), reads("read", Output::Elements)],
     },
-    Judged {
+    DataType {
         checkers: &["long-fork"],
         functions: &[
             changes("write", Argument::NewKey),
-            Function { takes: Argument::RecentKeys, ..reads("read", Shown::Transaction) },
+            Function { takes: Argument::RecentKeys, ..reads("read", Output::Transaction) },
         ],
     },
-    Judged { checkers: &["stats"], functions: &[] },
+    DataType { checkers: &["stats"], functions: &[] },
 ];
 
 /// The checkers that a workload file can't use, each with the reason.
-pub(super) const NOT_JUDGED: [(&str, &str); 2] = [
-    (
-        "kafka",
-        "its clients remember how far they have read. Use `-w kafka`, or write a workload in Rust",
-    ),
-    ("exceptions", "every run has it already"),
+pub(super) const UNSUPPORTED: [(&str, &str); 2] = [
+    ("kafka", "its clients must track their offsets. Use `-w kafka`, or write a workload in Rust"),
+    ("exceptions", "every run already uses it"),
 ];
 
 impl Function {
     /// An operation of any name, for a checker that only looks at the outcome.
     pub(super) const fn any(name: &'static str) -> Self {
-        Self { takes: Argument::New, ..reads(name, Shown::ValueOrNothing) }
+        Self { takes: Argument::New, ..reads(name, Output::ValueOrNothing) }
     }
 
-    /// Whether a history without it would leave nothing to judge.
-    pub(super) fn is_judged(&self) -> bool {
-        self.shows != Shown::Nothing || self.name == "acquire"
+    /// Whether a history without it would leave nothing to check.
+    pub(super) fn is_checked(&self) -> bool {
+        self.output != Output::Nothing || self.name == "acquire"
     }
 }
 
 impl Argument {
-    /// The variables that stand for it in a request.
+    /// The variables that represent it in a request.
     pub(super) fn variables(self) -> &'static [&'static str] {
         match self {
             Self::Nothing => &[],
@@ -210,16 +207,16 @@ impl Argument {
     /// The values of the variables in a request with this argument.
     pub(super) fn parts(self, argument: &Value) -> Vec<(&'static str, Value)> {
         let variables = self.variables().iter().enumerate();
-        let value = |(place, name): (usize, &&'static str)| {
-            (*name, self.part(argument, place, name).cloned().unwrap_or_default())
+        let value = |(index, name): (usize, &&'static str)| {
+            (*name, self.part(argument, index, name).cloned().unwrap_or_default())
         };
         variables.map(value).collect()
     }
 
     /// The value of one variable.
-    fn part<'a>(self, argument: &'a Value, place: usize, name: &str) -> Option<&'a Value> {
+    fn part<'a>(self, argument: &'a Value, index: usize, name: &str) -> Option<&'a Value> {
         match self {
-            Self::Change => argument.as_sequence()?.get(place),
+            Self::Change => argument.as_sequence()?.get(index),
             Self::Transfer => argument.get(name),
             _ => Some(argument),
         }
@@ -228,7 +225,7 @@ impl Argument {
     /// Whether an argument has a value for each variable.
     pub(super) fn fits(self, argument: &Value) -> bool {
         let mut variables = self.variables().iter().enumerate();
-        variables.all(|(place, name)| self.part(argument, place, name).is_some())
+        variables.all(|(index, name)| self.part(argument, index, name).is_some())
     }
 
     /// The argument's syntax in a replay.
@@ -242,14 +239,14 @@ impl Argument {
         }
     }
 
-    /// Whether a file may say which values are drawn.
+    /// Whether a file may list the values to choose from.
     pub(super) fn takes_values(self) -> bool {
         matches!(self, Self::New | Self::Few | Self::Change)
     }
 
-    /// Draws an argument. `next` is the counter for unique values. A non-empty `values` replaces
-    /// the default numbers. Transactions are drawn elsewhere.
-    pub(super) fn draw(self, next: &mut u64, values: &[Value], random: &mut Random) -> Value {
+    /// Generates an argument. `next` is the counter for unique values. A non-empty `values`
+    /// replaces the default numbers. Transactions are generated elsewhere.
+    pub(super) fn generate(self, next: &mut u64, values: &[Value], random: &mut Random) -> Value {
         let mut few = || match values.len() as u64 {
             0 => Value::from(random.below(FEW)),
             count => values[random.below(count) as usize].clone(),

@@ -9,10 +9,10 @@ use glomers_check::Value;
 use glomers_check::registry::{self, Entry, Keys};
 use toml::de::{DeTable, DeValue};
 
-use super::functions::{self, Argument, Function, Judged};
+use super::functions::{self, Argument, DataType, Function};
 use super::keys::{self, Key as KnownKey};
 use super::pattern::{self, ANY};
-use super::{FileOperation, FileSetUp, FileWorkload, Last, keep};
+use super::{FileOperation, FileSetUp, FileWorkload, FinalPhase, keep};
 use crate::plan::document::{Item, Key, Mistake, advice, entries};
 use crate::plan::span::Span;
 use crate::workloads;
@@ -49,7 +49,7 @@ struct Reader<'a> {
 #[derive(Clone, Copy)]
 struct Checker {
     entry: &'static Entry,
-    judged: &'static Judged,
+    data_type: &'static DataType,
 }
 
 impl Reader<'_> {
@@ -99,13 +99,13 @@ impl Reader<'_> {
 
     fn checker(&mut self, item: &Item<'_>) -> Option<Checker> {
         let name = self.text_of(item);
-        let judged = functions::ALL.iter().find(|judged| judged.checkers.contains(&name));
-        if let Some((judged, entry)) = judged.zip(registry::find(name)) {
-            return Some(Checker { entry, judged });
+        let data_type = functions::ALL.iter().find(|data_type| data_type.checkers.contains(&name));
+        if let Some((data_type, entry)) = data_type.zip(registry::find(name)) {
+            return Some(Checker { entry, data_type });
         }
         let known: Vec<&str> =
-            functions::ALL.iter().flat_map(|judged| judged.checkers).copied().collect();
-        let problem = match functions::NOT_JUDGED.iter().find(|(other, _)| *other == name) {
+            functions::ALL.iter().flat_map(|data_type| data_type.checkers).copied().collect();
+        let problem = match functions::UNSUPPORTED.iter().find(|(other, _)| *other == name) {
             Some((_, reason)) => {
                 format!("the checker {name} can't be used in a workload file: {reason}")
             }
@@ -132,15 +132,16 @@ impl Reader<'_> {
             return operations;
         }
         if operations.iter().all(|operation| operation.weight == 0) {
-            self.mistake(item.span(), "no operation would ever be drawn: all weights are 0");
+            self.mistake(item.span(), "no operation would ever run: all weights are 0");
         }
-        if !operations.iter().any(|operation| operation.function.is_judged()) {
-            let judged = checker.judged.functions.iter().filter(|function| function.is_judged());
-            let judged: Vec<&str> = judged.map(|function| function.name).collect();
+        if !operations.iter().any(|operation| operation.function.is_checked()) {
+            let checked =
+                checker.data_type.functions.iter().filter(|function| function.is_checked());
+            let checked: Vec<&str> = checked.map(|function| function.name).collect();
             let name = checker.entry.name;
             let problem = format!(
-                "the checker {name} would have nothing to judge: add {}",
-                judged.join(" or ")
+                "the checker {name} would have nothing to check: add {}",
+                checked.join(" or ")
             );
             self.mistake(item.span(), problem);
         }
@@ -156,7 +157,7 @@ impl Reader<'_> {
 
     /// The operation as the checker knows it.
     fn function(&mut self, name: &Key<'_>, checker: Checker) -> Option<&'static Function> {
-        let functions = checker.judged.functions;
+        let functions = checker.data_type.functions;
         if functions.is_empty() {
             return Some(keep(Function::any(keep(name.get_ref().to_string()))));
         }
@@ -187,7 +188,7 @@ impl Reader<'_> {
         }
         let before = self.mistakes.len();
         let (kind, fields) = self.message(request, &variables)?;
-        let is_any = checker.judged.functions.is_empty();
+        let is_any = checker.data_type.functions.is_empty();
         let is_whole = self.mistakes.len() == before;
         for variable in function.takes.variables().iter().filter(|_| is_whole && !is_any) {
             if !pattern::mention(&fields, variable) {
@@ -233,26 +234,26 @@ impl Reader<'_> {
         function: &'static Function,
         checker: Checker,
         has_key: bool,
-    ) -> Last {
+    ) -> FinalPhase {
         let can_be_last = function.takes == Argument::Nothing && !has_key;
         let Some(item) = table.get("final") else {
-            let is_needed = checker.entry.needs_the_end && function.is_judged() && can_be_last;
-            return match is_needed {
-                true if function.is_read => Last::Once,
-                true => Last::Drain,
-                false => Last::Nothing,
+            let is_required = checker.entry.needs_the_end && function.is_checked() && can_be_last;
+            return match is_required {
+                true if function.is_read => FinalPhase::Once,
+                true => FinalPhase::Drain,
+                false => FinalPhase::Nothing,
             };
         };
         let last = match item.get_ref() {
-            DeValue::Boolean(true) => Last::Once,
-            DeValue::Boolean(false) => Last::Nothing,
-            DeValue::String(word) if word == "drain" => Last::Drain,
+            DeValue::Boolean(true) => FinalPhase::Once,
+            DeValue::Boolean(false) => FinalPhase::Nothing,
+            DeValue::String(word) if word == "drain" => FinalPhase::Drain,
             _ => {
                 self.unexpected(item, "true, false or \"drain\"");
-                Last::Nothing
+                FinalPhase::Nothing
             }
         };
-        if last != Last::Nothing && !can_be_last {
+        if last != FinalPhase::Nothing && !can_be_last {
             let problem =
                 format!("{} takes an argument, so it can't be a final operation", function.name);
             self.mistake(item.span(), problem);
@@ -280,7 +281,7 @@ impl Reader<'_> {
         let weight =
             item.get_ref().as_integer().and_then(|number| number.as_str().parse::<u32>().ok());
         if weight.is_none() {
-            self.unexpected(item, "a whole number, 0 or more");
+            self.unexpected(item, "an integer, 0 or more");
         }
         weight.map_or(1, u64::from)
     }
@@ -288,7 +289,7 @@ impl Reader<'_> {
     fn values(&mut self, item: &Item<'_>, function: &Function) -> Vec<Value> {
         if !function.takes.takes_values() {
             let problem =
-                format!("the checker needs other values for {}: leave `values` out", function.name);
+                format!("the checker chooses the values for {}: remove `values`", function.name);
             self.mistake(item.span(), problem);
         }
         match item.get_ref() {
@@ -320,7 +321,7 @@ impl Reader<'_> {
     fn check_keys(
         &mut self,
         table: &DeTable<'_>,
-        place: Range<usize>,
+        span: Range<usize>,
         of: &str,
         known: &[KnownKey],
     ) {
@@ -330,8 +331,8 @@ impl Reader<'_> {
             let name = key.get_ref();
             self.mistake(key.span(), format!("{of} has no key `{name}`. {}", advice(name, &names)));
         }
-        for key in known.iter().filter(|key| key.is_needed && !table.contains_key(key.name)) {
-            self.mistake(place.clone(), format!("{of} needs the key `{}`: {}", key.name, key.doc));
+        for key in known.iter().filter(|key| key.is_required && !table.contains_key(key.name)) {
+            self.mistake(span.clone(), format!("{of} needs the key `{}`: {}", key.name, key.doc));
         }
     }
 
@@ -355,7 +356,7 @@ impl Reader<'_> {
         self.mistakes.push(Mistake::unexpected(self.text, item, expected));
     }
 
-    fn mistake(&mut self, place: Range<usize>, problem: impl Into<String>) {
-        self.mistakes.push(Mistake::new(self.text, place, problem));
+    fn mistake(&mut self, span: Range<usize>, problem: impl Into<String>) {
+        self.mistakes.push(Mistake::new(self.text, span, problem));
     }
 }

@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use glomers_check::registry;
 
-use super::functions::{self, Argument, Function, Shown};
+use super::functions::{self, Argument, Function, Output};
 use super::keys::{self, Key};
 
-/// All keys, and what each checker can judge, in Markdown.
+/// All keys, and the operations of each checker, in Markdown.
 pub fn reference() -> String {
     let mut page = String::new();
     for (title, keys) in [
@@ -16,8 +16,8 @@ pub fn reference() -> String {
         ("Keys of the set-up", keys::SET_UP),
     ] {
         let _ = write!(page, "## {title}\n\n| key | meaning |\n|---|---|\n");
-        for Key { name, is_needed, doc } in keys {
-            let needed = if *is_needed { ", needed" } else { "" };
+        for Key { name, is_required, doc } in keys {
+            let needed = if *is_required { ", required" } else { "" };
             let _ = writeln!(page, "| `{name}`{needed} | {doc} |");
         }
         page.push('\n');
@@ -26,7 +26,7 @@ pub fn reference() -> String {
         "## Checkers and their operations\n\n| checker | what it checks | takes `$key` |\n\
          |---|---|---|\n",
     );
-    let checkers = || functions::ALL.iter().flat_map(|judged| judged.checkers);
+    let checkers = || functions::ALL.iter().flat_map(|data_type| data_type.checkers);
     for entry in
         registry::ALL.iter().filter(|entry| checkers().any(|checker| *checker == entry.name))
     {
@@ -36,23 +36,23 @@ pub fn reference() -> String {
     page.push_str(
         "\n| checkers | operation | in the request | in the reply |\n|---|---|---|---|\n",
     );
-    for judged in functions::ALL {
-        let names: Vec<String> = judged.checkers.iter().map(|name| format!("`{name}`")).collect();
+    for data_type in functions::ALL {
+        let names: Vec<String> =
+            data_type.checkers.iter().map(|name| format!("`{name}`")).collect();
         let names = names.join(", ");
-        for function in judged.functions {
-            let Function { name, takes, shows, .. } = function;
+        for function in data_type.functions {
+            let Function { name, takes, output, .. } = function;
             let _ = writeln!(
                 page,
                 "| {names} | `{name}` | {} | {} |",
                 describe_argument(*takes),
-                describe_shown(*shows)
+                describe_output(*shows)
             );
         }
-        if judged.functions.is_empty() {
+        if data_type.functions.is_empty() {
             let _ = writeln!(
                 page,
-                "| {names} | any | `$value`, a new number, if it is there | `$value`, if it is \
-                 there |"
+                "| {names} | any | `$value`, a new integer (optional) | `$value` (optional) |"
             );
         }
     }
@@ -64,10 +64,7 @@ fn describe_argument(argument: Argument) -> String {
         Argument::Nothing => String::new(),
         Argument::New => "`$value`: 0, 1, 2, …, each once".to_owned(),
         Argument::Few => format!("`$value`: from 0 to {}", functions::FEW - 1),
-        Argument::Change => {
-            "`$from`, the value that is expected, and `$to`, the one that takes its place"
-                .to_owned()
-        }
+        Argument::Change => "`$from`, the expected value, and `$to`, the new value".to_owned(),
         Argument::Amount { lowest, count } => {
             format!("`$value`: from {lowest} to {}", lowest + count as i64 - 1)
         }
@@ -84,14 +81,16 @@ fn describe_argument(argument: Argument) -> String {
     }
 }
 
-fn describe_shown(shown: Shown) -> &'static str {
-    match shown {
-        Shown::Nothing => "",
-        Shown::Value => "`$value`",
-        Shown::ValueOrNothing => "`$value`; a reply without it says that there was nothing",
-        Shown::Integer => "`$value`, an integer",
-        Shown::Elements => "`$value`, a list of all elements",
-        Shown::Balances => "`$value`, an object with the balance of each account",
-        Shown::Transaction => "`$value`, the same list with what was read in place of `null`",
+fn describe_output(output: Output) -> &'static str {
+    match output {
+        Output::Nothing => "",
+        Output::Value => "`$value`",
+        Output::ValueOrNothing => "`$value`; a reply without it means that there was no value",
+        Output::Integer => "`$value`, an integer",
+        Output::Elements => "`$value`, a list of all values",
+        Output::Balances => "`$value`, an object with the balance of each account",
+        Output::Transaction => {
+            "`$value`, the same list with each `null` replaced by the value that was read"
+        }
     }
 }

@@ -11,13 +11,13 @@ use glomers_check::Validity;
 use glomers_node::{ErrorCode, Router, RpcError, messages};
 use serde_json::{Value as Json, json};
 
-use super::functions::{self, Argument, Judged, Shown};
+use super::functions::{self, Argument, DataType, Output};
 use super::read;
 use crate::{Outcome, Simulation};
 
 messages! {
     "ask" struct Ask { f: String, #[serde(default)] value: Json }
-        => "ask_ok" struct Told { value: Json };
+        => "ask_ok" struct Answer { value: Json };
 }
 
 /// A server for any checker. All servers of a run share one object.
@@ -37,7 +37,7 @@ struct Object {
 }
 
 impl Server {
-    async fn ask(&self, Ask { f, value }: Ask) -> Result<Told, RpcError> {
+    async fn ask(&self, Ask { f, value }: Ask) -> Result<Answer, RpcError> {
         let mut object = self.object.borrow_mut();
         let refused = |is_refused| match is_refused {
             true => Err(RpcError::new(ErrorCode::PRECONDITION_FAILED, "not now")),
@@ -77,7 +77,7 @@ impl Server {
                 Json::Null
             }
         };
-        Ok(Told { value })
+        Ok(Answer { value })
     }
 }
 
@@ -127,9 +127,9 @@ impl Object {
 }
 
 /// A file with everything that a checker knows.
-fn text(checker: &str, judged: &Judged) -> String {
+fn text(checker: &str, data_type: &DataType) -> String {
     let any = [functions::Function::any("poke")];
-    let functions = if judged.functions.is_empty() { &any[..] } else { judged.functions };
+    let functions = if data_type.functions.is_empty() { &any[..] } else { data_type.functions };
     let operations = functions.iter().map(|function| {
         let value = match function.takes {
             Argument::Nothing => "",
@@ -137,11 +137,11 @@ fn text(checker: &str, judged: &Judged) -> String {
             Argument::Transfer => r#", value = ["$from", "$to", "$amount"]"#,
             _ => r#", value = "$value""#,
         };
-        let shown = if function.shows == Shown::Nothing { "$any" } else { "$value" };
+        let output = if function.output == Output::Nothing { "$any" } else { "$value" };
         let name = function.name;
         format!(
             "[operations.{name}]\nrequest = {{ type = \"ask\", f = \"{name}\"{value} }}\nok = {{ \
-             type = \"ask_ok\", value = \"{shown}\" }}\n"
+             type = \"ask_ok\", value = \"{output}\" }}\n"
         )
     });
     format!("name = \"a-test\"\nchecker = \"{checker}\"\n{}", operations.collect::<String>())
@@ -156,10 +156,10 @@ fn run(text: &str, checker: &'static str, is_wrong: bool) -> Outcome {
 }
 
 #[test]
-fn every_checker_judges_the_operations_of_a_file() {
-    for judged in functions::ALL {
-        for checker in judged.checkers {
-            let text = text(checker, judged);
+fn every_checker_works_with_a_workload_file() {
+    for data_type in functions::ALL {
+        for checker in data_type.checkers {
+            let text = text(checker, data_type);
             let good = run(&text, checker, false);
             assert_eq!(
                 good.validity,
@@ -183,8 +183,9 @@ fn every_checker_judges_the_operations_of_a_file() {
 #[test]
 fn every_checker_is_in_the_reference_or_has_a_reason_not_to_be() {
     for entry in glomers_check::registry::ALL {
-        let is_known = functions::ALL.iter().any(|judged| judged.checkers.contains(&entry.name));
-        let is_excused = functions::NOT_JUDGED.iter().any(|(name, _)| *name == entry.name);
+        let is_known =
+            functions::ALL.iter().any(|data_type| data_type.checkers.contains(&entry.name));
+        let is_excused = functions::UNSUPPORTED.iter().any(|(name, _)| *name == entry.name);
         assert!(is_known != is_excused, "{}", entry.name);
     }
 }
@@ -211,7 +212,7 @@ fn mistakes(old: &str, new: &str) -> Vec<String> {
 }
 
 #[test]
-fn each_mistake_is_told_with_its_place_and_what_was_expected() {
+fn each_error_has_its_position_and_what_was_expected() {
     for (old, new, expected) in [
         (
             "\"queue\"",
@@ -239,7 +240,7 @@ fn each_mistake_is_told_with_its_place_and_what_was_expected() {
         (
             "weight = 3",
             "weight = -3",
-            "line 7, column 10: expected a whole number, 0 or more, found -3",
+            "line 7, column 10: expected an integer, 0 or more, found -3",
         ),
         (
             "\"$value\"",
@@ -283,7 +284,7 @@ fn each_mistake_is_told_with_its_place_and_what_was_expected() {
     let (start, _) = QUEUE.split_once("[operations.dequeue]").expect("it is there");
     let blind = read(start).err().expect("nothing can be wrong").to_string();
     assert!(
-        blind.contains("the checker queue would have nothing to judge: add dequeue"),
+        blind.contains("the checker queue would have nothing to check: add dequeue"),
         "{blind}"
     );
     let still = read(&start.replace("weight = 3", "weight = 0"))
@@ -294,7 +295,7 @@ fn each_mistake_is_told_with_its_place_and_what_was_expected() {
 }
 
 #[test]
-fn several_mistakes_are_told_at_once_and_in_order() {
+fn several_errors_are_reported_together_and_in_order() {
     let said = mistakes(
         "weight = 3\n\n[operations.dequeue]\nrequest",
         "wait = 3\n\n[operations.dequeue]\nreqest",
@@ -306,7 +307,7 @@ fn several_mistakes_are_told_at_once_and_in_order() {
 #[test]
 fn a_file_may_name_the_values_the_keys_and_what_errors_mean() {
     let text = r#"
-        name = "colours"
+        name = "colors"
         checker = "register"
         timeout = "1s"
 
@@ -316,29 +317,29 @@ fn a_file_may_name_the_values_the_keys_and_what_errors_mean() {
 
         [operations.read]
         request = { type = "ask", f = "read", value = { key = "$key" } }
-        ok = [{ type = "ask_ok", value = { colour = "$value" } }, 20]
+        ok = [{ type = "ask_ok", value = { color = "$value" } }, 20]
 
         [operations.write]
-        request = { type = "ask", f = "write", value = { key = "$key", colour = "$value", price = "$$5" } }
+        request = { type = "ask", f = "write", value = { key = "$key", color = "$value", price = "$$5" } }
         ok = { type = "ask_ok", value = "$any" }
         fail = 14
         info = 11
         values = ["red", "green"]
     "#;
     #[derive(Default)]
-    struct Colours {
+    struct Colors {
         by_key: RefCell<BTreeMap<String, Json>>,
         asked: RefCell<u64>,
     }
-    impl Colours {
-        async fn ask(&self, Ask { f, value }: Ask) -> Result<Told, RpcError> {
+    impl Colors {
+        async fn ask(&self, Ask { f, value }: Ask) -> Result<Answer, RpcError> {
             let key = value["key"].to_string();
             match f.as_str() {
                 "set-up" => assert_eq!(value, json!(["n0"])),
                 "read" => {
                     let absent = || RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "no such key");
-                    let colour = self.by_key.borrow().get(&key).cloned().ok_or_else(absent)?;
-                    return Ok(Told { value: json!({"colour": colour}) });
+                    let color = self.by_key.borrow().get(&key).cloned().ok_or_else(absent)?;
+                    return Ok(Answer { value: json!({"color": color}) });
                 }
                 _ => {
                     assert_eq!(value["price"], "$5");
@@ -349,10 +350,10 @@ fn a_file_may_name_the_values_the_keys_and_what_errors_mean() {
                             "come back later",
                         ));
                     }
-                    self.by_key.borrow_mut().insert(key, value["colour"].clone());
+                    self.by_key.borrow_mut().insert(key, value["color"].clone());
                 }
             }
-            Ok(Told { value: Json::Null })
+            Ok(Answer { value: Json::Null })
         }
     }
     let simulation = Simulation::of_file(text)
@@ -360,7 +361,7 @@ fn a_file_may_name_the_values_the_keys_and_what_errors_mean() {
         .concurrency(4)
         .rate_hz(50.0)
         .setting("key-count", "3");
-    let outcome = simulation.run(|_| Router::new(Colours::default()).on(Colours::ask));
+    let outcome = simulation.run(|_| Router::new(Colors::default()).on(Colors::ask));
     outcome.assert_valid();
     let history = outcome.history_edn();
     for part in

@@ -7,7 +7,7 @@ use glomers_check::{Name, Operation, Value};
 use glomers_node::Random;
 
 use super::functions::Argument;
-use super::{FileOperation, FileWorkload, Last};
+use super::{FileOperation, FileWorkload, FinalPhase};
 use crate::plan::Plan;
 use crate::workloads::generator::{
     Context, EachThread, Generator, Next, OperationRequest, Stagger, TimeLimit,
@@ -19,7 +19,7 @@ use crate::workloads::transactions::{Keys, Transactions};
 const DRAIN_LIMIT: Duration = Duration::from_secs(10);
 const DRAIN_RATE_HZ: f64 = 1000.0;
 
-/// Draws operations by their weights.
+/// Chooses operations at random, by their weights.
 pub(super) struct Traffic {
     workload: &'static FileWorkload,
     total_weight: u64,
@@ -46,57 +46,57 @@ impl Traffic {
     }
 
     /// The function and the argument of the next operation.
-    pub(super) fn draw(&mut self, random: &mut Random) -> (Name, Value) {
-        let operation = self.draw_operation(random);
+    pub(super) fn generate(&mut self, random: &mut Random) -> (Name, Value) {
+        let operation = self.next_operation(random);
         let function = operation.function;
         if let (Argument::Transaction(_), Some(transactions)) =
             (function.takes, &mut self.transactions)
         {
-            return transactions.draw(random);
+            return transactions.generate(random);
         }
-        let mut argument = function.takes.draw(&mut self.next, &operation.values, random);
+        let mut argument = function.takes.generate(&mut self.next, &operation.values, random);
         if operation.has_key {
-            let place = self.keys.draw(random);
+            let index = self.keys.generate(random);
             let key =
-                if function.is_read { self.keys.read(place) } else { self.keys.write(place).0 };
+                if function.is_read { self.keys.read(index) } else { self.keys.write(index).0 };
             argument = Value::Vector(vec![Value::from(key), argument]);
         }
         (function.name.into(), argument)
     }
 
-    fn draw_operation(&self, random: &mut Random) -> &'static FileOperation {
+    fn next_operation(&self, random: &mut Random) -> &'static FileOperation {
         let mut left = random.below(self.total_weight);
-        let drawn = self.workload.operations.iter().find(|operation| {
-            let is_drawn = left < operation.weight;
+        let chosen = self.workload.operations.iter().find(|operation| {
+            let is_chosen = left < operation.weight;
             left = left.saturating_sub(operation.weight);
-            is_drawn
+            is_chosen
         });
-        drawn.expect("the weights add up to their total")
+        chosen.expect("the weights add up to their total")
     }
 }
 
 /// The final operations, one after the other. `None` if there are none.
-pub(super) fn last_operations(workload: &FileWorkload) -> Option<Box<dyn Generator>> {
+pub(super) fn final_operations(workload: &FileWorkload) -> Option<Box<dyn Generator>> {
     let last = |operation: &FileOperation| {
         let request = OperationRequest::new(0, operation.function.name, ()).with("final?", true);
         match operation.last {
-            Last::Nothing => None,
-            Last::Once => Some(EachThread::new(request)),
-            Last::Drain => Some(EachThread::until_nothing(request)),
+            FinalPhase::Nothing => None,
+            FinalPhase::Once => Some(EachThread::new(request)),
+            FinalPhase::Drain => Some(EachThread::until_nothing(request)),
         }
     };
     let limited = |each| TimeLimit::new(DRAIN_LIMIT, Stagger::new(DRAIN_RATE_HZ, each));
-    let generators: VecDeque<LastOperation> =
+    let generators: VecDeque<FinalOperation> =
         workload.operations.iter().filter_map(last).map(limited).collect();
-    (!generators.is_empty()).then(|| Box::new(InTurn(generators)) as Box<dyn Generator>)
+    (!generators.is_empty()).then(|| Box::new(Sequence(generators)) as Box<dyn Generator>)
 }
 
-type LastOperation = TimeLimit<Stagger<EachThread>>;
+type FinalOperation = TimeLimit<Stagger<EachThread>>;
 
 /// Generators one after the other.
-struct InTurn(VecDeque<LastOperation>);
+struct Sequence(VecDeque<FinalOperation>);
 
-impl Generator for InTurn {
+impl Generator for Sequence {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
         while let Some(first) = self.0.front_mut() {
             match first.next(context) {

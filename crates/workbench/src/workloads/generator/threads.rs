@@ -18,7 +18,7 @@ impl FreeThreads {
         Self { free: (0..count).collect(), position: (0..count).collect() }
     }
 
-    /// Any free thread, each with the same chance.
+    /// A free thread, chosen uniformly at random.
     pub fn pick(&self, random: &mut Random) -> Option<usize> {
         match self.free.len() {
             0 => None,
@@ -45,14 +45,17 @@ impl FreeThreads {
     /// Takes a thread that is free.
     pub fn take(&mut self, thread: usize) {
         let position = std::mem::replace(&mut self.position[thread], BUSY);
-        assert!(position != BUSY, "thread {thread} got a second operation while one was under way");
+        assert!(
+            position != BUSY,
+            "thread {thread} got a second operation while one was in progress"
+        );
         self.free.swap_remove(position);
         if let Some(&moved) = self.free.get(position) {
             self.position[moved] = position;
         }
     }
 
-    /// Gives a thread back.
+    /// Marks a thread as free.
     pub fn give_back(&mut self, thread: usize) {
         assert!(
             !self.contains(thread),

@@ -20,7 +20,7 @@ const MEAN_PAUSE: Duration = Duration::from_millis(200);
 const SHORT_PAUSE: Duration = Duration::from_millis(5);
 /// How long to keep polling without progress. If messages were lost, polling would otherwise never
 /// end.
-const PATIENCE: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Every client crashes, is replaced by a new one, chooses all keys, and polls.
 ///
@@ -97,7 +97,7 @@ impl Generator for CatchUp {
             self.threads = context.processes.iter().map(|_| thread()).collect();
             self.advanced_at = context.now;
         }
-        if context.now >= self.advanced_at + PATIENCE {
+        if context.now >= self.advanced_at + STALL_TIMEOUT {
             return Next::Done;
         }
         let (mut waits, mut due) = (false, None);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_begins_anew_and_polls_until_it_has_seen_all() {
+    fn a_client_restarts_and_polls_until_it_has_seen_everything() {
         let mut bench = bench(&[("a", 5), ("b", 0)]);
         assert_eq!(bench.run(OperationKind::Info, None), "crash nil");
         assert_eq!(bench.run(OperationKind::Ok, None), r#"assign ["a" "b"]"#);
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_was_sent_there_is_nothing_to_do() {
+    fn there_are_no_final_polls_without_sends() {
         assert_eq!(bench(&[]).next(), Next::Done);
     }
 }

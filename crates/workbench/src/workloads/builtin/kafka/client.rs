@@ -69,7 +69,7 @@ impl Client for LogClient {
             let ended = if operation.f == "crash" {
                 Operation { kind: OperationKind::Info, ..operation }
             } else {
-                let result = consumer.carry_out(&connection, &operation).await;
+                let result = consumer.execute(&connection, &operation).await;
                 complete(operation, result, chooses_keys)
             };
             if ended.kind != OperationKind::Info {
@@ -82,7 +82,7 @@ impl Client for LogClient {
 
 impl Consumer {
     /// Executes the operation, and returns its value with the results filled in.
-    async fn carry_out(
+    async fn execute(
         &mut self,
         connection: &Connection,
         operation: &Operation,

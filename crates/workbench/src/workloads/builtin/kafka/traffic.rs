@@ -12,10 +12,10 @@ use crate::workloads::prelude::*;
 use crate::workloads::transactions::{Access, Transactions};
 
 /// The probability of an assignment instead of a send or a poll.
-const ASSIGN_CHANCE: f64 = 1.0 / 64.0;
+const ASSIGN_PROBABILITY: f64 = 1.0 / 64.0;
 
 /// The probability that an assignment covers all keys with messages that were sent but not polled.
-const CATCH_UP_CHANCE: f64 = 1.0 / 3.0;
+const CATCH_UP_PROBABILITY: f64 = 1.0 / 3.0;
 
 /// How often one client crashes, on average.
 const CRASH_INTERVAL: Duration = Duration::from_secs(30);
@@ -25,8 +25,8 @@ pub(super) struct Traffic {
     accesses: Transactions,
     /// The largest number of sends and polls in one operation.
     max_length: u64,
-    /// Accesses that were drawn, and postponed until their keys are assigned.
-    put_off: Option<Vec<Access>>,
+    /// Generated accesses that are postponed until their keys are assigned.
+    postponed: Option<Vec<Access>>,
     /// How clients get their keys.
     sub_via: &'static str,
     /// Shared with the final polls.
@@ -45,7 +45,7 @@ impl Traffic {
         Self {
             accesses: Transactions::new("append", &plan.settings),
             max_length,
-            put_off: None,
+            postponed: None,
             sub_via: if has_group { SUBSCRIBE.name } else { ASSIGN },
             progress,
             mean_crash_pause: CRASH_INTERVAL / u32::try_from(plan.concurrency).unwrap_or(u32::MAX),
@@ -53,8 +53,8 @@ impl Traffic {
         }
     }
 
-    /// Whether it is time for a crash. The pauses between crashes are drawn from zero to twice the
-    /// mean.
+    /// Whether it is time for a crash. The pauses between crashes are uniform from zero to twice
+    /// the mean.
     fn crashes(&mut self, now: Time, random: &mut Random) -> bool {
         if now < self.crash_due {
             return false;
@@ -63,16 +63,16 @@ impl Traffic {
         true
     }
 
-    fn draw(&mut self, random: &mut Random) -> Vec<Access> {
-        // Skip the draw if there is no choice, so that existing seeds keep their runs.
+    fn generate(&mut self, random: &mut Random) -> Vec<Access> {
+        // Use no random number if there is no choice, so that existing seeds keep their runs.
         let length = if self.max_length > 1 { 1 + random.below(self.max_length) } else { 1 };
-        (0..length).map(|_| self.accesses.draw_access(random)).collect()
+        (0..length).map(|_| self.accesses.next_access(random)).collect()
     }
 
     fn assign(&self, thread: usize, accesses: &[Access], random: &mut Random) -> OperationRequest {
         let mut keys: Vec<String> = Vec::new();
         let progress = self.progress.borrow();
-        let catches_up = random.chance(CATCH_UP_CHANCE) && !progress.unseen.sent.is_empty();
+        let catches_up = random.chance(CATCH_UP_PROBABILITY) && !progress.unseen.sent.is_empty();
         if catches_up {
             keys.extend(progress.unseen.sent.keys().cloned());
         }
@@ -101,10 +101,10 @@ impl Generator for Traffic {
         if self.crashes(context.now, context.random) {
             return Next::Operation(OperationRequest::new(thread, "crash", ()));
         }
-        let accesses = self.put_off.take().unwrap_or_else(|| self.draw(context.random));
-        if context.random.chance(ASSIGN_CHANCE) {
+        let accesses = self.postponed.take().unwrap_or_else(|| self.generate(context.random));
+        if context.random.chance(ASSIGN_PROBABILITY) {
             let request = self.assign(thread, &accesses, context.random);
-            self.put_off = Some(accesses);
+            self.postponed = Some(accesses);
             return Next::Operation(request);
         }
         let send = |access: &Access| {
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn some_assignments_take_in_what_nobody_polled() {
+    fn some_assignments_include_keys_with_unpolled_messages() {
         let assignments: Vec<Operation> =
             operations(6_400).into_iter().filter(|operation| operation.f == "assign").collect();
         let catching_up =

@@ -7,7 +7,7 @@ use glomers_check::{OperationKind, Value};
 use glomers_protocol::{Body, RpcError};
 use toml::de::{DeTable, DeValue};
 
-use super::super::functions::{Function, Shown};
+use super::super::functions::{Function, Output};
 use super::super::keep;
 use super::super::pattern::{self, ANY, Entries, Pattern};
 use super::Reader;
@@ -25,7 +25,7 @@ pub(super) struct Answers(Vec<Answer>);
 struct Answer {
     outcome: OperationKind,
     kind: AnswerKind,
-    place: Range<usize>,
+    span: Range<usize>,
 }
 
 #[derive(PartialEq)]
@@ -35,7 +35,7 @@ enum AnswerKind {
 }
 
 impl Answer {
-    fn shows_value(&self) -> bool {
+    fn has_value(&self) -> bool {
         matches!(&self.kind, AnswerKind::Message(_, fields) if pattern::mention(fields, VALUE))
     }
 
@@ -60,10 +60,10 @@ impl Answers {
 
     /// The shapes of the replies other than errors.
     pub(super) fn replies(&self, function: &Function) -> Vec<Reply> {
-        let shape = |variable: &str| match function.shows {
-            Shown::Integer if variable == VALUE => Shape::Integer,
-            Shown::Elements | Shown::Transaction if variable == VALUE => Shape::List(&Shape::Any),
-            Shown::Balances if variable == VALUE => Shape::Object(&Shape::Integer),
+        let shape = |variable: &str| match function.output {
+            Output::Integer if variable == VALUE => Shape::Integer,
+            Output::Elements | Output::Transaction if variable == VALUE => Shape::List(&Shape::Any),
+            Output::Balances if variable == VALUE => Shape::Object(&Shape::Integer),
             _ => Shape::Any,
         };
         self.messages()
@@ -93,14 +93,14 @@ impl Answers {
                 AnswerKind::Error(code) => format!("error {code}"),
             };
             let meaning = match answer.outcome {
-                OperationKind::Fail => "nothing has happened",
-                OperationKind::Info => "it may have happened",
-                _ if function.shows == Shown::ValueOrNothing && !answer.shows_value() => {
-                    "there is nothing"
+                OperationKind::Fail => "the operation had no effect",
+                OperationKind::Info => "the outcome is unknown",
+                _ if function.output == Output::ValueOrNothing && !answer.has_value() => {
+                    "there is no value"
                 }
-                _ => "it has happened",
+                _ => "the operation succeeded",
             };
-            format!(" Answer {name} if {meaning}.")
+            format!(" Reply with {name} if {meaning}.")
         });
         others.collect()
     }
@@ -124,7 +124,7 @@ impl Reader<'_> {
         }
         for reserved in ["msg_id", "in_reply_to"] {
             if let Some((key, _)) = table.get_key_value(reserved) {
-                self.mistake(key.span(), format!("the protocol sets `{reserved}`: leave it out"));
+                self.mistake(key.span(), format!("the protocol sets `{reserved}`: remove it"));
             }
         }
         let mut fields = self.fields(table, variables);
@@ -153,7 +153,7 @@ impl Reader<'_> {
                             variables.iter().map(|name| format!("${name}")).collect();
                         let known: Vec<&str> = known.iter().map(String::as_str).collect();
                         let advice = match known.is_empty() {
-                            true => "No variables are allowed in this place.".to_owned(),
+                            true => "No variables are allowed here.".to_owned(),
                             false => advice(text, &known),
                         };
                         self.mistake(
@@ -202,8 +202,8 @@ impl Reader<'_> {
             ("info", OperationKind::Info),
         ] {
             let Some(item) = table.get(key) else { continue };
-            let shows = outcome == OperationKind::Ok && function.shows != Shown::Nothing;
-            let variables = if shows { &[VALUE, ANY][..] } else { &[ANY][..] };
+            let has_output = outcome == OperationKind::Ok && function.output != Output::Nothing;
+            let variables = if has_output { &[VALUE, ANY][..] } else { &[ANY][..] };
             let one = std::slice::from_ref(item);
             let items = item.get_ref().as_array().map_or(one, |items| &items[..]);
             let found = items.iter().filter_map(|item| self.answer(item, outcome, variables));
@@ -212,29 +212,26 @@ impl Reader<'_> {
         if self.mistakes.len() > before || answers.is_empty() {
             return Answers(answers);
         }
-        for (place, answer) in answers.iter().enumerate() {
-            if answers[..place].iter().any(|earlier| earlier.covers(answer)) {
+        for (index, answer) in answers.iter().enumerate() {
+            if answers[..index].iter().any(|earlier| earlier.covers(answer)) {
                 self.mistake(
-                    answer.place.clone(),
-                    "this reply can never match: an earlier one matches everything that it does",
+                    answer.span.clone(),
+                    "this reply can never match: an earlier one already covers it",
                 );
             }
         }
         let successes = || answers.iter().filter(|answer| answer.outcome == OperationKind::Ok);
-        let wants_value = function.shows != Shown::Nothing && !is_any;
+        let wants_value = function.output != Output::Nothing && !is_any;
         let can_be_nothing =
-            function.shows == Shown::ValueOrNothing && successes().any(Answer::shows_value);
-        let blind =
-            successes().find(|answer| wants_value && !can_be_nothing && !answer.shows_value());
-        if let Some(answer) = blind {
+            function.output == Output::ValueOrNothing && successes().any(Answer::has_value);
+        let without_value =
+            successes().find(|answer| wants_value && !can_be_nothing && !answer.has_value());
+        if let Some(answer) = without_value {
             let problem =
                 format!("`$value` is missing: the checker needs the result of {}", function.name);
-            self.mistake(answer.place.clone(), problem);
+            self.mistake(answer.span.clone(), problem);
         } else if !answers.iter().any(|answer| matches!(answer.kind, AnswerKind::Message(..))) {
-            self.mistake(
-                answers[0].place.clone(),
-                "an operation needs a reply that isn't an error",
-            );
+            self.mistake(answers[0].span.clone(), "an operation needs a reply that isn't an error");
         }
         Answers(answers)
     }
@@ -262,6 +259,6 @@ impl Reader<'_> {
                 return None;
             }
         };
-        Some(Answer { outcome, kind, place: item.span() })
+        Some(Answer { outcome, kind, span: item.span() })
     }
 }

@@ -1,0 +1,117 @@
+//! Nodes that fail for good, and nodes that are only slow.
+
+use std::cell::Cell;
+use std::future::pending;
+use std::time::Duration;
+
+use glomers_check::Validity;
+use glomers_node::{ErrorCode, Node, Router, RpcError, Time, messages};
+use glomers_workbench::{Outcome, Simulation};
+
+use super::kinds;
+
+messages! {
+    "echo" struct Echo { echo: String } => "echo_ok" struct EchoOk { echo: String };
+    "add" struct Add { delta: i64 } => "add_ok" struct AddOk {};
+    "read" struct Read {} => "read_ok" struct ReadOk { value: i64 };
+}
+
+/// What a node does with each request from some time on.
+#[derive(Clone, Copy)]
+enum Symptom {
+    Hangs,
+    Fails(ErrorCode),
+    /// Replies after the client's timeout of five seconds.
+    IsSlow,
+}
+
+struct Server {
+    node: Node,
+    /// The symptom, and the second at which it starts.
+    illness: Option<(Symptom, u64)>,
+    total: &'static Cell<i64>,
+}
+
+impl Server {
+    async fn suffer(&self) -> Result<(), RpcError> {
+        let has_started = |second| self.node.now() >= Time::ZERO + Duration::from_secs(second);
+        match self.illness.filter(|(_, second)| has_started(*second)) {
+            None => {}
+            Some((Symptom::Hangs, _)) => pending::<()>().await,
+            Some((Symptom::Fails(code), _)) => return Err(RpcError::new(code, "no quorum")),
+            Some((Symptom::IsSlow, _)) => self.node.sleep(Duration::from_secs(6)).await,
+        }
+        Ok(())
+    }
+
+    async fn echo(&self, Echo { echo }: Echo) -> Result<EchoOk, RpcError> {
+        self.suffer().await.map(|()| EchoOk { echo })
+    }
+
+    async fn add(&self, Add { delta }: Add) -> Result<AddOk, RpcError> {
+        self.suffer().await?;
+        self.total.set(self.total.get() + delta);
+        Ok(AddOk {})
+    }
+
+    async fn read(&self, _: Read) -> Result<ReadOk, RpcError> {
+        self.suffer().await.map(|()| ReadOk { value: self.total.get() })
+    }
+}
+
+/// Runs two nodes for 20 seconds, of which those in `sick` develop a symptom.
+fn run(simulation: Simulation, sick: &'static [&str], illness: (Symptom, u64)) -> Outcome {
+    let total: &'static Cell<i64> = Box::leak(Box::default());
+    let simulation = simulation.node_count(2).rate_hz(20.0).time_limit(Duration::from_secs(20));
+    simulation.run(move |node| {
+        let illness = sick.contains(&node.id().as_str()).then_some(illness);
+        Router::new(Server { node, illness, total })
+            .on(Server::echo)
+            .on(Server::add)
+            .on(Server::read)
+    })
+}
+
+fn partitioned(workload: &str) -> Simulation {
+    Simulation::new(workload).nemesis_script("at 2s for 2s cut n0 from n1")
+}
+
+const BOTH: &[&str] = &["n0", "n1"];
+
+#[test]
+fn nodes_that_fail_for_good_after_a_fault_are_invalid() {
+    let unavailable = Symptom::Fails(ErrorCode::TEMPORARILY_UNAVAILABLE);
+    let outcomes = [
+        run(partitioned("echo"), BOTH, (Symptom::Hangs, 3)),
+        run(partitioned("echo"), BOTH, (unavailable, 3)),
+        run(partitioned("echo"), BOTH, (Symptom::Fails(ErrorCode::TIMEOUT), 3)),
+        run(partitioned("g-counter"), BOTH, (Symptom::Hangs, 3)),
+        run(partitioned("g-counter"), &["n1"], (Symptom::Hangs, 3)),
+        run(Simulation::new("echo"), &["n1"], (Symptom::Hangs, 3)),
+    ];
+    for outcome in &outcomes {
+        assert_eq!(kinds(outcome), ["recovery"], "{}", outcome.sentence);
+    }
+    let blamed = outcomes.each_ref().map(|outcome| outcome.headline.as_ref()?.node.as_deref());
+    assert_eq!(blamed, [None, None, None, None, Some("n1"), Some("n1")]);
+    let sentences = outcomes.map(|outcome| outcome.sentence).join("\n");
+    insta::assert_snapshot!(sentences.replace(|next: char| next.is_ascii_digit(), "#"));
+}
+
+#[test]
+fn slow_nodes_and_late_failures_prove_nothing() {
+    let slow = run(partitioned("g-counter"), &["n1"], (Symptom::IsSlow, 3));
+    let only_final_reads = run(Simulation::new("g-counter"), BOTH, (Symptom::Hangs, 25));
+    for outcome in [slow, only_final_reads] {
+        assert_eq!(outcome.validity, Validity::Unknown, "{}", outcome.sentence);
+        assert_eq!(outcome.headline.and_then(|it| it.kind).as_deref(), Some("no-final-read"));
+    }
+    run(partitioned("echo"), BOTH, (Symptom::Hangs, 19)).assert_valid();
+    run(partitioned("echo"), &[], (Symptom::Hangs, 0)).assert_valid();
+}
+
+#[test]
+fn a_run_without_operations_is_not_valid() {
+    let outcome = Simulation::new("echo").rate_hz(0.0).run(|_| Router::new(()));
+    assert_eq!(outcome.validity, Validity::Unknown);
+}
