@@ -133,6 +133,8 @@ pub enum RemarkKind {
     More,
     /// The verdict of Maelstrom or Jepsen, where it differs.
     Upstream,
+    /// A likely cause of the finding before it, without the prefix `hint:`.
+    Hint,
 }
 
 /// A value that a finding is about, as messages carry it.

@@ -179,7 +179,7 @@ fn a_regression_test_that_gets_no_replies_is_inconclusive() {
     let replay = |kind| sandbox.glomers(format!("replay regressions --bin {hostile} -- {kind}"));
     replay("wrong-echo").expect_code(1).expect_said(&["0 passed, 1 failed"]);
     replay("none").expect_code(0).expect_said(&["1 passed, 0 failed"]);
-    replay("SILENT").expect_code(2).expect_said(&["0 passed, 0 failed, 1 inconclusive"]);
+    replay("never-read").expect_code(2).expect_said(&["0 passed, 0 failed, 1 inconclusive"]);
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn a_cluster_without_nodes_is_rejected() {
 }
 
 #[test]
-#[should_panic(expected = "--key-count would do nothing")]
+#[should_panic(expected = "--key-count has no effect")]
 fn a_setting_of_another_workload_is_rejected() {
     run(&Simulation::new("echo").setting("key-count", "3"));
 }

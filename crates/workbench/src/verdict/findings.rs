@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use glomers_check::{Finding, Validity, Verdict};
+use glomers_check::{Finding, RemarkKind, Validity, Verdict};
 
 use super::failure::Failure;
 use super::tally::Tally;
@@ -47,6 +47,12 @@ impl Combined {
         }
         combined
     }
+}
+
+/// A finding, followed by its hint if it has one.
+pub(super) fn with_hint(finding: Finding, hint: Option<&str>) -> Vec<Finding> {
+    let hint = hint.map(|hint| Finding::new(hint, []).containing(RemarkKind::Hint));
+    [finding].into_iter().chain(hint).collect()
 }
 
 /// Removes duplicate findings, and limits their number and length.

@@ -80,7 +80,10 @@ pub(super) fn report(
     if validity == Validity::Invalid {
         // Next to the headline, which it explains.
         let log = Finding::remark(sentence, []).containing(RemarkKind::Log);
-        findings.insert(findings.len().min(1), log);
+        let is_attached =
+            |next: &&Finding| matches!(next.remark, Some(RemarkKind::More | RemarkKind::Hint));
+        let attached = findings.iter().skip(1).take_while(is_attached).count();
+        findings.insert(findings.len().min(1 + attached), log);
     } else {
         warnings.push(Warning::new(WarningKind::NodeNote, errors.len() as u64, sentence));
     }

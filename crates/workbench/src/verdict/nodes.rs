@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use glomers_check::{Finding, Pen, Text, Validity, Value, Verdict, text};
+use glomers_check::{Finding, RemarkKind, Text, Validity, Value, Verdict, text};
 use glomers_protocol::NodeId;
 use glomers_world::{ExitReport, ProtocolViolation, ProtocolViolations, Traffic, ViolationKind};
 
+use super::findings::with_hint;
 use super::overload;
 use super::run_facts::RunFacts;
 use super::warnings::{Warning, WarningKind};
@@ -22,7 +23,7 @@ pub(super) fn judge(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) ->
     }));
     let flood = overload::flood(facts, ending, traffic);
     let is_flood = flood.is_some();
-    findings.extend(flood);
+    findings.extend(flood.into_iter().flatten());
     findings.extend(violations(facts.violations, is_flood));
     verdict(findings)
 }
@@ -74,13 +75,14 @@ fn exits(facts: &RunFacts<'_>) -> Vec<Finding> {
         let text = naming(&exit.node, |formatter, node| exit.write(formatter, node));
         let is_repeated = facts.exits[..index].iter().any(|earlier| earlier.status == exit.status);
         let text = if is_repeated { text.split_line().0 } else { text };
-        Finding::of(kind, text, []).of_node(exit.node.as_str())
+        with_hint(Finding::of(kind, text, []).of_node(exit.node.as_str()), exit.hint())
     };
-    facts.exits.iter().enumerate().map(died).collect()
+    facts.exits.iter().enumerate().flat_map(died).collect()
 }
 
 fn verdict(findings: Vec<Finding>) -> Verdict {
-    let errors = Value::List(findings.iter().map(|error| Value::string(&error.sentence)).collect());
+    let errors = findings.iter().filter(|finding| finding.remark != Some(RemarkKind::Hint));
+    let errors = Value::List(errors.map(|error| Value::string(&error.sentence)).collect());
     let validity = Validity::from(findings.is_empty());
     Verdict { findings, ..Verdict::new(validity, [("errors", errors)]) }
 }
@@ -95,24 +97,15 @@ fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
         let text = naming(&first.node, |formatter, node| first.write(formatter, node));
         let text = match others.is_empty() {
             true => text,
-            false => {
-                let others = listed(others.iter().copied());
-                // A hint stays on its own line.
-                match text.split_line() {
-                    (line, Some(hint)) => {
-                        text!("{} The same happened on {others}.\n{}", line, hint)
-                    }
-                    (line, None) => text!("{} The same happened on {others}.", line),
-                }
-            }
+            false => text!("{} The same happened on {}.", text, listed(others.iter().copied())),
         };
-        Finding::of(kind(first), text, []).of_node(first.node.as_str())
+        with_hint(Finding::of(kind(first), text, []).of_node(first.node.as_str()), first.hint())
     };
     let is_reported = |(first, _): &&(&ProtocolViolation, BTreeSet<&NodeId>)| {
         let is_storm = matches!(first.kind, ViolationKind::EndlessExchange { .. });
         !(is_flood && (is_storm || first.kind.is_overflow()))
     };
-    let mut findings: Vec<Finding> = rules.iter().filter(is_reported).map(finding).collect();
+    let mut findings: Vec<Finding> = rules.iter().filter(is_reported).flat_map(finding).collect();
     let broken: u64 = violations.count_by_node().values().sum();
     if broken > reported {
         let nodes = violations.count_by_node().len();
@@ -145,15 +138,20 @@ fn by_rule<'a>(
     rules
 }
 
-/// Captures the output of `write` as structured text in which the node's name is marked.
+/// Captures the output of `write`, without its hint, as structured text in which the node's name is
+/// marked.
 fn naming(
     node: &NodeId,
     write: impl Fn(&mut fmt::Formatter<'_>, &dyn fmt::Display) -> fmt::Result,
 ) -> Text {
-    let pen = Pen::default();
-    let name = pen.part(trail::name(node));
-    let written = Written(|formatter: &mut fmt::Formatter<'_>| write(formatter, &name));
-    pen.write(format_args!("{written}"))
+    // Text from nodes is escaped, so it can't contain this placeholder.
+    const NAME: char = '\0';
+    let written = Written(|formatter: &mut fmt::Formatter<'_>| write(formatter, &NAME));
+    let written = format!("{written:#}");
+    match written.split_once(NAME) {
+        Some((before, after)) => text!("{before}{}{after}", trail::name(node)),
+        None => written.into(),
+    }
 }
 
 /// Implements `Display` by calling a function.

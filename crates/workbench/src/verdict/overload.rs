@@ -4,6 +4,7 @@ use glomers_check::{Finding, Validity, Verdict};
 use glomers_protocol::text::list;
 use glomers_world::{Traffic, ViolationKind};
 
+use super::findings::with_hint;
 use super::run_facts::RunFacts;
 use super::warnings::{Warning, WarningKind};
 use crate::run::Ending;
@@ -17,14 +18,16 @@ const FLOOD_PER_CLIENT_MESSAGE: u64 = 100;
 const MANY_PER_OPERATION: u64 = 1_000;
 const MANY_IN_TOTAL: u64 = 5_000;
 
-/// One finding for all nodes, if they exceeded the message limit or made queues overflow.
-pub(super) fn flood(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Option<Finding> {
+/// One finding for all nodes, with its hint, if they exceeded the message limit or made queues
+/// overflow.
+pub(super) fn flood(
+    facts: &RunFacts<'_>,
+    ending: &Ending,
+    traffic: &Traffic,
+) -> Option<Vec<Finding>> {
     if let Ending::MessageStorm(storm) = ending {
-        return Some(Finding::of(
-            "endless-exchange",
-            format!("{storm}\nhint: {}", storm.hint()),
-            [],
-        ));
+        let finding = Finding::of("endless-exchange", storm.to_string(), []);
+        return Some(with_hint(finding, Some(storm.hint())));
     }
     let receiver = facts.violations.kept().iter().find_map(|violation| match &violation.kind {
         ViolationKind::InputOverflow { .. } => Some(violation.node.as_str()),
@@ -42,12 +45,12 @@ pub(super) fn flood(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) ->
         excerpt(receiver, 80),
         count(facts.violations.dropped_count(), "message"),
     );
-    Some(Finding::of("too-many-messages", sentence, []))
+    Some(vec![Finding::of("too-many-messages", sentence, [])])
 }
 
 /// An unknown verdict that says which limit stopped the run, if one did.
 pub(super) fn stopped(facts: &RunFacts<'_>, ending: &Ending) -> Option<Verdict> {
-    let finding = match ending {
+    let findings = match ending {
         Ending::MessageStorm(_) => flood(facts, ending, &Traffic::default())?,
         Ending::CpuLimit { node, .. } | Ending::Overloaded { node } => {
             let violation = facts.violations.kept().iter().find(|violation| {
@@ -55,11 +58,14 @@ pub(super) fn stopped(facts: &RunFacts<'_>, ending: &Ending) -> Option<Verdict> 
                 violation.node == *node
                     && matches!(kind, ViolationKind::CpuLimit { .. } | ViolationKind::Overloaded)
             })?;
-            Finding::new(violation.to_string(), []).of_node(node.as_str())
+            with_hint(
+                Finding::new(format!("{violation:#}"), []).of_node(node.as_str()),
+                violation.hint(),
+            )
         }
         _ => return None,
     };
-    Some(Verdict::bare(Validity::Unknown).with_finding(finding))
+    Some(Verdict { findings, ..Verdict::bare(Validity::Unknown) })
 }
 
 /// A warning if the nodes sent an extreme number of messages per operation.

@@ -46,7 +46,7 @@ pub fn reference() -> String {
                 page,
                 "| {names} | `{name}` | {} | {} |",
                 describe_argument(*takes),
-                describe_output(*shows)
+                describe_output(*output)
             );
         }
         if data_type.functions.is_empty() {
