@@ -1,36 +1,92 @@
-//! Explains the findings of a verdict from the journal.
+//! Explains the findings of a verdict from the journal, or abstains.
 //!
-//! - [`trail`]: what happened to the values, operations or node that a finding names.
-//! - `missed`: why a run missed a limit on messages or latency.
+//! A missing explanation costs the reader minutes, and a false one costs hours. So the engine
+//! relies on what it can check: the protocols of clients and services, and happens-before. It
+//! interprets the nodes' own messages only if the run proves that it can.
+//!
+//! - `recording`: the journal in memory, with requests, replies and operations linked.
+//! - `case`: what a finding is about: values, operations, a node or a limit.
+//! - Three analyses: `reach` (which nodes could have learned of an event), `flow` (which messages
+//!   carried which `values`), and `store` (the contents of the key-value services).
+//! - `detectors`: one function per known mistake. Each returns `evidence`, or nothing.
+//! - `story`: the steps of a case; `wording`: shared phrases.
+//! - [`trail`]: the result.
+//! - `experiment`: replays a run with one change, to test a cause.
 
-mod missed;
+mod case;
+mod detectors;
+mod evidence;
+mod experiment;
+mod flow;
+mod reach;
+mod recording;
+mod store;
+mod story;
 pub mod trail;
+mod values;
+mod wording;
 
 use glomers_check::Finding;
 use glomers_world::journal::Record;
 
+use self::case::{Case, Limit, Question};
+pub use self::evidence::{Claim, EvidenceKind};
+pub use self::experiment::run_experiment;
+use self::recording::Recording;
+use self::story::Story;
 use self::trail::Trail;
+pub use self::values::ClientValue;
 
-/// The trail of a finding's subjects. For a missed limit, it shows what the messages were for, or
-/// the path of a slow value. `None` if the journal has nothing about it. Reads the journal several
-/// times.
+/// The trail of a finding: its cause if there is evidence for one, and the steps that led to it.
+/// `None` if the journal has nothing about the finding. Reads the journal up to three times.
 pub fn trail_of_finding<R: IntoIterator<Item = Record>>(
     mut journal: impl FnMut() -> R,
     finding: &Finding,
 ) -> Option<Trail> {
-    let of_limit = missed::trail(&mut journal, finding);
-    of_limit.or_else(|| Trail::of_finding(journal, finding))
+    if !has_trail(finding) {
+        return None;
+    }
+    let mut question = Question::of_finding(finding);
+    if let Some(Limit::Latency(quantile)) = question.limit {
+        question.choose_by_latency(&mut journal().into_iter(), quantile);
+    }
+    let trail = answer(journal, question);
+    (!trail.steps.is_empty() || !trail.conclusions.is_empty()).then_some(trail)
 }
 
 /// Whether [`trail_of_finding`] can return a trail for this finding.
 pub fn has_trail(finding: &Finding) -> bool {
-    finding.names_something() || missed::is_explainable(finding)
+    finding.names_something() || Question::of_finding(finding).is_about_run()
 }
 
 /// Whether two findings have the same trail, as a finding and its follow-up lines do.
 pub fn have_one_trail(one: &Finding, other: &Finding) -> bool {
-    if missed::is_explainable(one) || missed::is_explainable(other) {
+    if one.limit.is_some() || other.limit.is_some() || !one.names_something() {
         return one.kind == other.kind;
     }
     (&one.operations, &one.subjects, &one.node) == (&other.operations, &other.subjects, &other.node)
 }
+
+fn answer<R: IntoIterator<Item = Record>>(
+    mut journal: impl FnMut() -> R,
+    mut question: Question,
+) -> Trail {
+    if !question.operations.is_empty() {
+        question.find_invocations(&mut journal().into_iter());
+    }
+    diagnose(&mut journal().into_iter(), &question)
+}
+
+/// The engine: reads the journal, runs the detectors, and writes the trail.
+fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> Trail {
+    let run = Recording::read(records, question);
+    let case = Case::new(&run, question);
+    let evidence = detectors::run(&case);
+    // That detector chooses a value of its own, and shows its path.
+    let has_path = evidence.iter().any(|found| found.kind == EvidenceKind::SlowPath);
+    let story = if has_path { Story::default() } else { Story::new(&case) };
+    Trail::new(case.subject(), evidence, story)
+}
+
+#[cfg(test)]
+mod tests;

@@ -6,17 +6,27 @@ use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use glomers_check::Validity;
-use glomers_workbench::run::Ending;
+use glomers_check::Finding;
+use glomers_protocol::text;
 use glomers_workbench::verdict::Conclusion;
 
-/// The most files that a remark names.
+/// How many files a remark names.
 const MAX_NAMED: usize = 3;
 /// Linux's open flags: the mask of the access mode, and the mode for read-only.
 const ACCESS_MODE: i64 = 0o3;
 const READ_ONLY: i64 = 0;
-/// Findings about values that were read and that no operation of the run wrote.
-const UNKNOWN_VALUES: [&str; 3] = ["unexpected", "unsent-read", "unwritten-read"];
+/// The kinds of finding that data from an earlier run can cause.
+const FOREIGN_DATA: [&str; 9] = [
+    "unexpected",
+    "unsent-read",
+    "unwritten-read",
+    "future-read",
+    "duplicate",
+    "duplicate-elements",
+    "wrong-echo",
+    "wrong-read",
+    "nonlinearizable",
+];
 
 /// The files outside `scratch` that nodes have open for writing and that are older than `scratch`.
 /// An earlier run may have written them. Empty if the system does not list the open files of
@@ -61,35 +71,22 @@ fn is_older(file: &Path, began: SystemTime) -> bool {
     fs::symlink_metadata(file).is_ok_and(|file| is_old(&file))
 }
 
-/// A remark for a run that is not valid. It names such files, or warns that unknown values may come
-/// from files that are already closed.
+/// A remark that names such files, if nodes returned data that this run does not account for and
+/// the diagnosis found no other cause. An old file alone proves nothing: it may be a debug log.
 pub(crate) fn remark(files: &[PathBuf], conclusion: &Conclusion) -> Option<String> {
-    if conclusion.validity == Validity::Valid
-        || matches!(conclusion.ending, Ending::Interrupted { .. })
-    {
+    let is_of_foreign_data = |finding: &Finding| {
+        finding.kind.as_deref().is_some_and(|kind| FOREIGN_DATA.contains(&kind))
+    };
+    let has_cause = conclusion.trail.as_ref().is_some_and(|trail| trail.cause().is_some());
+    if files.is_empty() || has_cause || !conclusion.all_findings().any(is_of_foreign_data) {
         return None;
     }
-    let advice = "Each run gives a node a new, empty directory to run in, which GLOMERS_DATA_DIR \
-        names; files elsewhere are still there in the next run.";
-    if !files.is_empty() {
-        let named =
-            glomers_protocol::text::list(files.iter().map(|file| file.display()), MAX_NAMED);
-        let existed = if files.len() == 1 { "existed" } else { "all existed" };
-        return Some(format!(
-            "The nodes write to {named}, which {existed} before this run. Data of an earlier run \
-             may explain the verdict. {advice}"
-        ));
-    }
-    let is_of_unknown =
-        |kind: Option<&str>| kind.is_some_and(|kind| UNKNOWN_VALUES.contains(&kind));
-    let has_unknown =
-        conclusion.all_findings().any(|finding| is_of_unknown(finding.kind.as_deref()));
-    has_unknown.then(|| {
-        format!(
-            "Does a node keep files of its own, such as under $HOME? Then such values may come \
-             from an earlier run. {advice}"
-        )
-    })
+    let files = text::list(files.iter().map(|file| file.display()), MAX_NAMED);
+    Some(format!(
+        "The nodes write to {files}, which existed before this run and may hold data from an \
+         earlier one. Keep a node's files in GLOMERS_DATA_DIR, which is empty at the start of each \
+         run."
+    ))
 }
 
 #[cfg(test)]
@@ -100,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_of_an_earlier_run_is_found_and_nothing_else() {
+    fn only_a_log_from_an_earlier_run_is_found() {
         let home = tempfile::tempdir().expect("a temporary directory");
         let old = home.path().join("old.log");
         File::create(&old).expect("the file can be written");
@@ -112,7 +109,7 @@ mod tests {
         let scratch = scratch
             .into_iter()
             .find(|scratch| !has_times || created(scratch.path()) > created(&old));
-        let scratch = scratch.expect("time goes on");
+        let scratch = scratch.expect("the clock advances");
         let script = "exec 3>>\"$HOME/old.log\" 4>\"$HOME/new.log\" 5>own 6<\"$HOME/old.log\"; \
             echo; read line";
         let mut node = Command::new("/bin/sh");
@@ -121,10 +118,10 @@ mod tests {
             node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("there is a shell");
         let mut ready = [0];
         std::io::Read::read_exact(node.stdout.as_mut().expect("a pipe"), &mut ready)
-            .expect("it says so");
+            .expect("the shell is ready");
         let found = find(scratch.path());
         drop(node.stdin.take());
-        node.wait().expect("it ends");
+        node.wait().expect("the shell exits");
         if has_times && cfg!(target_os = "linux") {
             assert_eq!(found, [old]);
         }

@@ -1,4 +1,4 @@
-//! Counters that miss some additions.
+//! Counters that miss or repeat adds.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -6,8 +6,9 @@ use std::time::Duration;
 use glomers_check::Validity;
 use glomers_node::{Node, Router, RpcError, messages};
 use glomers_workbench::Simulation;
+use glomers_workbench::diagnosis::EvidenceKind;
 
-use super::{plan, run, run_plan, told};
+use super::{explained, plan, run, run_plan};
 
 messages! {
     "add" struct Add { delta: i64 } => "add_ok" struct AddOk {};
@@ -38,13 +39,13 @@ impl Counter {
 fn nodes_that_count_for_themselves() {
     let script = "at 1s client 0 add 5\nat 1.5s client 1 add 7\nat 2s client 1 add 2\n";
     let outcome = run("pn-counter", script, Counter::router);
-    insta::assert_snapshot!(told(&outcome));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
 #[test]
 fn nodes_without_a_service_are_not_compared_with_one() {
-    let told = told(&run("pn-counter", "at 1s client 0 add 5\n", Counter::router));
-    assert!(told.contains("It lacks 5") && !told.contains("in the services"), "{told}");
+    let outcome = run("pn-counter", "at 1s client 0 add 5\n", Counter::router);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
 /// Keeps the sum under one key of `lin-kv`: reads it, and writes it back with what was added.
@@ -70,15 +71,15 @@ fn nodes_that_overwrite_the_sum_of_others() {
     let start = |node| Router::new(Overwritten { node }).on(Overwritten::add).on(Overwritten::read);
     let mut plan = plan("pn-counter");
     plan.latency.mean_ms = 20.0;
-    let told = told(&run_plan(&plan, script, start));
-    assert!(told.contains("It lacks ") && told.contains(", which it had not read."), "{told}");
+    let outcome = run_plan(&plan, script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlindWrite));
 }
 
 messages! {
-    "told" struct Told { delta: i64 } => "told_ok" struct ToldOk {};
+    "increment" struct Increment { delta: i64 } => "increment_ok" struct IncrementOk {};
 }
 
-/// Resends its additions to the other nodes until they confirm them, and adds whatever they send.
+/// Resends its adds to the other nodes until they acknowledge them, and adds whatever they send.
 struct Resent {
     node: Node,
     sum: Cell<i64>,
@@ -90,16 +91,16 @@ impl Resent {
         for peer in self.node.peers().to_vec() {
             let node = self.node.clone();
             self.node.spawn(async move {
-                let told = || node.rpc(peer.clone(), Told { delta: request.delta });
-                while told().timeout(Duration::from_millis(500)).await.is_err() {}
+                let increment = || node.rpc(peer.clone(), Increment { delta: request.delta });
+                while increment().timeout(Duration::from_millis(500)).await.is_err() {}
             });
         }
         Ok(AddOk {})
     }
 
-    async fn told(&self, told: Told) -> Result<ToldOk, RpcError> {
-        self.sum.set(self.sum.get() + told.delta);
-        Ok(ToldOk {})
+    async fn increment(&self, increment: Increment) -> Result<IncrementOk, RpcError> {
+        self.sum.set(self.sum.get() + increment.delta);
+        Ok(IncrementOk {})
     }
 
     async fn read(&self, _: Read) -> Result<ReadOk, RpcError> {
@@ -108,42 +109,37 @@ impl Resent {
 }
 
 #[test]
-fn nodes_that_count_what_is_sent_again() {
+fn nodes_that_count_a_retry() {
     let start = |node| {
         let resent = Resent { node, sum: Cell::new(0) };
-        Router::new(resent).on(Resent::add).on(Resent::told).on(Resent::read)
+        Router::new(resent).on(Resent::add).on(Resent::increment).on(Resent::read)
     };
     let mut plan = plan("pn-counter");
     plan.latency.mean_ms = 20.0;
-    // The request arrives, and its answer does not.
+    // The request arrives, but its reply is dropped.
     let script = "at 1s client 0 add 5\nat 900ms for 300ms cut n1 to n0\nat 3s client 2 add -2\n";
-    let told = told(&run_plan(&plan, script, start));
-    let expected = r#"It is 5 too high, and that is what n1 got more than once: {"delta":5,"type":"told"} from n0, at "#;
-    assert!(told.contains(expected), "{told}");
+    let outcome = run_plan(&plan, script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::DuplicateDelivery));
 }
 
 #[test]
-fn nodes_that_count_one_of_several_equal_additions_again() {
+fn nodes_that_count_a_retry_among_equal_adds() {
     let start = |node| {
         let resent = Resent { node, sum: Cell::new(0) };
-        Router::new(resent).on(Resent::add).on(Resent::told).on(Resent::read)
+        Router::new(resent).on(Resent::add).on(Resent::increment).on(Resent::read)
     };
     let mut plan = plan("pn-counter");
     plan.latency.mean_ms = 20.0;
     let script = "at 1s client 0 add 5\nat 900ms for 300ms cut n1 to n0\nat 3s client 0 add 5\n";
-    let told = told(&run_plan(&plan, script, start));
-    let expected = "It is 5 too high, and that is what n1 got again in 1 message: ";
-    assert!(told.contains(expected), "{told}");
+    let outcome = run_plan(&plan, script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::DuplicateDelivery));
 }
 
 #[test]
 fn nodes_that_are_killed_with_the_sum_in_memory() {
     let script = "at 1s client 0 add 5\nat 2s for 1s kill n0\n";
-    let told = told(&run("pn-counter", script, Counter::router));
-    assert!(
-        told.contains("n0 was killed at ") && told.contains("only in memory was lost"),
-        "{told}"
-    );
+    let outcome = run("pn-counter", script, Counter::router);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::LostInCrash));
 }
 
 /// Keeps the sum under one key of `lin-kv`, and assumes that an unanswered change was not applied.
@@ -169,16 +165,12 @@ impl Repeated {
 }
 
 #[test]
-fn nodes_that_make_a_change_again() {
+fn nodes_that_retry_a_cas_that_succeeded() {
     let start = |node| Router::new(Repeated { node }).on(Repeated::add).on(Repeated::read);
     let mut plan = plan("pn-counter");
     plan.latency.mean_ms = 20.0;
-    let told = told(&run_plan(&plan, "at 1s client 1 add 5\n", start));
-    assert!(
-        told.contains("n1 acknowledged 5 in all, but changed the numbers in the services by 10."),
-        "{told}"
-    );
-    assert!(told.contains("a change that timed out had taken effect"), "{told}");
+    let outcome = run_plan(&plan, "at 1s client 1 add 5\n", start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::UnbalancedWrites));
 }
 
 /// Keeps the sum under one key of `lin-kv`, and returns what it last wrote there.
@@ -206,25 +198,22 @@ fn nodes_that_answer_from_memory() {
         let remembered = Remembered { node, sum: Cell::new(0) };
         Router::new(remembered).on(Remembered::add).on(Remembered::read)
     };
-    let told = told(&run("pn-counter", "at 1s client 0 add 5\nat 2s client 1 add 7\n", start));
-    assert!(told.contains("answered from memory") && told.contains("held 12 in all"), "{told}");
+    let outcome = run("pn-counter", "at 1s client 0 add 5\nat 2s client 1 add 7\n", start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::CachedRead));
 }
 
 #[test]
-fn additions_that_overlap_at_one_node() {
+fn adds_that_overlap_at_one_node() {
     let start = |node| Router::new(Overwritten { node }).on(Overwritten::add).on(Overwritten::read);
     let mut plan = plan("pn-counter");
     plan.latency.mean_ms = 20.0;
     plan.concurrency = 6;
-    let told = told(&run_plan(&plan, "at 1s client 0 add 5\nat 1s client 3 add 7\n", start));
-    assert!(
-        told.contains("n0 acknowledged 12 in all") && told.contains("at the same time"),
-        "{told}"
-    );
+    let outcome = run_plan(&plan, "at 1s client 0 add 5\nat 1s client 3 add 7\n", start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlindWrite));
 }
 
-/// Keeps each node's additions under a separate key. Before it reads them, it writes another key,
-/// so that `seq-kv` shows it the newest state.
+/// Keeps each node's subtotal under a separate key. Before it reads them, it writes another key,
+/// so that `seq-kv` returns its latest state.
 struct Parts {
     node: Node,
 }
@@ -248,22 +237,15 @@ impl Parts {
 }
 
 #[test]
-fn a_key_that_is_only_written_is_not_what_makes_a_total_wrong() {
+fn a_key_that_is_never_read_is_not_blamed() {
     let start = |node| Router::new(Parts { node }).on(Parts::add).on(Parts::read);
     let mut plan = plan("pn-counter");
     plan.latency.mean_ms = 20.0;
     plan.concurrency = 6;
     let reads = "at 1s client 1 read nil\nat 2s client 2 read nil\n";
-    let told = told(&run_plan(
-        &plan,
-        &format!("{reads}at 3s client 0 add 5\nat 3s client 3 add 7\n"),
-        start,
-    ));
-    assert!(
-        told.contains("n0 acknowledged 12 in all") && told.contains("at the same time"),
-        "{told}"
-    );
-    assert!(!told.contains("which it had not read"), "{told}");
+    let outcome =
+        run_plan(&plan, &format!("{reads}at 3s client 0 add 5\nat 3s client 3 add 7\n"), start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlindWrite));
 }
 
 /// Keeps the sum under one key of `seq-kv`. To read it, it sets it to itself, "to get the newest".
@@ -292,7 +274,7 @@ impl Stored {
 }
 
 #[test]
-fn an_answer_of_seq_kv_from_the_past_is_named_as_the_cause() {
+fn a_stale_read_from_seq_kv() {
     let simulation =
         Simulation::new("g-counter").node_count(3).rate_hz(50.0).time_limit(Duration::from_secs(5));
     let run = |seed| {
@@ -300,9 +282,6 @@ fn an_answer_of_seq_kv_from_the_past_is_named_as_the_cause() {
         simulation.clone().seed(seed).run(start)
     };
     let outcome = (0..100).map(run).find(|outcome| outcome.validity == Validity::Invalid);
-    let told = told(&outcome.expect("the service shows the past now and then"));
-    assert!(
-        told.contains("seq-kv answered n") && told.contains("`glomers explain seq-kv`"),
-        "{told}"
-    );
+    let outcome = outcome.expect("some read from the service is stale");
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::StaleSeqKv));
 }

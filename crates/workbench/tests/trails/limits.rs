@@ -7,29 +7,30 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
+use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::{LatencyDistribution, Outcome, Simulation};
 
-use super::told;
+use super::explained;
 
 messages! {
     "topology" struct Topology {} => "topology_ok" struct TopologyOk {};
     "broadcast" struct Broadcast { message: u64 } => "broadcast_ok" struct BroadcastOk {};
     "read" struct Read {} => "read_ok" struct ReadOk { messages: BTreeSet<u64> };
     "gossip" struct Gossip { values: Vec<u64>, hops: u64, from: String };
-    "tell" struct Tell { value: u64 } => "tell_ok" struct TellOk {};
+    "push" struct Push { value: u64 } => "push_ok" struct PushOk {};
 }
 
-/// What costs a node messages or time.
+/// How a node wastes messages or time.
 #[derive(Clone, Copy, PartialEq)]
-enum Habit {
-    /// It sends each new value to all others, whoever it came from.
+enum Mistake {
+    /// It sends each new value to every other node, including the sender.
     FloodsAll,
-    /// It sends each value to each node in a message of its own, and wants an answer.
-    TellsEachAlone,
-    /// It knows its neighbours in a line.
+    /// It sends each value to each node in a separate request.
+    SendsOneRequestPerValue,
+    /// It forwards values along a line of nodes.
     IsInALine,
-    /// It collects values for a second.
-    CollectsForASecond,
+    /// It sends one batch per second.
+    BatchesForASecond,
     /// It keeps all values under one key of lin-kv.
     KeepsAllInOneKey,
 }
@@ -37,22 +38,22 @@ enum Habit {
 #[derive(Clone)]
 struct Server {
     node: Node,
-    habit: Habit,
+    mistake: Mistake,
     known: Rc<RefCell<BTreeSet<u64>>>,
     waiting: Rc<RefCell<Vec<u64>>>,
 }
 
 impl Server {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
-        let server = Self { node, habit, known: Rc::default(), waiting: Rc::default() };
-        if habit == Habit::CollectsForASecond {
+    fn router(node: Node, mistake: Mistake) -> Router<Self> {
+        let server = Self { node, mistake, known: Rc::default(), waiting: Rc::default() };
+        if mistake == Mistake::BatchesForASecond {
             server.node.spawn(server.clone().send_each_second());
         }
         Router::new(server)
             .on(Self::topology)
             .on(Self::broadcast)
             .on(Self::read)
-            .on(Self::tell)
+            .on(Self::push)
             .on_notice(Self::gossip)
     }
 
@@ -61,22 +62,22 @@ impl Server {
     }
 
     async fn broadcast(&self, Broadcast { message }: Broadcast) -> Result<BroadcastOk, RpcError> {
-        match self.habit {
-            Habit::KeepsAllInOneKey => self.store(message).await?,
-            Habit::TellsEachAlone => {
+        match self.mistake {
+            Mistake::KeepsAllInOneKey => self.store(message).await?,
+            Mistake::SendsOneRequestPerValue => {
                 self.known.borrow_mut().insert(message);
                 for peer in self.node.peers().to_vec() {
                     let node = self.node.clone();
                     self.node.spawn(async move {
-                        node.rpc(&peer, Tell { value: message }).await.expect("no message is lost");
+                        node.rpc(&peer, Push { value: message }).await.expect("no message is lost");
                     });
                 }
             }
-            Habit::CollectsForASecond => {
+            Mistake::BatchesForASecond => {
                 self.known.borrow_mut().insert(message);
                 self.waiting.borrow_mut().push(message);
             }
-            Habit::FloodsAll | Habit::IsInALine => self.learn(&[message], 0),
+            Mistake::FloodsAll | Mistake::IsInALine => self.learn(&[message], 0),
         }
         Ok(BroadcastOk {})
     }
@@ -85,7 +86,7 @@ impl Server {
         loop {
             self.node.sleep(Duration::from_secs(1)).await;
             let values = std::mem::take(&mut *self.waiting.borrow_mut());
-            self.pass_on(&values, 0);
+            self.forward(&values, 0);
         }
     }
 
@@ -105,14 +106,14 @@ impl Server {
         let mut known = self.known.borrow_mut();
         let new: Vec<u64> = values.iter().copied().filter(|value| known.insert(*value)).collect();
         drop(known);
-        self.pass_on(&new, hops);
+        self.forward(&new, hops);
     }
 
-    fn pass_on(&self, values: &[u64], hops: u64) {
-        let place = |node: &NodeId| node.as_str()[1..].parse::<i32>().expect("n0, n1 and so on");
-        let own = place(self.node.id());
+    fn forward(&self, values: &[u64], hops: u64) {
+        let index = |node: &NodeId| node.as_str()[1..].parse::<i32>().expect("n0, n1 and so on");
+        let own = index(self.node.id());
         let is_near =
-            |peer: &&NodeId| self.habit != Habit::IsInALine || (place(peer) - own).abs() == 1;
+            |peer: &&NodeId| self.mistake != Mistake::IsInALine || (index(peer) - own).abs() == 1;
         if !values.is_empty() {
             let gossip = Gossip {
                 values: values.to_vec(),
@@ -123,66 +124,72 @@ impl Server {
         }
     }
 
-    async fn tell(&self, Tell { value }: Tell) -> Result<TellOk, RpcError> {
+    async fn push(&self, Push { value }: Push) -> Result<PushOk, RpcError> {
         self.known.borrow_mut().insert(value);
-        Ok(TellOk {})
+        Ok(PushOk {})
     }
 
     async fn gossip(&self, _src: NodeId, Gossip { values, hops, .. }: Gossip) {
-        match self.habit {
-            Habit::CollectsForASecond => self.known.borrow_mut().extend(values),
+        match self.mistake {
+            Mistake::BatchesForASecond => self.known.borrow_mut().extend(values),
             _ => self.learn(&values, hops),
         }
     }
 
     async fn read(&self, _: Read) -> Result<ReadOk, RpcError> {
-        let messages = match self.habit {
-            Habit::KeepsAllInOneKey => self.node.lin_kv().read_or("all", BTreeSet::new()).await?,
+        let messages = match self.mistake {
+            Mistake::KeepsAllInOneKey => self.node.lin_kv().read_or("all", BTreeSet::new()).await?,
             _ => self.known.borrow().clone(),
         };
         Ok(ReadOk { messages })
     }
 }
 
-fn run(habit: Habit, limit: &str) -> Outcome {
+fn run(mistake: Mistake, limit: &str) -> Outcome {
     let slow_links =
         Simulation::new("broadcast").node_count(8).latency(100.0, LatencyDistribution::Constant);
     let short = slow_links.rate_hz(20.0).time_limit(Duration::from_secs(5)).seed(1);
-    short.expect(limit).run(move |node| Server::router(node, habit))
+    short.expect(limit).run(move |node| Server::router(node, mistake))
 }
 
 #[test]
-fn nodes_that_pass_on_what_all_have() {
-    insta::assert_snapshot!(told(&run(Habit::FloodsAll, "net.servers.msgs-per-op<8")));
+fn nodes_that_flood_each_other() {
+    let outcome = run(Mistake::FloodsAll, "net.servers.msgs-per-op<8");
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Traffic));
 }
 
 #[test]
-fn nodes_that_send_each_value_alone_and_want_an_answer() {
-    insta::assert_snapshot!(told(&run(Habit::TellsEachAlone, "net.servers.msgs-per-op<6")));
+fn nodes_that_send_one_request_per_value() {
+    let outcome = run(Mistake::SendsOneRequestPerValue, "net.servers.msgs-per-op<6");
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Traffic));
 }
 
 #[test]
 fn nodes_in_a_line() {
-    insta::assert_snapshot!(told(&run(Habit::IsInALine, "stable-latency.max<400ms")));
+    let outcome = run(Mistake::IsInALine, "stable-latency.max<400ms");
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::SlowPath));
 }
 
 #[test]
-fn nodes_that_collect_for_a_second() {
-    insta::assert_snapshot!(told(&run(Habit::CollectsForASecond, "stable-latency.p50<400ms")));
+fn nodes_that_batch_for_a_second() {
+    let outcome = run(Mistake::BatchesForASecond, "stable-latency.p50<400ms");
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::SlowPath));
 }
 
 #[test]
-fn nodes_that_keep_all_in_one_key() {
-    insta::assert_snapshot!(told(&run(Habit::KeepsAllInOneKey, "net.servers.msgs-per-op<2")));
+fn nodes_that_keep_everything_in_one_key() {
+    let outcome = run(Mistake::KeepsAllInOneKey, "net.servers.msgs-per-op<2");
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Traffic));
 }
 
 #[test]
 fn nodes_that_answer_late() {
-    insta::assert_snapshot!(told(&run(Habit::KeepsAllInOneKey, "latency.max<500ms")));
+    let outcome = run(Mistake::KeepsAllInOneKey, "latency.max<500ms");
+    insta::assert_snapshot!(explained(&outcome, None));
 }
 
 #[test]
 fn nodes_within_their_limits_are_not_explained() {
-    let outcome = run(Habit::TellsEachAlone, "net.servers.msgs-per-op<60");
+    let outcome = run(Mistake::SendsOneRequestPerValue, "net.servers.msgs-per-op<60");
     assert_eq!((outcome.assert_valid().trail(), &outcome.findings[..]), (None, &[][..]));
 }

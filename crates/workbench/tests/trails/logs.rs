@@ -1,11 +1,12 @@
-//! A log that is not in order.
+//! Logs in which nodes disagree on offsets.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
+use glomers_workbench::diagnosis::EvidenceKind;
 
-use super::{plan, run, run_plan, told};
+use super::{explained, plan, run, run_plan};
 
 messages! {
     "send" struct Send { key: String, msg: u64 } => "send_ok" struct SendOk { offset: usize };
@@ -17,7 +18,7 @@ messages! {
     "append" struct Append { key: String, msg: u64 };
 }
 
-/// Each node appends what it hears of, in the order in which it hears of it.
+/// Each node appends values in the order in which it receives them.
 struct Log {
     node: Node,
     logs: RefCell<BTreeMap<String, Vec<u64>>>,
@@ -66,14 +67,14 @@ impl Log {
 }
 
 #[test]
-fn nodes_that_reorder_what_they_are_sent() {
+fn nodes_that_assign_offsets_independently() {
     let script = "at 1s client 0 assign [\"k\"]\nat 1s client 1 assign [\"k\"]\n\
                   at 2s client 0 send [[:send \"k\" 7]]\nat 2s client 1 send [[:send \"k\" 8]]\n\
                   at 3s client 0 poll [[:poll]]\nat 3.5s client 1 poll [[:poll]]\n";
     let mut plan = plan("kafka");
     plan.latency.mean_ms = 20.0;
     let outcome = run_plan(&plan, script, Log::router);
-    insta::assert_snapshot!(told(&outcome));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
 /// Keeps each log under its key in `lin-kv`: reads it, and writes it back with the message at its
@@ -115,6 +116,6 @@ fn nodes_that_overwrite_the_log_of_others() {
             .on(async |_: &Stored, _: Commit| Ok::<_, RpcError>(CommitOk {}))
             .on(async |_: &Stored, _: List| Ok::<_, RpcError>(ListOk { offsets: BTreeMap::new() }))
     };
-    let told = told(&run("kafka", script, start));
-    assert!(told.contains(" removed value ") && told.contains(": it wrote over what n"), "{told}");
+    let outcome = run("kafka", script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlindWrite));
 }

@@ -1,17 +1,16 @@
-//! Known-bad nodes, one for each of ten common causes, and the trail that leads a reader to the
-//! cause without other help.
+//! Simulated nodes with one known mistake each. Every test checks the kind of the cause, and that
+//! no claim becomes false if the nodes encode their messages; snapshots hold the wording.
 //!
-//! - `sets`: nodes that gossip a set of messages: they forget to, do it once, count twice, lose all
-//!   when they are killed, acknowledge before they store, or wait for a slow hub.
-//! - `registers`: replicas of a register: stale reads, and two nodes that lead.
-//! - `limits`: nodes that send too much, or too slowly.
-//! - `logs`: a log that is not in order. `requests`: a request that a fault lost.
+//! - `sets`, `registers`, `counters`, `logs`, `transactions`: mistakes in each kind of data.
+//! - `requests`: requests that fail or never complete.
+//! - `limits`: nodes that send too many messages, or too slowly.
+//! - `encodings`: the property that guards all of them.
 //!
-//! The node library does not allow the tenth, a reply to the wrong client. It is tested on a
-//! hand-written journal, in the trail module's own tests, and on a real program among the hostile
-//! nodes.
+//! Mistakes that the node library prevents, such as a reply to the wrong client, are tested on
+//! hand-written journals in the `diagnosis` module.
 
 mod counters;
+mod encodings;
 mod limits;
 mod logs;
 mod registers;
@@ -23,6 +22,7 @@ use std::time::Duration;
 
 use glomers_check::Validity;
 use glomers_node::{Node, Router};
+use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::plan::{Plan, numbered_nodes};
 use glomers_workbench::{Outcome, Simulation};
 
@@ -53,9 +53,19 @@ fn run_plan<S: 'static>(
     Simulation::replay(&format!("plan {json}\n{script}")).run(start)
 }
 
-/// The verdict's sentence and the trail, as `cargo test` shows them.
-fn told(outcome: &Outcome) -> String {
+/// Checks the cause of an invalid run and the encoding property, and returns the trail as text.
+#[track_caller]
+fn explained(outcome: &Outcome, cause: impl Into<Option<EvidenceKind>>) -> String {
     assert_eq!(outcome.validity, Validity::Invalid, "{}", outcome.sentence);
     let trail = outcome.trail().expect("the finding names something");
-    format!("{}\n\n{trail}", outcome.sentence)
+    assert_eq!(trail.cause_kind(), cause.into(), "{}\n{trail}", outcome.sentence);
+    encodings::assert_no_false_claim(
+        &outcome.journal,
+        outcome.headline.as_ref().expect("a headline"),
+    );
+    let key_steps = trail.key_steps(6).into_iter().map(|step| {
+        let route = step.route().map(|route| format!("{route}  ")).unwrap_or_default();
+        format!("  {route}{}\n", step.summary())
+    });
+    format!("{trail}\nKey steps:\n{}", key_steps.collect::<String>())
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
+use glomers_workbench::diagnosis::EvidenceKind;
 
-use super::{run, told};
+use super::{explained, run};
 
 messages! {
     "read" struct Read { key: u64 } => "read_ok" struct ReadOk { value: u64 };
@@ -17,8 +18,8 @@ messages! {
 
 /// What a node does wrong.
 #[derive(Clone, Copy, PartialEq)]
-enum Habit {
-    /// Answers a read from its own copy, which may be old.
+enum Mistake {
+    /// Answers a read from its own copy, which may be stale.
     ReadsItsCopy,
     /// Assumes leadership when it has not heard from the leader, without the votes of a majority.
     LeadsAlone,
@@ -26,13 +27,13 @@ enum Habit {
 
 struct Replica {
     node: Node,
-    habit: Habit,
+    mistake: Mistake,
     values: RefCell<BTreeMap<u64, u64>>,
 }
 
 impl Replica {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
-        Router::new(Self { node, habit, values: RefCell::default() })
+    fn router(node: Node, mistake: Mistake) -> Router<Self> {
+        Router::new(Self { node, mistake, values: RefCell::default() })
             .on(Self::read)
             .on(Self::write)
             .on_notice(Self::replicate)
@@ -47,8 +48,8 @@ impl Replica {
     }
 
     async fn write(&self, Write { key, value }: Write) -> Result<WriteOk, RpcError> {
-        if self.habit == Habit::LeadsAlone {
-            // Long enough for an answer, which nobody waits for.
+        if self.mistake == Mistake::LeadsAlone {
+            // It sleeps long enough for replies, but does not wait for them.
             for peer in self.node.peers() {
                 self.node.send(peer, &Ping {});
             }
@@ -75,14 +76,14 @@ fn a_replica_that_answers_from_its_own_copy() {
         at 2s client 0 write [0 4]\n\
         at 2.5s client 1 read [0 nil]\n\
         at 3s client 2 read [0 nil]\n";
-    let outcome = run("lin-kv", script, |node| Replica::router(node, Habit::ReadsItsCopy));
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run("lin-kv", script, |node| Replica::router(node, Mistake::ReadsItsCopy));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
 #[test]
 fn two_nodes_that_lead() {
     let script = "at 1s for 5s cut n0 from n1, n2\nat 2s client 0 write [0 3]\nat 2.5s client 1 \
         write [0 4]\nat 3s client 0 read [0 nil]\n";
-    let outcome = run("lin-kv", script, |node| Replica::router(node, Habit::LeadsAlone));
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run("lin-kv", script, |node| Replica::router(node, Mistake::LeadsAlone));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }

@@ -1,20 +1,26 @@
-//! A node that asks another, and waits for as long as it takes.
+//! Requests between nodes that fail or never complete, and ids from a service.
+
+use std::cell::Cell;
+use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
+use glomers_workbench::Outcome;
+use glomers_workbench::diagnosis::EvidenceKind;
 
-use super::{plan, run_plan, told};
+use super::{explained, plan, run_plan};
 
 messages! {
     "generate" struct Generate {} => "generate_ok" struct GenerateOk { id: u64 };
     "next" struct Next {};
+    "allocate" struct Allocate {} => "allocate_ok" struct AllocateOk { id: u64 };
 }
 
-struct Asking {
+struct Waiting {
     node: Node,
 }
 
-impl Asking {
+impl Waiting {
     async fn generate(&self, _: Generate) -> Result<GenerateOk, RpcError> {
         self.node.send("n0", &Next {});
         std::future::pending().await
@@ -24,20 +30,16 @@ impl Asking {
 }
 
 #[test]
-fn a_request_that_a_fault_lost_is_told_with_the_fault() {
+fn a_node_that_waits_forever_for_a_dropped_message() {
     let mut plan = plan("unique-ids");
     plan.availability = AvailabilityGoal::Total;
     let script = "at 0.5s for 5s cut n1 from n0\nat 1s client 1 generate nil\n";
-    let start = |node| Router::new(Asking { node }).on(Asking::generate).on_notice(Asking::next);
-    let told = told(&run_plan(&plan, script, start));
-    for words in
-        ["meanwhile n1 sends next to n0 [lost: partition]", "a fault begins: ", "n1 never answered"]
-    {
-        assert!(told.contains(words), "{words:?} is not in {told}");
-    }
+    let start = |node| Router::new(Waiting { node }).on(Waiting::generate).on_notice(Waiting::next);
+    let outcome = run_plan(&plan, script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlockedByDrop));
 }
 
-/// Makes ids from a number in `lin-kv`, which it reads and then writes.
+/// Generates ids from a counter in `lin-kv`, which it reads and then writes.
 struct Counting {
     node: Node,
 }
@@ -51,11 +53,57 @@ impl Counting {
 }
 
 #[test]
-fn an_id_made_twice_is_shown_with_the_requests_that_made_it() {
+fn ids_from_a_counter_that_is_read_and_then_written() {
     let mut plan = plan("unique-ids");
     plan.latency.mean_ms = 20.0;
     let script = "at 1s client 0 generate nil\nat 1s client 1 generate nil\n";
     let start = |node| Router::new(Counting { node }).on(Counting::generate);
-    let told = told(&run_plan(&plan, script, start));
-    assert!(told.contains("meanwhile n0 sends read to lin-kv, write to lin-kv"), "{told}");
+    let outcome = run_plan(&plan, script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlindWrite));
+}
+
+/// Asks the next node for an id. `is_handled` decides whether nodes have a handler for that
+/// request, which needs the lock that its node holds while it waits.
+struct Delegating {
+    node: Node,
+    is_locked: Cell<bool>,
+}
+
+impl Delegating {
+    fn router(node: Node, is_handled: bool) -> Router<Self> {
+        let router = Router::new(Self { node, is_locked: Cell::new(false) }).on(Self::generate);
+        if is_handled { router.on(Self::allocate) } else { router }
+    }
+
+    async fn generate(&self, _: Generate) -> Result<GenerateOk, RpcError> {
+        self.is_locked.set(true);
+        let peer = if *self.node.id() == "n0" { "n1" } else { "n0" };
+        let reply = self.node.rpc(peer, Allocate {}).timeout(Duration::from_secs(60)).await?;
+        self.is_locked.set(false);
+        Ok(GenerateOk { id: reply.id })
+    }
+
+    async fn allocate(&self, _: Allocate) -> Result<AllocateOk, RpcError> {
+        if self.is_locked.get() {
+            std::future::pending::<()>().await;
+        }
+        Ok(AllocateOk { id: 1 })
+    }
+}
+
+fn delegate(is_handled: bool) -> Outcome {
+    let mut plan = plan("unique-ids");
+    plan.latency.mean_ms = 20.0;
+    let script = "at 1s client 0 generate nil\nat 1s client 1 generate nil\n";
+    run_plan(&plan, script, move |node| Delegating::router(node, is_handled))
+}
+
+#[test]
+fn nodes_that_hold_a_lock_while_they_wait_for_each_other() {
+    insta::assert_snapshot!(explained(&delegate(true), EvidenceKind::WaitCycle));
+}
+
+#[test]
+fn nodes_without_a_handler_for_their_own_request() {
+    insta::assert_snapshot!(explained(&delegate(false), EvidenceKind::FailingHandler));
 }

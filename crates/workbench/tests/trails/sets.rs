@@ -4,9 +4,18 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use glomers_check::Mode;
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
+use glomers_workbench::Simulation;
+use glomers_workbench::diagnosis::trail::Trail;
+use glomers_workbench::diagnosis::{EvidenceKind, run_experiment};
+use glomers_workbench::executor::{Executor, Job};
+use glomers_workbench::run::cluster::Hosting;
+use glomers_workbench::run::replay::Replay;
+use glomers_workbench::simulation::records;
+use glomers_world::Journal;
 
-use super::{plan, run, run_plan, told};
+use super::{explained, plan, run, run_plan};
 
 messages! {
     "topology" struct Topology {} => "topology_ok" struct TopologyOk {};
@@ -17,24 +26,24 @@ messages! {
 
 /// What a node does wrong.
 #[derive(Clone, Copy, PartialEq)]
-enum Habit {
+enum Mistake {
     ForgetsToGossip,
     GossipsOnce,
-    CountsTwice,
-    LosesAllWhenKilled,
+    KeepsDuplicates,
+    KeepsOnlyMemory,
     AcknowledgesBeforeItStores,
     WaitsForASlowHub,
-    KeepsWhatOthersSend,
+    DoesNotForward,
 }
 
 struct Gossiper {
     node: Node,
-    habit: Habit,
+    mistake: Mistake,
     known: Rc<RefCell<Vec<u64>>>,
 }
 
 impl Gossiper {
-    fn router(node: Node, habit: Habit) -> Router<Self> {
+    fn router(node: Node, mistake: Mistake) -> Router<Self> {
         let stored =
             node.storage().read("messages").expect("memory can be read").unwrap_or_default();
         let known = String::from_utf8(stored)
@@ -42,7 +51,7 @@ impl Gossiper {
             .lines()
             .map(|line| line.parse().expect("a number"))
             .collect();
-        Router::new(Self { node, habit, known: Rc::new(RefCell::new(known)) })
+        Router::new(Self { node, mistake, known: Rc::new(RefCell::new(known)) })
             .on(Self::topology)
             .on(Self::broadcast)
             .on(Self::read)
@@ -55,19 +64,19 @@ impl Gossiper {
 
     async fn broadcast(&self, request: Broadcast) -> Result<BroadcastOk, RpcError> {
         let message = request.message;
-        match self.habit {
-            Habit::ForgetsToGossip => self.known.borrow_mut().push(message),
-            Habit::GossipsOnce | Habit::LosesAllWhenKilled => {
+        match self.mistake {
+            Mistake::ForgetsToGossip => self.known.borrow_mut().push(message),
+            Mistake::GossipsOnce | Mistake::KeepsOnlyMemory => {
                 self.known.borrow_mut().push(message);
-                self.tell_all(message);
+                self.gossip_to_all(message);
             }
-            Habit::CountsTwice => {
+            Mistake::KeepsDuplicates => {
                 self.known.borrow_mut().push(message);
-                self.tell_all(message);
+                self.gossip_to_all(message);
                 self.node.sleep(Duration::from_millis(500)).await;
-                self.tell_all(message);
+                self.gossip_to_all(message);
             }
-            Habit::AcknowledgesBeforeItStores => {
+            Mistake::AcknowledgesBeforeItStores => {
                 let (node, known) = (self.node.clone(), Rc::clone(&self.known));
                 self.node.spawn(async move {
                     node.sleep(Duration::from_millis(200)).await;
@@ -80,11 +89,11 @@ impl Gossiper {
                     }
                 });
             }
-            Habit::WaitsForASlowHub => {
+            Mistake::WaitsForASlowHub => {
                 self.known.borrow_mut().push(message);
                 self.node.send("n0", &Gossip { messages: vec![message] });
             }
-            Habit::KeepsWhatOthersSend => {
+            Mistake::DoesNotForward => {
                 self.known.borrow_mut().push(message);
                 // The nodes are in a line, with n1 in the middle.
                 let is_middle = *self.node.id() == "n1";
@@ -96,7 +105,7 @@ impl Gossiper {
         Ok(BroadcastOk {})
     }
 
-    fn tell_all(&self, message: u64) {
+    fn gossip_to_all(&self, message: u64) {
         for peer in self.node.peers() {
             self.node.send(peer, &Gossip { messages: vec![message] });
         }
@@ -107,9 +116,10 @@ impl Gossiper {
     }
 
     async fn gossip(&self, src: NodeId, gossip: Gossip) {
-        let is_hub = self.habit == Habit::WaitsForASlowHub && *self.node.id() == "n0";
+        let is_hub = self.mistake == Mistake::WaitsForASlowHub && *self.node.id() == "n0";
         let known = self.known.borrow().clone();
-        let is_new = |message: &u64| self.habit == Habit::CountsTwice || !known.contains(message);
+        let is_new =
+            |message: &u64| self.mistake == Mistake::KeepsDuplicates || !known.contains(message);
         self.known.borrow_mut().extend(gossip.messages.iter().copied().filter(is_new));
         if is_hub {
             self.node.sleep(Duration::from_secs(2)).await;
@@ -118,7 +128,7 @@ impl Gossiper {
             }
         }
         for message in
-            gossip.messages.iter().filter(|_| self.habit == Habit::AcknowledgesBeforeItStores)
+            gossip.messages.iter().filter(|_| self.mistake == Mistake::AcknowledgesBeforeItStores)
         {
             self.node
                 .storage()
@@ -132,43 +142,43 @@ impl Gossiper {
 fn a_node_that_forgets_to_gossip() {
     let outcome =
         run("broadcast", "at 1s client 0 broadcast 77\nat 2s client 0 read nil\n", |node| {
-            Gossiper::router(node, Habit::ForgetsToGossip)
+            Gossiper::router(node, Mistake::ForgetsToGossip)
         });
-    insta::assert_snapshot!(told(&outcome));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
 #[test]
 fn a_node_that_gossips_once() {
     let script =
         "at 500ms for 2s cut n0 from n2\nat 1s client 0 broadcast 77\nat 2s client 1 read nil\n";
-    let outcome = run("broadcast", script, |node| Gossiper::router(node, Habit::GossipsOnce));
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run("broadcast", script, |node| Gossiper::router(node, Mistake::GossipsOnce));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Dropped));
 }
 
 #[test]
-fn a_node_that_counts_what_comes_twice() {
+fn a_node_that_keeps_duplicates() {
     let outcome = run("broadcast", "at 1s client 0 broadcast 77\n", |node| {
-        Gossiper::router(node, Habit::CountsTwice)
+        Gossiper::router(node, Mistake::KeepsDuplicates)
     });
-    insta::assert_snapshot!(told(&outcome));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::DuplicateDelivery));
 }
 
 #[test]
-fn nodes_that_lose_all_when_they_are_killed() {
+fn nodes_that_lose_everything_when_they_are_killed() {
     let script = "at 1s client 0 broadcast 77\nat 2s client 1 broadcast 78\nat 3s client 2 read \
         nil\nat 4s for 1s kill n0, n1, n2\n";
-    let outcome =
-        run("broadcast", script, |node| Gossiper::router(node, Habit::LosesAllWhenKilled));
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run("broadcast", script, |node| Gossiper::router(node, Mistake::KeepsOnlyMemory));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::LostInCrash));
 }
 
 #[test]
 fn a_node_that_acknowledges_before_it_stores() {
     let script = "at 1s client 0 broadcast 77\nat 2s client 0 read nil\nat 3s client 0 broadcast \
         78\nat 3.1s for 1s kill n0\n";
-    let outcome =
-        run("broadcast", script, |node| Gossiper::router(node, Habit::AcknowledgesBeforeItStores));
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run("broadcast", script, |node| {
+        Gossiper::router(node, Mistake::AcknowledgesBeforeItStores)
+    });
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::LostInCrash));
 }
 
 #[test]
@@ -176,30 +186,27 @@ fn nodes_that_wait_for_a_slow_hub() {
     let mut plan = plan("broadcast");
     plan.expectations.push("stable-latency.max<500ms".parse().expect("an expectation"));
     let script = "at 1s client 1 broadcast 77\nat 2s client 2 read nil\nat 4s client 2 read nil\n";
-    let outcome = run_plan(&plan, script, |node| Gossiper::router(node, Habit::WaitsForASlowHub));
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run_plan(&plan, script, |node| Gossiper::router(node, Mistake::WaitsForASlowHub));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::SlowPath));
 }
 
 #[test]
-fn the_node_where_a_message_stopped_is_named() {
+fn a_node_that_does_not_forward() {
     let script = "at 1s client 0 broadcast 77\nat 2s client 1 broadcast 78\n";
-    let told =
-        told(&run("broadcast", script, |node| Gossiper::router(node, Habit::KeepsWhatOthersSend)));
-    let expected = "No message ever took 77 to n2. n1 had it since 1.000 s and sent gossip to n2, \
-        but never with 77.";
-    assert!(told.contains(expected), "{told}");
+    let outcome = run("broadcast", script, |node| Gossiper::router(node, Mistake::DoesNotForward));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::NotForwarded));
 }
 
 #[test]
-fn a_message_that_is_under_way_at_the_end_is_no_fault_of_its_sender() {
+fn a_message_that_is_still_in_flight_at_the_end() {
     let mut plan = plan("broadcast");
     plan.latency.mean_ms = 2_000.0;
     let script = "at 9.5s client 0 broadcast 77\n";
-    let told = told(&run_plan(&plan, script, |node| Gossiper::router(node, Habit::GossipsOnce)));
-    assert!(told.contains("was still under way. With a longer --recovery-time"), "{told}");
+    let outcome = run_plan(&plan, script, |node| Gossiper::router(node, Mistake::GossipsOnce));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
-/// Sends its whole list, and keeps a list that it gets only if that is longer than its own.
+/// Sends its whole list, and adopts a received list only if it is longer than its own.
 struct Replacing {
     node: Node,
     known: RefCell<Vec<u64>>,
@@ -230,7 +237,7 @@ impl Replacing {
 }
 
 #[test]
-fn a_node_that_drops_what_it_got() {
+fn a_node_that_ignores_a_value() {
     let start = |node| {
         Router::new(Replacing { node, known: RefCell::default() })
             .on(Replacing::topology)
@@ -241,6 +248,44 @@ fn a_node_that_drops_what_it_got() {
     let mut plan = plan("broadcast");
     plan.latency.mean_ms = 20.0;
     let script = "at 1s client 0 broadcast 77\nat 1s client 1 broadcast 78\n";
-    let told = told(&run_plan(&plan, script, start));
-    assert!(told.contains(", but has never sent a message with it"), "{told}");
+    let outcome = run_plan(&plan, script, start);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Ignored));
+}
+
+#[test]
+fn nodes_that_gossip_once_in_a_long_run_with_small_values() {
+    for seed in 0..3 {
+        let simulation = Simulation::new("broadcast").node_count(3).rate_hz(10.0).seed(seed);
+        let simulation = simulation
+            .time_limit(Duration::from_secs(5))
+            .nemesis_script("at 0s for 2s cut n0 from others");
+        explained(
+            &simulation.run(|node| Gossiper::router(node, Mistake::GossipsOnce)),
+            EvidenceKind::Dropped,
+        );
+    }
+}
+
+/// The result of the experiment on a run with one broadcast during a partition.
+fn experiment(mistake: Mistake) -> String {
+    let json = serde_json::to_string(&plan("broadcast")).expect("a plan is JSON");
+    let script =
+        format!("plan {json}\nat 500ms for 2s cut n0 from n2\nat 1s client 0 broadcast 77\n");
+    let replay: Replay = script.parse().expect("the replay is valid");
+    let nodes = || Hosting::in_process(move |node| Gossiper::router(node, mistake));
+    let executor = Executor::new(&nodes, Mode::Strict);
+    let run = executor.run(Job::with_journal(replay.checked(), Journal::in_memory()));
+    let mut conclusion = run.expect("the nodes start").conclusion;
+    let journal = conclusion.journal.take().expect("it is in memory");
+    conclusion.explain(|| records(&journal), Mode::Strict);
+    run_experiment(&mut conclusion, replay.checked(), &executor);
+    let stored =
+        conclusion.results.get("trail").and_then(Trail::from_value).expect("a stored trail");
+    stored.experiment().expect("the run was replayed").to_string()
+}
+
+#[test]
+fn an_experiment_confirms_a_dropped_message_and_clears_an_irrelevant_fault() {
+    let results = [Mistake::GossipsOnce, Mistake::ForgetsToGossip].map(experiment);
+    insta::assert_snapshot!(results.join("\n"));
 }

@@ -1,14 +1,15 @@
-//! Transactions on copies that follow later, and on lists in `lin-kv`.
+//! Transactions on asynchronous replicas, and on lists in `lin-kv`.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
 use glomers_workbench::Simulation;
+use glomers_workbench::diagnosis::EvidenceKind;
 
-use super::{plan, run_plan, told};
+use super::{explained, plan, run_plan};
 
-/// `["r", key, null]` or `["append", key, value]`, and with what was read in the answer.
+/// `["r", key, null]` or `["append", key, value]`, with the result of a read in the reply.
 type Step = (String, u64, Read);
 
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
@@ -23,20 +24,20 @@ messages! {
     "apply" struct Apply { txn: Vec<Step> };
 }
 
-/// Carries out each transaction on its own copy at once, and tells the others afterwards.
-struct Copy {
+/// Executes each transaction locally, and replicates it afterward.
+struct Replica {
     node: Node,
     lists: RefCell<BTreeMap<u64, Vec<u64>>>,
 }
 
-impl Copy {
+impl Replica {
     fn router(node: Node) -> Router<Self> {
         Router::new(Self { node, lists: RefCell::default() })
             .on(Self::transact)
             .on_notice(Self::apply)
     }
 
-    fn carry_out(&self, steps: &[Step]) -> Vec<Step> {
+    fn execute(&self, steps: &[Step]) -> Vec<Step> {
         let mut lists = self.lists.borrow_mut();
         let step = |(name, key, value): &Step| {
             let list = lists.entry(*key).or_default();
@@ -52,7 +53,7 @@ impl Copy {
     }
 
     async fn transact(&self, Transaction { txn }: Transaction) -> Result<TransactionOk, RpcError> {
-        let done = self.carry_out(&txn);
+        let done = self.execute(&txn);
         for peer in self.node.peers() {
             self.node.send(peer, &Apply { txn: txn.clone() });
         }
@@ -60,7 +61,7 @@ impl Copy {
     }
 
     async fn apply(&self, _: NodeId, Apply { txn }: Apply) {
-        self.carry_out(&txn);
+        self.execute(&txn);
     }
 }
 
@@ -71,11 +72,11 @@ fn transactions_that_do_not_see_each_other() {
     let script = "at 1s client 0 txn [[:append 1 5] [:r 2 nil]]\n\
         at 1s client 1 txn [[:append 2 6] [:r 1 nil]]\n\
         at 2s client 2 txn [[:r 1 nil] [:r 2 nil]]\n";
-    let outcome = run_plan(&plan, script, Copy::router);
-    insta::assert_snapshot!(told(&outcome));
+    let outcome = run_plan(&plan, script, Replica::router);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
 }
 
-/// Keeps each list under its key in `lin-kv`, and repeats a compare-and-set after any error.
+/// Keeps each list under its key in `lin-kv`, and retries a compare-and-set after any error.
 struct Retrying {
     node: Node,
 }
@@ -115,12 +116,9 @@ const LATE_REPLY: &str = "at 0s client 0 txn [[:append 1 5]]\n\
     at 500ms lin-kv to n0 takes 1ms\n";
 
 #[test]
-fn an_append_that_is_repeated_after_a_timeout() {
-    insta::assert_snapshot!(told(&run_plan(
-        &plan("txn-list-append"),
-        LATE_REPLY,
-        Retrying::router
-    )));
+fn an_append_that_is_retried_after_a_timeout() {
+    let outcome = run_plan(&plan("txn-list-append"), LATE_REPLY, Retrying::router);
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::RetriedWrite));
 }
 
 #[test]

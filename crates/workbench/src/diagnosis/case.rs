@@ -1,0 +1,140 @@
+//! What a diagnosis is about, resolved against the recording.
+//!
+//! - `question`: the subject as the caller states it.
+//! - `gap`: a reply that should have reflected an earlier write.
+//! - `ledger`: the adds that a counter's read should have reflected.
+
+mod gap;
+mod ledger;
+mod question;
+
+use std::cell::OnceCell;
+
+use glomers_protocol::text::{escape, excerpt, list};
+
+pub(super) use self::gap::Gap;
+pub(super) use self::ledger::{Add, Ledger};
+pub(super) use self::question::{Limit, Question};
+use super::flow::Flow;
+use super::recording::{Call, Recording, Transfer};
+use super::store::Store;
+use super::values::{self, ClientValue};
+
+/// How many values a case follows.
+const MAX_VALUES: usize = 4;
+/// How many operations a case follows.
+const MAX_CALLS: usize = 6;
+
+/// The input of every detector.
+pub(super) struct Case<'a> {
+    pub(super) run: &'a Recording,
+    pub(super) question: &'a Question,
+    pub(super) values: Vec<ClientValue>,
+    /// In the order in which they were invoked.
+    pub(super) calls: Vec<&'a Call>,
+    /// The requests of `calls`.
+    pub(super) requests: Vec<&'a Transfer>,
+    /// The requests that wrote `values`, with the index of the value.
+    pub(super) writes: Vec<(usize, &'a Transfer)>,
+    pub(super) gaps: Vec<Gap<'a>>,
+    pub(super) ledger: Option<Ledger<'a>>,
+    flow: OnceCell<Option<Flow<'a>>>,
+    store: OnceCell<Store<'a>>,
+}
+
+impl<'a> Case<'a> {
+    pub(super) fn new(run: &'a Recording, question: &'a Question) -> Self {
+        let calls = run.calls.iter().filter(|call| question.is_about(&call.invocation));
+        let mut calls: Vec<&Call> = calls.collect();
+        // The last operations of a finding are those that reveal the failure.
+        calls.drain(..calls.len().saturating_sub(MAX_CALLS));
+        if calls.is_empty() && question.is_about_liveness() && run.truncated_at.is_none() {
+            let last_result =
+                run.calls.iter().rposition(|call| call.has_result() && !call.is_local());
+            let later = &run.calls[last_result.map_or(0, |index| index + 1)..];
+            calls.extend(later.iter().find(|call| !call.is_local()));
+        }
+        let mut case = Self {
+            run,
+            question,
+            values: question.values.iter().take(MAX_VALUES).cloned().collect(),
+            requests: calls.iter().flat_map(|call| run.requests_of(call)).collect(),
+            calls,
+            writes: Vec::new(),
+            gaps: Vec::new(),
+            ledger: None,
+            flow: OnceCell::new(),
+            store: OnceCell::new(),
+        };
+        case.find_writes();
+        if run.truncated_at.is_none() {
+            case.gaps = gap::find(&mut case);
+            case.ledger = case.requests.last().and_then(|read| Ledger::new(run, read));
+        }
+        case
+    }
+
+    /// `None` unless the run proves that values can be followed through the nodes' messages.
+    pub(super) fn flow(&self) -> Option<&Flow<'a>> {
+        self.flow.get_or_init(|| Flow::new(self.run)).as_ref()
+    }
+
+    /// The flow, if it covers every message of the run.
+    pub(super) fn complete_flow(&self) -> Option<&Flow<'a>> {
+        let flow = self.run.truncated_at.is_none().then(|| self.flow()).flatten();
+        flow.filter(|flow| flow.transfers.len() == self.run.transfers.len())
+    }
+
+    pub(super) fn store(&self) -> &Store<'a> {
+        self.store.get_or_init(|| Store::new(self.run))
+    }
+
+    /// The request whose operation completed last. In most findings it reveals the failure.
+    pub(super) fn last_request(&self) -> Option<&'a Transfer> {
+        let completed =
+            |request: &&Transfer| Some(self.run.call_of(request)?.completion.as_ref()?.0);
+        self.requests.iter().copied().max_by_key(completed)
+    }
+
+    /// The requests of the case's operations, and those that wrote its values.
+    pub(super) fn involved(&self) -> impl Iterator<Item = &'a Transfer> {
+        self.writes.iter().map(|(_, write)| *write).chain(self.requests.iter().copied())
+    }
+
+    /// `value 0`, `operation 12 (read)`, `n1`, or `the run`.
+    pub(super) fn subject(&self) -> String {
+        let values = &self.question.values;
+        let operation = |call: &&Call| {
+            let (f, value) = (escape(&call.invocation.f), &call.invocation.value);
+            match value.is_nil() || self.calls.len() > 2 {
+                true => format!("operation {} ({f})", call.label),
+                false => {
+                    let value = excerpt(value.to_json().as_bytes(), 60);
+                    format!("operation {} ({f} {value})", call.label)
+                }
+            }
+        };
+        match (&self.question.node, &self.question.limit) {
+            (Some(node), _) => escape(node.as_str()).into_owned(),
+            (_, Some(Limit::Messages)) => "the messages".to_owned(),
+            (_, Some(Limit::Spread { .. })) => "the values".to_owned(),
+            _ if !values.is_empty() => list(values, MAX_VALUES),
+            _ if !self.question.operations.is_empty() => {
+                list(self.calls.iter().map(operation), MAX_CALLS)
+            }
+            _ => "the run".to_owned(),
+        }
+    }
+
+    /// For each value, finds the last request that wrote it before the case's operations ended.
+    fn find_writes(&mut self) {
+        let end = self.last_request().map_or(u64::MAX, |last| self.run.handling(last).end);
+        for (index, value) in self.values.iter().enumerate() {
+            let writes = |request: &&Transfer| values::written(&request.json()).contains(value);
+            let mut candidates = self.run.client_requests().filter(writes).peekable();
+            let first = candidates.peek().copied();
+            let last = candidates.take_while(|request| request.sequence() < end).last();
+            self.writes.extend(last.or(first).map(|write| (index, write)));
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! A reply that does not reflect a write: a lost value, a stale read, or two conflicting updates.
+
+use std::ops::Range;
+
+use glomers_check::OperationKind;
+use glomers_protocol::NodeId;
+
+use super::Case;
+use crate::diagnosis::recording::{Recording, Transfer};
+use crate::diagnosis::values::{self, ClientValue};
+
+/// Prefixes of the kinds of finding that a missed write can cause. For the others, such as a dirty
+/// read, it is irrelevant what a node did not know.
+const KINDS: [&str; 12] = [
+    "lost",
+    "stale",
+    "unseen",
+    "missing-insert",
+    "nonlinearizable",
+    "long-fork",
+    "inconsistent-offsets",
+    "poll-skip",
+    "incompatible-order",
+    "G-single",
+    "G-nonadjacent",
+    "G2",
+];
+
+/// A write, and a later reply that lacks its value.
+pub(in crate::diagnosis) struct Gap<'a> {
+    pub(in crate::diagnosis) value: ClientValue,
+    pub(in crate::diagnosis) write: &'a Transfer,
+    /// The request whose reply lacks the value. Usually a read, but it may be another update.
+    pub(in crate::diagnosis) read: &'a Transfer,
+    /// From the arrival of the write to that reply.
+    pub(in crate::diagnosis) period: Range<u64>,
+    /// Whether not knowing the value is a mistake. It is not if the two requests were concurrent
+    /// and the nodes tried to coordinate them.
+    pub(in crate::diagnosis) is_decisive: bool,
+}
+
+impl<'a> Gap<'a> {
+    fn new(
+        run: &Recording,
+        value: &ClientValue,
+        write: &'a Transfer,
+        read: &'a Transfer,
+    ) -> Option<Self> {
+        let period = write.arrival()?.sequence..run.reply_to(read)?.sequence();
+        let body = read.json();
+        let is_relevant = match &value.key {
+            Some(key) => values::touches(&body, key) && !values::written(&body).contains(value),
+            None => values::is_read(&body),
+        };
+        let call = run.call_of(write)?;
+        if period.is_empty()
+            || !is_relevant
+            || run.call_of(read)?.outcome() != Some(OperationKind::Ok)
+            || call.outcome() == Some(OperationKind::Fail)
+            || run.returned(read).contains(value)
+        {
+            return None;
+        }
+        let coordinates = |request: &Transfer| {
+            let end = run.handling(request).end;
+            let mut replies =
+                run.sent_while_handling(request).filter_map(|sent| run.reply_to(sent));
+            replies.any(|reply| reply.arrives_before(end))
+        };
+        let is_decisive =
+            call.ends_before(read.sequence()) || !(coordinates(write) || coordinates(read));
+        Some(Self { value: value.clone(), write, read, period, is_decisive })
+    }
+
+    /// The node that received the write.
+    pub(in crate::diagnosis) fn origin(&self) -> &'a NodeId {
+        &self.write.dest
+    }
+
+    /// The node whose reply lacks the value.
+    pub(in crate::diagnosis) fn reader(&self) -> &'a NodeId {
+        &self.read.dest
+    }
+
+    /// Whether the value belongs to a grow-only set, so that every later read must return it.
+    pub(in crate::diagnosis) fn is_of_set(&self) -> bool {
+        self.value.key.is_none()
+    }
+}
+
+/// The gaps of a case. For a register, adds the latest write and the value read to the case.
+pub(super) fn find<'a>(case: &mut Case<'a>) -> Vec<Gap<'a>> {
+    let (run, kind) = (case.run, case.question.kind.as_deref());
+    if kind.is_some_and(|kind| !KINDS.iter().any(|prefix| kind.starts_with(prefix))) {
+        return Vec::new();
+    }
+    if kind == Some("nonlinearizable") && case.values.is_empty() {
+        return of_register(case).into_iter().collect();
+    }
+    let mut reads = case.requests.clone();
+    if reads.is_empty() {
+        let last_read = |node: &NodeId| {
+            run.client_requests().rfind(|read| read.dest == *node && read.kind() == Some("read"))
+        };
+        reads.extend(run.nodes.iter().filter_map(last_read));
+    }
+    let gaps = case.writes.iter().flat_map(|(value, write)| {
+        reads.iter().filter_map(|read| Gap::new(run, &case.values[*value], write, read))
+    });
+    gaps.collect()
+}
+
+/// The gap between a read of a register and the last write that was acknowledged before it.
+fn of_register<'a>(case: &mut Case<'a>) -> Option<Gap<'a>> {
+    let (run, read) = (case.run, case.last_request()?);
+    let key = values::plain(&read.field("key")?);
+    let acknowledged = run.client_requests().filter_map(|write| {
+        let (at, completion) = run.call_of(write)?.completion.as_ref()?;
+        let value = values::written(&write.json()).pop()?;
+        (completion.is_ok() && *at < read.sent && value.key.as_ref() == Some(&key))
+            .then_some((*at, write, value))
+    });
+    let latest = acknowledged.max_by_key(|(at, ..)| *at);
+    let expected =
+        read.field("from").map(|from| ClientValue::new(read.field("key").as_ref(), &from));
+    let observed = expected.or_else(|| run.returned(read).pop());
+    case.values.extend(observed.clone());
+    case.find_writes();
+    let (_, write, value) = latest.filter(|(.., value)| Some(value) != observed.as_ref())?;
+    case.writes.push((case.values.len(), write));
+    case.values.push(value.clone());
+    Gap::new(run, &value, write, read)
+}

@@ -1,0 +1,147 @@
+//! The subject of a diagnosis, as the caller states it.
+
+use glomers_check::{Finding, Operation, Process, Subject, Value, at_quantile};
+use glomers_protocol::NodeId;
+use glomers_world::journal::Record;
+use rustc_hash::FxHashMap;
+
+use crate::diagnosis::trail::CarriedValue;
+use crate::diagnosis::values::ClientValue;
+use crate::plan::expectation::{Expectation, quantile};
+use crate::trace;
+
+/// The kinds of finding that report missing or failed replies.
+const LIVENESS: [&str; 4] = ["recovery", "stats", "availability", "no-final-read"];
+/// The kinds of finding that report too many messages.
+const FLOODS: [&str; 2] = ["too-many-messages", "endless-exchange"];
+
+/// What to explain.
+#[derive(Default)]
+pub(in crate::diagnosis) struct Question {
+    /// The kind of the finding. `None` if the user asked about a value or an operation.
+    pub(in crate::diagnosis) kind: Option<String>,
+    pub(in crate::diagnosis) values: Vec<ClientValue>,
+    /// A literal search for each of `values`.
+    pub(in crate::diagnosis) searches: Vec<CarriedValue>,
+    /// History indices of invocations or completions.
+    pub(in crate::diagnosis) operations: Vec<u64>,
+    /// The indices of the invocations of `operations`.
+    invocations: Vec<u64>,
+    pub(in crate::diagnosis) node: Option<NodeId>,
+    pub(in crate::diagnosis) limit: Option<Limit>,
+}
+
+/// A missed limit that the journal can explain.
+#[derive(Clone, Copy, PartialEq)]
+pub(in crate::diagnosis) enum Limit {
+    /// On the number of messages that nodes and services send.
+    Messages,
+    /// On the time until a value is on all nodes.
+    Spread { quantile: f64, limit_ms: f64 },
+    /// On the latency of operations, at a quantile.
+    Latency(f64),
+}
+
+impl Question {
+    pub(in crate::diagnosis) fn of_finding(finding: &Finding) -> Self {
+        // No message carries the absence of a value.
+        let is_present = |subject: &&Subject| {
+            !subject.value.is_nil() && subject.value.as_sequence() != Some(&[])
+        };
+        let subjects = || finding.subjects.iter().filter(is_present);
+        Self {
+            kind: finding.kind.as_deref().map(str::to_owned),
+            values: subjects().map(ClientValue::of_subject).collect(),
+            searches: subjects().map(|subject| CarriedValue::new(&subject.value)).collect(),
+            operations: finding.operations.clone(),
+            invocations: Vec::new(),
+            node: finding.node.as_deref().map(NodeId::from),
+            limit: finding.limit.as_deref().and_then(Limit::parse),
+        }
+    }
+
+    pub(in crate::diagnosis) fn of_value(value: &Value) -> Self {
+        Self {
+            values: vec![ClientValue::of_subject(&Subject { key: None, value: value.clone() })],
+            searches: vec![CarriedValue::new(value)],
+            ..Self::default()
+        }
+    }
+
+    pub(in crate::diagnosis) fn of_operation(index: u64) -> Self {
+        Self { operations: vec![index], ..Self::default() }
+    }
+
+    /// Asks about the operation whose latency is at a quantile.
+    pub(in crate::diagnosis) fn choose_by_latency(
+        &mut self,
+        records: &mut dyn Iterator<Item = Record>,
+        quantile: f64,
+    ) {
+        let mut latencies: Vec<_> = trace::latencies(trace::operations(records)).collect();
+        latencies.sort_unstable();
+        self.operations.extend(at_quantile(&latencies, quantile).map(|(_, index)| *index));
+    }
+
+    /// Finds the invocation of each operation, so that a reader knows in advance which ones matter.
+    pub(in crate::diagnosis) fn find_invocations(
+        &mut self,
+        records: &mut dyn Iterator<Item = Record>,
+    ) {
+        let last = self.operations.iter().copied().max().unwrap_or_default();
+        let mut open: FxHashMap<u64, u64> = FxHashMap::default();
+        for operation in trace::operations(records).take_while(|operation| operation.index <= last)
+        {
+            let Process::Client(client) = operation.process else { continue };
+            if operation.is_invoke() {
+                open.insert(client, operation.index);
+            }
+            if self.operations.contains(&operation.index) {
+                self.invocations.extend(open.get(&client));
+            }
+        }
+    }
+
+    pub(in crate::diagnosis) fn is_about(&self, invocation: &Operation) -> bool {
+        self.invocations.contains(&invocation.index)
+    }
+
+    pub(in crate::diagnosis) fn may_be_in(&self, body: &str) -> bool {
+        self.searches.iter().any(|search| search.may_be_in(body))
+    }
+
+    pub(in crate::diagnosis) fn names_something(&self) -> bool {
+        !self.values.is_empty() || !self.operations.is_empty() || self.node.is_some()
+    }
+
+    pub(in crate::diagnosis) fn is_one_of(&self, kinds: &[&str]) -> bool {
+        self.kind.as_deref().is_some_and(|kind| kinds.contains(&kind))
+    }
+
+    pub(in crate::diagnosis) fn is_about_liveness(&self) -> bool {
+        self.is_one_of(&LIVENESS)
+    }
+
+    pub(in crate::diagnosis) fn is_about_flood(&self) -> bool {
+        self.is_one_of(&FLOODS)
+    }
+
+    /// Whether it can be answered even if it names nothing.
+    pub(in crate::diagnosis) fn is_about_run(&self) -> bool {
+        self.limit.is_some() || self.is_about_liveness() || self.is_about_flood()
+    }
+}
+
+impl Limit {
+    fn parse(expectation: &str) -> Option<Self> {
+        let limit: Expectation = expectation.parse().ok()?;
+        let (metric, limit_ms) = (limit.figure(), limit.upper_bound()?);
+        Some(if metric.is_of_servers() {
+            Self::Messages
+        } else if let Some(quantile) = metric.stable_latency_quantile() {
+            Self::Spread { quantile, limit_ms }
+        } else {
+            Self::Latency(quantile(metric.latency_quantile()?)?)
+        })
+    }
+}

@@ -1,0 +1,99 @@
+//! The registry of detectors. Each recognizes one mistake, and returns its evidence or nothing.
+//!
+//! A detector's sentence must be true of the run whatever the nodes' messages mean, or rest on a
+//! proven [`Flow`](super::flow::Flow). It may call its evidence the cause only if the evidence
+//! involves the case's operations or values. A hint needs a sign of the mistake in this run.
+
+mod counters;
+mod crashes;
+mod delivery;
+mod handlers;
+mod latency;
+mod missed_writes;
+mod replies;
+mod results;
+mod services;
+mod traffic;
+mod updates;
+mod waits;
+
+use glomers_check::text;
+
+use super::case::Case;
+use super::evidence::{Evidence, EvidenceKind};
+use crate::text::grouped;
+
+type Detector = fn(&Case<'_>) -> Option<Evidence>;
+
+/// The detectors, in groups. Within a group, the first detector with evidence wins, because the
+/// later ones would state the same more vaguely. Across groups, the first cause is the cause of the
+/// failure: root causes come before the mechanisms that they trigger.
+const DETECTORS: &[&[Detector]] = &[
+    OF_PREFIX,
+    &[crashes::unexpected_reply, crashes::uncaught_timeout],
+    &[handlers::failing_handler],
+    &[waits::wait_cycle],
+    &[results::zero_value, results::zero_padding, results::shifted_offsets],
+    &[updates::failed_write_visible, updates::aborted_read],
+    &[
+        services::split_cas,
+        services::ignored_cas,
+        services::blind_write,
+        services::retried_write,
+        counters::unbalanced_writes,
+        services::stale_seq_kv,
+        counters::cached_read,
+    ],
+    &[delivery::forwarded_twice, delivery::received_twice, counters::counted_twice],
+    &[counters::merged_by_maximum],
+    &[delivery::reordered],
+    &[
+        missed_writes::lost_in_crash,
+        missed_writes::forgotten,
+        delivery::not_delivered,
+        missed_writes::unreachable,
+        missed_writes::never_learned,
+        missed_writes::lost_during_faults,
+    ],
+    &[
+        counters::lost_in_crash,
+        counters::unreachable,
+        counters::never_learned,
+        counters::dropped_adds,
+    ],
+    &[results::duplicate_id],
+    &[updates::concurrent_updates],
+    &[
+        replies::misaddressed,
+        replies::not_relayed,
+        waits::blocked_by_drop,
+        handlers::peer_never_replies,
+    ],
+    &[waits::no_recovery],
+    &[replies::no_reply],
+    &[counters::totals],
+    &[results::not_found],
+];
+
+/// The detectors that need only the beginning of a run.
+const OF_PREFIX: &[Detector] = &[traffic::message_loop, traffic::shares, latency::slow_path];
+
+/// All evidence about a case. The cause, if there is one, comes first.
+pub(super) fn run(case: &Case<'_>) -> Vec<Evidence> {
+    // A claim that something never happened needs the whole journal.
+    let groups = if case.run.truncated_at.is_some() { &[OF_PREFIX] } else { DETECTORS };
+    let first = |group: &&[Detector]| group.iter().find_map(|detector| detector(case));
+    let mut evidence: Vec<Evidence> = groups.iter().filter_map(first).collect();
+    if let Some(cause) = evidence.iter().position(|found| found.is_cause) {
+        evidence[..=cause].rotate_right(1);
+    }
+    if let Some(messages) = case.run.truncated_at {
+        let messages = grouped(messages as u64);
+        let sentence = text!(
+            "The run is too long to analyze beyond its first {messages} messages. `glomers shrink` \
+             finds a smaller one."
+        );
+        evidence.push(Evidence::fact(EvidenceKind::Truncated, sentence));
+    }
+    evidence
+}

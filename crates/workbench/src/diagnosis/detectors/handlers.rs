@@ -1,0 +1,84 @@
+//! Types of request between nodes that never work.
+
+use glomers_check::text;
+use glomers_protocol::ErrorCode;
+
+use super::replies::failed_request;
+use crate::diagnosis::case::Case;
+use crate::diagnosis::evidence::{Evidence, EvidenceKind};
+use crate::diagnosis::recording::Transfer;
+use crate::diagnosis::wording::{error, kind, name, tally};
+use crate::text::{count, grouped};
+
+/// The errors that a correct handler does not return.
+const DEFECTS: [ErrorCode; 3] =
+    [ErrorCode::NOT_SUPPORTED, ErrorCode::MALFORMED_REQUEST, ErrorCode::CRASH];
+
+/// Every reply to one type of request reports a missing or broken handler.
+pub(super) fn failing_handler(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    let exchanges = || {
+        let requests = run.transfers.iter().filter(|sent| sent.is_between_nodes());
+        requests.filter_map(|request| Some((request, run.reply_to(request)?)))
+    };
+    let is_defect =
+        |reply: &Transfer| reply.error_code().is_some_and(|code| DEFECTS.contains(&code));
+    let failing = exchanges().filter(|(_, reply)| is_defect(reply));
+    let (request, reply, total) = tally(&mut failing.map(|(request, _)| kind(request)))
+        .into_iter()
+        .find_map(|(failing, total)| {
+            let mut all = exchanges().filter(|(request, _)| kind(request) == failing);
+            let (request, reply) = all.next()?;
+            (1 + all.count() as u64 == total).then_some((request, reply, total))
+        })?;
+    let (kind, node) = (kind(request), name(&request.dest));
+    let is_missing = reply.error_code() == Some(ErrorCode::NOT_SUPPORTED);
+    let others = match total {
+        1 => String::new(),
+        _ => format!(" All {} replies to `{kind}` were errors.", grouped(total)),
+    };
+    let error = error(reply);
+    let sentence = match is_missing {
+        true => text!("{} has no handler for `{kind}`: it replied with {error}.{others}", node),
+        false => text!("{} answered {}'s `{kind}` with {error}.{others}", node, name(&request.src)),
+    };
+    // The defect explains missing data and missing replies, but not every other failure.
+    let is_relevant = !case.gaps.is_empty()
+        || case.ledger.is_some()
+        || failed_request(case).is_some()
+        || case.question.node.as_ref() == Some(&request.src);
+    let evidence = Evidence::cause(EvidenceKind::FailingHandler, sentence).only_if(is_relevant);
+    let hint = format!("register a handler for `{kind}`, as for the clients' requests.");
+    Some(evidence.hint_if(is_missing, &hint).steps(run.show(&[request, reply])))
+}
+
+/// An operation failed after its node had sent a type of request that is never answered.
+pub(super) fn peer_never_replies(case: &Case<'_>) -> Option<Evidence> {
+    let (run, failed) = (case.run, failed_request(case)?);
+    // Some libraries give every message a `msg_id`. Then the operation can succeed without a reply.
+    let ever_succeeds = |request: &Transfer| {
+        request.kind() == failed.kind() && run.acknowledgment(request).is_some()
+    };
+    let mut sent = run.sent_while_handling(failed);
+    let request = sent.next().filter(|sent| sent.is_request() && sent.is_between_nodes())?;
+    let all = || {
+        run.transfers.iter().filter(|sent| sent.is_between_nodes() && sent.kind() == request.kind())
+    };
+    if request.arrival().is_none()
+        || all().any(|sent| run.reply_to(sent).is_some())
+        || run.client_requests().any(|other| other.dest == failed.dest && ever_succeeds(other))
+    {
+        return None;
+    }
+    let delivered =
+        count(all().filter(|sent| sent.arrival().is_some()).count() as u64, "such request");
+    let sentence = text!(
+        "{} sent `{}` to {}, which never replied. The nodes received {delivered} and answered \
+         none.",
+        name(&request.src),
+        kind(request),
+        name(&request.dest)
+    );
+    let evidence = Evidence::cause(EvidenceKind::PeerNeverReplies, sentence);
+    Some(evidence.steps(run.show(&[failed, request])))
+}

@@ -1,0 +1,106 @@
+//! Updates with a wrong outcome: failed writes that took effect, and conflicts within one node.
+
+use glomers_check::{OperationKind, text};
+
+use crate::diagnosis::case::Case;
+use crate::diagnosis::evidence::{Evidence, EvidenceKind};
+use crate::diagnosis::recording::Transfer;
+use crate::diagnosis::values;
+use crate::diagnosis::wording::{clip, error, name};
+
+/// A read returned the value of a write that failed with a definite error.
+pub(super) fn failed_write_visible(case: &Case<'_>) -> Option<Evidence> {
+    let (run, read) =
+        (case.run, case.last_request().filter(|_| case.question.is_one_of(&["nonlinearizable"]))?);
+    // The first value of such a case is the one that the operation observed.
+    let value =
+        case.values.first().filter(|value| case.gaps.iter().all(|gap| gap.value != **value))?;
+    let end = run.handling(read).end;
+    let is_write = |request: &&Transfer| {
+        request.index != read.index
+            && request.sequence() < end
+            && values::written(&request.json()).contains(value)
+    };
+    let writes: Vec<&Transfer> = run.client_requests().filter(is_write).collect();
+    let outcome = |write: &Transfer| run.call_of(write)?.outcome();
+    let is_only_source = writes.iter().all(|write| outcome(write) == Some(OperationKind::Fail));
+    let (write, forward) = writes.iter().rev().find_map(|write| {
+        let call = run.call_of(write).filter(|call| !call.has_result())?;
+        let is_overwritten = case.gaps.iter().any(|gap| call.ends_before(gap.write.sequence()));
+        // Unless the node passed the write on, the read may be a stale read of an earlier write.
+        let forward = run.forwards(write).find(|forward| {
+            forward.arrives_before(end)
+                && run.reply_to(forward).is_none_or(|reply| !reply.is_error())
+        });
+        let is_source = is_only_source || (forward.is_some() && !is_overwritten);
+        (outcome(write) == Some(OperationKind::Fail) && is_source).then_some((*write, forward))
+    })?;
+    let forwarded = forward.map(|forward| text!(" after forwarding it to {}", name(&forward.dest)));
+    let sentence = text!(
+        "{} failed {} with {}{}, but {} observed its value.",
+        name(&write.dest),
+        run.operation(write),
+        error(run.reply_to(write)?),
+        forwarded.unwrap_or_default(),
+        run.operation(read)
+    );
+    let evidence = Evidence::cause(EvidenceKind::FailedWriteVisible, sentence).hint(
+        "that error promises that nothing happened. If the outcome is unknown, use error 0 or 13.",
+    );
+    Some(evidence.steps(run.show(&[write, read])).steps(run.show(forward.as_slice())))
+}
+
+/// A transaction read a value that an aborted transaction wrote.
+pub(super) fn aborted_read(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    let (index, write) = *case.writes.first().filter(|_| case.question.is_one_of(&["G1a"]))?;
+    let value = &case.values[index];
+    let read = case.requests.iter().find(|read| run.returned(read).contains(value))?;
+    let (abort, reply) =
+        (run.reply_to(write).filter(|reply| reply.is_error())?, run.reply_to(read)?);
+    let is_later = abort.sent < read.sent;
+    let sentence = text!(
+        "{} returned {value} {} {} failed {}, which wrote it, with {}.",
+        name(&read.dest),
+        if abort.sent < reply.sent { "after" } else { "before" },
+        name(&write.dest),
+        run.operation(write),
+        error(abort)
+    );
+    let hint = "an aborted transaction must leave no writes. If its outcome is unknown, use error \
+        0 or 13.";
+    let evidence =
+        Evidence::cause(EvidenceKind::FailedWriteVisible, sentence).hint_if(is_later, hint);
+    Some(evidence.steps(run.show(&[write, read])))
+}
+
+/// One node handled two updates of a key concurrently.
+pub(super) fn concurrent_updates(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    let [(one, first), (other, second)] = case.writes[..] else { return None };
+    let (first, second) =
+        if first.arrival() < second.arrival() { (first, second) } else { (second, first) };
+    let key =
+        case.values[one].key.as_ref().filter(|key| case.values[other].key.as_ref() == Some(key))?;
+    let replies = [run.acknowledgment(first)?, run.acknowledgment(second)?];
+    if !case.question.is_one_of(&["inconsistent-offsets", "lost-update"])
+        || first.index == second.index
+        || first.dest != second.dest
+        || !second.arrives_before(replies[0].sequence())
+    {
+        return None;
+    }
+    let has_same_result = replies[0].payload() == replies[1].payload();
+    let sentence = text!(
+        "{} handled {} and {} concurrently{}. Both update key {}.",
+        name(&first.dest),
+        run.operation(first),
+        run.operation(second),
+        if has_same_result { ", and returned the same result" } else { "" },
+        clip(key, 40)
+    );
+    let evidence = Evidence::cause(EvidenceKind::ConcurrentUpdates, sentence)
+        .only_if(has_same_result)
+        .hint("another handler can run between reading the state and updating it.");
+    Some(evidence.steps(run.show(&[first, second])))
+}

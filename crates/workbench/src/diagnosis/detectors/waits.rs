@@ -1,0 +1,202 @@
+//! Nodes that stop making progress: deadlocks, lost requests, and no recovery after a fault.
+
+use std::time::Duration;
+
+use glomers_check::{Text, text};
+use glomers_node::Time;
+
+use super::replies::failed_request;
+use crate::diagnosis::case::{Case, Limit};
+use crate::diagnosis::evidence::{Evidence, EvidenceKind};
+use crate::diagnosis::recording::{Recording, Transfer};
+use crate::diagnosis::wording::{
+    and, duration, error, fate, kind, message_counts, name, seconds, tally,
+};
+use crate::text::{count, grouped};
+
+/// A node that takes this long to reply is stalled.
+const STALL: Duration = Duration::from_millis(450);
+/// A message that a node sends within this time after a request is a reaction to it.
+const REACTION: Duration = Duration::from_millis(50);
+/// How many stalled requests are searched for a cycle.
+const MAX_STALLED: usize = 200;
+
+/// Each node of a cycle waits for a reply from the next one, and meanwhile replies to nothing.
+pub(super) fn wait_cycle(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    let is_stalled = |request: &&Transfer| {
+        let is_slow = |at: Time| replied_at(run, request).since(at) >= STALL;
+        request.is_between_nodes()
+            && request.is_request()
+            && request.arrival().is_some_and(|at| is_slow(at.time))
+    };
+    let stalled: Vec<&Transfer> =
+        run.transfers.iter().filter(is_stalled).take(MAX_STALLED).collect();
+    let cycle = stalled.iter().find_map(|first| cycle_from(run, first, &stalled))?;
+    let began = cycle.iter().map(|request| request.sent.time).max()?;
+    let is_in_cycle = |sent: &Transfer| cycle.iter().any(|request| request.src == sent.src);
+    let mut replies =
+        run.transfers.iter().filter(|sent| sent.in_reply_to().is_some() && is_in_cycle(sent));
+    let resumed =
+        replies.find(|reply| reply.sent.time > began + REACTION).map(|reply| reply.sent.time);
+    let mut incidents = run.incidents.iter().filter(|incident| incident.at.time < began + STALL);
+    if resumed.is_some_and(|at| at.since(began) < STALL)
+        || incidents.any(|incident| cycle.iter().any(|request| request.src == incident.node))
+    {
+        return None;
+    }
+    let waits = cycle.iter().enumerate().map(|(index, request)| match index {
+        0 => text!("{} waits for a reply from {}", name(&request.src), name(&request.dest)),
+        _ => text!("{} for one from {}", name(&request.src), name(&request.dest)),
+    });
+    let silence = match resumed {
+        Some(at) => text!("for {}", duration(at.since(began))),
+        None => text!("after {}", seconds(began)),
+    };
+    let subject = if cycle.len() == 1 { "It" } else { "They" };
+    let sentence = text!("{}. {subject} answered no request {}.", and(waits.collect()), silence);
+    let is_relevant = resumed.is_none()
+        || failed_request(case).is_some()
+        || matches!(case.question.limit, Some(Limit::Latency(_)));
+    let evidence = Evidence::cause(EvidenceKind::WaitCycle, sentence)
+        .only_if(is_relevant && case.question.kind.as_deref() != Some("node-exited"))
+        .hint("don't hold a lock, or block the loop that reads stdin, while you wait for a reply.");
+    Some(evidence.steps(run.show(&cycle)))
+}
+
+/// When a request was answered, or else the end of the run.
+fn replied_at(run: &Recording, request: &Transfer) -> Time {
+    run.reply_to(request).map_or(run.end, |reply| reply.sent.time)
+}
+
+/// Follows the requests on which each receiver was waiting, until they form a cycle.
+fn cycle_from<'a>(
+    run: &Recording,
+    first: &'a Transfer,
+    stalled: &[&'a Transfer],
+) -> Option<Vec<&'a Transfer>> {
+    let mut path = vec![first];
+    loop {
+        let last = path[path.len() - 1];
+        if let Some(start) = path.iter().position(|request| request.src == last.dest) {
+            return Some(path.split_off(start));
+        }
+        let arrival = last.arrival()?.time;
+        let next = stalled.iter().find(|next| {
+            next.src == last.dest
+                && next.sent.time <= arrival + REACTION
+                && replied_at(run, next) > arrival + REACTION
+        })?;
+        // A node that ignored a request while it was idle has another problem.
+        let was_idle = |request: &&Transfer| {
+            request.arrival().is_some_and(|at| at.time + REACTION < next.sent.time)
+        };
+        if stalled.iter().any(|request| {
+            (request.dest == next.src || request.dest == first.src) && was_idle(request)
+        }) {
+            return None;
+        }
+        path.push(next);
+    }
+}
+
+/// An operation failed after the network dropped a message that its node had sent in reaction.
+pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
+    let (run, failed) = (case.run, failed_request(case)?);
+    let (arrival, period) = (failed.arrival()?.time, run.handling(failed));
+    let reactions = run.sent_while_handling(failed).filter(|sent| sent.in_reply_to().is_none());
+    let (sent, dropped) =
+        reactions.take_while(|sent| sent.sent.time <= arrival + REACTION).find_map(|sent| {
+            let mut both = [Some(sent), run.reply_to(sent)].into_iter().flatten();
+            Some((
+                sent,
+                both.find(|message| {
+                    message.loss().is_some_and(|(at, _)| at.sequence < period.end)
+                })?,
+            ))
+        })?;
+    // If such operations also failed before any message was dropped, the drop explains nothing.
+    let first_drop =
+        run.transfers.iter().find(|sent| sent.is_internal() && sent.loss().is_some())?;
+    let failed_before = run.calls.iter().any(|call| {
+        let mut requests = run.requests_of(call).filter(|request| request.kind() == failed.kind());
+        !call.has_result()
+            && requests.any(|request| request.sent.time + STALL < first_drop.sent.time)
+    });
+    let is_retry = |other: &&Transfer| {
+        other.index > sent.index && other.dest == sent.dest && other.kind() == sent.kind()
+    };
+    let retries: Vec<&Transfer> = run.sent_while_handling(failed).filter(is_retry).collect();
+    let recovers =
+        |retry: &&Transfer| run.reply_to(retry).is_some_and(|reply| reply.arrival().is_some());
+    if failed_before || retries.iter().any(recovers) || run.crash(&failed.dest, period).is_some() {
+        return None;
+    }
+    let (node, operation) = (name(&failed.dest), run.operation(failed));
+    let result = match run.reply_to(failed) {
+        None => text!("{} never replied to {}", node, operation),
+        Some(reply) if reply.is_error() => {
+            text!("{} failed {} with {}", node, operation, error(reply))
+        }
+        Some(_) => return None,
+    };
+    let which = if dropped.index == sent.index { "Its" } else { "The reply to its" };
+    let sentence = text!(
+        "{}. {which} `{}` to {} was {}.",
+        result,
+        kind(sent),
+        name(&sent.dest),
+        fate(dropped)
+    );
+    let hangs = run.reply_to(failed).is_none() && retries.is_empty() && sent.is_request();
+    let evidence = Evidence::cause(EvidenceKind::BlockedByDrop, sentence)
+        .hint_if(hangs, "a request can be lost. Give it a timeout, and retry it.")
+        .suspect(dropped, None);
+    Some(evidence.steps(run.show(&[failed, sent, dropped])))
+}
+
+/// What the nodes answered and sent each other after the last fault.
+pub(super) fn no_recovery(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    if !case.question.is_one_of(&["recovery"]) {
+        return None;
+    }
+    let fault =
+        run.faults.iter().filter(|fault| fault.ended.is_some()).max_by_key(|fault| fault.ended);
+    let healed = fault.and_then(|fault| fault.ended).max(run.incidents.last().map(|last| last.at));
+    let failed = failed_request(case)?;
+    let later = run.sent_in(healed.map_or(0, |at| at.sequence).max(failed.sequence())..u64::MAX);
+    let is_affected = |request: &&Transfer| {
+        request.src.is_client()
+            && case.question.node.as_ref().is_none_or(|node| request.dest == *node)
+    };
+    let outcomes =
+        tally(&mut later.iter().filter(is_affected).map(|request| match run.reply_to(request) {
+            Some(reply) if reply.is_error() => format!("failed with {}", error(reply)),
+            Some(_) => "succeeded".to_owned(),
+            None => "got no reply".to_owned(),
+        }));
+    let outcomes =
+        outcomes.iter().take(2).enumerate().map(|(index, (outcome, total))| match index {
+            0 => text!("{} {outcome}", count(*total, "request")),
+            _ => text!("{} {outcome}", grouped(*total)),
+        });
+    let between: Vec<&Transfer> = later.iter().filter(|sent| sent.is_between_nodes()).collect();
+    let traffic: Text =
+        if between.is_empty() { "no messages".into() } else { message_counts(&between) };
+    let since = seconds(later.first()?.sent.time);
+    let sentence = text!(
+        "From {} on, {}. The nodes sent each other {}.",
+        since,
+        and(outcomes.collect()),
+        traffic
+    );
+    let mut evidence =
+        Evidence::cause(EvidenceKind::NoRecovery, sentence).steps(run.show(&[failed]));
+    evidence.steps.extend(fault.iter().flat_map(|fault| fault.steps()));
+    for (frequent, _) in tally(&mut between.iter().map(|sent| kind(sent))).iter().take(2) {
+        let example = between.iter().find(|sent| kind(sent) == *frequent);
+        evidence.steps.extend(run.show(example.copied().as_slice()));
+    }
+    Some(evidence)
+}

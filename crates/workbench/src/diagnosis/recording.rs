@@ -1,0 +1,288 @@
+//! A journal in memory, with each message linked to its fate, its reply and its operation.
+//!
+//! Moments are compared by their sequence numbers in the journal, since many events share a time.
+
+mod read;
+
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+
+use glomers_check::{Operation, OperationKind, Piece};
+use glomers_node::Time;
+use glomers_protocol::{ErrorCode, NodeId};
+use glomers_world::{DropReason, HostRole};
+use serde_json::Value as Json;
+
+use super::values::{self, Body, ClientValue};
+use crate::trace::{HostEvent, Message, Position, payload};
+
+/// The events of a run.
+#[derive(Default)]
+pub(super) struct Recording {
+    pub(super) nodes: Vec<NodeId>,
+    /// In the order in which they were sent.
+    pub(super) transfers: Vec<Transfer>,
+    /// In the order in which they were invoked.
+    pub(super) calls: Vec<Call>,
+    pub(super) incidents: Vec<Incident>,
+    pub(super) faults: Vec<Fault>,
+    /// If the journal was too large: the number of transfers before the first omission. After that,
+    /// the recording has only what the question is about.
+    pub(super) truncated_at: Option<usize>,
+    /// The time of the last event.
+    pub(super) end: Time,
+}
+
+/// A message, and what became of it.
+pub(super) struct Transfer {
+    message: Arc<Message>,
+    /// Its index in [`Recording::transfers`].
+    pub(super) index: usize,
+    /// A duplicated message has several.
+    pub(super) deliveries: Vec<Position>,
+    dropped: Option<(Position, DropReason)>,
+    /// The index of the request that it answers.
+    request: Option<usize>,
+    /// The index of its first reply.
+    reply: Option<usize>,
+    /// The index of the latest operation of the client that sends or receives it.
+    call: Option<usize>,
+}
+
+/// A client's operation.
+pub(super) struct Call {
+    pub(super) invocation: Operation,
+    /// The completion, without its value.
+    pub(super) completion: Option<(Position, Operation)>,
+    /// The index by which sentences refer to it: that of its invocation or its completion.
+    pub(super) label: u64,
+    requests: Vec<usize>,
+}
+
+/// An event at a node, such as a crash or a restart.
+pub(super) struct Incident {
+    pub(super) at: Position,
+    pub(super) node: NodeId,
+    pub(super) event: HostEvent,
+}
+
+/// A network fault.
+pub(super) struct Fault {
+    rule: u64,
+    pub(super) description: String,
+    pub(super) began: Position,
+    pub(super) ended: Option<Position>,
+    /// For a partition, which nodes are cut off.
+    pub(super) partition: Option<String>,
+    /// How it ended: `the partition heals`.
+    pub(super) ending: Option<String>,
+}
+
+impl Recording {
+    /// The transfers up to the first omission.
+    pub(super) fn prefix(&self) -> &[Transfer] {
+        &self.transfers[..self.truncated_at.unwrap_or(self.transfers.len())]
+    }
+
+    /// The transfers that were sent in a range of sequence numbers.
+    pub(super) fn sent_in(&self, range: Range<u64>) -> &[Transfer] {
+        let index = |end| self.transfers.partition_point(|sent| sent.sequence() < end);
+        &self.transfers[index(range.start)..index(range.end.max(range.start))]
+    }
+
+    pub(super) fn reply_to(&self, request: &Transfer) -> Option<&Transfer> {
+        request.reply.map(|index| &self.transfers[index])
+    }
+
+    /// The reply to a request, unless it is an error.
+    pub(super) fn acknowledgment(&self, request: &Transfer) -> Option<&Transfer> {
+        self.reply_to(request).filter(|reply| !reply.is_error())
+    }
+
+    pub(super) fn request_of(&self, reply: &Transfer) -> Option<&Transfer> {
+        reply.request.map(|index| &self.transfers[index])
+    }
+
+    pub(super) fn call_of(&self, transfer: &Transfer) -> Option<&Call> {
+        transfer.call.map(|index| &self.calls[index])
+    }
+
+    /// `operation 5`, for a client's request.
+    pub(super) fn operation(&self, request: &Transfer) -> Piece {
+        self.call_of(request).map_or_else(|| Piece::Text("the request".into()), Call::name)
+    }
+
+    pub(super) fn requests_of<'a>(&'a self, call: &'a Call) -> impl Iterator<Item = &'a Transfer> {
+        call.requests.iter().map(|index| &self.transfers[*index])
+    }
+
+    /// The requests of all operations, in the order in which they were sent.
+    pub(super) fn client_requests(&self) -> impl DoubleEndedIterator<Item = &Transfer> {
+        self.transfers.iter().filter(|sent| sent.src.is_client() && sent.call.is_some())
+    }
+
+    /// The values in the reply to a client's request.
+    pub(super) fn returned(&self, request: &Transfer) -> Vec<ClientValue> {
+        let reply = self.acknowledgment(request);
+        reply.map_or_else(Vec::new, |reply| values::returned(&request.json(), &reply.json()))
+    }
+
+    /// The period from the arrival of a request to its reply, or else to the client's timeout.
+    pub(super) fn handling(&self, request: &Transfer) -> Range<u64> {
+        let Some(arrival) = request.arrival() else { return 0..0 };
+        let timeout = || Some(self.call_of(request)?.completion.as_ref()?.0.sequence);
+        let end = self.reply_to(request).map(Transfer::sequence).or_else(timeout);
+        arrival.sequence..end.unwrap_or(u64::MAX)
+    }
+
+    /// What a node sent to nodes and services while it handled a request. If it handled several
+    /// requests concurrently, some of the messages belong to the others.
+    pub(super) fn sent_while_handling<'a>(
+        &'a self,
+        request: &'a Transfer,
+    ) -> impl DoubleEndedIterator<Item = &'a Transfer> {
+        let sent = self.sent_in(self.handling(request)).iter();
+        sent.filter(|sent| sent.src == request.dest && sent.is_internal())
+    }
+
+    /// The messages in which a node passed on the payload of a request unchanged.
+    pub(super) fn forwards<'a>(
+        &'a self,
+        request: &'a Transfer,
+    ) -> impl Iterator<Item = &'a Transfer> {
+        let original = request.json();
+        self.sent_while_handling(request).filter(move |sent| {
+            let copy = sent.json();
+            let is_bare = payload(&original).next().is_none();
+            sent.in_reply_to().is_none()
+                && payload(&original).all(|(name, value)| copy.get(name) == Some(value))
+                && (sent.kind() == request.kind() || (!is_bare && sent.is_between_nodes()))
+        })
+    }
+
+    /// The incidents of a node in a range of sequence numbers.
+    pub(super) fn incidents_of<'a>(
+        &'a self,
+        node: &'a NodeId,
+        range: Range<u64>,
+    ) -> impl Iterator<Item = &'a Incident> {
+        let incidents = self.incidents.iter();
+        incidents.filter(move |found| found.node == *node && range.contains(&found.at.sequence))
+    }
+
+    /// The first time in a range that a node was killed or exited.
+    pub(super) fn crash<'a>(&'a self, node: &'a NodeId, range: Range<u64>) -> Option<&'a Incident> {
+        self.incidents_of(node, range).find(|incident| incident.is_crash())
+    }
+
+    /// The faults that were active when the network dropped a message.
+    pub(super) fn faults_behind(&self, transfer: &Transfer) -> Vec<&Fault> {
+        let Some((at, reason)) = transfer.loss().filter(|_| transfer.is_dropped_by_fault()) else {
+            return Vec::new();
+        };
+        let is_active = |fault: &&Fault| fault.began < at && fault.ended.is_none_or(|end| at < end);
+        let may_drop = |fault: &&Fault| fault.is_partition() == (*reason == DropReason::Partition);
+        self.faults.iter().filter(is_active).filter(may_drop).collect()
+    }
+}
+
+impl Transfer {
+    pub(super) fn sequence(&self) -> u64 {
+        self.sent.sequence
+    }
+
+    /// Its first delivery.
+    pub(super) fn arrival(&self) -> Option<Position> {
+        self.deliveries.first().copied()
+    }
+
+    pub(super) fn arrives_before(&self, sequence: u64) -> bool {
+        self.arrival().is_some_and(|arrival| arrival.sequence < sequence)
+    }
+
+    /// When and why it was dropped, if no copy arrived.
+    pub(super) fn loss(&self) -> Option<(Position, &DropReason)> {
+        let (at, reason) = self.dropped.as_ref().filter(|_| self.deliveries.is_empty())?;
+        Some((*at, reason))
+    }
+
+    pub(super) fn is_dropped_by_fault(&self) -> bool {
+        use DropReason::{Loss, Partition, Rule};
+        matches!(self.loss(), Some((_, Partition | Loss | Rule(_))))
+    }
+
+    /// Whether both ends are nodes or services.
+    pub(super) fn is_internal(&self) -> bool {
+        self.roles.iter().all(|role| matches!(role, Some(HostRole::Node | HostRole::Service)))
+    }
+
+    pub(super) fn is_to_service(&self) -> bool {
+        self.roles[1] == Some(HostRole::Service)
+    }
+
+    pub(super) fn is_error(&self) -> bool {
+        self.kind() == Some("error")
+    }
+
+    pub(super) fn error_code(&self) -> Option<ErrorCode> {
+        self.is_error().then(|| self.field("code")?.as_u64().map(ErrorCode)).flatten()
+    }
+
+    /// Parses the body, on every call. Empty if the body is not an object.
+    pub(super) fn json(&self) -> Body {
+        self.parse_body().unwrap_or_default()
+    }
+
+    pub(super) fn field(&self, name: &str) -> Option<Json> {
+        self.json().remove(name)
+    }
+
+    /// The body without the protocol's own keys.
+    pub(super) fn payload(&self) -> Body {
+        payload(&self.json()).map(|(name, value)| (name.clone(), value.clone())).collect()
+    }
+}
+
+impl Deref for Transfer {
+    type Target = Message;
+
+    fn deref(&self) -> &Message {
+        &self.message
+    }
+}
+
+impl Call {
+    pub(super) fn name(&self) -> Piece {
+        Piece::operation(self.label)
+    }
+
+    pub(super) fn outcome(&self) -> Option<OperationKind> {
+        self.completion.as_ref().map(|(_, completion)| completion.kind)
+    }
+
+    /// Whether it succeeded, or was refused in an ordinary way, such as a `cas` on another value.
+    pub(super) fn has_result(&self) -> bool {
+        self.completion.as_ref().is_some_and(|(_, end)| end.is_ok() || end.is_refused())
+    }
+
+    /// Whether the client completed it without sending a request.
+    pub(super) fn is_local(&self) -> bool {
+        self.requests.is_empty()
+    }
+
+    pub(super) fn ends_before(&self, sequence: u64) -> bool {
+        self.completion.as_ref().is_some_and(|(at, _)| at.sequence < sequence)
+    }
+}
+
+impl Fault {
+    pub(super) fn is_partition(&self) -> bool {
+        self.partition.is_some()
+    }
+}
+
+impl Incident {
+    pub(super) fn is_crash(&self) -> bool {
+        matches!(self.event, HostEvent::Killed | HostEvent::Exited(_))
+    }
+}

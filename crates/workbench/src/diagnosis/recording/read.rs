@@ -1,0 +1,210 @@
+//! Builds a recording from a journal, within a memory budget.
+
+use std::sync::Arc;
+
+use glomers_check::{Operation, Process, Value};
+use glomers_protocol::NodeId;
+use glomers_world::HostRole;
+use glomers_world::journal::Record;
+use rustc_hash::FxHashMap;
+
+use super::{Call, Fault, Incident, Recording, Transfer};
+use crate::diagnosis::case::Question;
+use crate::run::nemeses;
+use crate::trace::{self, Event, EventKind, HostEvent, Message, Position, Replies};
+
+/// The memory for a complete recording, in bytes: about 300,000 short messages. A quarter as much
+/// again is reserved for the later messages that the question is about.
+const BUDGET_BYTES: usize = 160 << 20;
+/// The approximate memory for a message or an operation, apart from a body.
+const OVERHEAD_BYTES: usize = 450;
+
+impl Recording {
+    pub(in crate::diagnosis) fn read(
+        records: &mut dyn Iterator<Item = Record>,
+        question: &Question,
+    ) -> Self {
+        Self::read_within(records, question, BUDGET_BYTES)
+    }
+
+    pub(in crate::diagnosis) fn read_within(
+        records: &mut dyn Iterator<Item = Record>,
+        question: &Question,
+        budget_bytes: usize,
+    ) -> Self {
+        let mut builder = Builder::default();
+        for event in trace::read(records) {
+            if builder.bytes > budget_bytes {
+                let run = &mut builder.run;
+                run.truncated_at.get_or_insert(run.transfers.len());
+                if !question.names_something() {
+                    break;
+                }
+                builder.is_full = builder.bytes > budget_bytes + budget_bytes / 4;
+            }
+            builder.observe(event, question);
+        }
+        builder.run
+    }
+}
+
+#[derive(Default)]
+struct Builder {
+    run: Recording,
+    bytes: usize,
+    /// Whether even the reserve is used up.
+    is_full: bool,
+    replies: Replies,
+    /// The fault that just began or ended. The nemesis's next operations describe it.
+    changed_fault: Option<usize>,
+    /// The index of each transfer, by the number of its message.
+    transfers: FxHashMap<u64, usize>,
+    /// The open call of each client, by its process number.
+    open: FxHashMap<u64, usize>,
+    /// The latest call of each client, by its host.
+    latest: FxHashMap<NodeId, usize>,
+}
+
+impl Builder {
+    fn observe(&mut self, event: Event, question: &Question) {
+        let (at, reply) = (event.position, self.replies.observe(&event));
+        self.run.end = at.time;
+        match event.kind {
+            EventKind::Sent(message) => self.sent(message, reply, question),
+            EventKind::Delivered { message, .. } => {
+                if let Some(transfer) = self.transfer(&message) {
+                    transfer.deliveries.push(at);
+                }
+            }
+            EventKind::Dropped { message, reason, .. } => {
+                if let Some(transfer) = self.transfer(&message) {
+                    transfer.dropped.get_or_insert((at, reason));
+                }
+            }
+            EventKind::Revoked { message, reason } => {
+                if let Some(transfer) = self.transfer(&message) {
+                    transfer.deliveries.pop();
+                    transfer.dropped = Some((at, reason));
+                }
+            }
+            EventKind::Operation(operation) => self.operation(at, operation, question),
+            EventKind::Host(node, event) => self.incident(at, node, event),
+            EventKind::RuleInstalled(rule, description) => {
+                self.changed_fault = Some(self.run.faults.len());
+                let (ended, partition, ending) = (None, None, None);
+                self.run.faults.push(Fault {
+                    rule,
+                    description,
+                    began: at,
+                    ended,
+                    partition,
+                    ending,
+                });
+            }
+            EventKind::RuleRemoved(rule) => {
+                self.changed_fault = self.run.faults.iter().rposition(|fault| fault.rule == rule);
+                if let Some(index) = self.changed_fault {
+                    self.run.faults[index].ended = Some(at);
+                }
+            }
+            EventKind::Undecodable(_) => {}
+        }
+    }
+
+    fn transfer(&mut self, message: &Message) -> Option<&mut Transfer> {
+        self.transfers.get(&message.number).map(|index| &mut self.run.transfers[*index])
+    }
+
+    fn sent(&mut self, message: Arc<Message>, reply: Option<trace::Reply>, question: &Question) {
+        let call = self.call_of(&message);
+        if self.run.truncated_at.is_some() {
+            let is_wanted = |call: usize| question.is_about(&self.run.calls[call].invocation);
+            let is_context = || {
+                self.open.values().any(|call| is_wanted(*call)) || question.may_be_in(&message.body)
+            };
+            if !call.is_some_and(is_wanted) && (self.is_full || !is_context()) {
+                return;
+            }
+        }
+        let index = self.run.transfers.len();
+        let request = reply.and_then(|reply| {
+            let request = self.transfer(&reply.request)?;
+            request.reply.get_or_insert(index);
+            Some(request.index)
+        });
+        if let Some(call) = call.filter(|_| message.src.is_client()) {
+            self.run.calls[call].requests.push(index);
+        }
+        self.bytes += OVERHEAD_BYTES + message.body.len();
+        self.transfers.insert(message.number, index);
+        let (deliveries, dropped, reply) = (Vec::new(), None, None);
+        self.run.transfers.push(Transfer {
+            message,
+            index,
+            deliveries,
+            dropped,
+            request,
+            reply,
+            call,
+        });
+    }
+
+    fn call_of(&mut self, message: &Message) -> Option<usize> {
+        if !message.src.is_client() {
+            return self.latest.get(&message.dest).copied();
+        }
+        let calls = &self.run.calls;
+        let Some(invocation) = message.invocation else {
+            let latest = self.latest.get(&message.src).copied();
+            return latest.filter(|call| calls[*call].completion.is_none());
+        };
+        // A first request directly follows its invocation.
+        if calls.last().is_some_and(|call| call.invocation.index == invocation) {
+            self.latest.insert(message.src.clone(), calls.len() - 1);
+            return Some(calls.len() - 1);
+        }
+        self.latest.remove(&message.src);
+        None
+    }
+
+    fn operation(&mut self, at: Position, operation: Operation, question: &Question) {
+        let Process::Client(client) = operation.process else {
+            if let Some(text) = nemeses::describe(&operation)
+                && let Some(index) = self.changed_fault.take()
+            {
+                let fault = &mut self.run.faults[index];
+                *if fault.ended.is_some() { &mut fault.ending } else { &mut fault.partition } =
+                    Some(text);
+            }
+            return;
+        };
+        if !operation.is_invoke() {
+            let Some(index) = self.open.remove(&client) else { return };
+            let call = &mut self.run.calls[index];
+            let is_named = |index| question.operations.contains(index);
+            if is_named(&operation.index) && !is_named(&call.label) {
+                call.label = operation.index;
+            }
+            call.completion = Some((at, Operation { value: Value::Nil, ..operation }));
+        } else if self.run.truncated_at.is_none() || question.is_about(&operation) {
+            self.bytes += OVERHEAD_BYTES;
+            self.open.insert(client, self.run.calls.len());
+            self.run.calls.push(Call {
+                label: operation.index,
+                invocation: operation,
+                completion: None,
+                requests: Vec::new(),
+            });
+        }
+    }
+
+    fn incident(&mut self, at: Position, node: NodeId, event: HostEvent) {
+        if !self.run.nodes.contains(&node) {
+            if event == HostEvent::Added(HostRole::Node) {
+                self.run.nodes.push(node);
+            }
+        } else if !matches!(event, HostEvent::Note(_) | HostEvent::Removed) {
+            self.run.incidents.push(Incident { at, node, event });
+        }
+    }
+}

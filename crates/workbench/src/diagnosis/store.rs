@@ -1,0 +1,169 @@
+//! The contents of `lin-kv` and `seq-kv`, reconstructed from their requests and replies. Both apply
+//! the changes to a key in the order of their replies.
+
+use std::hash::BuildHasher;
+
+use glomers_protocol::{ErrorCode, NodeId};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use serde_json::Value as Json;
+
+use super::recording::{Recording, Transfer};
+
+const SEQ_KV: &str = "seq-kv";
+const SERVICES: [&str; 2] = ["lin-kv", SEQ_KV];
+
+/// The answered requests to the services.
+#[derive(Default)]
+pub(super) struct Store<'a> {
+    /// In the order of their replies.
+    pub(super) accesses: Vec<Access<'a>>,
+    /// The keys that a node has read or used in a `cas`. Nodes write other keys only to make
+    /// `seq-kv` return its latest state.
+    data_keys: FxHashSet<u64>,
+}
+
+/// A request to a service, and its effect.
+pub(super) struct Access<'a> {
+    pub(super) request: &'a Transfer,
+    pub(super) reply: &'a Transfer,
+    pub(super) effect: Effect,
+    /// A hash of the service and the key.
+    pub(super) key: u64,
+    /// A hash of the value that was read or written. `None` if the key was missing.
+    pub(super) hash: Option<u64>,
+    /// That value, if it is an integer.
+    pub(super) number: Option<i128>,
+    /// The index of the previous change to the key.
+    previous: Option<usize>,
+    /// Whether it wrote a value that the key had before. `seq-kv` may treat that as a no-op on an
+    /// old state, so the latest value is then unknown.
+    is_ambiguous: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Effect {
+    /// A `read`, or a `cas` that changes nothing.
+    Read,
+    Write,
+    Cas,
+    /// A `cas` that found another value, or no key.
+    FailedCas,
+}
+
+impl<'a> Store<'a> {
+    pub(super) fn new(run: &'a Recording) -> Self {
+        let mut store = Self::default();
+        let mut latest: FxHashMap<u64, usize> = FxHashMap::default();
+        let mut former: FxHashSet<u64> = FxHashSet::default();
+        for reply in run.prefix().iter().filter(|sent| SERVICES.contains(&sent.src.as_str())) {
+            let Some(mut access) =
+                run.request_of(reply).and_then(|request| Access::new(request, reply))
+            else {
+                continue;
+            };
+            access.previous = latest.get(&access.key).copied();
+            if access.effect != Effect::Write {
+                store.data_keys.insert(access.key);
+            }
+            if access.is_change() {
+                let is_former = !former.insert(FxBuildHasher.hash_one((access.key, access.hash)));
+                access.is_ambiguous = is_former && access.effect == Effect::Write;
+                latest.insert(access.key, store.accesses.len());
+            }
+            store.accesses.push(access);
+        }
+        store
+    }
+
+    /// The latest change to the same key before an access.
+    pub(super) fn previous(&self, access: &Access<'a>) -> Option<&Access<'a>> {
+        access.previous.map(|index| &self.accesses[index])
+    }
+
+    pub(super) fn is_data(&self, access: &Access<'a>) -> bool {
+        self.data_keys.contains(&access.key)
+    }
+
+    /// The accesses that a node began while it handled a client's request.
+    pub(super) fn while_handling<'b>(
+        &'b self,
+        run: &Recording,
+        request: &'b Transfer,
+    ) -> impl DoubleEndedIterator<Item = &'b Access<'a>> + use<'a, 'b> {
+        let period = run.handling(request);
+        let index = |end| self.accesses.partition_point(|access| access.reply.sequence() < end);
+        let accesses = &self.accesses[index(period.start)..index(period.end.max(period.start))];
+        accesses.iter().filter(move |access| {
+            *access.node() == request.dest && period.contains(&access.request.sequence())
+        })
+    }
+
+    /// The change that a read from `seq-kv` missed, if the read was stale.
+    pub(super) fn missed_by(&self, read: &Access<'a>) -> Option<&Access<'a>> {
+        let latest = self.previous(read).filter(|latest| !latest.is_ambiguous)?;
+        let is_stale = read.effect == Effect::Read && read.hash != latest.hash;
+        (is_stale && read.reply.src == SEQ_KV).then_some(latest)
+    }
+
+    /// The net change to the numbers under data keys before a moment, by one node or by all. `None`
+    /// if those keys hold no numbers, or also something else.
+    pub(super) fn sum(&self, node: Option<&NodeId>, before: u64) -> Option<i128> {
+        let mut sum = None;
+        let accesses = self.accesses.iter().take_while(|access| access.reply.sequence() < before);
+        for change in accesses.filter(|access| access.is_change() && self.is_data(access)) {
+            let old = self.previous(change).map_or(Some(0), |previous| previous.number)?;
+            let is_counted = node.is_none_or(|node| node == change.node());
+            *sum.get_or_insert(0) += (change.number? - old) * i128::from(is_counted);
+        }
+        sum
+    }
+}
+
+impl<'a> Access<'a> {
+    fn new(request: &'a Transfer, reply: &'a Transfer) -> Option<Self> {
+        let mut body = request.json();
+        let key = FxBuildHasher.hash_one((&reply.src, body.get("key")?.to_string()));
+        let (effect, value) = match (request.kind()?, reply.error_code()) {
+            ("read", None) => (Effect::Read, reply.field("value")),
+            ("read", Some(ErrorCode::KEY_DOES_NOT_EXIST)) => (Effect::Read, None),
+            ("write", None) => (Effect::Write, body.remove("value")),
+            ("cas", None) if body.get("from") == body.get("to") => {
+                (Effect::Read, body.remove("to"))
+            }
+            ("cas", None) => (Effect::Cas, body.remove("to")),
+            ("cas", Some(ErrorCode::PRECONDITION_FAILED | ErrorCode::KEY_DOES_NOT_EXIST)) => {
+                (Effect::FailedCas, None)
+            }
+            _ => return None,
+        };
+        let hash = value.as_ref().map(|value| FxBuildHasher.hash_one(value.to_string()));
+        let number = value.and_then(|value| value.as_i64()).map(i128::from);
+        Some(Self {
+            request,
+            reply,
+            effect,
+            key,
+            hash,
+            number,
+            previous: None,
+            is_ambiguous: false,
+        })
+    }
+
+    pub(super) fn node(&self) -> &'a NodeId {
+        &self.request.src
+    }
+
+    pub(super) fn is_change(&self) -> bool {
+        matches!(self.effect, Effect::Write | Effect::Cas)
+    }
+
+    /// The value that was read or written, or that a failed `cas` tried to write.
+    pub(super) fn value(&self) -> Option<Json> {
+        match self.request.kind()? {
+            "read" => self.reply.field("value"),
+            "write" => self.request.field("value"),
+            _ => self.request.field("to"),
+        }
+    }
+}

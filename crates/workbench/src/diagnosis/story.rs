@@ -1,0 +1,186 @@
+//! The steps of a case: its operations, the messages with its values, and its node's errors. They
+//! are facts that need no detector, so a trail has them even if the engine abstains.
+
+mod steps;
+
+use glomers_check::text;
+use glomers_protocol::NodeId;
+use rustc_hash::FxHashMap;
+
+use self::steps::MAX_MESSAGES;
+use super::case::Case;
+use super::evidence::Claim;
+use super::recording::{Call, Incident, Transfer};
+use super::trail::{Importance, Step};
+use super::wording::{message_counts, name, names};
+use crate::trace::HostEvent;
+
+/// How many requests of one operation get steps.
+const MAX_REQUESTS: usize = 4;
+/// If a node sent more messages while it handled a request, one step summarizes them.
+const MAX_EXCHANGED: usize = 4;
+/// How many of a node's errors get steps.
+const MAX_ERRORS: usize = 3;
+/// How many groups of messages with one value get steps.
+const MAX_GROUPS: usize = 200;
+
+/// The steps, in any order, and what they assert.
+#[derive(Default)]
+pub(super) struct Story {
+    pub(super) steps: Vec<Step>,
+    pub(super) claims: Vec<Claim>,
+}
+
+impl Story {
+    pub(super) fn new(case: &Case<'_>) -> Self {
+        let mut story = Self::default();
+        for call in &case.calls {
+            story.add_call(case, call);
+        }
+        for index in 0..case.values.len() {
+            story.add_value(case, index);
+        }
+        if let Some(node) = &case.question.node {
+            story.add_errors(case, node);
+        }
+        story
+    }
+
+    fn add(&mut self, steps: Vec<Step>, importance: Importance) {
+        self.steps.extend(steps.into_iter().map(|step| step.of(importance)));
+    }
+
+    fn add_call(&mut self, case: &Case<'_>, call: &Call) {
+        let run = case.run;
+        let end = call.completion.as_ref().map_or(u64::MAX, |(at, _)| at.sequence);
+        let mut has_reply = false;
+        for request in run.requests_of(call).take(MAX_REQUESTS) {
+            self.steps.extend(run.show(&[request]));
+            let reply = run.reply_to(request);
+            has_reply = reply.is_some_and(|reply| reply.arrives_before(end));
+            if let Some(reply) = reply {
+                // The request's summary includes a reply that arrived in time.
+                let importance = if has_reply { Importance::Minor } else { Importance::Normal };
+                self.add(run.show_group(&[reply], case.values.first()), importance);
+            }
+            self.add_exchange(case, request);
+            let incidents = run.incidents_of(&request.dest, request.sequence()..end);
+            self.steps.extend(incidents.take(MAX_ERRORS).map(Incident::step));
+        }
+        self.steps.extend(call.abnormal_end(has_reply));
+    }
+
+    /// Adds what a node sent to others between a request and its reply.
+    fn add_exchange(&mut self, case: &Case<'_>, request: &Transfer) {
+        let run = case.run;
+        let sent: Vec<&Transfer> = run.sent_while_handling(request).collect();
+        let importance = if case.calls.len() == 1 { Importance::Normal } else { Importance::Minor };
+        let Some(arrival) = request.arrival().filter(|_| sent.len() > MAX_EXCHANGED) else {
+            return self.add(run.show(&sent), importance);
+        };
+        let receivers = names(&mut sent.iter().map(|message| &message.dest));
+        let text = text!(
+            "meanwhile {} sends {} to {}",
+            name(&request.dest),
+            message_counts(&sent),
+            receivers
+        );
+        let mut summary = Step::event(arrival, Some(&request.dest), text);
+        summary.messages = sent.iter().take(MAX_MESSAGES).map(|message| message.number).collect();
+        self.steps.push(summary.of(importance));
+        if let Some(dropped) = sent.iter().find(|message| message.loss().is_some()) {
+            self.add(run.show(&[dropped]), importance);
+        }
+    }
+
+    /// Adds the messages with a value. Messages between nodes are included if they provably carry
+    /// it, or if the user asked for a literal search.
+    fn add_value(&mut self, case: &Case<'_>, index: usize) {
+        let (run, value) = (case.run, &case.values[index]);
+        let write = case.writes.iter().find(|(of, _)| *of == index).map(|(_, write)| *write);
+        self.steps.extend(run.show(write.as_slice()));
+        // The values of a register repeat, so only the time around the operations matters.
+        let is_register = case.question.values.is_empty();
+        let end = case.last_request().filter(|_| is_register).map(|last| run.handling(last).end);
+        let period = write.map_or(0, Transfer::sequence)..end.unwrap_or(u64::MAX);
+        let followed =
+            write.and_then(|_| case.complete_flow()).and_then(|flow| Some((flow, flow.id(value)?)));
+        let is_literal = followed.is_none() && case.question.kind.is_none();
+        let search = case.question.searches.get(index);
+        let has_value = |sent: &&Transfer| match followed {
+            Some((flow, id)) => flow.carries(sent, id),
+            None if is_literal => search.is_some_and(|search| search.is_in(&sent.body)),
+            None => {
+                sent.dest.is_client()
+                    && search.is_none_or(|search| search.may_be_in(&sent.body))
+                    && run
+                        .request_of(sent)
+                        .is_some_and(|request| run.returned(request).contains(value))
+            }
+        };
+        let messages = run.sent_in(if is_literal { 0..u64::MAX } else { period.clone() });
+        for group in group_by_route(&mut messages.iter().filter(has_value)) {
+            let first = group[0];
+            let is_new = followed.is_some_and(|(flow, id)| {
+                flow.arrival(&first.dest, id).is_none_or(|arrival| arrival.index >= first.index)
+            });
+            let is_normal = is_literal || (is_new && first.is_internal());
+            let importance = if is_normal { Importance::Normal } else { Importance::Minor };
+            self.add(run.show_group(&group, Some(value)), importance);
+            if followed.is_some() && first.is_internal() {
+                let claim = |sent: &&Transfer| Claim::Carries {
+                    message: sent.number,
+                    value: value.clone(),
+                };
+                self.claims.extend(group.iter().take(MAX_MESSAGES).map(claim));
+            }
+        }
+        let restarts = run.incidents.iter().filter(|incident| {
+            let is_restart = incident.is_crash() || matches!(incident.event, HostEvent::Added(_));
+            is_restart && write.is_some() && period.contains(&incident.at.sequence)
+        });
+        self.steps.extend(
+            restarts.take(MAX_GROUPS).map(|incident| incident.step().of(Importance::Minor)),
+        );
+    }
+
+    /// Adds a node's first errors, each with the last message that it had received.
+    fn add_errors(&mut self, case: &Case<'_>, node: &NodeId) {
+        /// Violations of one rule differ only after this many characters, in the quoted line.
+        const RULE_CHARS: usize = 50;
+        let mut rules: Vec<String> = Vec::new();
+        let errors = case.run.incidents_of(node, 0..u64::MAX).filter(|incident| {
+            let rule: String =
+                incident.event.text().unwrap_or_default().chars().take(RULE_CHARS).collect();
+            let is_error = matches!(incident.event, HostEvent::Violation(_) | HostEvent::Exited(_));
+            let is_new = is_error && !rules.contains(&rule);
+            rules.extend(is_new.then_some(rule));
+            is_new
+        });
+        for error in errors.take(MAX_ERRORS) {
+            let received = case.run.sent_in(0..error.at.sequence).iter();
+            let received = received
+                .filter(|sent| sent.dest == *node && sent.arrives_before(error.at.sequence));
+            self.steps.extend(case.run.show(received.max_by_key(|sent| sent.arrival()).as_slice()));
+            self.steps.push(error.step());
+        }
+    }
+}
+
+/// Groups messages with the same sender, receiver, type and fate. All clients count as one.
+fn group_by_route<'a>(messages: &mut dyn Iterator<Item = &'a Transfer>) -> Vec<Vec<&'a Transfer>> {
+    let mut indices: FxHashMap<String, usize> = FxHashMap::default();
+    let mut groups: Vec<Vec<&Transfer>> = Vec::new();
+    for sent in messages {
+        let dest = if sent.dest.is_client() { "" } else { sent.dest.as_str() };
+        let route = format!("{} {dest} {:?} {}", sent.src, sent.kind(), sent.loss().is_some());
+        let index = *indices.entry(route).or_insert(groups.len());
+        if index == groups.len() && index < MAX_GROUPS {
+            groups.push(Vec::new());
+        }
+        if let Some(group) = groups.get_mut(index) {
+            group.push(sent);
+        }
+    }
+    groups
+}

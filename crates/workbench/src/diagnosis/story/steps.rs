@@ -1,0 +1,184 @@
+//! Turns events into steps.
+
+use glomers_check::{OperationKind, Piece, Process, Text, text};
+use glomers_protocol::NodeId;
+use serde_json::Value as Json;
+
+use crate::diagnosis::recording::{Call, Fault, Incident, Recording, Transfer};
+use crate::diagnosis::trail::Step;
+use crate::diagnosis::values::ClientValue;
+use crate::diagnosis::wording::{self, clip, name, seconds};
+use crate::text::grouped;
+use crate::trace::HostEvent;
+
+/// How much of a payload a step's summary and its full text quote, in characters.
+const QUOTE_CHARS: [usize; 2] = [32, 160];
+/// How much of a violation or a fault's description a step quotes, in characters.
+const EVENT_CHARS: usize = 600;
+/// How many messages a step links to.
+pub(super) const MAX_MESSAGES: usize = 16;
+/// A shorter delay is not mentioned.
+const SLOW: std::time::Duration = std::time::Duration::from_millis(100);
+
+impl Recording {
+    /// The steps for these messages. A request's step includes its outcome, and a dropped message
+    /// comes with the faults that dropped it.
+    pub(in crate::diagnosis) fn show(&self, messages: &[&Transfer]) -> Vec<Step> {
+        messages.iter().flat_map(|message| self.show_group(&[message], None)).collect()
+    }
+
+    /// The step for a request whose reply lacks a value.
+    pub(in crate::diagnosis) fn show_lacking(
+        &self,
+        read: &Transfer,
+        value: &ClientValue,
+    ) -> Vec<Step> {
+        let outcome = text!(", without value {}", value.bare());
+        vec![self.step(&[read], None, Some(outcome))]
+    }
+
+    /// One step for similar messages. A long payload is cut to the part about `focus`.
+    pub(in crate::diagnosis) fn show_group(
+        &self,
+        group: &[&Transfer],
+        focus: Option<&ClientValue>,
+    ) -> Vec<Step> {
+        let Some(first) = group.first() else { return Vec::new() };
+        let mut steps = vec![self.step(group, focus, None)];
+        steps.extend(self.faults_behind(first).into_iter().flat_map(Fault::steps));
+        steps
+    }
+
+    /// A client is named by its process number in the history.
+    pub(in crate::diagnosis) fn host(&self, message: &Transfer, host: &NodeId) -> Text {
+        match self.call_of(message).map(|call| call.invocation.process) {
+            _ if !host.is_client() => name(host).into(),
+            Some(Process::Client(client)) => text!("client {client}"),
+            _ => "client".into(),
+        }
+    }
+
+    fn step(
+        &self,
+        group: &[&Transfer],
+        focus: Option<&ClientValue>,
+        outcome: Option<Text>,
+    ) -> Step {
+        let (first, last) = (group[0], group[group.len() - 1]);
+        let (kind, payload) = (wording::kind(first), first.payload());
+        let repeats = match group.len() as u64 {
+            1 => Text::default(),
+            count => text!(" (first of {} until {})", grouped(count), seconds(last.sent.time)),
+        };
+        let fate = match first.arrival() {
+            None => text!(", {}", wording::fate(first)),
+            Some(at) if at.time.since(first.sent.time) >= SLOW && !first.is_request() => {
+                text!(", arrives at {}", seconds(at.time))
+            }
+            Some(_) => Text::default(),
+        };
+        let outcome = outcome.unwrap_or_else(|| self.outcome(first));
+        let short = match payload.values().next() {
+            Some(only) if payload.len() == 1 => only.clone(),
+            _ => Json::Object(payload.clone()),
+        };
+        let short = quote(&short, QUOTE_CHARS[0], focus);
+        let full = quote(&Json::Object(payload), QUOTE_CHARS[1], focus);
+        // In the full trail, the reply to a client is a step of its own.
+        let operation = self.call_of(first).filter(|_| first.src.is_client());
+        let suffix = operation.map_or_else(|| outcome.clone(), |call| text!(" ({})", call.name()));
+        let descriptions = [
+            text!("{kind}{}{}{}{}", short, &fate, outcome, &repeats),
+            text!("{kind}{}{}{}{}", full, fate, suffix, repeats),
+        ];
+        let route = text!("{} → {}", self.host(first, &first.src), self.host(first, &first.dest));
+        let mut step = Step::message(first.sent, route, descriptions);
+        step.hosts = vec![first.src.clone(), first.dest.clone()];
+        step.messages = group.iter().take(MAX_MESSAGES).map(|message| message.number).collect();
+        step.lost.extend(first.loss().map(|_| first.dest.clone()));
+        step
+    }
+
+    /// How a request ended: `, acknowledged`. Empty for other messages.
+    fn outcome(&self, request: &Transfer) -> Text {
+        let Some(reply) = self.reply_to(request) else {
+            let is_unanswered = request.is_request() && request.arrival().is_some();
+            return if is_unanswered { ", no reply".into() } else { Text::default() };
+        };
+        let payload = reply.payload();
+        match payload.values().next() {
+            _ if reply.loss().is_some() && reply.is_internal() => ", reply dropped".into(),
+            _ if reply.is_error() => match reply.error_code() {
+                Some(code) => text!(", error {}", code.0.to_string()),
+                None => ", error without a code".into(),
+            },
+            None => ", acknowledged".into(),
+            Some(only) if payload.len() == 1 => text!(", returned {}", wording::json(only)),
+            Some(_) => text!(", returned {}", wording::json(&Json::Object(payload))),
+        }
+    }
+}
+
+/// A payload after a space, or nothing if it is empty.
+fn quote(payload: &Json, limit_chars: usize, focus: Option<&ClientValue>) -> Text {
+    if payload.as_object().is_some_and(serde_json::Map::is_empty) {
+        return Text::default();
+    }
+    let text = payload.to_string();
+    let start = focus.and_then(|focus| match &focus.key {
+        Some(key) => text.find(&format!("\"{key}\":")),
+        None => [",", "]"]
+            .iter()
+            .find_map(|end| text.find(&format!(",{}{end}", focus.value)))
+            .map(|at| at + 1),
+    });
+    let value = match start.filter(|start| text.len() > limit_chars && *start > limit_chars / 2) {
+        Some(start) => format!("…{}", clip(&text[start..], limit_chars)),
+        None => clip(&text, limit_chars),
+    };
+    text!(" {}", Piece::Value { value })
+}
+
+impl Fault {
+    /// Its start and its end.
+    pub(in crate::diagnosis) fn steps(&self) -> Vec<Step> {
+        let starts = match &self.partition {
+            Some(sides) => text!("partition starts: {}", clip(sides, EVENT_CHARS)),
+            None => text!("fault starts: {}", clip(&self.description, EVENT_CHARS)),
+        };
+        let ends = clip(self.ending.as_deref().unwrap_or("the fault ends"), EVENT_CHARS).into();
+        let end = self.ended.map(|at| Step::event(at, None, ends));
+        [Step::event(self.began, None, starts)].into_iter().chain(end).collect()
+    }
+}
+
+impl Incident {
+    pub(in crate::diagnosis) fn step(&self) -> Step {
+        let node = name(&self.node);
+        let text = match &self.event {
+            HostEvent::Added(_) => text!("{} restarts", node),
+            HostEvent::Killed => text!("{} is killed", node),
+            HostEvent::Paused => text!("{} is paused", node),
+            HostEvent::Resumed => text!("{} resumes", node),
+            HostEvent::Exited(status) => text!("{} {}", node, clip(status, EVENT_CHARS)),
+            other => clip(other.text().unwrap_or(other.name()), EVENT_CHARS).into(),
+        };
+        Step::event(self.at, Some(&self.node), text)
+    }
+}
+
+impl Call {
+    /// The step for a completion that no reply explains: a timeout, or a malformed reply.
+    pub(super) fn abnormal_end(&self, has_reply: bool) -> Option<Step> {
+        let (at, end) = self.completion.as_ref().filter(|(_, end)| !end.is_ok())?;
+        let how = match end.exception() {
+            Some(reason) => format!("has a malformed reply: {}", clip(reason, EVENT_CHARS)),
+            None if has_reply => return None,
+            None if end.kind == OperationKind::Info => {
+                "ends without a reply; its outcome is unknown".to_owned()
+            }
+            None => "fails without a reply".to_owned(),
+        };
+        Some(Step::event(*at, None, text!("{} {how}", self.name())))
+    }
+}

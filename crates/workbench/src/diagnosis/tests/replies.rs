@@ -1,0 +1,123 @@
+//! Operations without a reply, and nodes that exit.
+
+use super::*;
+
+fn echo(script: &mut Script, node: &str) -> u64 {
+    script.invoke(node, json!({"type": "echo", "echo": "a"}))
+}
+
+#[test]
+fn a_reply_to_the_wrong_client_or_with_the_wrong_id() {
+    let mut trails = String::new();
+    for (client, id) in [("c4", json!(0)), ("c0", json!("0")), ("c0", Json::Null)] {
+        let mut script = Script::new();
+        let index = echo(&mut script, "n0");
+        script.pass("n0", client, &json!({"type": "echo_ok", "in_reply_to": id}));
+        script.complete(index, OperationKind::Info);
+        let trail = script.of_operation(index);
+        assert_eq!(trail.cause_kind(), Some(EvidenceKind::MisaddressedReply), "{trail}");
+        trails.push_str(&trail.to_string());
+    }
+    insta::assert_snapshot!(trails);
+}
+
+#[test]
+fn a_late_reply_and_a_request_to_a_dead_node() {
+    let mut script = Script::new();
+    let late = echo(&mut script, "n0");
+    script.complete(late, OperationKind::Info);
+    script.send("n0", "c0", &json!({"type": "echo_ok", "in_reply_to": late}));
+    let lost = script.record(Operation::invoke(9, "echo", ()), Some("n1"));
+    let message = script.send("c9", "n1", &json!({"type": "echo", "msg_id": 1}));
+    script.push(Entry::Dropped { message, reason: DropReason::DeadHost });
+    script.complete(lost, OperationKind::Info);
+    let trails = [late, lost].map(|index| script.of_operation(index));
+    assert!(trails.iter().all(|trail| trail.cause_kind() == Some(EvidenceKind::NoReply)));
+    insta::assert_snapshot!(format!("{}{}", trails[0], trails[1]));
+    assert_eq!(Trail::of_operation(|| script.records.clone(), 10_000), None);
+}
+
+#[test]
+fn an_operation_without_a_request_is_not_given_another_one() {
+    let mut script = Script::new();
+    let silent = script.record(Operation::invoke(9, "assign", ()), Some("n0"));
+    script.complete(silent, OperationKind::Ok);
+    let other = echo(&mut script, "n0");
+    assert_eq!(script.of_operation(silent).steps, []);
+    assert_eq!(script.of_operation(other).steps.len(), 1);
+}
+
+#[test]
+fn a_reply_that_a_follower_does_not_relay() {
+    let mut script = Script::new();
+    let read = json!({"type": "read", "key": 3});
+    let index = script.invoke("n1", read.clone());
+    script.rpc("n1", "n0", read, json!({"type": "read_ok", "value": 4}));
+    script.complete(index, OperationKind::Info);
+    assert_eq!(script.cause("stats", &[index]), Some(EvidenceKind::ReplyNotRelayed));
+    assert_eq!(script.cause("G1b", &[index]), None, "a timeout does not explain an anomaly");
+}
+
+#[test]
+fn a_deadlock_is_distinguished_from_a_handler_that_never_replies() {
+    let cause = |pause_ms| {
+        let mut script = Script::new();
+        let first = echo(&mut script, "n0");
+        script.pass("n0", "n1", &json!({"type": "copy", "msg_id": 1}));
+        script.wait(pause_ms);
+        let second = echo(&mut script, "n1");
+        script.pass("n1", "n0", &json!({"type": "copy", "msg_id": 1}));
+        script.wait(5_000);
+        script.complete(first, OperationKind::Info);
+        script.complete(second, OperationKind::Info);
+        script.cause("stats", &[first])
+    };
+    assert_eq!(cause(0), Some(EvidenceKind::WaitCycle));
+    assert_eq!(cause(300), Some(EvidenceKind::PeerNeverReplies));
+}
+
+fn exit_of_n0(mut script: Script) -> Option<EvidenceKind> {
+    script.push(Entry::ProcessExited { host: "n0".into(), status: "exited with status 1".into() });
+    script.explain(&Finding::of("node-exited", "", []).of_node("n0")).cause_kind()
+}
+
+#[test]
+fn an_exit_on_a_reply_to_a_message_without_an_id() {
+    let cause = |pause_ms| {
+        let mut script = Script::new();
+        script.pass("n0", "n1", &json!({"type": "gossip"}));
+        script.pass("n1", "n0", &json!({"type": "gossip_ok", "in_reply_to": 0}));
+        script.wait(pause_ms);
+        exit_of_n0(script)
+    };
+    assert_eq!(cause(0), Some(EvidenceKind::UnexpectedReply));
+    assert_eq!(cause(2_000), None, "the node survived the reply");
+}
+
+#[test]
+fn an_exit_on_the_timeout_of_a_dropped_request() {
+    let cause = |pause_ms| {
+        let mut script = Script::new();
+        script.lose("n0", "n1", &json!({"type": "gossip", "msg_id": 1}));
+        script.wait(pause_ms);
+        exit_of_n0(script)
+    };
+    assert_eq!(cause(998), Some(EvidenceKind::UncaughtTimeout));
+    assert_eq!(cause(371), None, "a timeout is a round number");
+}
+
+#[test]
+fn nodes_that_refuse_requests_after_a_fault() {
+    let mut script = Script::new();
+    script.push(Entry::RuleInstalled { rule: 1, description: "all messages are lost".into() });
+    script.push(Entry::RuleRemoved { rule: 1 });
+    for term in 0..3 {
+        let refusal = json!({"type": "error", "code": 11, "text": "no leader"});
+        script.call("n0", json!({"type": "read", "key": 1}), refusal);
+        let vote = json!({"type": "vote", "term": term});
+        script.rpc("n0", "n1", vote, json!({"type": "vote_ok", "granted": false}));
+    }
+    let trail = script.explain(&Finding::of("recovery", "", []));
+    assert_eq!(trail.cause_kind(), Some(EvidenceKind::NoRecovery));
+    insta::assert_snapshot!(trail);
+}

@@ -1,0 +1,189 @@
+//! One step of a trail.
+
+use glomers_check::{Text, Value, text};
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::trace::Position;
+
+/// One event of a trail.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Step {
+    /// When it happened, on the history's clock.
+    #[serde(rename = "time-ns", with = "nanoseconds")]
+    pub time: Time,
+    /// The sequence number of its first journal entry.
+    pub sequence: u64,
+    /// The nodes and clients involved. For messages, the sender comes first.
+    pub hosts: Vec<NodeId>,
+    /// The hosts that were sent a message and never received it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost: Vec<NodeId>,
+    /// The messages, by their numbers in the journal. If there are many, only the first few.
+    pub messages: Vec<u64>,
+    /// What happened, as one line without a period.
+    pub text: String,
+    /// `text` as structured text.
+    #[serde(default, skip_serializing)]
+    pieces: Text,
+    #[serde(default, skip_serializing)]
+    route: Option<Text>,
+    #[serde(default, skip_serializing)]
+    summary: Option<Text>,
+    #[serde(default, skip_serializing)]
+    importance: Importance,
+}
+
+/// Decides which steps a short report shows, and which a long trail omits first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(in crate::diagnosis) enum Importance {
+    Minor,
+    #[default]
+    Normal,
+    Key,
+}
+
+/// A time as a number of nanoseconds.
+mod nanoseconds {
+    use glomers_node::Time;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(time: &Time, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_u64(time.as_ns())
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Time, D::Error> {
+        u64::deserialize(deserializer).map(Time::from_ns)
+    }
+}
+
+impl Step {
+    /// The step as structured text. A run that was stored without pieces has one plain piece.
+    pub fn pieces(&self) -> Text {
+        self.pieces.clone().or_plain(&self.text)
+    }
+
+    /// The sender and the receiver, if the step is a message: `n4 → n1`, `client 3 → n1`.
+    pub fn route(&self) -> Option<Text> {
+        self.route.clone()
+    }
+
+    /// The step in a few words, to follow its [`route`](Self::route): `gossip [0], dropped by the
+    /// partition`.
+    pub fn summary(&self) -> Text {
+        self.summary.clone().unwrap_or_else(|| self.pieces())
+    }
+
+    pub(in crate::diagnosis) fn event(at: Position, host: Option<&NodeId>, pieces: Text) -> Self {
+        Self {
+            time: at.time,
+            sequence: at.sequence,
+            hosts: host.into_iter().cloned().collect(),
+            lost: Vec::new(),
+            messages: Vec::new(),
+            text: pieces.to_string(),
+            pieces,
+            route: None,
+            summary: None,
+            importance: Importance::Normal,
+        }
+    }
+
+    /// A step for a message, with a short and a full description.
+    pub(in crate::diagnosis) fn message(
+        at: Position,
+        route: Text,
+        [short, full]: [Text; 2],
+    ) -> Self {
+        let step = Self::event(at, None, text!("{}: {}", &route, full));
+        Self { route: Some(route), summary: Some(short), ..step }
+    }
+
+    pub(in crate::diagnosis) fn of(self, importance: Importance) -> Self {
+        Self { importance, ..self }
+    }
+
+    pub(super) fn importance(&self) -> Importance {
+        self.importance
+    }
+
+    pub(super) fn to_value(&self) -> Value {
+        let names = |hosts: &[NodeId]| Value::Vector(hosts.iter().map(Value::string).collect());
+        let mut value = Value::record([
+            ("time-ns", Value::from(self.time.as_ns())),
+            ("sequence", self.sequence.into()),
+            ("hosts", names(&self.hosts)),
+            ("messages", self.messages.clone().into()),
+            ("text", self.text.as_str().into()),
+            ("pieces", self.pieces.to_value()),
+        ]);
+        if !self.lost.is_empty() {
+            value.insert("lost", names(&self.lost));
+        }
+        if let (Some(route), Some(summary)) = (&self.route, &self.summary) {
+            value.insert("route", route.to_value());
+            value.insert("summary", summary.to_value());
+        }
+        match self.importance {
+            Importance::Minor => value.insert("importance", "minor"),
+            Importance::Normal => {}
+            Importance::Key => value.insert("importance", "key"),
+        }
+        value
+    }
+}
+
+/// Sorts steps, keeps the first of several for one event, and omits the least important ones to
+/// stay within `limit`. Returns how many it omitted.
+pub(super) fn arrange(steps: &mut Vec<Step>, limit: usize) -> u64 {
+    steps.sort_by_key(|step| step.sequence);
+    steps.dedup_by_key(|step| step.sequence);
+    // The end of a fault explains nothing if no event of a host follows it.
+    let mut last = steps.iter_mut().rev().filter(|step| step.importance == Importance::Key);
+    while let Some(step) = last.next().filter(|step| step.hosts.is_empty()) {
+        step.importance = Importance::Minor;
+    }
+    let before = steps.len();
+    for importance in [Importance::Minor, Importance::Normal, Importance::Key] {
+        let peers = steps.iter().filter(|step| step.importance == importance);
+        let mut kept: Vec<u64> = peers.map(|step| step.sequence).collect();
+        let room = kept.len().saturating_sub(steps.len().saturating_sub(limit));
+        remove_middle(&mut kept, room);
+        steps.retain(|step| step.importance != importance || kept.contains(&step.sequence));
+    }
+    (before - steps.len()) as u64
+}
+
+pub(super) fn remove_middle<T>(items: &mut Vec<T>, limit: usize) {
+    if items.len() > limit {
+        items.drain(limit.div_ceil(2)..items.len() - limit / 2);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_trail_omits_minor_steps_and_then_its_middle_but_no_key_step() {
+        let step = |number: u64| {
+            let time = Time::from_ns(number);
+            let at = Position { sequence: number, time, world_time: time };
+            Step::event(at, Some(&"n0".into()), Text::default()).of(match number {
+                55 => Importance::Key,
+                _ if number.is_multiple_of(10) => Importance::Minor,
+                _ => Importance::Normal,
+            })
+        };
+        let mut steps: Vec<Step> = (0..100).rev().chain([55]).map(step).collect();
+        assert_eq!(arrange(&mut steps, 5), 95);
+        let kept: Vec<u64> = steps.iter().map(|step| step.sequence).collect();
+        assert_eq!(kept, [1, 2, 55, 98, 99]);
+        let mut few = vec![step(0), step(1)];
+        assert_eq!((arrange(&mut few, 5), few.len()), (0, 2));
+    }
+}
