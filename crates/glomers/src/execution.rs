@@ -21,11 +21,13 @@ pub mod status;
 pub(crate) mod virtual_run;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
+use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use glomers_check::{Mode, Validity, edn};
+use glomers_check::{Finding, Mode, Validity, edn};
 use glomers_node::Time;
+use glomers_workbench::diagnosis;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
@@ -46,6 +48,8 @@ use crate::store::summary::State;
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
 /// takes seconds; `glomers why` does it on request.
 const MAX_EXPLAINED: u64 = 200_000;
+/// A run that took longer is not replayed for an experiment, even if it has few messages.
+const MAX_REPLAYED: Duration = Duration::from_secs(5);
 
 /// The warning for [`lacks_txn_option`].
 pub(crate) const KAFKA_WITHOUT_TXN: &str =
@@ -229,6 +233,10 @@ fn run_in(
     // A failure to produce the explanation or a report does not change the verdict.
     let mut problems = Vec::new();
     let excerpt = explain(&mut conclusion, request.mode, directory, &mut problems);
+    if request.clock == ClockKind::Virtual && real_time <= MAX_REPLAYED {
+        let executor = virtual_run::executor(request.program, request.mode, NonZero::new(1));
+        diagnosis::run_experiment(&mut conclusion, plan, &executor);
+    }
     if let Some(remark) = leftovers::remark(&leftovers, &conclusion) {
         conclusion.add_explanation(remark);
     }
@@ -273,7 +281,9 @@ fn explain(
     directory: &RunDirectory,
     problems: &mut Vec<String>,
 ) -> Vec<Call> {
-    if conclusion.statistics.all.msg_count > MAX_EXPLAINED {
+    // A finding that names nothing, such as a message loop, needs only the start of the journal.
+    let needs_all = conclusion.all_findings().next().is_none_or(Finding::names_something);
+    if needs_all && conclusion.statistics.all.msg_count > MAX_EXPLAINED {
         return Vec::new();
     }
     let journal = match ReadJournal::open(directory.path()) {
