@@ -1,5 +1,4 @@
-//! Programs under virtual time, from the command line: equal runs, sweeps, shrinks, and nothing
-//! left behind.
+//! Programs under virtual time, from the command line: determinism, sweeps, shrinking and cleanup.
 
 mod searches;
 mod shards;
@@ -29,7 +28,7 @@ fn trace_hash(sandbox: &Sandbox) -> String {
 }
 
 #[test]
-fn the_first_challenge_takes_no_time_and_says_which_clock_it_had() {
+fn a_run_uses_and_reports_the_virtual_clock() {
     if !has_virtual_time() {
         return;
     }
@@ -38,14 +37,14 @@ fn the_first_challenge_takes_no_time_and_says_which_clock_it_had() {
     let ended = run(&sandbox, &program("echo"), options);
     ended.expect_code(0).expect_said(&[
         "all of them ok",
-        "10.0 s virtual in ",
-        "repeats the run; trace hash ",
+        "10.0 s of virtual time in ",
+        &format!("trace hash {}", trace_hash(&sandbox)),
         "A second run with seed 1 was the same, event by event.",
     ]);
     assert!(sandbox.read("run.json").contains("\"clock\": \"virtual\""));
-    // The node's own clock and that of its log are virtual, too.
+    // The log's prefix and the node's own timestamps both use virtual time.
     let log = sandbox.read("node-logs/n0.log");
-    assert!(log.starts_with("[0.000") && log.contains("2026-01-01T00:00:00.000"), "{log}");
+    assert!(log.starts_with("[0.00") && log.contains("2026-01-01T00:"), "{log}");
     sandbox.glomers("check store/current").expect_code(0);
 }
 
@@ -66,7 +65,7 @@ fn a_python_program_under_all_faults_gives_the_same_run_in_another_directory() {
 }
 
 #[test]
-fn a_failure_is_found_by_a_sweep_explained_shrunk_and_repeated() {
+fn a_failure_is_found_by_a_sweep_explained_shrunk_and_replayed() {
     if !has_virtual_time() {
         return;
     }
@@ -77,27 +76,27 @@ fn a_failure_is_found_by_a_sweep_explained_shrunk_and_repeated() {
         .glomers(format!("sweep -w echo --bin {} {options} -- wrong-echo", program("hostile")));
     sweep.expect_code(1).expect_said(&[
         "4 seeds: ",
-        "failed with workload",
-        "it drew ",
+        "failed with `wrong-echo`",
+        "options: ",
         "glomers shrink ",
     ]);
     let command = sweep.stdout.lines().find_map(|line| Some(line.split_once("glomers shrink ")?.1));
     let directory = command.expect("a failure is stored").to_owned();
     let why = sandbox.glomers(format!("why {directory}"));
-    why.expect_code(0).expect_said(&["What happened to operation ", " asks n", " answers: "]);
+    why.expect_code(0).expect_said(&["Please echo ", "echo_ok", "something else"]);
     let nothing = sandbox.glomers(format!("why {directory} --operation 999999"));
-    nothing.expect_code(254).expect_noted(&["no operation begins at number 999999"]);
+    nothing.expect_code(254).expect_noted(&["no operation 999999"]);
     let shrink = sandbox.glomers(format!("shrink {directory}"));
     shrink.expect_code(1).expect_said(&[
-        "1 operation, 0 faults, 1 node instead of ",
-        "asks n",
-        "It was inevitable from the beginning: ",
+        "1 operation, 0 faults, 1 node",
+        "Please echo ",
+        "inevitable from the start",
         "glomers replay ",
     ]);
-    assert!(sandbox.read("report.html").contains("When it became inevitable"));
+    assert!(sandbox.read("report.html").contains("became inevitable"));
     let command =
         shrink.stdout.lines().find_map(|line| Some(line.split_once("glomers replay ")?.1));
-    let choices = command.expect("it says how to repeat the run");
+    let choices = command.expect("it prints the replay command");
     let replay = sandbox.glomers(format!("replay {choices}"));
     replay.expect_code(1).expect_said(&["trace hash"]);
     let another = sandbox.glomers(format!("replay {choices} --bin /no/such/program"));
@@ -105,7 +104,7 @@ fn a_failure_is_found_by_a_sweep_explained_shrunk_and_repeated() {
 }
 
 #[test]
-fn a_sweep_groups_what_assertions_say_and_names_what_no_run_has_shown() {
+fn a_sweep_groups_violated_assertions_and_lists_unsatisfied_ones() {
     if !has_virtual_time() || !is_installed("python3", "--version") {
         return;
     }
@@ -114,9 +113,9 @@ fn a_sweep_groups_what_assertions_say_and_names_what_no_run_has_shown() {
     let swept = sandbox
         .glomers(format!("sweep -w unique-ids --bin {} {options} -- wrap", node("assertions.py")));
     swept.expect_code(1).expect_said(&[
-        "2 seeds failed with assertion: the counter grows, workload",
-        "Of 2 assertions that at least one run must fulfil, 1 never did so:\n  Reachable \"a node \
-         gives out a thousand ids\" at ",
+        "2 seeds failed with `assertion: the counter grows` and `duplicated`",
+        "1 of 2 `sometimes` and `reachable` assertions never held:\n  Reachable \"a node gives out \
+         a thousand ids\" at ",
     ]);
 }
 
@@ -130,20 +129,20 @@ fn two_programs_are_compared_in_the_same_runs() {
         let usual = "-w echo --time-limit 2 --seeds 0..3 --node-count 2 --nemesis partition";
         sandbox.glomers(format!("diff {old} {new} {usual} {options} -- wrong-echo"))
     };
-    diff(&echo, &echo, "").expect_code(0).expect_said(&["each node sent the same messages"]);
+    diff(&echo, &echo, "").expect_code(0).expect_said(&["sent the same messages in every run"]);
     diff(&hostile, &echo, "").expect_code(0);
     let changed = diff(&echo, &hostile, "--markdown");
     changed.expect_code(1).expect_said(&[
         "| invalid ",
-        "The verdicts on seed 0 differ:",
-        "The nodes behaved differently with 3 of 3 seeds. The first difference with seed 0:",
+        "The verdicts for seed 0 differ:",
+        "behaved differently in 3 of 3 seeds. First difference, with seed 0:",
         "\"something else\"",
     ]);
     let json = diff(&echo, &hostile, "--format json");
     json.expect_code(1)
         .expect_said(&["\"seeds_that_differ\": 3", "\"messages_per_operation\": 0.0"]);
     let refused = diff("/no/such/program", &echo, "");
-    refused.expect_code(254).expect_noted(&["OLD names a file that does not exist"]);
+    refused.expect_code(254).expect_noted(&["/no/such/program", "does not exist"]);
 }
 
 /// The programs that `bench/virtual` measures.
@@ -151,10 +150,10 @@ fn measured(file: &str) -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../bench/virtual").join(file)
 }
 
-/// Runs a broadcast node with faults twice, in two directories: it is valid, and both runs are the
-/// same.
+/// Runs a broadcast node with faults twice, in two directories. Both runs must be valid and
+/// identical.
 #[track_caller]
-fn assert_repeats(program: &Path) {
+fn assert_deterministic(program: &Path) {
     let options = "-w broadcast --node-count 3 --time-limit 5 --rate 20 --recovery-time 5 \
         --latency 10 --latency-dist exponential --nemesis partition,pause --nemesis-interval 1 \
         --seed 4";
@@ -168,7 +167,7 @@ fn assert_repeats(program: &Path) {
 }
 
 #[test]
-fn programs_in_scripting_languages_repeat_their_runs() {
+fn programs_in_scripting_languages_are_deterministic() {
     let scripts = [
         ("python3", "broadcast_threads.py"),
         ("python3", "broadcast_asyncio.py"),
@@ -177,13 +176,13 @@ fn programs_in_scripting_languages_repeat_their_runs() {
     ];
     for (language, script) in scripts {
         if has_virtual_time() && is_installed(language, "--version") {
-            assert_repeats(&measured(script));
+            assert_deterministic(&measured(script));
         }
     }
 }
 
 #[test]
-fn programs_in_compiled_languages_repeat_their_runs() {
+fn programs_in_compiled_languages_are_deterministic() {
     if !has_virtual_time() {
         return;
     }
@@ -193,12 +192,12 @@ fn programs_in_compiled_languages_repeat_their_runs() {
     if is_installed("g++", "--version") {
         compile(&measured(""), &format!("g++ -std=c++17 -pthread -o {output} broadcast.cpp"))
             .expect("it compiles");
-        assert_repeats(&program);
+        assert_deterministic(&program);
     }
     if is_installed("go", "version") {
         compile(&measured(""), &format!("go build -o {output} ./go-broadcast"))
             .expect("it compiles");
-        assert_repeats(&program);
+        assert_deterministic(&program);
     }
     if is_installed("javac", "--version") {
         let sandbox = Sandbox::new();
@@ -206,13 +205,13 @@ fn programs_in_compiled_languages_repeat_their_runs() {
         compile(&measured(""), &format!("javac -d {classes} Broadcast.java")).expect("it compiles");
         let script = format!("#!/bin/sh\nexec java -XX:+UseSerialGC -cp {classes} Broadcast\n");
         sandbox.write_program("node", &script);
-        assert_repeats(&sandbox.path().join("node"));
+        assert_deterministic(&sandbox.path().join("node"));
     }
 }
 
-/// Two messages at the same time, of which a node forgets one.
+/// The node loses one of two concurrent updates.
 #[test]
-fn a_race_in_a_go_program_is_found_with_a_seed_that_gives_it_again() {
+fn a_race_in_a_go_program_is_found_and_reproduced_by_its_seed() {
     if !has_virtual_time() || !is_installed("go", "version") {
         return;
     }
@@ -223,13 +222,13 @@ fn a_race_in_a_go_program_is_found_with_a_seed_that_gives_it_again() {
     let test = "-w broadcast --bin ./lost-update --node-count 3 --latency 10 --rate 20 \
         --time-limit 5 --recovery-time 1";
     let swept = sandbox.glomers(format!("sweep --fixed --seeds 0..200 --stop-at-first {test}"));
-    swept.expect_code(1).expect_said(&["failed with workload: lost"]);
+    swept.expect_code(1).expect_said(&["failed with `lost`"]);
     let line =
         swept.stdout.lines().find(|line| line.starts_with("  seed ")).expect("a seed is named");
     let seed = line.split([' ', ',']).nth(3).expect("its number follows").to_owned();
-    let repeated = sandbox.glomers(format!("test --virtual --seed {seed} {test}"));
+    let replayed = sandbox.glomers(format!("test --virtual --seed {seed} {test}"));
     let sentence = line.split_once("operations: ").expect("a sentence follows").1;
-    repeated.expect_code(1).expect_said(&[sentence]);
+    replayed.expect_code(1).expect_said(&[sentence]);
 }
 
 #[test]
@@ -237,7 +236,7 @@ fn hostile_programs_end_in_a_verdict_and_leave_nothing() {
     if !has_virtual_time() {
         return;
     }
-    for (misdeed, code, expected) in [
+    for (misbehavior, code, expected) in [
         ("die-on-request", 1, "exited with status"),
         ("die-by-kill", 1, "was killed by SIGKILL"),
         ("no-reply", 1, "timed out"),
@@ -245,24 +244,29 @@ fn hostile_programs_end_in_a_verdict_and_leave_nothing() {
         ("fork-tree", 0, "all of them ok"),
         ("daemon-that-ignores-signals", 0, "all of them ok"),
     ] {
-        let ended = Sandbox::new().glomers(hostile(misdeed, "--virtual"));
-        assert_eq!(ended.code, Some(code), "{misdeed}: {}{}", ended.stdout, ended.stderr);
+        let ended = Sandbox::new().glomers(hostile(misbehavior, "--virtual"));
+        assert_eq!(ended.code, Some(code), "{misbehavior}: {}{}", ended.stdout, ended.stderr);
         ended.expect_said(&[expected]);
     }
 }
 
 #[test]
-fn an_endless_loop_is_named() {
+fn an_endless_loop_exceeds_the_cpu_limit_even_if_the_clock_advances() {
     if !has_virtual_time() {
         return;
     }
-    let sandbox = Sandbox::new();
-    let mut test = sandbox.command("test --virtual -w echo --node-count 1 --bin /bin/sh -- -c");
-    let ended = sandbox.run(test.arg("read line; while :; do :; done"));
-    ended
-        .expect_code(1)
-        .expect_said(&["n0", "computing for 10 s of CPU time without waiting for anything"]);
-    assert!(!ended.stdout.contains("unexpectedly"), "{}", ended.stdout);
+    for body in [":", "sleep 0.00001"] {
+        let sandbox = Sandbox::new();
+        let mut test = sandbox
+            .command("test --virtual -w echo --node-count 1 --cpu-limit 0.5 --bin /bin/sh -- -c");
+        let ended = sandbox.run(test.arg(format!("read line; while :; do {body}; done")));
+        ended.expect_code(1).expect_said(&["Node n0 ", "0.5 s of CPU time", "--cpu-limit"]);
+        assert!(sandbox.read("run.json").contains("\"cpu-limit\""));
+        // The kill is a consequence of the loop, not a crash or a fault.
+        for other_cause in ["SIGKILL", "by a fault"] {
+            assert!(!ended.stdout.contains(other_cause), "{}", ended.stdout);
+        }
+    }
 }
 
 #[test]
@@ -293,7 +297,7 @@ fn killing_the_workbench_kills_every_program() {
 }
 
 #[test]
-fn ctrl_c_ends_a_run_with_what_there_is() {
+fn ctrl_c_ends_a_run_without_a_verdict() {
     if !has_virtual_time() {
         return;
     }
@@ -307,28 +311,28 @@ fn ctrl_c_ends_a_run_with_what_there_is() {
         "the workbench and a program run"
     );
     send(&child, Signal::SIGINT);
-    sandbox.wait(child).expect_code(130).expect_said(&["No verdict. The run was interrupted."]);
+    sandbox.wait(child).expect_code(130).expect_said(&["No verdict. The run was interrupted"]);
 }
 
 #[test]
-fn an_interrupted_sweep_says_how_to_repeat_what_it_found() {
+fn an_interrupted_sweep_says_how_to_replay_its_failures() {
     if !has_virtual_time() {
         return;
     }
     let sandbox = Sandbox::new();
-    let said = sandbox.path().join("said");
+    let log = sandbox.path().join("log");
     let options = "--time-limit 1 --seeds 0..1000000";
     let mut command = sandbox
         .command(format!("sweep -w echo --bin {} {options} -- wrong-echo", program("hostile")));
-    let noted = std::fs::File::create(&said).expect("writable");
-    let child = command.stderr(noted).spawn().expect("the workbench starts");
-    assert!(eventually(|| std::fs::read_to_string(&said).is_ok_and(|said| said.contains("seed "))));
+    let log_file = std::fs::File::create(&log).expect("writable");
+    let child = command.stderr(log_file).spawn().expect("the workbench starts");
+    assert!(eventually(|| std::fs::read_to_string(&log).is_ok_and(|log| log.contains("seed "))));
     send(&child, Signal::SIGINT);
-    sandbox.wait(child).expect_code(130).expect_said(&["To repeat and store seed "]);
+    sandbox.wait(child).expect_code(130).expect_said(&["To replay and store seed "]);
 }
 
 #[test]
-fn a_run_with_a_damaged_journal_is_repeated_up_to_the_damage_and_it_is_said() {
+fn a_corrupt_journal_is_replayed_up_to_the_corruption_with_a_warning() {
     if !has_virtual_time() {
         return;
     }
@@ -340,12 +344,12 @@ fn a_run_with_a_damaged_journal_is_repeated_up_to_the_damage_and_it_is_said() {
         (directory.join("run.journal"), format!("replay {}", directory.display()));
     let bytes = std::fs::read(&journal).expect("it can be read");
     std::fs::write(&journal, &bytes[..bytes.len() - 10]).expect("it can be written");
-    sandbox.glomers(&replay).expect_code(0).expect_noted(&["before the damage can be repeated: "]);
+    sandbox.glomers(&replay).expect_code(0).expect_noted(&["the journal can't be read after"]);
     std::fs::write(&journal, "something else").expect("it can be written");
-    sandbox.glomers(&replay).expect_code(254).expect_noted(&["nothing of the journal can be read"]);
+    sandbox.glomers(&replay).expect_code(254).expect_noted(&["the journal is unreadable"]);
 }
 
-/// A program in another language forgets to sync, and a loss of power shows it.
+/// A Python node omits a sync, which a simulated power loss reveals.
 #[test]
 fn a_missing_sync_is_found_in_any_language() {
     if !has_virtual_time() || !is_installed("python3", "--version") {
@@ -363,7 +367,7 @@ fn a_missing_sync_is_found_in_any_language() {
     };
     for left in ["unsynced-lost", "torn"] {
         check(left, "", 0);
-        check(left, "-- careless", 1).expect_said(&["is lost"]);
+        check(left, "-- careless", 1).expect_said(&["lost values"]);
     }
     check("kept", "-- careless", 0);
 }
