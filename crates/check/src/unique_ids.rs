@@ -2,15 +2,15 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::collections::hash_map::Entry;
 
 use rustc_hash::FxHashMap;
 
 use crate::checker::upstream_finding;
-use crate::moment::Moment;
-use crate::wording::report_first;
+use crate::wording::{node_of, report_first};
 use crate::{
-    Checker, Finding, Mode, Operation, OperationKind, Requirement, Stats, Validity, Value, Verdict,
-    text,
+    Checker, Finding, Mode, Operation, OperationKind, Process, Requirement, Stats, Validity, Value,
+    Verdict, text,
 };
 
 /// Checks that no two successful `generate` operations returned the same id.
@@ -18,8 +18,8 @@ use crate::{
 /// Ids may be anything; they are compared as [`Value`]s are. A history in which none was
 /// acknowledged is unknown; [`Mode::Compat`] calls it valid, as Maelstrom does.
 ///
-/// Takes constant time per operation and stores every id: about 60 bytes for an integer, and about
-/// 90 plus its length for a string. Source and result keys: `unique-ids` in `jepsen.checker`.
+/// Takes constant time per operation and stores every id: about 40 bytes for an integer, and about
+/// 70 plus its length for a string. Source and result keys: `unique-ids` in `jepsen.checker`.
 /// `:duplicated` shows the 48 most frequent duplicates, and `:range` the smallest and the greatest
 /// id.
 #[derive(Debug)]
@@ -42,44 +42,50 @@ const SHOWN_COUNT: usize = 48;
 struct Duplicate {
     count: u64,
     /// The first operation that received it.
-    first: Moment,
+    first: Receiver,
     /// The second operation that received it.
-    second: Moment,
+    second: Receiver,
 }
 
-/// The ids so far, each with the position of its first operation in `receivers`. Split by type to
-/// save memory.
+/// An operation that received an id. It is stored for every id, so it is kept small.
+#[derive(Clone, Copy, Debug)]
+struct Receiver {
+    index: u64,
+    client: u64,
+}
+
+/// Each id with the first operation that received it. Split by type to save memory.
 #[derive(Debug, Default)]
 struct Seen {
-    integers: FxHashMap<i64, usize>,
-    texts: FxHashMap<Box<str>, usize>,
-    others: FxHashMap<Value, usize>,
-    receivers: Vec<Moment>,
+    integers: FxHashMap<i64, Receiver>,
+    texts: FxHashMap<Box<str>, Receiver>,
+    others: FxHashMap<Value, Receiver>,
 }
 
 impl Seen {
     /// The first operation that received `id`. If the id is new, records `receiver` and returns
     /// `None`.
-    fn first(&mut self, id: &Value, receiver: Moment) -> Option<Moment> {
-        let next = self.receivers.len();
-        let small = id.as_int().and_then(|number| i64::try_from(number).ok());
-        // Avoid allocating for an id that is already known.
-        let first = match (small, id) {
-            (Some(number), _) => Some(*self.integers.entry(number).or_insert(next)),
-            (None, Value::String(text)) => {
-                let first = self.texts.get(text.as_str()).copied();
-                first.or_else(|| self.texts.insert(text.as_str().into(), next))
-            }
-            (None, other) => {
-                let first = self.others.get(other).copied();
-                first.or_else(|| self.others.insert(other.clone(), next))
-            }
-        };
-        let first = first.and_then(|first| self.receivers.get(first).copied());
-        if first.is_none() {
-            self.receivers.push(receiver);
+    fn first(&mut self, id: &Value, receiver: Receiver) -> Option<Receiver> {
+        if let Some(number) = id.as_int().and_then(|number| i64::try_from(number).ok()) {
+            return match self.integers.entry(number) {
+                Entry::Occupied(first) => Some(*first.get()),
+                Entry::Vacant(free) => {
+                    free.insert(receiver);
+                    None
+                }
+            };
         }
-        first
+        // Avoid allocating a string that is already known.
+        match id {
+            Value::String(text) => {
+                let first = self.texts.get(text.as_str()).copied();
+                first.or_else(|| self.texts.insert(text.as_str().into(), receiver))
+            }
+            other => {
+                let first = self.others.get(other).copied();
+                first.or_else(|| self.others.insert(other.clone(), receiver))
+            }
+        }
     }
 }
 
@@ -126,12 +132,8 @@ impl UniqueIds {
             ["id is duplicated", "ids are duplicated"],
             |(id, duplicate)| {
                 let Duplicate { first, second, .. } = duplicate;
-                let text = text!(
-                    "Id {} was returned twice: by {} and by {}.",
-                    *id,
-                    first.dated("generate"),
-                    second.dated("generate")
-                );
+                let [one, other] = [first, second].map(|by| node_of(Process::Client(by.client)));
+                let text = text!("Id {} was returned by {}, and again by {}.", *id, one, other);
                 Finding::of("duplicated", text, [first.index, second.index]).about(id)
             },
         );
@@ -142,7 +144,8 @@ impl UniqueIds {
 impl Checker for UniqueIds {
     fn observe(&mut self, operation: &Operation) {
         self.stats.observe(operation);
-        if operation.f != "generate" || !operation.is_client() {
+        let Process::Client(client) = operation.process else { return };
+        if operation.f != "generate" {
             return;
         }
         match operation.kind {
@@ -151,8 +154,9 @@ impl Checker for UniqueIds {
                 self.acknowledged_count += 1;
                 let id = &operation.value;
                 self.widen_range(id);
-                if let Some(first) = self.seen.first(id, Moment::of(operation)) {
-                    let new = Duplicate { count: 1, first, second: Moment::of(operation) };
+                let receiver = Receiver { index: operation.index, client };
+                if let Some(first) = self.seen.first(id, receiver) {
+                    let new = Duplicate { count: 1, first, second: receiver };
                     self.duplicates.entry(id.clone()).or_insert(new).count += 1;
                 }
             }

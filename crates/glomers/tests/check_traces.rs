@@ -96,7 +96,7 @@ fn a_missing_attribute_is_reported_with_its_line_and_span_id() {
         ),
         (&two_keys, &all, &["\"kv.key\" is ambiguous: it is \"cart:9\" and \"cart:8\""]),
         // A truncated trace.
-        (&TRACE[..TRACE.len() - 100], &all, &["cut short", "line 3"]),
+        (&TRACE[..TRACE.len() - 100], &all, &["truncated", "line 3"]),
     ] {
         check(trace, options).expect_code(2).expect_said(said);
     }
@@ -110,7 +110,7 @@ fn contradictory_options_are_rejected() {
         ("--otlp traces.json --clock-error 5 --process service.name", "cannot be used with"),
         ("--otlp traces.json --functions GET", "expected NAME=VALUE"),
         ("--otlp traces.json --absent {", "expected one EDN value"),
-        ("--otlp traces.json --clock-error soon", "expected milliseconds"),
+        ("--otlp traces.json --clock-error soon", "expected a duration"),
         ("--otlp .", "--otlp reads a file"),
         ("traces.json --key kv.key", "--otlp"),
     ] {

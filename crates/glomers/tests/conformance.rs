@@ -38,7 +38,10 @@ fn an_echo_run_has_the_recorded_keys_in_the_recorded_order() {
     let sandbox = Sandbox::new();
     let options = "--node-count 1 --time-limit 2 --compat";
     sandbox.glomers(format!("test -w echo --bin {} {options}", program("echo"))).expect_code(0);
-    assert_eq!(shape_of(&sandbox.read("results.edn")), shape_of(&recorded));
+    let mut shape = shape_of(&sandbox.read("results.edn"));
+    // A busy machine adds a warning.
+    shape.retain(|path| !path.starts_with(":warnings"));
+    assert_eq!(shape, shape_of(&recorded));
 }
 
 /// Every path of keys below a value, whatever its lists hold: `:anomalies :G1a :writer :error`.

@@ -36,7 +36,7 @@ const STYLE: &str = "<style>.f-text { fill: #1c2330 } .s-muted { stroke: #667085
 ///       :steps ({:type :wr, :key :x, :value 1} {:type :wr, :key :y, :value 2}), :type :G1c}",
 /// )?;
 /// assert!(
-///     draw_cycle(&cycle).is_some_and(|svg| svg.starts_with("<svg ") && svg.contains("wr &quot;x&quot;"))
+///     draw_cycle(&cycle).is_some_and(|svg| svg.starts_with("<svg ") && svg.contains("wr :x"))
 /// );
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -88,7 +88,7 @@ fn arrow(svg: &mut String, from: (f64, f64), to: (f64, f64), center: (f64, f64),
     let relation = step.get("type").and_then(Value::as_keyword).unwrap_or("?");
     let class = if matches!(relation, "ww" | "wr" | "rw") { relation } else { "muted" };
     let label = match step.get("key") {
-        Some(key) => format!("{relation} {}", key.to_json()),
+        Some(key) => format!("{relation} {key}"),
         None => relation.to_owned(),
     };
     let (start, end) = (at_border(from, to), at_border(to, from));

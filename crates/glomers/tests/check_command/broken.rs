@@ -19,7 +19,7 @@ fn a_truncated_history_is_unknown_unless_it_is_already_invalid() {
     sandbox
         .glomers("check hopeless.edn")
         .expect_code(1)
-        .expect_said(&["cannot `read 2`", "line 5"]);
+        .expect_said(&["client 0 read 2", "line 5"]);
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn malformed_histories_are_named_by_line_and_reason() {
             "Line 2 of the history",
         ),
         ("{\"type\": \"ok\", \"process\": }", "not JSON"),
-        ("[{:type :ok, :process 0, :f :read} ", "cut short"),
+        ("[{:type :ok, :process 0, :f :read} ", "truncated"),
         ("3 :ok :read 5\n3 :ok :read [", "line 2"),
         ("r 1 1\nr 1\n", "Line 2 of the history"),
         (&long_key, "format is not recognized"),

@@ -287,7 +287,7 @@ fn a_run_is_checked_from_its_directory_and_from_its_journal_alone() {
 #[test]
 fn protocol_violations_count_as_they_did_in_the_run() {
     let sandbox = Sandbox::new();
-    sandbox.glomers(hostile("answer-init-twice", "")).expect_code(1);
+    sandbox.glomers(hostile("log-to-stdout", "")).expect_code(1);
     sandbox.glomers("check store/current").expect_code(1).expect_said(&["n0"]);
     sandbox.glomers("check store/current --compat").expect_code(0);
 }
@@ -297,7 +297,7 @@ fn a_history_may_come_from_standard_input() {
     let sandbox = Sandbox::new();
     let history = fs::File::open(sandbox.write("history.edn", reads("2"))).expect("there");
     let ended = sandbox.run(sandbox.command("check -").stdin(history));
-    ended.expect_code(1).expect_said(&["cannot `read 2`"]);
+    ended.expect_code(1).expect_said(&["client 0 read 2"]);
 }
 
 #[test]
