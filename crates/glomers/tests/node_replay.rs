@@ -28,9 +28,7 @@ fn replay_hostile(sandbox: &Sandbox, misbehavior: &str) -> Ended {
 fn the_same_program_prints_the_same_with_and_without_gaps() {
     let sandbox = recorded("echo", "");
     for speed in ["--fast", ""] {
-        replay(&sandbox, speed)
-            .expect_code(0)
-            .expect_said(&["n1 printed the same: ", "Its own msg_ids"]);
+        replay(&sandbox, speed).expect_code(0).expect_said(&["n1 printed the same ", "msg_ids"]);
     }
 }
 
@@ -48,12 +46,9 @@ fn the_first_difference_of_another_program_is_reported() {
         ("in-reply-to-another", &["in body.in_reply_to"]),
         ("no-reply", &["recorded  to c", "now       nothing within 2."]),
         ("ignore-init", &["differs at message 1 of ", "now       nothing within "]),
-        (
-            "die-on-request",
-            &["when it had been given 2 lines of ", "now       it exited with status 4"],
-        ),
-        ("log-to-stdout", &["could not be compared, for want of a message in it. The first: "]),
-        ("invalid-utf8", &["could not be compared"]),
+        ("die-on-request", &["after 2 lines of input", "now       it exited with status 4"]),
+        ("log-to-stdout", &["without a message, starting with: "]),
+        ("invalid-utf8", &["without a message"]),
     ] {
         let ended = replay_hostile(&sandbox, misbehavior);
         ended.expect_said(said);
@@ -96,7 +91,9 @@ fn whatever_a_program_does_the_replay_ends_and_leaves_nothing() {
 #[test]
 fn a_crash_is_reproduced() {
     let sandbox = recorded("hostile", "-- die-on-request");
-    replay(&sandbox, "--fast").expect_code(0).expect_said(&["It exited with status 4, as it did"]);
+    replay(&sandbox, "--fast")
+        .expect_code(0)
+        .expect_said(&["It exited with status 4, at the same point"]);
     let ended = replay_hostile(&sandbox, "none");
     ended.expect_code(1).expect_said(&["differs"]);
 }
@@ -104,7 +101,7 @@ fn a_crash_is_reproduced() {
 #[test]
 fn a_restart_after_a_kill_can_be_replayed() {
     let sandbox = recorded("echo", "--nemesis kill --nemesis-interval 0.2 --time-limit 3");
-    replay(&sandbox, "--fast --start 2").expect_code(0).expect_said(&["n1 printed the same: "]);
+    replay(&sandbox, "--fast --start 2").expect_code(0).expect_said(&["n1 printed the same "]);
     let refused = replay(&sandbox, "--start 999");
     refused.expect_code(254).expect_noted(&["so there is no start 999"]);
 }
@@ -126,7 +123,7 @@ fn earlier_starts_are_replayed_first_to_recreate_files() {
     let ended = sandbox.glomers("replay --node n0 --start 2 --fast");
     ended
         .expect_code(0)
-        .expect_said(&["n0 printed the same: "])
+        .expect_said(&["n0 printed the same "])
         .expect_noted(&["Replaying start 1 of n0 first"]);
 }
 
@@ -168,7 +165,7 @@ fn an_impossible_replay_is_refused_with_the_reason() {
         ("--node n1 --start 2", "node n1 was started 1 time, so there is no start 2"),
         ("--node n1 --start 0", "so there is no start 0"),
         ("--node n1 --bin /no/such/program", "/no/such/program: the file does not exist"),
-        ("--node n1 /tmp", "it is not the directory of a run"),
+        ("--node n1 /tmp", "it is not a run directory"),
     ] {
         sandbox.glomers(format!("replay {line}")).expect_code(254).expect_noted(&[reason]);
     }
@@ -183,7 +180,7 @@ fn a_damaged_journal_is_replayed_up_to_the_reported_damage() {
     fs::write(&journal, &bytes[..bytes.len() - 10]).expect("it can be written");
     replay(&sandbox, "--fast")
         .expect_code(0)
-        .expect_said(&["What came later in the recorded run is not known"])
+        .expect_said(&["The rest of the recording is lost"])
         .expect_noted(&["the journal can't be read after"]);
     fs::write(&journal, b"nothing of the kind").expect("it can be written");
     replay(&sandbox, "--fast").expect_code(254).expect_noted(&["its journal is unreadable"]);

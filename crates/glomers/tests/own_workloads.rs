@@ -36,8 +36,9 @@ fn run(sandbox: &Sandbox, workbench: &Path, line: &str) -> Ended {
 
 /// The command of this name that a run suggests, with its arguments.
 fn proposed(ended: &Ended, command: &str) -> String {
-    let words =
-        ended.stdout.lines().find_map(|line| Some(line.split_once(&format!(" {command} "))?.1));
+    // Commands are indented; sentences are not.
+    let mut commands = ended.stdout.lines().filter(|line| line.starts_with("  "));
+    let words = commands.find_map(|line| Some(line.split_once(&format!("glomers {command} "))?.1));
     format!("{command} {}", words.unwrap_or_else(|| panic!("no {command} in\n{}", ended.stdout)))
 }
 

@@ -11,6 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use glomers_check::{AvailabilityGoal, Operation, OperationKind, Process, Value as Edn, edn};
+use glomers_workbench::plan::Plan;
 use glomers_workbench::trace::{Event, EventKind, Message, Position};
 use glomers_workbench::workloads::{self, Definition};
 use rustc_hash::{FxHashMap, FxHasher};
@@ -26,6 +27,7 @@ const BEGIN: &str = "glomers.begin";
 const END: &str = "glomers.end";
 const WORKLOAD: &str = "glomers.workload";
 const WORKLOAD_FILE: &str = "glomers.workload_file";
+const PLAN: &str = "glomers.plan";
 const SEED: &str = "glomers.seed";
 const ARGUMENTS: &str = "glomers.arguments";
 const AVAILABILITY: &str = "glomers.availability";
@@ -97,6 +99,7 @@ impl<W: Write> Writer<'_, W> {
         let mut attributes = vec![
             (WORKLOAD, run.plan.workload.clone()),
             (SEED, run.plan.seed.to_string()),
+            (PLAN, serde_json::to_string(&run.plan)?),
             (ARGUMENTS, serde_json::to_string(&run.argv)?),
             (AVAILABILITY, serde_json::to_string(&run.plan.availability)?),
         ];
@@ -270,6 +273,8 @@ impl<W: Write> Writer<'_, W> {
 pub(crate) struct Recorded {
     workload: Option<String>,
     workload_file: Option<String>,
+    /// The plan, which determines the node of each client. Earlier versions did not export it.
+    pub(crate) plan: Option<Plan>,
     pub(crate) seed: Option<u64>,
     pub(crate) arguments: Vec<String>,
     pub(crate) availability: Option<AvailabilityGoal>,
@@ -373,6 +378,12 @@ pub(crate) fn read(mut source: impl BufRead) -> Result<Recorded, String> {
                     }
                     WORKLOAD => recorded.workload = Some(text.to_owned()),
                     WORKLOAD_FILE => recorded.workload_file = Some(text.to_owned()),
+                    // Parsing it through a `Value` shares the code that reads `run.json`.
+                    PLAN => {
+                        recorded.plan = serde_json::from_str::<Value>(text)
+                            .and_then(serde_json::from_value)
+                            .ok();
+                    }
                     SEED => recorded.seed = text.parse().ok(),
                     ARGUMENTS => {
                         recorded.arguments = serde_json::from_str(text).unwrap_or_default();

@@ -51,7 +51,7 @@ fn the_sentence_the_seed_and_the_command_are_printed() {
         "seed",
         "--seed 42",
         "store/echo/",
-        "per operation",
+        "between nodes",
     ]);
 }
 
@@ -94,8 +94,8 @@ const TYPED: [(&str, i32, &str); 28] = [
     ("test echo ./echo …", 0, " test -w echo --bin ./echo --time-limit"),
     ("test echo --bin ./echo …", 0, " test -w echo --bin ./echo --time-limit"),
     ("run 3a ./broadcast --rate 50 …", 0, " test -w broadcast --node-count 1 --bin ./broadcast"),
-    ("test -w echo --bin ./echo --nodes 3 …", 0, "Launching n2"),
-    ("test -w echo --bin ./echo -n 3 …", 0, "Launching n2"),
+    ("test -w echo --bin ./echo --nodes 3 …", 0, " on 3 nodes"),
+    ("test -w echo --bin ./echo -n 3 …", 0, " on 3 nodes"),
     (
         "test --rate 50 --nemesis partition,\u{a0}slow --topology line --availability 1/2 -w echo \
          --bin ./echo …",
@@ -177,17 +177,15 @@ fn several_runs_end_in_a_summary_and_a_junit_report() {
 }
 
 #[test]
-fn an_invalid_run_says_what_shows_it_and_which_commands_help() {
+fn an_invalid_run_suggests_commands_that_work() {
     let sandbox = Sandbox::new();
-    let ended = sandbox.glomers(hostile("wrong-echo", "--quiet"));
-    ended.expect_code(1).expect_said(&[
-        "The operations that show it",
-        "What happened to",
-        "What to do next",
-    ]);
-    assert_eq!(ended.stderr, "", "a quiet run says nothing but its verdict");
+    let quiet = sandbox.glomers(hostile("wrong-echo", "--quiet"));
+    quiet.expect_code(1).expect_said(&["Analysis invalid!"]);
+    assert_eq!((quiet.stdout.lines().count(), &*quiet.stderr), (1, ""), "only the verdict");
+    let ended = sandbox.glomers(hostile("wrong-echo", ""));
+    ended.expect_code(1).expect_said(&[r#""type":"echo_ok""#, "report.html"]);
     let commands =
-        ended.stdout.lines().filter_map(|line| line.strip_prefix("    ")?.split_once("glomers "));
+        ended.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split_once("/glomers "));
     let commands: Vec<&str> = commands.map(|(_, words)| words).collect();
     assert!(!commands.is_empty(), "{}", ended.stdout);
     for command in commands {
@@ -201,7 +199,7 @@ fn a_dead_node_ends_a_compatible_run_with_255_and_a_fast_one_at_once() {
     let sandbox = Sandbox::new();
     sandbox.glomers(hostile("die-on-request", "--compat")).expect_code(255);
     let ended = sandbox.glomers(hostile("wrong-echo", "--fail-fast --time-limit 60"));
-    ended.expect_code(1).expect_noted(&["A violation was seen; the run ends here"]);
+    ended.expect_code(1).expect_noted(&["A violation was found"]);
 }
 
 #[test]
@@ -217,7 +215,7 @@ fn a_configuration_gives_options_and_limits_the_store() {
     ended
         .expect_code(0)
         .expect_said(&["2 runs: 2 valid", "--no-config"])
-        .expect_noted(&["Options from glomers.toml, profile ci"]);
+        .expect_noted(&["Using options from glomers.toml, profile ci"]);
     let count =
         || json(&sandbox.glomers("store list --format json")).as_array().expect("a list").len();
     assert_eq!(count(), 2, "the runs of this command stay");

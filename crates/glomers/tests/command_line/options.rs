@@ -312,10 +312,16 @@ fn the_cpu_limit_ends_an_endless_loop() {
     }
     let sandbox = Sandbox::new();
     sandbox.write_program("spin", "#!/bin/sh\nwhile :; do :; done\n");
-    let ended = sandbox.glomers("test echo ./spin -n 1 --virtual --cpu-limit 0.1");
-    ended.expect_code(1).expect_said(&["CPU"]);
-    let plan = RunFile::read(&sandbox.run_directory()).expect("it is stored").plan;
-    assert_eq!(plan.cpu_limit, Some(Duration::from_millis(100)));
+    for command in ["test echo ./spin -n 1", "challenge 1 ./spin"] {
+        let ended =
+            sandbox.glomers(format!("{command} --virtual --cpu-limit 0.1 --message-limit 7"));
+        ended.expect_code(1).expect_said(&["CPU"]);
+        let plan = RunFile::read(&sandbox.run_directory()).expect("it is stored").plan;
+        assert_eq!(
+            (plan.cpu_limit, plan.message_limit),
+            (Some(Duration::from_millis(100)), Some(7))
+        );
+    }
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn one_interrupt_ends_the_run_and_stores_its_partial_results() {
     sandbox
         .wait(child)
         .expect_code(130)
-        .expect_said(&["No verdict. The run was interrupted.", "(until it was interrupted)"]);
+        .expect_said(&["The run was interrupted", ":valid? :unknown"]);
     assert!(sandbox.read("results.edn").contains(":valid?"));
     assert!(sandbox.read("run.json").contains("interrupted"));
     assert!(fs::read_link(sandbox.store().join("latest")).is_ok());
@@ -77,7 +77,7 @@ fn simultaneous_signals_count_as_one() {
         send(&child, Signal::SIGINT);
         send(&child, Signal::SIGTERM);
     }
-    assert!(sandbox.wait(child).stdout.contains("The run was interrupted."));
+    assert!(sandbox.wait(child).stdout.contains("The run was interrupted"));
     assert!(sandbox.read("run.json").contains("interrupted"));
 }
 

@@ -118,11 +118,7 @@ mod workloads {
         assert_eq!(check(&history, SetFull::new(Mode::Strict)).validity, Validity::Valid);
         let verdict = check(&history, SetFull::new(Mode::Strict).linearizable());
         assert_eq!(verdict.validity, Validity::Invalid);
-        assert!(
-            verdict.findings[0].sentence.starts_with("Element 7 is stale:"),
-            "{:?}",
-            verdict.findings
-        );
+        assert!(verdict.findings[0].sentence.starts_with("Value 7 "), "{:?}", verdict.findings);
         // Maelstrom counts whole milliseconds.
         assert_eq!(
             check(&history, SetFull::new(Mode::Compat).linearizable()).validity,
@@ -339,7 +335,7 @@ mod transactions {
             .and_then(|anomalies| anomalies.get("G2-item"))
             .unwrap();
         let drawing = draw_cycle(&cycles.as_elements().unwrap()[0]).unwrap();
-        assert!(drawing.starts_with("<svg ") && drawing.contains("rw :"), "{drawing}");
+        assert!(drawing.starts_with("<svg ") && drawing.contains(">rw "), "{drawing}");
     }
 
     #[test]
