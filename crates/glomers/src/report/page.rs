@@ -33,6 +33,7 @@ use super::pictures::axis::grouped;
 use super::pictures::cycles;
 use super::pictures::ink::Ink;
 use super::pictures::plots::PLOTS;
+use super::why;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::{RunSummary, State};
 use crate::text::{shell, size};
@@ -53,6 +54,7 @@ pub(crate) struct RunPage {
     operations: Vec<u64>,
     /// The part of the finding that the sentence omits, such as the last lines that a node wrote.
     details: Option<Vec<Span>>,
+    hint: Option<Vec<Span>>,
     trouble: Option<String>,
     command: Option<String>,
     /// Whether the command reproduces the run exactly.
@@ -129,6 +131,8 @@ impl RunPage {
         let is_details = |finding: &Finding| finding.remark == Some(RemarkKind::Details);
         let details = summary.findings.iter().position(is_details);
         let details = details.map(|index| summary.findings.remove(index));
+        let hint = why::hint(&summary.findings, summary.trail.as_ref(), &[]);
+        summary.findings.retain(|finding| !why::is_hint(finding));
         let cycle = |finding: &Finding| Cycle::of(finding, results.as_ref()?);
         let exists = |name: &str| reading::open_regular(&directory.join(name)).is_ok();
         let documents = DOCUMENTS.into_iter().filter(|(file, _, _)| exists(file));
@@ -158,6 +162,7 @@ impl RunPage {
             cycle: summary.headline.as_ref().and_then(cycle),
             operations: summary.headline.as_ref().map(unnamed).unwrap_or_default(),
             details: details.map(|finding| linked(&finding.text(), nodes)),
+            hint: hint.map(|hint| linked(&hint, nodes)),
             command: summary.command(),
             is_deterministic: summary.clock.as_deref() == Some("virtual"),
             state,

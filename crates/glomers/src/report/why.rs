@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::{fmt, io};
 
-use glomers_check::{Finding, Mode, Operation, OperationKind, Process, Value};
+use glomers_check::{Finding, Mode, Operation, OperationKind, Process, RemarkKind, Text, Value};
 use glomers_protocol::text;
 use glomers_workbench::diagnosis;
 use glomers_workbench::diagnosis::trail::Trail;
+use glomers_workbench::verdict::Warning;
 use rustc_hash::FxHashMap;
 
 use crate::check::{self, Question, Source, Watch};
@@ -14,7 +15,7 @@ use crate::store::run_directory::journal::{Damage, Journal, Passes};
 use crate::store::run_directory::manifest::RunFile;
 
 /// The finding that the verdict of a run quotes. The first release stored only its sentence, so for
-/// those runs the checkers find it again.
+/// those runs this is the first finding of a new check.
 pub(crate) fn headline(directory: &Path, run: &RunFile) -> Option<Finding> {
     if run.headline.is_some() || run.format > 1 {
         return run.headline.clone();
@@ -30,8 +31,27 @@ pub(crate) fn headline(directory: &Path, run: &RunFile) -> Option<Finding> {
     };
     let watch = Watch::default();
     let answer = check::check(directory, Source::open(directory, &watch).ok()?, &question, &watch);
-    let is_quoted = |finding: &Finding| finding.sentence.lines().next() == run.sentence.as_deref();
-    answer.findings.into_iter().find(is_quoted)
+    answer.findings.into_iter().find(|finding| finding.kind.is_some())
+}
+
+/// The one hint of a report: the headline's, or else the trail's, or else, if the cause is unknown,
+/// that of a warning. `findings` are those after the headline.
+pub(crate) fn hint(
+    findings: &[Finding],
+    trail: Option<&Trail>,
+    warnings: &[Warning],
+) -> Option<Text> {
+    let mut remarks = findings.iter().take_while(|finding| finding.kind.is_none());
+    let is_explained = trail.is_some_and(|trail| trail.cause().is_some());
+    let mut warnings = warnings.iter().filter(|_| !is_explained);
+    (remarks.find(|remark| is_hint(remark)).map(Finding::text))
+        .or_else(|| trail?.hint().cloned())
+        .or_else(|| warnings.find_map(|warning| warning.hint.clone()).map(Text::from))
+}
+
+/// Whether a finding is a hint, which [`hint`] selects from.
+pub(crate) fn is_hint(finding: &Finding) -> bool {
+    finding.remark == Some(RemarkKind::Hint)
 }
 
 /// Parses a value from the user, as JSON or else as plain text.

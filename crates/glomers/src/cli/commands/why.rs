@@ -82,10 +82,10 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
     let mut sections: Vec<String> = run.sentence.as_deref().map(paragraph).into_iter().collect();
     let headline = why::headline(directory, run);
     let mut explained: Vec<&Finding> = Vec::new();
-    let (mut has_trail, mut has_hint) = (false, false);
+    let mut first_trail = None;
     for (index, finding) in headline.iter().chain(&run.findings).enumerate() {
-        // The verdict quotes the headline.
-        if index > 0 || headline.is_none() {
+        // The verdict quotes a stored headline.
+        if (index > 0 || run.headline.is_none()) && !why::is_hint(finding) {
             sections.push(paragraph(&finding.sentence));
         }
         let is_new = explained.iter().all(|other| !diagnosis::have_one_trail(other, finding));
@@ -95,24 +95,25 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
         explained.push(finding);
         if let Some(trail) = why::finding(directory, finding)? {
             sections.push(full::trail(&trail, columns()));
-            has_trail = true;
-            has_hint |= trail.hint().is_some();
+            first_trail.get_or_insert(trail);
         }
         sections.push(full::calls(&why::excerpt(directory, finding)?, columns()));
     }
-    if !has_trail {
+    if first_trail.is_none() {
         sections.push(paragraph(
             "No finding of this run has a trail. Use --value or --operation to trace any value or \
              operation.",
         ));
     }
-    sections.push(full::warnings(&run.warnings, has_hint, columns()));
+    sections.push(full::warnings(&run.warnings, columns()));
+    let hint = why::hint(&run.findings, first_trail.as_ref(), &run.warnings);
+    sections.push(full::hint_line(hint, columns()));
     sections.retain(|section| !section.is_empty());
     Ok(sections)
 }
 
 fn show(trail: &Trail) -> Result<(), CliError> {
-    Ok(output::print(&full::trail(trail, columns()))?)
+    Ok(output::print(&(full::trail(trail, columns()) + &full::hint_line(trail.hint(), columns())))?)
 }
 
 fn columns() -> Option<usize> {

@@ -26,7 +26,6 @@ pub(super) struct TrailView {
     pub(super) cause: Option<Vec<Span>>,
     /// The experiment and the other conclusions.
     pub(super) evidence: Vec<Vec<Span>>,
-    pub(super) hint: Option<Vec<Span>>,
     /// The name and the x coordinate of each lane.
     pub(super) lanes: Vec<(String, usize)>,
     pub(super) width: usize,
@@ -74,7 +73,6 @@ impl TrailView {
                 .chain(others)
                 .map(|text| spans(&text))
                 .collect(),
-            hint: trail.hint().map(spans),
             width: LANE * names.len(),
             lanes: names.into_iter().zip((LANE / 2..).step_by(LANE)).collect(),
             rows: steps.iter().flat_map(|step| rows(step, is_key(step), &lanes, nodes)).collect(),

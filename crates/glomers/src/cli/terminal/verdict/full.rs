@@ -6,24 +6,37 @@ use glomers_workbench::diagnosis::trail::Trail;
 use glomers_workbench::verdict::Warning;
 
 use crate::execution::Report;
-use crate::report::why::Call;
+use crate::report::why::{self, Call};
 use crate::text::wrap;
 
 const BOLD: Style = Style::new().bold();
 
-/// The verdict's sentence after `head`, then the findings, the operations involved, the trail and
-/// the warnings.
+/// The verdict's sentence after `head`, then the findings, the trail, the operations involved, the
+/// warnings and the hint.
 pub(crate) fn explanation(report: &Report, head: &str, columns: Option<usize>) -> String {
     let conclusion = &report.conclusion;
     let mut verdict = paragraph(&conclusion.sentence, head, "", columns);
-    verdict.extend(conclusion.findings.iter().map(|finding| item(&finding.sentence, columns)));
-    let has_hint = conclusion.trail.as_ref().is_some_and(|trail| trail.hint().is_some());
+    let findings = conclusion.findings.iter().filter(|finding| !why::is_hint(finding));
+    verdict.extend(findings.map(|finding| item(&finding.sentence, columns)));
     sections([
         verdict,
         conclusion.trail.as_ref().map(|found| trail(found, columns)).unwrap_or_default(),
         calls(&report.excerpt, columns),
-        warnings(&conclusion.warnings, has_hint, columns),
+        warnings(&conclusion.warnings, columns),
+        hint_line(hint(report), columns),
     ])
+}
+
+/// The one hint of a run's report.
+pub(super) fn hint(report: &Report) -> Option<String> {
+    let conclusion = &report.conclusion;
+    why::hint(&conclusion.findings, conclusion.trail.as_ref(), &conclusion.warnings)
+        .map(|hint| hint.to_string())
+}
+
+/// A hint with its label. Empty if there is none.
+pub(crate) fn hint_line(hint: Option<impl ToString>, columns: Option<usize>) -> String {
+    hint.map(|hint| paragraph(&hint.to_string(), "hint: ", "  ", columns)).unwrap_or_default()
 }
 
 /// Joins the sections that have text, with an empty line between them.
@@ -42,18 +55,12 @@ pub(crate) fn item(sentence: &str, columns: Option<usize>) -> String {
     paragraph(sentence, "  - ", "    ", columns)
 }
 
-/// The warnings of a run, and the first of their hints unless the report `has_hint` already.
-pub(crate) fn warnings(warnings: &[Warning], has_hint: bool, columns: Option<usize>) -> String {
-    let mut text = String::new();
-    let mut has_hint = has_hint;
-    for warning in warnings {
-        text += &paragraph(&warning.sentence, "warning: ", "  ", columns);
-        if let Some(hint) = warning.hint.as_ref().filter(|_| !has_hint) {
-            text += &paragraph(hint, "hint: ", "  ", columns);
-            has_hint = true;
-        }
-    }
-    text
+/// The warnings of a run.
+pub(crate) fn warnings(warnings: &[Warning], columns: Option<usize>) -> String {
+    warnings
+        .iter()
+        .map(|warning| paragraph(&warning.sentence, "warning: ", "  ", columns))
+        .collect()
 }
 
 /// The operations of a finding, under their heading. Empty if there are none.
@@ -66,7 +73,7 @@ pub(crate) fn calls(calls: &[Call], columns: Option<usize>) -> String {
     text
 }
 
-/// A trail: its conclusions, every step, and its hint.
+/// A trail: its conclusions, then every step.
 pub(crate) fn trail(trail: &Trail, columns: Option<usize>) -> String {
     let conclusions = trail.conclusions.iter().cloned();
     let conclusions = conclusions.chain(trail.experiment().map(ToString::to_string));
@@ -79,11 +86,9 @@ pub(crate) fn trail(trail: &Trail, columns: Option<usize>) -> String {
     if trail.left_out > 0 {
         steps += &format!("{:16}… and {}\n", "", text::count(trail.left_out, "more step"));
     }
-    let hint = trail.hint().map(|hint| paragraph(&hint.to_string(), "hint: ", "  ", columns));
     sections([
         conclusions.map(|conclusion| paragraph(&conclusion, "", "", columns)).collect(),
         steps,
-        hint.unwrap_or_default(),
     ])
 }
 

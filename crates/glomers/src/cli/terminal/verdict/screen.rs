@@ -7,7 +7,7 @@ use glomers_check::{Finding, RemarkKind};
 use glomers_protocol::text;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
 
-use super::full::sections;
+use super::full::{self, sections};
 use crate::execution::Report;
 use crate::text::wrap::{self, PAGE_COLUMNS};
 
@@ -42,7 +42,7 @@ pub(super) fn explanation(
     let reserved = if notes.is_empty() { 0 } else { screen.rows.min(2) };
     screen.rows -= reserved;
     let cause = screen.section(|screen| screen.cause(trail));
-    let hint = screen.section(|screen| match hint(report) {
+    let hint = screen.section(|screen| match full::hint(report) {
         Some(hint) => screen.clipped(&hint, "hint: ", "  ", HINT_ROWS),
         None => String::new(),
     });
@@ -54,15 +54,6 @@ pub(super) fn explanation(
     screen.rows += reserved;
     let notes = screen.section(|screen| screen.notes(&notes));
     sections([headline + &excerpt, cause, steps, hint, notes])
-}
-
-/// The one hint of a report: the trail's, or else, if the cause is unknown, that of a warning.
-fn hint(report: &Report) -> Option<String> {
-    let conclusion = &report.conclusion;
-    let of_trail = conclusion.trail.as_ref().and_then(Trail::hint).map(ToString::to_string);
-    let is_explained = conclusion.trail.as_ref().is_some_and(|trail| trail.cause().is_some());
-    let mut warnings = conclusion.warnings.iter().filter(|_| !is_explained);
-    of_trail.or_else(|| warnings.find_map(|warning| warning.hint.clone()))
 }
 
 /// A sentence of secondary importance, and its label.
@@ -79,7 +70,12 @@ fn notes(report: &Report) -> Vec<Note<'_>> {
             is_shown = !kinds.contains(&&finding.kind);
             kinds.push(&finding.kind);
         }
-        if is_shown && !matches!(finding.remark, Some(RemarkKind::Details | RemarkKind::More)) {
+        if is_shown
+            && !matches!(
+                finding.remark,
+                Some(RemarkKind::Details | RemarkKind::More | RemarkKind::Hint)
+            )
+        {
             let label = if finding.kind.is_some() { "also: " } else { "note: " };
             notes.push((label, finding.sentence.as_str()));
         }
