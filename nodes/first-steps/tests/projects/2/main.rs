@@ -1,4 +1,4 @@
-//! Challenge 2: Unique ids, with total availability under partitions.
+//! Challenge 2: Unique IDs.
 
 mod unique_ids;
 
@@ -25,7 +25,7 @@ mod tests {
     use super::start;
 
     #[test]
-    fn stays_right_under_partitions() {
+    fn tolerates_partitions() {
         let simulation = Simulation::new("unique-ids")
             .time_limit(Duration::from_secs(30))
             .rate_hz(1000.0)
@@ -37,9 +37,9 @@ mod tests {
         }
     }
 
-    /// Those that `glomers keep` has written.
+    /// Replays the regression tests that `glomers keep` has saved.
     #[test]
-    fn kept_failures_do_not_come_back() {
+    fn passes_the_regression_tests() {
         Simulation::assert_no_regression("regressions", start);
     }
 }

@@ -1,12 +1,11 @@
 //! Challenge 3a: Broadcast on one node.
 //!
-//! Keep the values that clients send with `broadcast`, and return all of them
-//! to each `read`. `glomers challenge 3a --explain` has the whole task, and
-//! `--hint` a hint.
+//! Store the values that clients send with `broadcast`, and return all of them
+//! in reply to each `read`.
+//! Full task: glomers challenge 3a --explain
+//! Hints:     glomers challenge 3a --hint
 //!
-//! `self.node.id()` and `self.node.peers()` are the names of this node and of the others.
-//! `self.node.rpc(name, message).await` asks another node: add the message below, and a handler for
-//! it. `node.spawn(…)` lets something run beside the handlers, and `node.sleep(…).await` waits.
+//! The end of this file summarizes the library.
 
 use std::collections::BTreeMap;
 
@@ -21,14 +20,15 @@ messages! {
         "read_ok" struct ReadOk { messages: Vec<Json> };
 }
 
-/// What a node knows.
+/// The state of a node.
 #[derive(Debug)]
 pub struct Server {
+    #[allow(dead_code)]
     node: Node,
 }
 
 impl Server {
-    /// The server with its handlers.
+    /// Creates the state and registers the handlers. Called when `init` arrives.
     pub fn router(node: Node) -> Router<Self> {
         Router::new(Self { node }).on(Self::topology).on(Self::broadcast).on(Self::read)
     }
@@ -38,7 +38,7 @@ impl Server {
     // Request: {"type": "topology", "topology": {any key: [any JSON value, …], …}}
     // Reply:   {"type": "topology_ok"}
     async fn topology(&self, _request: Topology) -> Result<TopologyOk, RpcError> {
-        Err(to_write("topology"))
+        Err(unwritten("topology"))
     }
 
     // Gives a node a message to pass on to all others. Answer only when the
@@ -46,19 +46,30 @@ impl Server {
     // Request: {"type": "broadcast", "message": any JSON value}
     // Reply:   {"type": "broadcast_ok"}
     async fn broadcast(&self, _request: Broadcast) -> Result<BroadcastOk, RpcError> {
-        Err(to_write("broadcast"))
+        Err(unwritten("broadcast"))
     }
 
     // Reads all messages that the node has, each once, in any order.
     // Request: {"type": "read"}
     // Reply:   {"type": "read_ok", "messages": [any JSON value, …]}
     async fn read(&self, _request: Read) -> Result<ReadOk, RpcError> {
-        Err(to_write("read"))
+        Err(unwritten("read"))
     }
 }
 
-/// The answer of a handler that is not written yet.
-fn to_write(handler: &str) -> RpcError {
+/// The reply of a stub handler. Delete this function when you have written all handlers.
+fn unwritten(handler: &str) -> RpcError {
     let text = format!("write the handler for `{handler}` in src/broadcast.rs");
     RpcError::new(ErrorCode::NOT_SUPPORTED, text)
 }
+
+// A node has one thread, so keep mutable state in a `Cell` or `RefCell`. Other handlers run while
+// one awaits: never hold a `RefCell` borrow across an `.await`.
+//
+// self.node.id(), self.node.peers(), self.node.node_ids()
+//     The IDs of this node, of the other nodes, and of all nodes.
+// self.node.rpc(peer, Greet {}).await
+//     Sends a request to another node. Declare it in `messages!` and register its handler in
+//     `router`. Fails on an error reply, or after 1 s without a reply.
+// self.node.spawn(async move { … }), self.node.sleep(duration).await
+//     Run a background task, and wait. Share state with a task through an `Rc`.

@@ -1,12 +1,11 @@
 //! Challenge 3a: Broadcast on one node.
 //!
-//! Keep the values that clients send with `broadcast`, and return all of them
-//! to each `read`. `glomers challenge 3a --explain` has the whole task, and
-//! `--hint` a hint.
+//! Store the values that clients send with `broadcast`, and return all of them
+//! in reply to each `read`.
+//! Full task: glomers challenge 3a --explain
+//! Hints:     glomers challenge 3a --hint
 //!
-//! `self.node.id()` and `self.node.peers()` are the names of this node and of the others.
-//! `self.node.rpc(name, message).await` asks another node: add the message below, and a handler for
-//! it. `node.spawn(…)` lets something run beside the handlers, and `node.sleep(…).await` waits.
+//! The end of this file summarizes the library.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,15 +21,16 @@ messages! {
         "read_ok" struct ReadOk { messages: Vec<Json> };
 }
 
-/// What a node knows.
+/// The state of a node.
 #[derive(Debug)]
 pub struct Server {
+    #[allow(dead_code)]
     node: Node,
     messages: RefCell<Vec<Json>>,
 }
 
 impl Server {
-    /// The server with its handlers.
+    /// Creates the state and registers the handlers. Called when `init` arrives.
     pub fn router(node: Node) -> Router<Self> {
         let server = Self { node, messages: RefCell::default() };
         Router::new(server).on(Self::topology).on(Self::broadcast).on(Self::read)
@@ -61,8 +61,19 @@ impl Server {
     }
 }
 
-/// The answer of a handler that is not written yet.
-fn to_write(handler: &str) -> RpcError {
+/// The reply of a stub handler. Delete this function when you have written all handlers.
+fn unwritten(handler: &str) -> RpcError {
     let text = format!("write the handler for `{handler}` in src/broadcast.rs");
     RpcError::new(ErrorCode::NOT_SUPPORTED, text)
 }
+
+// A node has one thread, so keep mutable state in a `Cell` or `RefCell`. Other handlers run while
+// one awaits: never hold a `RefCell` borrow across an `.await`.
+//
+// self.node.id(), self.node.peers(), self.node.node_ids()
+//     The IDs of this node, of the other nodes, and of all nodes.
+// self.node.rpc(peer, Greet {}).await
+//     Sends a request to another node. Declare it in `messages!` and register its handler in
+//     `router`. Fails on an error reply, or after 1 s without a reply.
+// self.node.spawn(async move { … }), self.node.sleep(duration).await
+//     Run a background task, and wait. Share state with a task through an `Rc`.

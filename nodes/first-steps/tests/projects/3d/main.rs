@@ -9,8 +9,7 @@ use glomers_node::{Node, Router};
 
 use self::broadcast::Broadcast;
 
-/// Values are gathered for so long and sent together: a longer interval means fewer messages and
-/// more latency.
+/// The batching interval. A longer interval means fewer messages and higher latency.
 const INTERVAL: Duration = Duration::from_millis(50);
 
 fn start(node: Node) -> Router<Broadcast> {
@@ -45,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn stays_right_under_partitions() {
+    fn tolerates_partitions() {
         let simulation = Simulation::new("broadcast")
             .node_count(25)
             .time_limit(Duration::from_secs(20))
@@ -57,9 +56,9 @@ mod tests {
         }
     }
 
-    /// Those that `glomers keep` has written.
+    /// Replays the regression tests that `glomers keep` has saved.
     #[test]
-    fn kept_failures_do_not_come_back() {
+    fn passes_the_regression_tests() {
         Simulation::assert_no_regression("regressions", start);
     }
 }
