@@ -73,7 +73,7 @@ impl fmt::Display for MessageStorm {
             formatter,
             "A message storm stopped the run: {} sent {} messages within one virtual second ({}); \
              the limit was {}.",
-            list(senders.iter().map(|(node, _)| node), 4),
+            list(senders.iter().map(|(node, _)| node), 5),
             grouped(self.message_count),
             list(types, 3),
             grouped(self.limit),

@@ -116,7 +116,7 @@ fn a_partition_cuts_one_way_until_it_heals() {
         assert_eq!(reasons(DropReason::Partition), 1);
         assert!(entries.iter().any(|entry| matches!(
             entry,
-            Entry::RuleInstalled { description, .. } if description.ends_with("n0 to n1")
+            Entry::RuleInstalled { description, .. } if description == "n0 cannot send to n1"
         )));
         assert!(entries.iter().any(|entry| matches!(entry, Entry::RuleRemoved { .. })));
     });

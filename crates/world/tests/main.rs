@@ -10,6 +10,7 @@
 //! - `services`: what nodes may ask of the services.
 //! - `start_times`: the clocks that programs read when they start.
 //! - `stepped`: programs inside this process.
+//! - `unread`: messages that a process never read.
 
 mod cluster;
 mod conformance;
@@ -20,6 +21,7 @@ mod lifetime;
 mod services;
 mod start_times;
 mod stepped;
+mod unread;
 
 #[expect(dead_code, reason = "each crate uses a part of it")]
 #[path = "../../../tests/requirements.rs"]

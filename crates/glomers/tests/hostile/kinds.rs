@@ -14,12 +14,12 @@ use crate::support::{Sandbox, eventually_within, hostile};
 /// The exit status of a run with each kind, and its expected output.
 const EXPECTED: &[(&str, i32, &[&str])] = &[
     ("none", 0, &["Everything looks good!", "all of them ok"]),
-    ("answer-init-twice", 1, &["n0", "init", "twice"]),
+    ("answer-init-twice", 0, &["warning: n0", "init", "twice"]),
     ("close-stdin", 1, &["n0", "stdin"]),
     ("close-stdout", 1, &["n0", "stdout"]),
     ("daemon", 0, &[]),
     ("die-on-request", 1, &["n0", "status 4", "about to fall over"]),
-    ("flood-garbage", 1, &["n0", "all work and no play", "times in all"]),
+    ("flood-garbage", 1, &["n0", "all work and no play", "times in total"]),
     ("flood-messages", 1, &["n0"]),
     // As in Maelstrom.
     ("foreign-source", 0, &[]),
@@ -44,11 +44,7 @@ const EXPECTED: &[(&str, i32, &[&str])] = &[
         ],
     ),
     ("invalid-utf8", 1, &["n0", "UTF-8"]),
-    (
-        "log-to-stdout",
-        1,
-        &["2026/11/22 got an echo request", "stderr", "What happened to n0:", "n0 gets from c"],
-    ),
+    ("log-to-stdout", 1, &["2026/11/22 got an echo request", "log to stderr", "Please echo"]),
     ("never-read", 1, &[]),
     ("no-body", 1, &["n0", "body"]),
     ("refuse-init", 1, &["n0", "init", "no disk"]),

@@ -52,7 +52,6 @@ fn definite_errors_are_failed_operations_and_silence_is_a_timeout_of_unknown_out
 fn the_trail_shows_where_a_misaddressed_reply_went() {
     let (sandbox, ended) = run("reply-to-another-client", "--concurrency 1");
     ended.expect_said(&[
-        "What happened to operation 1 (echo ",
         " asks n0: {",
         "n0 never answered the client that asked",
         "it sent the answer to c0 instead.",
@@ -74,8 +73,9 @@ fn fail_fast_ends_the_run_at_the_first_violation() {
 
 #[test]
 fn a_flood_of_log_lines_is_bounded_and_named() {
-    let (sandbox, ended) = run("log-70-mebibytes", "--log-stderr");
-    ended.expect_said(&["n0", "more than 64 MiB to stderr"]);
+    let sandbox = Sandbox::new();
+    let ended = sandbox.glomers(hostile("log-70-mebibytes", "--log-stderr"));
+    ended.expect_code(0).expect_said(&["warning: Node n0", "more than 64 MiB to stderr"]);
     assert!(ended.stderr.len() < 1 << 20, "{} bytes reached the terminal", ended.stderr.len());
     let log =
         fs::metadata(sandbox.run_directory().join("node-logs/n0.log")).expect("the log is there");

@@ -153,12 +153,12 @@ mod tests {
     fn an_invalid_operation_is_refused_with_the_reason() {
         for (text, expected) in [
             ("", "the line ends where `at`"),
-            ("on 1s client 0 read nil", "begins with `at TIME"),
+            ("on 1s client 0 read nil", "must start with `at TIME"),
             (
                 "at 1 client 0 read nil",
                 "expected a time with its unit, such as 2s or 200ms, found \"1\"",
             ),
-            ("at 1s server 0 read nil", "begins with `at TIME"),
+            ("at 1s server 0 read nil", "must start with `at TIME"),
             ("at 1s client x read nil", "expected the number of a client, found \"x\""),
             ("at 1s client 0", "the line ends where a function"),
             ("at 1s client 0 read", "the line ends where a value"),

@@ -15,6 +15,8 @@ const LINE_CHARS: usize = 240;
 pub(crate) const ELLIPSIS: &str = "…";
 /// An error that is followed by more ordinary lines than this did not end the program.
 const MAX_LINES_AFTER_FATAL: usize = 4;
+/// How many lines are quoted before a fatal line that has no stack trace.
+const MAX_CONTEXT_LINES: usize = 4;
 
 /// An error in a node's log. All text is shortened, and escaped for a terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +36,7 @@ impl LoggedError {
     /// ```
     /// use glomers_world::LoggedError;
     ///
-    /// let log = b"starting\npanic: no leader\n\ngoroutine 1 [running]:\nmain.main()\n\tmain.go:7\n";
+    /// let log = b"panic: no leader\n\ngoroutine 1 [running]:\nmain.main()\n\tmain.go:7\n";
     /// assert_eq!(LoggedError::last_in(log).unwrap().summary, "panic: no leader");
     /// ```
     pub fn last_in(log: &[u8]) -> Option<Self> {
@@ -54,12 +56,14 @@ impl LoggedError {
         (later_count <= MAX_LINES_AFTER_FATAL).then(|| Self::quote(&summary, &lines[range]))
     }
 
-    /// The last ordinary line of a log, such as that of Go's `log.Fatal`, with a few before it.
+    /// The last ordinary line of a log, such as that of Go's `log.Fatal`, with the ordinary lines
+    /// directly before it.
     pub(crate) fn final_line(log: &[&str]) -> Option<Self> {
-        let mut lines: Vec<&str> = log.iter().map(|line| without_virtual_time(line)).collect();
-        lines.retain(|line| !is_message_log(line));
-        let last = lines.iter().rposition(|line| !is_trace_filler(line))?;
-        let first = last.saturating_sub(MAX_LINES_AFTER_FATAL);
+        let lines: Vec<&str> = log.iter().map(|line| without_virtual_time(line)).collect();
+        let last =
+            lines.iter().rposition(|line| !is_message_log(line) && !is_trace_filler(line))?;
+        let earlier = lines[..last].iter().rev().take(MAX_CONTEXT_LINES);
+        let first = last - earlier.take_while(|line| !is_message_log(line)).count();
         Some(Self::quote(without_go_date(lines[last]), &lines[first..=last]))
     }
 

@@ -21,7 +21,8 @@ ring in which every node reaches a different majority (majorities-ring). A messa
 link is cut when it is due to arrive. Clients and services are never cut off. With three nodes or
 fewer, some kinds cut no link; they are chosen only if the option allows no other.
 
-It finds nodes that wait forever for a reply, act without a majority, or never resend lost messages.",
+It finds nodes that wait forever for a reply, act without a majority, or never resend lost
+messages.",
     settings: &[&KINDS],
     build: |settings| {
         let allowed = settings.words(&KINDS);
