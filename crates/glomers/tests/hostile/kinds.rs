@@ -26,14 +26,7 @@ const EXPECTED: &[(&str, i32, &[&str])] = &[
     ("fork", 0, &[]),
     ("half-a-line-and-exit", 1, &["n0", "in the middle of a line"]),
     ("ignore-init", 1, &["n0", "init", "10 s"]),
-    (
-        "in-reply-to-another",
-        1,
-        &[
-            "what is no answer to its request 1: it has `in_reply_to` 999999",
-            "n0 never answered it.",
-        ],
-    ),
+    ("in-reply-to-another", 1, &["`in_reply_to` 999999 instead of 1", "matches no request"]),
     (
         "init-without-newline",
         1,
@@ -52,7 +45,7 @@ const EXPECTED: &[(&str, i32, &[&str])] = &[
     ("terminal-escape", 1, &["n0", "u{1b}"]),
     ("unknown-destination", 1, &["n0", "n77"]),
     ("wrong-echo", 1, &["something else", "Please echo"]),
-    ("wrong-shape", 1, &["`echo` is missing", "its answer was not accepted: `echo` is missing"]),
+    ("wrong-shape", 1, &["`echo` is missing", "operation 1 has a malformed reply"]),
 ];
 
 /// Kinds for which neither the status nor the output matters.

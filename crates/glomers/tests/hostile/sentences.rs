@@ -51,16 +51,9 @@ fn definite_errors_are_failed_operations_and_silence_is_a_timeout_of_unknown_out
 #[test]
 fn the_trail_shows_where_a_misaddressed_reply_went() {
     let (sandbox, ended) = run("reply-to-another-client", "--concurrency 1");
-    ended.expect_said(&[
-        " asks n0: {",
-        "n0 never answered the client that asked",
-        "it sent the answer to c0 instead.",
-    ]);
+    ended.expect_said(&["client 0 → n0", "to the wrong client", "`dest` was c0 instead of c1"]);
     let results = sandbox.read("results.edn");
-    assert!(
-        results.contains("which has no open request 1"),
-        "the results have the trail: {results}"
-    );
+    assert!(results.contains("to the wrong client"), "the results have the trail: {results}");
 }
 
 #[test]
