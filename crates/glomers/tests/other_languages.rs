@@ -19,6 +19,12 @@ fn test(sandbox: &Sandbox, node: &Path, options: &str) -> Ended {
     sandbox.glomers(format!("test --bin {} --recovery-time 1 {options}", node.display()))
 }
 
+/// The kind of the main finding of the sandbox's latest run.
+fn headline_kind(sandbox: &Sandbox) -> String {
+    let run: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).expect("JSON");
+    run["headline"]["kind"].as_str().unwrap_or_default().to_owned()
+}
+
 #[test]
 fn a_python_node_echoes() {
     if !is_installed("python3", "--version") {
@@ -52,24 +58,26 @@ fn workload_options_expose_additional_bugs() {
     if !is_installed("python3", "--version") {
         return;
     }
-    let check = |workload: &str, option: &str, mistake: &str, finding: &str| {
+    let check = |workload: &str, option: &str, mistake: &str, kind: &str| {
+        let sandbox = Sandbox::new();
         let run = |option: &str, mistake: &str| {
             let options = format!(
                 "-w {workload} {option} --node-count 1 --concurrency 4 --time-limit 3 --rate 200 \
                  --seed 7 -- {mistake}"
             );
-            test(&Sandbox::new(), &node("one_node.py"), &options)
+            test(&sandbox, &node("one_node.py"), &options)
         };
         run("", mistake).expect_code(0);
         run(option, "").expect_code(0);
-        run(option, mistake).expect_code(1).expect_said(&[finding]);
+        run(option, mistake).expect_code(1);
+        assert_eq!(headline_kind(&sandbox), kind);
     };
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            check("g-set", "--repeated-adds 0.3", "keeps-a-list", "times in what operation");
+            check("g-set", "--repeated-adds 0.3", "keeps-a-list", "duplicated");
         });
-        scope.spawn(|| check("broadcast", "--message-values objects", "drops-fields", "is lost"));
-        scope.spawn(|| check("lin-kv", "--deletes 0.5", "ignores-deletes", "cannot `"));
+        scope.spawn(|| check("broadcast", "--message-values objects", "drops-fields", "lost"));
+        scope.spawn(|| check("lin-kv", "--deletes 0.5", "ignores-deletes", "not-linearizable"));
         scope.spawn(|| check("kafka", "--txn", "polls-what-it-sends", "precommitted-read"));
         scope.spawn(|| {
             if has_virtual_time() {
@@ -92,13 +100,14 @@ fn a_python_node_finds_its_files_after_a_kill() {
     // This run must not see the previous run's files either.
     let ended =
         test(&sandbox, &node("stored_set.py"), &format!("{options} --nemesis-kill-storage lost"));
-    ended.expect_code(1).expect_said(&["is lost"]);
+    ended.expect_code(1);
+    assert_eq!(headline_kind(&sandbox), "lost");
 }
 
 /// A node whose counter wraps violates its own assertion. Glomers notices immediately in virtual
 /// time, and when the node exits in real time.
 fn assert_own_assertion_is_reported(program: &Path) {
-    let broken = "broke an assertion of its own: \"the counter grows\" was false at ";
+    let broken = "violated one of its assertions: \"the counter grows\" was false at ";
     for options in ["--time-limit 1", "--time-limit 1 --fail-fast --virtual"] {
         if options.contains("--virtual") && !has_virtual_time() {
             continue;

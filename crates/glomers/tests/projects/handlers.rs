@@ -64,7 +64,7 @@ pub(crate) const JAVA: Lines = &[
 
 pub(crate) const RUST: Lines = &[
     ("use std::collections::BTreeMap;", "use std::cell::RefCell;\nuse std::collections::BTreeMap;"),
-    ("    node: Node,", "    node: Node,\n    messages: RefCell<Vec<Json>>,"),
+    ("    node: Node,", "    node: Node,\n    messages: RefCell<Vec<i64>>,"),
     (
         "Router::new(",
         "        let server = Self { node, messages: RefCell::default() };

@@ -137,7 +137,7 @@ fn a_failed_run_becomes_a_test_of_the_project() {
     let first = format!("test broadcast ./broadcast.py {options} --virtual --seed 0 -- 50");
     glomers(&first).expect_code(1).expect_said(&["glomers keep "]);
     let kept = "regressions/broadcast-lost.txt";
-    glomers("keep").expect_code(0).expect_said(&[kept, " is lost", "`make test` runs it"]);
+    glomers("keep").expect_code(0).expect_said(&[kept, "is missing from", "`make test` runs it"]);
     glomers("keep").expect_code(0).expect_said(&["is kept already in", kept]);
     assert_eq!(fs::read_dir(project.join("regressions")).expect("it is there").count(), 1);
     // As in CI, there is no store. The current options must not affect the regression test.
@@ -145,7 +145,7 @@ fn a_failed_run_becomes_a_test_of_the_project() {
     fs::write(project.join("glomers.toml"), "[profile.default.test]\nnode-count = 1\n")
         .expect("writable");
     let test = || make(&sandbox, &project, "test");
-    test().expect_code(2).expect_said(&["fails ", kept, " is lost", "0 passed, 1 failed"]);
+    test().expect_code(2).expect_said(&["fails ", kept, "is missing from", "0 passed, 1 failed"]);
     fs::write(&node, solution).expect("writable");
     test().expect_code(0).expect_said(&["passes ", kept, "1 passed, 0 failed", "all of them ok"]);
     // A valid run would test nothing.

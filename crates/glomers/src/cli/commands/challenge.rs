@@ -1,6 +1,7 @@
 //! `glomers challenge` and `glomers demo`: the official commands, on your own node or on the
 //! bundled ones.
 
+mod demo;
 mod list;
 mod next;
 mod official;
@@ -14,6 +15,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use serde_json::Value;
 
+pub(super) use self::demo::DemoArguments;
 pub(super) use self::official::OfficialArguments;
 use self::table::Outcome;
 use super::test;
@@ -77,33 +79,6 @@ pub(crate) struct ChallengeArguments {
 
     #[command(flatten)]
     node: NodeArguments,
-}
-
-/// The options of `glomers demo`.
-#[derive(Debug, Args)]
-pub(crate) struct DemoArguments {
-    /// How long each test invokes operations, in seconds unless a unit is given.
-    #[arg(long, value_name = "TIME", default_value = "10", value_parser = values::seconds)]
-    time_limit: Duration,
-
-    /// The number of nodes in each test.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=1000))]
-    node_count: Option<u16>,
-
-    /// The mean number of operations per second in each test.
-    #[arg(long, value_name = "HZ", value_parser = values::rate_hz)]
-    rate: Option<f64>,
-
-    /// The mean latency between nodes, in milliseconds unless a unit is given.
-    #[arg(long, value_name = "TIME", value_parser = values::milliseconds)]
-    latency: Option<Duration>,
-
-    /// Show what the nodes print to stderr.
-    #[arg(long)]
-    log_stderr: bool,
-
-    #[command(flatten)]
-    common: CommonArguments,
 }
 
 /// The options that `challenge` and `demo` share.
@@ -271,29 +246,6 @@ impl ChallengeArguments {
         let official = challenge.node_arguments.iter().filter(|_| arguments.is_empty());
         program.arguments.extend(official.map(|&word| word.to_owned()).chain(arguments.clone()));
         Ok(program)
-    }
-}
-
-impl DemoArguments {
-    pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        let overrides = [
-            ("--node-count", self.node_count.map(|count| count.to_string())),
-            ("--rate", self.rate.map(|rate| rate.to_string())),
-            ("--latency", self.latency.map(|latency| (latency.as_secs_f64() * 1e3).to_string())),
-        ];
-        let tasks = challenges::DEMONSTRATIONS.iter().map(|demonstration| {
-            Ok(Task {
-                title: demonstration.node,
-                options: override_options(demonstration.options, &overrides),
-                time_limit: Some(self.time_limit),
-                targets: &[],
-                figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],
-                challenge: None,
-                log_stderr: self.log_stderr,
-                program: bundled::program(demonstration.node, self.common.nodes.as_deref())?,
-            })
-        });
-        self.common.run("glomers demo", &tasks.collect::<Result<Vec<_>, CliError>>()?)
     }
 }
 

@@ -173,8 +173,20 @@ fn body(name: &str, fields: &[Field]) -> String {
 /// The fields of a struct in Rust.
 fn fields<'a>(fields: impl Iterator<Item = &'a Field>) -> String {
     let fields: Vec<String> =
-        fields.map(|field| format!("{}: {}", field.name, rust_type(&field.shape))).collect();
+        fields.map(|field| format!("{}: {}", field.name, field_type(field))).collect();
     if fields.is_empty() { "{}".to_owned() } else { format!("{{ {} }}", fields.join(", ")) }
+}
+
+/// A field's Rust type. Where the protocol allows any JSON, this is the type that the challenges
+/// need.
+fn field_type(field: &Field) -> String {
+    match field.name {
+        "id" => "String".to_owned(),
+        "message" => "i64".to_owned(),
+        "messages" => "Vec<i64>".to_owned(),
+        "topology" => "BTreeMap<NodeId, Vec<NodeId>>".to_owned(),
+        _ => rust_type(&field.shape),
+    }
 }
 
 fn rust_type(shape: &Shape) -> String {

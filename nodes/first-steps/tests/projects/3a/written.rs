@@ -10,15 +10,15 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use glomers_node::{ErrorCode, Json, Node, Router, RpcError, messages};
+use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
 
 messages! {
-    "topology" struct Topology { topology: BTreeMap<String, Vec<Json>> } =>
+    "topology" struct Topology { topology: BTreeMap<NodeId, Vec<NodeId>> } =>
         "topology_ok" struct TopologyOk {};
-    "broadcast" struct Broadcast { message: Json } =>
+    "broadcast" struct Broadcast { message: i64 } =>
         "broadcast_ok" struct BroadcastOk {};
     "read" struct Read {} =>
-        "read_ok" struct ReadOk { messages: Vec<Json> };
+        "read_ok" struct ReadOk { messages: Vec<i64> };
 }
 
 /// The state of a node.
@@ -26,7 +26,7 @@ messages! {
 pub struct Server {
     #[allow(dead_code)]
     node: Node,
-    messages: RefCell<Vec<Json>>,
+    messages: RefCell<Vec<i64>>,
 }
 
 impl Server {

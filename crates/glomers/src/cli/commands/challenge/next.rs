@@ -15,8 +15,11 @@ pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {
         .iter()
         .find(|challenge| challenge.workload() == next.workload())
         .is_some_and(|first| first.number == next.number);
-    if is_first || program.is_bundled || projects.is_inside {
+    if is_first || program.is_bundled {
         return projects.start(next);
+    }
+    if let Some((directory, default)) = projects.all.first().filter(|_| projects.is_inside) {
+        return make_test(directory, default, next);
     }
     let path = shell::path(&Path::new(".").join(shell::relative(&program.program)));
     let mut command = shell::own(&format!("challenge {} {path}", next.number));
@@ -29,6 +32,18 @@ pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {
 /// The command that creates a skeleton in `directory`, which must be quoted.
 pub(super) fn new_project(directory: &str, language: Language) -> String {
     format!("new {directory} --unsolved --language {}", language.name())
+}
+
+/// The command that tests a project on `challenge`. Its Makefile selects `default`.
+fn make_test(directory: &Path, default: &Challenge, challenge: &Challenge) -> String {
+    let command = match shell::path(directory).as_str() {
+        "." => "make test".to_owned(),
+        directory => format!("make -C {directory} test"),
+    };
+    match challenge.number {
+        number if number == default.number => command,
+        number => format!("{command} CHALLENGE={number}"),
+    }
 }
 
 /// The user's starter projects.
@@ -75,19 +90,10 @@ impl Projects {
 
     /// The command that tests the user's node for this workload, or else creates a skeleton.
     pub(super) fn start(&self, challenge: &Challenge) -> String {
-        let number = challenge.number;
-        let project = self.all.iter().find(|(_, other)| other.workload() == challenge.workload());
-        let Some((directory, default)) = project else {
-            return shell::own(&new_project(&self.sibling(number), self.language()));
-        };
-        let mut command = match shell::path(directory).as_str() {
-            "." => "make test".to_owned(),
-            directory => format!("make -C {directory} test"),
-        };
-        if default.number != number {
-            command = format!("{command} CHALLENGE={number}");
+        match self.all.iter().find(|(_, other)| other.workload() == challenge.workload()) {
+            Some((directory, default)) => make_test(directory, default, challenge),
+            None => shell::own(&new_project(&self.sibling(challenge.number), self.language())),
         }
-        command
     }
 
     /// The quoted path for a new project next to the existing ones.

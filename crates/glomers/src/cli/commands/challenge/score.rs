@@ -129,10 +129,10 @@ fn runs_of(stores: &[PathBuf]) -> Vec<PathBuf> {
     runs
 }
 
-/// The plan of an official command.
+/// The comparable plan of an official command.
 fn official_plan(run: &Run) -> Plan {
     let plan = plan::official(run.options, &[], None, 0).expect("the official options are valid");
-    plan.into_plan()
+    comparable(plan.into_plan())
 }
 
 /// Clears the parts of a plan that may differ between runs. Targets are judged here instead, since
@@ -267,6 +267,7 @@ mod tests {
         let challenge = challenges::find(number).expect("there is such a challenge");
         let mut plan = official_plan(&challenge.runs[part]);
         plan.seed = 7;
+        plan.revision = time % 2;
         let directory = store.join(format!("{}/20261201T0000{time:02}", plan.workload));
         fs::create_dir_all(&directory).expect("writable");
         // Started by `glomers challenge`, from a directory that is not known here.
