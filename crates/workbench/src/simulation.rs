@@ -32,7 +32,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::rc::Rc;
 
-use glomers_check::{Mode, Validity};
+use glomers_check::{Finding, Mode, RemarkKind, Validity};
 use glomers_node::{Node, Router, Time};
 use glomers_world::Journal;
 use glomers_world::journal::{JournalReader, Record};
@@ -87,6 +87,14 @@ fn in_process<S: 'static>(
     move || Hosting::in_process(start.clone())
 }
 
+/// The sentence of a finding, labeled if it is only a hint.
+fn sentence(finding: Finding) -> String {
+    match finding.remark {
+        Some(RemarkKind::Hint) => format!("hint: {}", finding.sentence),
+        _ => finding.sentence,
+    }
+}
+
 /// A simulation starts no process, writes no file and is never canceled, so only a lack of threads
 /// can fail it.
 #[track_caller]
@@ -127,7 +135,7 @@ impl Simulation {
             failure: conclusion.failure,
             sentence: conclusion.sentence,
             headline: conclusion.headline,
-            findings: conclusion.findings.into_iter().map(|finding| finding.sentence).collect(),
+            findings: conclusion.findings.into_iter().map(sentence).collect(),
             warnings: conclusion.warnings,
             results: conclusion.results,
             replay: Replay::of_recorded_run(&plan, &history, &conclusion.faults)

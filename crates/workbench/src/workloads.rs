@@ -67,7 +67,7 @@
 //! Simulation::of(&TICKETS)
 //!     .node_count(2)
 //!     .run(Booth::router)
-//!     .assert_invalid("Id 1 was returned twice");
+//!     .assert_invalid("duplicated");
 //! ```
 
 pub mod assignment;

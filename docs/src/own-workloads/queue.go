@@ -1,4 +1,4 @@
-// A queue of jobs on one node. With -capacity it keeps only the latest jobs, and says nothing of the others.
+// A queue of jobs on one node. With -capacity it silently drops all but the latest jobs.
 package main
 
 import (

@@ -10,6 +10,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use glomers_node::Time;
+use glomers_protocol::NodeId;
 use glomers_protocol::text::escape;
 use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
@@ -240,7 +241,11 @@ fn moments(journal: impl IntoIterator<Item = Record>) -> Vec<Moment> {
 fn describe(event: &Event) -> Option<String> {
     let names = |message: &Message| {
         let kind = message.kind().unwrap_or("a message");
-        [message.src.as_str(), kind, message.dest.as_str()].map(|name| escape(name).into_owned())
+        let host = |id: &NodeId| match id.is_client() {
+            true => "a client".to_owned(),
+            false => escape(id.as_str()).into_owned(),
+        };
+        [host(&message.src), escape(kind).into_owned(), host(&message.dest)]
     };
     Some(match &event.kind {
         EventKind::RuleInstalled(_, fault) => format!("a fault starts: {}", escape(fault)),

@@ -7,6 +7,7 @@ use glomers_check::{Finding, Operation, Validity, Value};
 #[cfg(doc)]
 use super::Simulation;
 use crate::diagnosis::trail::Trail;
+use crate::released::is_old_wording;
 use crate::run::replay::Replay;
 use crate::verdict::perf::Latencies;
 use crate::verdict::{self, Failure, Warning};
@@ -57,8 +58,9 @@ impl Outcome {
         self
     }
 
-    /// Returns the outcome if it is invalid, and its sentence or one of its findings contains
-    /// `text`.
+    /// Returns the outcome if it is invalid, and `text` is the kind of one of its findings, such as
+    /// `lost` or `G1c`, or part of a finding's sentence. Kinds are stable, but sentences may be
+    /// reworded.
     ///
     /// # Panics
     /// When it is not, with the sentence, the findings and the seed.
@@ -67,7 +69,9 @@ impl Outcome {
         assert!(self.validity == Validity::Invalid, "expected an invalid run: {}", self.describe());
         let is_found = self.sentence.contains(text)
             || self.findings.iter().any(|finding| finding.contains(text));
-        assert!(is_found, "no finding contains {text:?}: {}", self.describe());
+        let mut kinds = self.failure.iter().flat_map(Failure::short_kinds);
+        let has_kind = kinds.any(|kind| kind == text || is_old_wording(text, kind));
+        assert!(is_found || has_kind, "no finding matches {text:?}: {}", self.describe());
         self
     }
 
@@ -98,7 +102,7 @@ impl Outcome {
     /// The verdict with its findings, the seed and the trail.
     pub(super) fn describe(&self) -> String {
         let warnings =
-            self.warnings.iter().map(|warning| format!("\nWarning: {}", warning.sentence));
+            self.warnings.iter().map(|warning| format!("\nwarning: {}", warning.sentence));
         let warnings: String = warnings.collect();
         let trail = self.trail().map(|trail| format!("\n{trail}")).unwrap_or_default();
         format!(

@@ -24,7 +24,7 @@ fn an_unknown_fault_is_rejected() {
 }
 
 #[test]
-#[should_panic(expected = "the interval of the nemesis must be above 0")]
+#[should_panic(expected = "the nemesis interval must be above 0")]
 fn faults_without_a_pause_are_rejected() {
     run(&Simulation::new("echo").nemesis(&["partition"], Duration::ZERO));
 }

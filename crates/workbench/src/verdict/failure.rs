@@ -82,7 +82,7 @@ impl Failure {
             "lost" | "lost-write" => "lost values",
             "node-exited" => "a node exited",
             "node-killed" => "a signal killed a node",
-            "nonlinearizable" => "the history is not linearizable",
+            "not-linearizable" => "the history is not linearizable",
             "not-a-message" => "a node printed an invalid message",
             "not-ready" | "not-started" => "a node did not start",
             "recovery" => "nodes stopped serving requests",

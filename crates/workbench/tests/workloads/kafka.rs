@@ -198,7 +198,7 @@ fn each_broken_log_is_caught_by_its_anomaly() {
         (Behavior::Forgets, "lost-write"),
         (Behavior::Repeats, "duplicate"),
         (Behavior::Splits, "inconsistent-offsets"),
-        (Behavior::Skips, "poll-skip"),
+        (Behavior::Skips, "int-poll-skip"),
         (Behavior::GoesBack, "nonmonotonic-poll"),
         (Behavior::Lies, "G1a"),
         (Behavior::Invents, "unsent-read"),

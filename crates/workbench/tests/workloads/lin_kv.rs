@@ -64,7 +64,7 @@ fn the_linearizable_service_is_linearizable() {
 
 #[test]
 fn the_sequential_service_is_not_and_a_stale_read_shows_it() {
-    assert_eq!(kinds(&run(&busy("lin-kv", 8), "seq-kv", Behavior::Correct)), ["nonlinearizable"]);
+    assert_eq!(kinds(&run(&busy("lin-kv", 8), "seq-kv", Behavior::Correct)), ["not-linearizable"]);
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn every_node_is_read_from_with_one_client_each() {
 
 #[test]
 fn a_forgotten_write_is_caught() {
-    assert_eq!(kinds(&run(&busy("lin-kv", 9), "lin-kv", Behavior::Forgets)), ["nonlinearizable"]);
+    assert_eq!(kinds(&run(&busy("lin-kv", 9), "lin-kv", Behavior::Forgets)), ["not-linearizable"]);
 }
 
 #[test]
@@ -88,5 +88,5 @@ fn a_store_that_denies_its_keys_passes_upstream_and_is_caught_here() {
     assert_eq!(linearizable.and_then(Validity::from_value), Some(Validity::Valid));
     // Maelstrom's checker of registers passes it, but no read succeeded, so that its run would fail
     // nevertheless.
-    assert_eq!(kinds(&run(Mode::Strict)), ["stats", "nonlinearizable"]);
+    assert_eq!(kinds(&run(Mode::Strict)), ["stats", "not-linearizable"]);
 }

@@ -75,10 +75,7 @@ fn every_node_gets_the_topology_before_the_first_operation() {
 fn a_node_that_refuses_its_set_up_is_named() {
     let (outcome, _) = run(&busy("broadcast", 1).setting("topology", "line"), true);
     assert!(outcome.history.is_empty());
-    assert_caught(
-        &outcome,
-        &["did not answer its \"topology\" message", "lines are not supported"],
-    );
+    assert_caught(&outcome, &["its \"topology\" message", "lines are not supported"]);
 }
 
 #[test]

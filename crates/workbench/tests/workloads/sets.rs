@@ -1,6 +1,7 @@
 //! broadcast and g-set.
 
 use std::cell::RefCell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
 use glomers_node::{ErrorCode, Node, RawValue, Router, RpcError, messages};
@@ -105,6 +106,15 @@ fn a_broadcast_that_reaches_all_is_valid() {
 #[test]
 fn a_lost_value_is_named() {
     assert_caught(&run(&busy("broadcast", 2), Behavior::Forgets), &["3"]);
+}
+
+#[test]
+fn a_failure_is_matched_by_its_kind_and_by_the_wording_of_earlier_versions() {
+    let outcome = run(&busy("broadcast", 2), Behavior::Forgets);
+    let matches =
+        |text| catch_unwind(AssertUnwindSafe(|| _ = outcome.assert_invalid(text))).is_ok();
+    assert_eq!(["lost", "is lost", "Element 3 is lost"].map(matches), [true; 3]);
+    assert_eq!(["duplicated", "The id 1 was given to", "is stale"].map(matches), [false; 3]);
 }
 
 #[test]

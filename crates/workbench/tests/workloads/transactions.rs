@@ -112,7 +112,7 @@ fn a_weaker_level_can_be_chosen() {
 #[test]
 fn a_reply_that_omits_a_micro_operation_is_caught() {
     for workload in ["txn-list-append", "txn-rw-register"] {
-        assert_caught(&run(&busy(workload, 14), Behavior::Omits), &["micro-operation"]);
+        run(&busy(workload, 14), Behavior::Omits).assert_invalid("reply-mismatch");
     }
 }
 

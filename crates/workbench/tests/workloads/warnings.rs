@@ -116,6 +116,7 @@ fn thousands_of_messages_per_operation_get_a_warning_with_their_type_and_senders
             }
         };
         let simulation = Simulation::new("echo").node_count(2).time_limit(Duration::from_secs(1));
+        let simulation = simulation.message_limit(100_000);
         simulation.run(move |node| Router::new(node).on(echo).on_notice(outbid))
     };
     assert_eq!(warning_kinds(run(10).assert_valid()), []);

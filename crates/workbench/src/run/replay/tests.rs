@@ -67,18 +67,18 @@ fn what_is_wrong_is_named_with_its_line() {
 fn a_story_has_the_delays_that_a_shrink_left() {
     let read = Operation::invoke(0, "read", ()).at(0, 0);
     let history = [read.clone(), read.completed(OperationKind::Ok, ()).at(1, 3_000_000_000)];
-    let told = |count| {
+    let steps = |count| {
         let delays = (1..=count).map(|at| format!("at {at}ms lin-kv to n0 takes 2.478331736s\n"));
         let replay: Replay =
             format!("{PLAN}\n{}", delays.collect::<String>()).parse().expect("it is a replay");
         story(replay.plan(), &history)
     };
     assert!(
-        told(1).ends_with("  2. 1ms: from now on, messages from lin-kv to n0 take 2.478331s\n"),
+        steps(1).ends_with("0.001 s  messages from lin-kv to n0 now take 2.478331s\n"),
         "{}",
-        told(1)
+        steps(1)
     );
-    assert_eq!(told(100).lines().count(), 1);
+    assert_eq!(steps(100).lines().count(), 1);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_story_has_the_outcome_of_each_operation_and_the_faults() {
     );
     let many: Vec<Operation> =
         (0..200).map(|number| Operation::invoke(number, "read", ()).at(number, number)).collect();
-    let told = story(plan.plan(), &many);
-    assert_eq!(told.lines().count(), 61);
-    assert!(told.contains("… 140 steps omitted …"), "{told}");
+    let steps = story(plan.plan(), &many);
+    assert_eq!(steps.lines().count(), 61);
+    assert!(steps.contains("… 140 steps omitted …"), "{steps}");
 }

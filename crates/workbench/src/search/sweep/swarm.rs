@@ -43,7 +43,7 @@ const MIN_OPERATIONS: f64 = 20.0;
 const STRAGGLERS_IN_RECOVERY: f64 = 4.0;
 
 impl Swarm {
-    /// Everything may be distinct.
+    /// Everything is varied.
     pub const ALL: Self =
         Self { nodes: true, faults: true, latency: true, rate: true, clients: true };
     /// Nothing is varied: the runs differ only in their seed.

@@ -12,8 +12,7 @@ use crate::run::CheckedPlan;
 
 /// How many events are sent to the thread in one batch.
 const BATCH_EVENTS: usize = 1024;
-/// An operation that comes this long after the first of its batch is the last, so that at the end
-/// of a slow run nearly everything has been input.
+/// A batch is sent once it spans this much time, so that the checkers keep up with a slow run.
 const BATCH_AGE_NS: u64 = 10_000_000;
 /// How many batches may wait before the run waits too. Bounds the memory of a run that is faster
 /// than its checkers.

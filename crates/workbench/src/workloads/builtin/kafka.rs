@@ -128,6 +128,8 @@ fn build(plan: &Plan) -> Workload {
     // consumed messages that no client has seen, and only reading the whole logs shows whether they
     // exist.
     let ends_as_group = has_group && max_length == 1;
+    // Stored plans of revision 0 replay without final polls if no offset is known.
+    let catch_up = CatchUp::new(ends_as_group, plan.revision > 0, progress);
     Workload::new(traffic, LogClient::default())
-        .ending_with(TimeLimit::new(CATCH_UP_LIMIT, CatchUp::new(ends_as_group, progress)))
+        .ending_with(TimeLimit::new(CATCH_UP_LIMIT, catch_up))
 }

@@ -98,7 +98,7 @@ pub enum ReplyFault {
 }
 
 impl ReplyFault {
-    /// The problem and the expected behavior, worded to end a sentence about several replies.
+    /// The problem, worded to end a sentence about several replies.
     pub fn description(self) -> &'static str {
         match self {
             Self::NoInReplyTo => "had no `in_reply_to`, which must be the request's `msg_id`",
@@ -151,6 +151,8 @@ impl fmt::Display for UnusableReplies {
         let replies = text::count(*count, "reply");
         write!(formatter, "{replies} from {} {}", listed(nodes), fault.description())?;
         match (*count, nodes.len()) {
+            // Nothing is wrong with the body of a late reply.
+            _ if *fault == ReplyFault::Late => return formatter.write_str("."),
             (1, _) => write!(formatter, ": {body}")?,
             (_, 1) => write!(formatter, ". The first was {body}")?,
             _ => write!(formatter, ". The first, from {node}, was {body}")?,
@@ -312,7 +314,7 @@ impl ClientLog {
         self.replied(src);
         let (fault, detail) = self.state.borrow().classify(body);
         let mut shared = self.shared.borrow_mut();
-        if fault == ReplyFault::SecondReply && self.state.borrow().sends_init {
+        if fault == ReplyFault::SecondReply && self.state.borrow().sends_init && is_init_ok(body) {
             *shared.second_init_replies.entry(src.into()).or_default() += 1;
         } else {
             shared.count_unusable(fault, src, body.get(), detail);
@@ -327,6 +329,11 @@ struct Keys<'a> {
     kind: Option<&'a RawValue>,
     #[serde(borrow)]
     in_reply_to: Option<&'a RawValue>,
+}
+
+fn is_init_ok(body: &RawValue) -> bool {
+    let kind = serde_json::from_str::<Keys<'_>>(body.get()).ok().and_then(|keys| keys.kind);
+    kind.is_some_and(|kind| kind.get() == r#""init_ok""#)
 }
 
 impl ClientState {

@@ -42,7 +42,7 @@ impl<'a> Summary<'a> {
             ("valid", report.count(Verdict::Valid)),
             ("invalid", report.count(Verdict::Invalid)),
             ("unknown", report.count(Verdict::Unknown)),
-            ("inconclusive", report.results().iter().filter(|run| run.tested_too_little).count()),
+            ("inconclusive", report.tally().inconclusive as usize),
         ];
         let failures = report
             .groups()
@@ -128,6 +128,6 @@ impl FailureSummary {
         self.0.insert("directory", Value::string(report.directory.to_string_lossy()));
         let directory = shell::path(&report.directory);
         let shrink = shell::own(&format!("shrink {directory}"));
-        Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n"))?)
+        Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n\n"))?)
     }
 }

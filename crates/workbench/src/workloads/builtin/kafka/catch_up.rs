@@ -29,6 +29,9 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// lost.
 pub(super) struct CatchUp {
     has_group: bool,
+    /// Whether each client polls once even if no offset is known, as when the nodes hung before the
+    /// first send completed. That poll shows whether they have recovered.
+    always_polls: bool,
     progress: Rc<RefCell<Progress>>,
     threads: Vec<Thread>,
     /// When a poll last brought something new to its client.
@@ -41,6 +44,7 @@ struct Thread {
     polled: Offsets,
     /// The offsets that it has not reached yet; in a group, those that no member has reached.
     awaited: Offsets,
+    must_poll: bool,
     poll_due: Time,
 }
 
@@ -52,8 +56,12 @@ enum Step {
 }
 
 impl CatchUp {
-    pub(super) fn new(has_group: bool, progress: Rc<RefCell<Progress>>) -> Self {
-        Self { has_group, progress, threads: Vec::new(), advanced_at: Time::ZERO }
+    pub(super) fn new(
+        has_group: bool,
+        always_polls: bool,
+        progress: Rc<RefCell<Progress>>,
+    ) -> Self {
+        Self { has_group, always_polls, progress, threads: Vec::new(), advanced_at: Time::ZERO }
     }
 
     fn act(&mut self, number: usize, now: Time, random: &mut Random) -> OperationRequest {
@@ -76,6 +84,7 @@ impl CatchUp {
                 }
             }
             Step::Poll => {
+                thread.must_poll = false;
                 thread.poll_due = now + MEAN_PAUSE.mul_f64(2.0 * random.f64());
                 poll(number).with("poll-ms", 1000)
             }
@@ -92,6 +101,7 @@ impl Generator for CatchUp {
                 step: Step::Crash,
                 polled: Offsets::new(),
                 awaited: awaited.clone(),
+                must_poll: self.always_polls && progress.highest.is_empty(),
                 poll_due: context.now,
             };
             self.threads = context.processes.iter().map(|_| thread()).collect();
@@ -101,8 +111,11 @@ impl Generator for CatchUp {
             return Next::Done;
         }
         let (mut waits, mut due) = (false, None);
-        for (number, thread) in
-            self.threads.iter().enumerate().filter(|(_, thread)| !thread.awaited.is_empty())
+        for (number, thread) in self
+            .threads
+            .iter()
+            .enumerate()
+            .filter(|(_, thread)| thread.must_poll || !thread.awaited.is_empty())
         {
             if !context.free.contains(number) {
                 waits = true;
@@ -201,7 +214,7 @@ mod tests {
         let progress =
             Progress { highest: sent.clone(), unseen: Reached { sent, polled: Offsets::new() } };
         Bench {
-            generator: CatchUp::new(has_group, Rc::new(RefCell::new(progress))),
+            generator: CatchUp::new(has_group, true, Rc::new(RefCell::new(progress))),
             random: Random::derive(1, "workload"),
             now: Time::ZERO,
         }
@@ -245,7 +258,14 @@ mod tests {
     }
 
     #[test]
-    fn there_are_no_final_polls_without_sends() {
-        assert_eq!(bench(&[]).next(), Next::Done);
+    fn without_known_offsets_a_client_polls_once() {
+        let mut old = bench(&[]);
+        old.generator.always_polls = false;
+        assert_eq!(old.next(), Next::Done);
+        let mut bench = bench(&[]);
+        bench.run(OperationKind::Info, None);
+        assert_eq!(bench.run(OperationKind::Ok, None), "assign []");
+        assert_eq!(bench.run(OperationKind::Info, None), "poll [[:poll]]");
+        assert_eq!(bench.next(), Next::Done);
     }
 }

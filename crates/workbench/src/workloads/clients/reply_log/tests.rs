@@ -83,3 +83,17 @@ fn errors_are_tallied_by_code_with_the_first_text() {
         (MAX_CODES, 102)
     );
 }
+
+#[test]
+fn only_an_init_ok_counts_as_a_second_reply_to_init() {
+    let log = reply_log_of(|client| {
+        client.sent("init");
+        for body in
+            [r#"{"type":"init_ok","in_reply_to":1}"#, r#"{"type":"echo_ok","in_reply_to":1}"#]
+        {
+            client.unexpected("n1", serde_json::from_str(body).expect("valid JSON"));
+        }
+    });
+    assert_eq!(log.second_init_replies().values().sum::<u64>(), 1);
+    assert_eq!(log.unusable().map(|replies| replies.count).sum::<u64>(), 1);
+}
