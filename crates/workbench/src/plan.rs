@@ -137,8 +137,9 @@ impl Plan {
     /// - 0: nodes start [simultaneously](Startup::Simultaneous), and the default message limit is
     ///   300,000.
     /// - 1: starts are [staggered](Startup::Staggered), client requests to a restarted node wait
-    ///   until it is initialized, the default message limit scales with the cluster, and `g-set`
-    ///   marks its final reads, so each of them is checked.
+    ///   until it is initialized, and the default message limit scales with the cluster. `g-set`
+    ///   marks its final reads, so each of them is checked, and `kafka`'s clients poll once at the
+    ///   end even if no offset is known.
     pub const REVISION: u32 = 1;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
