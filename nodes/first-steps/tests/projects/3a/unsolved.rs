@@ -34,22 +34,22 @@ impl Server {
     }
 
     // Suggests a topology before the first operation, as a map from every node
-    // to its neighbours. A node may ignore it and send to any other node.
+    // to its neighbors. A node may ignore it and send to any other node.
     // Request: {"type": "topology", "topology": {any key: [any JSON value, …], …}}
     // Reply:   {"type": "topology_ok"}
     async fn topology(&self, _request: Topology) -> Result<TopologyOk, RpcError> {
         Err(unwritten("topology"))
     }
 
-    // Gives a node a message to pass on to all others. Answer only when the
-    // message can no longer be lost.
+    // Asks a node to deliver a value to all nodes. Reply only when the value
+    // can no longer be lost.
     // Request: {"type": "broadcast", "message": any JSON value}
     // Reply:   {"type": "broadcast_ok"}
     async fn broadcast(&self, _request: Broadcast) -> Result<BroadcastOk, RpcError> {
         Err(unwritten("broadcast"))
     }
 
-    // Reads all messages that the node has, each once, in any order.
+    // Reads all values that the node has received, each once, in any order.
     // Request: {"type": "read"}
     // Reply:   {"type": "read_ok", "messages": [any JSON value, …]}
     async fn read(&self, _request: Read) -> Result<ReadOk, RpcError> {
