@@ -84,7 +84,7 @@ impl Failure {
             "node-killed" => "a signal killed a node",
             "not-linearizable" => "the history is not linearizable",
             "not-a-message" => "a node printed an invalid message",
-            "not-ready" | "not-started" => "a node did not start",
+            "not-ready" | "not-started" => "the setup of a node failed",
             "recovery" => "nodes stopped serving requests",
             "stats" => "a type of request never succeeded",
             "too-many-messages" | "endless-exchange" => "a message storm",

@@ -11,7 +11,7 @@ use glomers_node::Time;
 use glomers_protocol::NodeId;
 
 use super::phase::Phase;
-use super::run_facts::asks_nothing;
+use super::run_facts::is_local;
 use crate::plan::{KillStorage, Plan};
 use crate::text::{count, excerpt, grouped};
 use crate::workloads::clients::{ReplyLog, is_timeout};
@@ -70,9 +70,7 @@ impl Recovery {
     }
 
     pub(super) fn observe(&mut self, operation: &Operation, phase: &Phase) {
-        // Kafka's clients rewind without a request.
-        let is_local = asks_nothing(operation) || operation.get("seek-to-beginning?").is_some();
-        let Some(thread) = phase.thread(operation).filter(|_| !is_local) else { return };
+        let Some(thread) = phase.thread(operation).filter(|_| !is_local(operation)) else { return };
         let (thread, counted) = (&mut self.threads[thread], &mut self.counted);
         if operation.is_invoke() {
             thread.is_counted =

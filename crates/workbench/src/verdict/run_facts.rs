@@ -38,6 +38,12 @@ pub(super) fn asks_nothing(operation: &Operation) -> bool {
     operation.f == "crash"
 }
 
+/// Whether a client completes an operation without its node: it crashes, or it rewinds kafka's logs
+/// for the final polls.
+pub(super) fn is_local(operation: &Operation) -> bool {
+    asks_nothing(operation) || operation.get("seek-to-beginning?").is_some()
+}
+
 /// How many operations of clients there were.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct OperationCounts {

@@ -13,7 +13,7 @@ use glomers_protocol::ErrorCode;
 
 use super::cut_short::undecided;
 use super::ordinary::UNCONDITIONAL;
-use super::run_facts::asks_nothing;
+use super::run_facts::is_local;
 use crate::text::grouped;
 use crate::workloads::clients::{is_malformed, is_timeout};
 
@@ -25,8 +25,10 @@ const MIN_SHARE: f64 = 0.15;
 
 /// Fewer operations of a function than this may all have hit a fault.
 const FEW: u64 = 5;
-/// More may all have hit a fault too, unless the other functions' failure rate puts the probability
-/// of that below this.
+/// This many failures of one function, while others succeed, point to its handler.
+const MANY: u64 = 10;
+/// More than `FEW` may all have hit a fault too, unless the other functions' failure rate puts the
+/// probability of that below this.
 const UNLIKELY: f64 = 0.001;
 /// If a greater share of the replies is malformed, the run has no verdict.
 const MAX_MALFORMED: f64 = 0.1;
@@ -67,7 +69,7 @@ impl Successes {
         if operation.f == "txn" && operation.is_ok() {
             self.observe_transaction(operation);
         }
-        if operation.is_invoke() || !operation.is_client() || asks_nothing(operation) {
+        if operation.is_invoke() || !operation.is_client() || is_local(operation) {
             return;
         }
         if is_malformed(operation) {
@@ -106,11 +108,13 @@ impl Successes {
         }
     }
 
-    /// Whether every operation timed out or found its node unavailable.
-    pub(super) fn is_outage(&self) -> bool {
-        self.by_f.values().all(|outcomes| {
-            outcomes.ok + outcomes.refused + outcomes.other
-                == outcomes.unavailable + outcomes.timed_out
+    /// Whether a function never succeeded, and an outage can't explain that: nodes returned other
+    /// errors than `temporarily-unavailable`, or the function kept failing while others succeeded.
+    pub(super) fn has_broken_function(&self) -> bool {
+        let has_success = self.by_f.values().any(|outcomes| outcomes.ok > 0);
+        self.by_f.values().filter(|outcomes| outcomes.ok == 0).any(|outcomes| {
+            let tried = outcomes.refused + outcomes.other;
+            tried > outcomes.unavailable + outcomes.timed_out || (has_success && tried >= MANY)
         })
     }
 

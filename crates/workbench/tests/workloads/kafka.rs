@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::future::pending;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -261,4 +262,15 @@ fn messages_of_slow_nodes_under_faults_are_no_anomaly() {
     let simulation = busy("kafka", 5).nemesis(&["partition"], Duration::from_secs(2));
     let outcome = run(&simulation, Behavior::Correct);
     assert_eq!(outcome.validity, Validity::Valid, "{}", outcome.sentence);
+}
+
+#[test]
+fn a_log_that_hangs_before_its_first_send_did_not_recover() {
+    let simulation = busy("kafka", 1).nemesis_script("at 0s for 9s cut n0 from n1");
+    let outcome = simulation.run(|_| {
+        Router::new(())
+            .on(async |(): &(), _: Send| pending::<Result<SendOk, RpcError>>().await)
+            .on(async |(): &(), _: Poll| pending::<Result<PollOk, RpcError>>().await)
+    });
+    assert_eq!(kinds(&outcome), ["recovery", "stats"], "{}", outcome.sentence);
 }

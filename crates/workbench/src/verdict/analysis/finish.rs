@@ -151,7 +151,7 @@ impl Parts {
                 successes.excuse(&mut parts.stats);
             }
             parts.has_broken_function = parts.stats.validity == Validity::Invalid
-                && !(plan.has_faults() && successes.is_outage());
+                && (!plan.has_faults() || successes.has_broken_function());
             // A dead node or a broken handler already explains why requests fail.
             if parts.nodes.validity == Validity::Valid && !parts.has_broken_function {
                 parts.recovery = recovery.judge(plan, phase, facts.replies);
