@@ -271,6 +271,9 @@ fn a_log_that_hangs_before_its_first_send_did_not_recover() {
         Router::new(())
             .on(async |(): &(), _: Send| pending::<Result<SendOk, RpcError>>().await)
             .on(async |(): &(), _: Poll| pending::<Result<PollOk, RpcError>>().await)
+            .on(async |(): &(), _: ListCommittedOffsets| {
+                pending::<Result<ListCommittedOffsetsOk, RpcError>>().await
+            })
     });
     assert_eq!(kinds(&outcome), ["recovery", "stats"], "{}", outcome.sentence);
 }
