@@ -275,5 +275,5 @@ fn a_log_that_hangs_before_its_first_send_did_not_recover() {
                 pending::<Result<ListCommittedOffsetsOk, RpcError>>().await
             })
     });
-    assert_eq!(kinds(&outcome), ["recovery", "stats"], "{}", outcome.sentence);
+    assert_eq!(kinds(&outcome), ["recovery"], "{}", outcome.sentence);
 }
