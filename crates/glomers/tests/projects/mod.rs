@@ -135,10 +135,14 @@ fn a_failed_run_becomes_a_test_of_the_project() {
     fs::write(&node, bug).expect("writable");
     let options = "--node-count 2 --time-limit 5 --nemesis partition --nemesis-interval 2";
     let first = format!("test broadcast ./broadcast.py {options} --virtual --seed 0 -- 50");
-    glomers(&first).expect_code(1).expect_said(&["glomers keep "]);
+    glomers(&first).expect_code(1).expect_said(&["glomers shrink "]);
     let kept = "regressions/broadcast-lost.txt";
-    glomers("keep").expect_code(0).expect_said(&[kept, "is missing from", "`make test` runs it"]);
-    glomers("keep").expect_code(0).expect_said(&["is kept already in", kept]);
+    glomers("keep").expect_code(0).expect_said(&[
+        kept,
+        "is missing from",
+        "`make test` also runs it",
+    ]);
+    glomers("keep").expect_code(0).expect_said(&["already saved", kept]);
     assert_eq!(fs::read_dir(project.join("regressions")).expect("it is there").count(), 1);
     // As in CI, there is no store. The current options must not affect the regression test.
     fs::remove_dir_all(project.join("store")).expect("it is ours");
