@@ -67,8 +67,6 @@ pub(crate) struct RunPage {
     trail: Option<TrailView>,
     /// When the failure of a shrunk run became inevitable.
     inevitability: Option<InevitabilityView>,
-    /// The numbers of the trail's messages, for the script.
-    trail_messages: String,
     warnings: Vec<Vec<Span>>,
     plots: Vec<&'static str>,
     documents: Vec<(&'static str, &'static str, String)>,
@@ -185,14 +183,6 @@ impl RunPage {
                 .collect(),
             trail: summary.trail.as_ref().map(|trail| TrailView::new(trail, nodes)),
             inevitability: InevitabilityView::read(directory, nodes),
-            trail_messages: summary
-                .trail
-                .iter()
-                .flat_map(|trail| &trail.steps)
-                .flat_map(|step| &step.messages)
-                .map(u64::to_string)
-                .collect::<Vec<_>>()
-                .join(" "),
             warnings: summary
                 .warnings
                 .into_iter()
@@ -234,6 +224,11 @@ impl RunPage {
         }
         self.inlined = Some(inlined);
         self
+    }
+
+    /// The numbers of the trail's messages, for the script.
+    fn trail_messages(&self) -> &str {
+        self.trail.as_ref().map_or("", |trail| &trail.messages)
     }
 
     /// The files of the pictures, the most important first.

@@ -31,6 +31,8 @@ pub(super) struct TrailView {
     pub(super) width: usize,
     pub(super) rows: Vec<Row>,
     pub(super) left_out: Option<String>,
+    /// The numbers of the messages that the script highlights, separated by spaces.
+    pub(super) messages: String,
 }
 
 /// A row of the diagram.
@@ -63,7 +65,12 @@ impl TrailView {
         // The cause is also the first conclusion.
         let others = trail.conclusion_pieces().skip(trail.cause().iter().len()).take(MAX_LINES);
         let names = lanes.names();
+        // A step that summarizes many reads is represented by its first message.
+        let messages = steps.iter().flat_map(|step| {
+            step.messages.iter().take(if is_key(step) { MAX_LINES } else { 1 }).map(u64::to_string)
+        });
         Self {
+            messages: messages.collect::<Vec<_>>().join(" "),
             subject: trail.subject.clone(),
             cause: trail.cause().map(spans),
             evidence: trail

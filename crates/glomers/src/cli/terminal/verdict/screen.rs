@@ -16,11 +16,14 @@ const ROWS: usize = 22;
 
 /// The maximum number of rows that each part may take.
 const HEADLINE_ROWS: usize = 6;
-const CAUSE_ROWS: usize = 5;
+const CAUSE_ROWS: usize = 4;
+const EXPERIMENT_ROWS: usize = 2;
 const HINT_ROWS: usize = 3;
 const DETAILS_ROWS: usize = 9;
 const STEP_ROWS: usize = 2;
 const MAX_STEPS: usize = 6;
+/// A note is omitted rather than cut to fewer rows than this.
+const MIN_NOTE_ROWS: usize = 3;
 
 /// The verdict's sentence after `head`, and as much of its explanation as fits above `footer`.
 pub(super) fn explanation(
@@ -118,11 +121,14 @@ impl Screen {
     fn cause(&mut self, trail: Option<&Trail>) -> String {
         let Some(trail) = trail else { return String::new() };
         let cause = trail.cause().map_or_else(|| trail.conclusions.join(" "), ToString::to_string);
-        let experiment = trail.experiment().map(|experiment| format!(" {experiment}"));
-        match (cause + &experiment.unwrap_or_default()).trim() {
-            "" => String::new(),
-            words => self.clipped(words, "", "", CAUSE_ROWS),
+        let experiment = trail.experiment().map(ToString::to_string);
+        let mut text = String::new();
+        for (words, limit) in [(Some(cause), CAUSE_ROWS), (experiment, EXPERIMENT_ROWS)] {
+            if let Some(words) = words.filter(|words| !words.is_empty()) {
+                text += &self.clipped(&words, "", "", limit);
+            }
         }
+        text
     }
 
     /// The beginning and the end of a long text, such as a node's last output. A stack trace has
@@ -167,20 +173,21 @@ impl Screen {
         String::new()
     }
 
-    /// The notes that fit whole, and how many don't.
+    /// The notes that fit, and how many don't. Only the first one is ever shortened.
     fn notes(&mut self, notes: &[Note<'_>]) -> String {
         let mut text = String::new();
         for (index, (label, sentence)) in notes.iter().enumerate() {
             let rest = notes.len() - index;
+            let free = self.rows.saturating_sub(usize::from(rest > 1));
             let rows = height(&text::escape_lines(sentence), label, "  ");
-            if rows + usize::from(rest > 1) > self.rows {
+            if rows > free && (index > 0 || free < MIN_NOTE_ROWS) {
                 let rest = match rest {
                     1 => "1 more finding or warning is".to_owned(),
                     _ => format!("{rest} more findings and warnings are"),
                 };
                 return text + &self.clipped(&format!("{rest} in the details."), "note: ", "", 1);
             }
-            text += &self.clipped(sentence, label, "  ", rows);
+            text += &self.clipped(sentence, label, "  ", free);
         }
         text
     }
