@@ -1,4 +1,4 @@
-//! A check with a progress bar on a terminal; Ctrl-C to stop.
+//! A check with a progress bar on a terminal. Ctrl-C interrupts it.
 
 use std::path::Path;
 use std::sync::atomic::Ordering;

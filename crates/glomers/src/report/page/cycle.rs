@@ -13,7 +13,7 @@ use crate::report::escape::shortened;
 
 /// The maximum number of transactions in a picture. A longer cycle is only described in text.
 const MAX_TRANSACTIONS: usize = 8;
-/// The maximum number of steps shown of a transaction. Steps that are part of the cycle are always
+/// The maximum number of steps shown per transaction. Steps that are part of the cycle are always
 /// shown.
 const MAX_STEPS: usize = 8;
 /// The maximum length of a line, in characters.

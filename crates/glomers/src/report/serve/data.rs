@@ -31,7 +31,8 @@ use crate::store::run_directory::manifest::RunFile;
 /// Limits how many journals are read concurrently. Each keeps a core busy, and may take a few
 /// hundred megabytes.
 pub(super) static READING: Semaphore = Semaphore::const_new(2);
-/// The maximum number of characters sent of a body or a value. The journal has the full text.
+/// The maximum length of a body or a value in a response, in characters. The journal has the full
+/// text.
 const MAX_BODY: usize = 20_000;
 /// The maximum number of history entries that are sent, and the approximate limit in bytes.
 const MAX_ENTRIES: usize = 1_000_000;

@@ -30,7 +30,7 @@ pub(super) struct Mark {
 /// The trend of one metric.
 pub(super) struct Line {
     pub(super) name: &'static str,
-    /// The newest metric, and the range of all values.
+    /// The newest value, and the range of all values.
     pub(super) last: String,
     pub(super) range: String,
     /// The points of a line in SVG.

@@ -55,12 +55,14 @@ pub(crate) fn item(sentence: &str, columns: Option<usize>) -> String {
     paragraph(sentence, "  - ", "    ", columns)
 }
 
-/// The warnings of a run.
+/// The warnings of a run, under their heading. Empty if there are none.
 pub(crate) fn warnings(warnings: &[Warning], columns: Option<usize>) -> String {
-    warnings
-        .iter()
-        .map(|warning| paragraph(&warning.sentence, "warning: ", "  ", columns))
-        .collect()
+    if warnings.is_empty() {
+        return String::new();
+    }
+    let line = |warning: &Warning| paragraph(&warning.sentence, "warning: ", "  ", columns);
+    let lines: String = warnings.iter().map(line).collect();
+    format!("{BOLD}Warnings do not affect the verdict:{BOLD:#}\n{lines}")
 }
 
 /// The operations of a finding, under their heading. Empty if there are none.

@@ -23,8 +23,8 @@ use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::RunSummary;
 
-/// The maximum number of bodies, and the most history entries, that are considered, and the
-/// approximate limit in bytes for each.
+/// The maximum number of bodies and of history entries that are considered, and the approximate
+/// limit in bytes for each.
 const MAX_LINES: usize = 60_000;
 const MAX_BYTES: usize = 48 << 20;
 /// The maximum length of a body, in characters.
