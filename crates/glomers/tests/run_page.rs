@@ -62,11 +62,11 @@ fn the_data_has_every_message_and_operation() {
     assert_eq!(found["messages"].as_array().map(Vec::len), Some(2));
     let (_, trail) = server.get(&format!("/detail/{run}?value=n0"));
     let trail: serde_json::Value = serde_json::from_slice(&trail).expect("it is JSON");
-    assert_eq!((trail["subject"].as_str(), trail["left-out"].as_u64()), (Some("n0"), Some(0)));
-    assert!(
-        trail["steps"][0]["text"].as_str().is_some_and(|text| text.contains("gives n0 (init)")),
-        "{trail}"
+    assert_eq!(
+        (trail["subject"].as_str(), trail["left-out"].as_u64()),
+        (Some("value n0"), Some(0))
     );
+    assert_eq!(trail["steps"][0]["messages"][0], 0, "the first step is `init`: {trail}");
     assert!(
         server.get(&format!("/detail/{run}?finding=0")).0.starts_with("HTTP/1.1 404"),
         "it is valid"

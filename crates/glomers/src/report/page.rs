@@ -50,7 +50,7 @@ pub(crate) struct RunPage {
     /// Key facts about the run, in a few words each.
     facts: Vec<String>,
     sentence: Vec<Span>,
-    /// The operations that the sentence is about and does not name.
+    /// The operations that the sentence is about, if it has no links of its own.
     operations: Vec<u64>,
     /// The part of the finding that the sentence omits, such as the last lines that a node wrote.
     details: Option<Vec<Span>>,
@@ -151,14 +151,17 @@ impl RunPage {
         let first_log = first_log(summary.headline.as_ref(), &logs);
         let state = summary.state.name();
         let nodes = exists(files::JOURNAL).then_some(summary.nodes.as_slice());
+        let sentence = linked(&verdict(&summary), nodes);
+        let has_links = sentence.iter().any(|span| span.link.is_some());
+        let unlinked = summary.headline.as_ref().filter(|_| !has_links);
         RunPage {
             address: encoded(relative),
             path: shell::quoted(relative),
             time: relative.split_once('/').map_or(relative, |(_, time)| time).to_owned(),
             facts: facts(&summary),
-            sentence: linked(&verdict(&summary), nodes),
+            sentence,
             cycle: summary.headline.as_ref().and_then(cycle),
-            operations: summary.headline.as_ref().map(unnamed).unwrap_or_default(),
+            operations: unlinked.map(unnamed).unwrap_or_default(),
             details: details.map(|finding| linked(&finding.text(), nodes)),
             hint: hint.map(|hint| linked(&hint, nodes)),
             command: summary.command(),

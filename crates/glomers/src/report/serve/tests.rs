@@ -217,7 +217,7 @@ async fn a_shrunk_run_shows_when_its_failure_became_inevitable() {
     std::fs::write(directory.join("inevitable.json"), found.to_string()).unwrap();
     std::fs::write(directory.join("run.journal"), "").unwrap();
     let page = get(root.path(), run).await.text();
-    assert!(page.contains("It became inevitable at 500ms: n1 is killed &lt;script&gt;"), "{page}");
+    assert!(page.matches("n1 is killed &lt;script&gt;").count() == 2, "{page}");
     let offsets =
         ["before the first message", "at 500ms kill n1", "<tr class=\"turning\">", "9 of 10"];
     let offsets =
@@ -245,7 +245,7 @@ async fn the_details_of_the_headline_appear_once_below_the_verdict() {
     std::fs::write(directory.join("run.json"), run.to_string()).unwrap();
     std::fs::write(directory.join("results.edn"), "{:valid? false}").unwrap();
     let page = get(root.path(), "/runs/echo/20261105T000000").await.text();
-    let parts = ["Node n0 exited.", "no room left", ">Also found</h2>", "Node n1 exited."];
+    let parts = ["Node n0 exited.", "no room left", ">Other findings</h2>", "Node n1 exited."];
     let offsets =
         parts.map(|part| page.find(part).unwrap_or_else(|| panic!("the page lacks {part}")));
     assert!(offsets.is_sorted() && page.matches("no room left").count() == 1, "{page}");
@@ -255,7 +255,7 @@ async fn the_details_of_the_headline_appear_once_below_the_verdict() {
 async fn warnings_follow_the_findings() {
     let root = store();
     let page = get(root.path(), "/runs/lin-kv/20261102T000000").await.text();
-    let findings = page.find(">Also found</h2>").expect("the run has a finding");
+    let findings = page.find(">Other findings</h2>").expect("the run has a finding");
     let warnings = page.find(">Warnings</h2>").expect("the run has a warning");
     assert!(
         findings < warnings && page[warnings..].contains("A warning: &lt;script&gt;"),

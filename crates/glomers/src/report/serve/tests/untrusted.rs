@@ -127,7 +127,7 @@ async fn pipes_and_symbolic_links_are_refused() {
     std::os::unix::fs::symlink("/etc", run.join("node-logs")).unwrap();
     assert!(get(root.path(), "/").await.text().contains("20261105T000000"));
     let page = get(root.path(), "/runs/echo/20261105T000000").await.text();
-    assert!(page.contains("it is a link, which is not followed"), "{page}");
+    assert!(page.contains("link, which is not followed"), "{page}");
     assert!(!page.contains("passwd"), "{page}");
     for path in ["/files/echo/20261105T000000/run.json", "/text/echo/20261105T000000/run.json"] {
         let answer = get(root.path(), path).await;
