@@ -1,6 +1,6 @@
-//! The most common mistakes in nodes, and what the workbench says about each: real programs in
-//! Python, Go and Rust, each with one bug. The table in `docs/src/what-nodes-get-wrong.md` is
-//! checked against this one.
+//! The most common mistakes in nodes, and what Glomers reports for each: real programs in
+//! Python, Go and Rust, each with one bug. A reader must be able to look up each report in
+//! `docs/src/what-nodes-get-wrong.md`.
 
 use std::fs;
 use std::path::Path;
@@ -9,10 +9,10 @@ use std::sync::Mutex;
 use crate::support::requirements::is_installed;
 use crate::support::{Sandbox, compile};
 
-/// The number of concurrent runs. Most of them wait for a time-out.
+/// The number of concurrent runs. Most of them wait for a timeout.
 const PARALLEL_RUNS: usize = 8;
 
-/// A correct node, whose functions each Python program below replaces by wrong ones.
+/// A correct node, in which each Python program below replaces one function.
 const PYTHON: &str = r#"#!/usr/bin/env python3
 import json, sys, threading, time
 
@@ -61,17 +61,17 @@ struct Case {
     /// `-w` and what differs from the usual options.
     options: &'static str,
     program: &'static str,
-    /// Texts that the output contains. The first appears in the table.
-    said: &'static [&'static str],
+    /// Phrases that the full report contains.
+    expected: &'static [&'static str],
 }
 
 const fn python(
     bug: &'static str,
     options: &'static str,
     program: &'static str,
-    said: &'static [&'static str],
+    expected: &'static [&'static str],
 ) -> Case {
-    Case { bug, language: Language::Python, options, program, said }
+    Case { bug, language: Language::Python, options, program, expected }
 }
 
 const CASES: &[Case] = &[
@@ -98,7 +98,7 @@ const CASES: &[Case] = &[
         "`in_reply_to` is missing",
         "echo",
         "def handle(r):\n    send(r['src'], {'type': 'echo_ok', 'echo': r['body']['echo']})",
-        &["had no `in_reply_to`; it must be the `msg_id` of the request", "timed out"],
+        &["had no `in_reply_to`, which must be the request's `msg_id`", "timed out"],
     ),
     python(
         "`in_reply_to` is a string",
@@ -119,7 +119,7 @@ const CASES: &[Case] = &[
         "echo",
         "count = 1000\ndef handle(r):\n    global count\n    count += 1\n    send(r['src'], \
          {'type': 'echo_ok', 'echo': r['body']['echo'], 'in_reply_to': count})",
-        &["had an `in_reply_to` of no request that the client had sent", "was 1001"],
+        &["had an `in_reply_to` that matches no request of the client", "was 1001"],
     ),
     python(
         "the reply has no `type`",
@@ -128,7 +128,7 @@ const CASES: &[Case] = &[
         &["had no `type`"],
     ),
     python(
-        "the reply's type is misspelt",
+        "the reply's type is misspelled",
         "echo",
         "def handle(r):\n    reply(r, {'type': 'echo_okay', 'echo': r['body']['echo']})",
         &["`type` should be \"echo_ok\", but is \"echo_okay\""],
@@ -144,14 +144,14 @@ const CASES: &[Case] = &[
         "echo",
         "def handle(r):\n    for _ in range(2):\n        reply(r, {'type': 'echo_ok', 'echo': \
          r['body']['echo']})",
-        &["came after the request had been answered; the client took the first reply"],
+        &["arrived after the request had been answered"],
     ),
     python(
-        "the reply goes to a name that nobody has",
+        "the reply goes to an unknown name",
         "echo",
         "def handle(r):\n    send('client', {'type': 'echo_ok', 'echo': r['body']['echo'], \
          'in_reply_to': r['body']['msg_id']})",
-        &["sent a message to \"client\", but nobody in this cluster has that name"],
+        &["sent a message to \"client\", but no node, client or service has that name"],
     ),
     python(
         "`src` is another node's id",
@@ -170,13 +170,13 @@ const CASES: &[Case] = &[
         "init is answered twice",
         "echo",
         "def init(r):\n    reply(r, {'type': 'init_ok'})\n    reply(r, {'type': 'init_ok'})",
-        &["answered init twice"],
+        &["replied to `init` twice"],
     ),
     python(
         "init is not answered",
         "echo",
         "def init(r):\n    pass",
-        &["did not answer its init message within 10 s", "does it read stdin"],
+        &["did not answer its init message within 10 s", "reads stdin"],
     ),
     python(
         "init is answered with another type",
@@ -188,7 +188,7 @@ const CASES: &[Case] = &[
         "topology is not answered",
         "broadcast",
         "def handle(r):\n    pass",
-        &["did not answer its \"topology\" message as it should", "no usable reply within 5 s"],
+        &["did not reply correctly to its \"topology\" message", "no usable reply within 5 s"],
     ),
     python(
         "an exception ends the node",
@@ -241,18 +241,18 @@ const CASES: &[Case] = &[
         &["`value` should be [any JSON value, …], but is {\"1\":true}"],
     ),
     python(
-        "nodes share a counter that is not shared",
+        "each node counts its ids from 1",
         "unique-ids --node-count 2",
         "count = 0\ndef handle(r):\n    global count\n    count += 1\n    reply(r, {'type': \
          'generate_ok', 'id': count})",
-        &["and again to"],
+        &["was returned twice", "both generated id"],
     ),
     python(
         "a handler sleeps in the reading loop",
         "echo --time-limit 7 --rate 2",
         "def handle(r):\n    time.sleep(5.5)\n    reply(r, {'type': 'echo_ok', 'echo': \
          r['body']['echo']})",
-        &["came after the client had given up", "keeps all other messages waiting"],
+        &["arrived after the request had timed out", "blocks other messages"],
     ),
     python(
         "a handler waits for a reply that only the reading loop could give it",
@@ -271,7 +271,7 @@ const CASES: &[Case] = &[
         "a reply carries a whole state",
         "echo --rate 2",
         "def handle(r):\n    reply(r, {'type': 'echo_ok', 'echo': 'x' * (17 << 20)})",
-        &["printed a line of more than 16 MiB"],
+        &["printed a line longer than 16 MiB"],
     ),
     python(
         "a reply is megabytes long and wrong",
@@ -284,7 +284,7 @@ const CASES: &[Case] = &[
         "echo",
         "def handle(r):\n    sys.stdout.buffer.write(b'\\xff\\xfe\\n')\n    \
          sys.stdout.buffer.flush()",
-        &["printed a line that is not UTF-8"],
+        &["printed a line that is not valid UTF-8"],
     ),
     python(
         "a byte order mark",
@@ -298,7 +298,7 @@ const CASES: &[Case] = &[
         "echo",
         "def send(dest, body):\n    write(json.dumps({'src': node_id, 'dest': dest, 'body': body}, \
          indent=1))",
-        &["printed a line that is not a message", "a message spread over several lines"],
+        &["printed a line that is not a message", "on a single line"],
     ),
     python(
         "NaN in JSON",
@@ -314,7 +314,7 @@ const CASES: &[Case] = &[
          write('{\"src\":\"n0\",\"dest\":\"%s\",\"body\":{\"type\":\"echo_ok\",\
          \"in_reply_to\":%d,\"in_reply_to\":%d}}' \
          % (r['src'], n, n))",
-        &["had `type`, `msg_id` or `in_reply_to` twice or malformed"],
+        &["had a duplicate or malformed `type`, `msg_id` or `in_reply_to`"],
     ),
     python(
         "lines end with CR LF (which is allowed)",
@@ -337,7 +337,7 @@ func main() {
 	}
 }
 "#,
-        said: &["did not answer its init message within 10 s", "flush"],
+        expected: &["did not answer its init message within 10 s", "flush"],
     },
     Case {
         bug: "Go: `fmt.Println` for debugging",
@@ -355,7 +355,7 @@ func main() {
 	}
 }
 "#,
-        said: &["printed a line that is not a message", "log to stderr"],
+        expected: &["printed a line that is not a message", "log to stderr"],
     },
     Case {
         bug: "Go: a nil map is written to",
@@ -375,10 +375,10 @@ func main() {
 	}
 }
 "#,
-        said: &["exited with status 2", "assignment to entry in nil map"],
+        expected: &["exited with status 2", "assignment to entry in nil map"],
     },
     Case {
-        bug: "Rust: `unwrap` on what is not there",
+        bug: "Rust: `unwrap` on `None`",
         language: Language::Rust,
         options: "echo",
         program: r##"fn main() {
@@ -392,7 +392,7 @@ func main() {
     }
 }
 "##,
-        said: &["exited with status 101", "called `Option::unwrap()` on a `None` value"],
+        expected: &["exited with status 101", "called `Option::unwrap()` on a `None` value"],
     },
     Case {
         bug: "Rust: `print!` without a newline",
@@ -405,7 +405,7 @@ func main() {
     }
 }
 "##,
-        said: &["did not answer its init message within 10 s"],
+        expected: &["did not answer its init message within 10 s"],
     },
 ];
 
@@ -424,21 +424,24 @@ fn build(case: &Case, sandbox: &Sandbox) -> &'static str {
     "node"
 }
 
-/// The expected output that is missing for a program.
-fn what_is_missing(case: &Case) -> Option<String> {
+/// Runs a program. If its report lacks something, returns a description of the problem.
+fn check(case: &Case) -> Option<String> {
     let sandbox = Sandbox::new();
     let usual = "--node-count 1 --time-limit 1 --rate 20 --recovery-time 0";
-    let line = format!("test --bin ./{} {usual} -w {}", build(case, &sandbox), case.options);
+    let line = format!("test -v --bin ./{} {usual} -w {}", build(case, &sandbox), case.options);
     let ended = sandbox.run(sandbox.command(line).env_remove("PYTHONUNBUFFERED"));
-    let missing: Vec<&&str> =
-        case.said.iter().filter(|words| !ended.stdout.contains(**words)).collect();
+    let mut missing: Vec<&str> = case.expected.to_vec();
+    missing.retain(|phrase| !ended.stdout.contains(phrase));
+    if ended.code != Some(0) && !is_documented(&ended.stdout) {
+        missing.push("any phrase of what-nodes-get-wrong.md");
+    }
     let is_short = ended.stdout.len() < 64 << 10;
     (!missing.is_empty() || !is_short)
         .then(|| format!("{}: {missing:?} is not in\n{}\n{}", case.bug, ended.stdout, ended.stderr))
 }
 
 #[test]
-fn every_bug_is_named_in_words() {
+fn every_bug_is_reported_and_documented() {
     let languages = [
         (Language::Python, "python3", "--version"),
         (Language::Go, "go", "version"),
@@ -452,7 +455,7 @@ fn every_bug_is_named_in_words() {
         for _ in 0..PARALLEL_RUNS {
             scope.spawn(|| {
                 while let Some(case) = { cases.lock().expect("no run panics").next() } {
-                    let missing = what_is_missing(case);
+                    let missing = check(case);
                     failures.lock().expect("no run panics").extend(missing);
                 }
             });
@@ -468,24 +471,10 @@ fn every_bug_is_named_in_words() {
     );
 }
 
-/// Checks the page's table, or rewrites it if `GLOMERS_UPDATE_DOCS` is set.
-#[test]
-fn the_table_of_the_book_is_this_one() {
+/// Whether the first column of a table in the book has a phrase of this report.
+fn is_documented(report: &str) -> bool {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/what-nodes-get-wrong.md");
-    let text = fs::read_to_string(&page).expect("the page is there");
-    let rows = CASES
-        .iter()
-        .map(|case| format!("| {} | {} |\n", case.bug, case.said[0].replace('|', "\\|")));
-    let table = format!("| bug | the report says |\n|---|---|\n{}", rows.collect::<String>());
-    let heading = "## Common bugs\n";
-    let (before, _) = text.split_once(heading).expect("the page has the section, as its last");
-    let expected = format!("{before}{heading}\n{table}");
-    if std::env::var_os("GLOMERS_UPDATE_DOCS").is_some() {
-        fs::write(&page, &expected).expect("writable");
-    } else {
-        assert_eq!(
-            text, expected,
-            "run this test with GLOMERS_UPDATE_DOCS=1 to write the table anew"
-        );
-    }
+    let page = fs::read_to_string(page).expect("the page exists");
+    let mut phrases = page.lines().filter_map(|row| row.strip_prefix("| ")?.split(" | ").next());
+    phrases.any(|phrase| report.contains(phrase))
 }

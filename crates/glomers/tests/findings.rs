@@ -1,6 +1,12 @@
-//! A finding on its way from the checker to the terminal, to groups of failures, and to the page of
-//! the run.
+//! Findings and their diagnoses, with real programs: in the terminal, in the groups of a sweep, and
+//! on the run page.
 
+#[path = "../../workbench/tests/trails/encodings.rs"]
+mod encodings;
+
+use glomers_check::Finding;
+use glomers_workbench::diagnosis::{EvidenceKind, trail_of_finding};
+use glomers_workbench::simulation::records;
 use nix::sys::signal::Signal;
 
 use crate::support::requirements::is_installed;
@@ -14,7 +20,7 @@ fn run(sandbox: &Sandbox, command: &str, misdeed: &str) -> Ended {
 }
 
 #[test]
-fn the_page_links_the_names_of_nodes_and_not_the_words_that_read_like_them() {
+fn the_page_links_node_names_but_not_words_with_the_same_spelling() {
     let sandbox = Sandbox::new();
     run(&sandbox, "test --nodes a", "log-to-stdout").expect_code(1);
     let page = sandbox.read("report.html");
@@ -27,13 +33,16 @@ fn the_page_links_the_names_of_nodes_and_not_the_words_that_read_like_them() {
 }
 
 #[test]
-fn a_headline_and_the_steps_below_it_count_from_the_same_moment() {
+fn a_headline_and_its_steps_use_the_same_clock() {
     let sandbox = Sandbox::new();
     let said = run(&sandbox, "test --node-count 1", "die-on-request").expect_code(1).stdout.clone();
-    let before =
-        |sign: &str| said.split(sign).next().and_then(|text| text.split_ascii_whitespace().last());
-    let times = [" s into the run", " s  n0 ends"]
-        .map(|sign| before(sign).and_then(|time| time.parse::<f64>().ok()));
+    let before = |sign: &str| {
+        said.match_indices(sign).find_map(|(end, _)| {
+            said[..end].split_ascii_whitespace().last().filter(|time| time.contains('.'))
+        })
+    };
+    let times =
+        [" s", " s  n0 exited"].map(|sign| before(sign).and_then(|time| time.parse::<f64>().ok()));
     let [Some(headline), Some(step)] = times else { panic!("a time is missing in\n{said}") };
     // The headline has whole milliseconds.
     assert!((headline - step).abs() <= 0.0005 + f64::EPSILON, "{headline} and {step} in\n{said}");
@@ -46,7 +55,7 @@ fn one_failure_is_one_group_whichever_node_it_happens_to() {
     }
     let command = "sweep --seeds 0..6 --fixed --fail-fast --nodes a,b,c";
     let sweep = run(&Sandbox::new(), command, "die-on-request");
-    sweep.expect_code(1).expect_said(&["6 seeds failed with node-exited"]);
+    sweep.expect_code(1).expect_said(&["6 seeds failed with `node-exited`"]);
 }
 
 #[test]
@@ -74,24 +83,24 @@ fn the_headline_of_a_run_of_the_first_release_is_explained_too() {
     assert_eq!(why(), now);
 }
 
-/// A test of the echo workload, for two seconds, on nodes that make a slip.
-fn slip(sandbox: &Sandbox, name: &str, options: &str) -> Ended {
+/// A test of the echo workload, for two seconds, on nodes that make a mistake.
+fn mistake(sandbox: &Sandbox, name: &str, options: &str) -> Ended {
     let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/slips.py");
-    let line = format!("test -w echo --bin {node} --time-limit 2 --rate 20 {options} -- {name}");
+    let line = format!("test -v -w echo --bin {node} --time-limit 2 --rate 20 {options} -- {name}");
     sandbox.run(sandbox.command(line).env("HOME", sandbox.path()))
 }
 
 #[test]
-fn the_cause_of_a_slip_is_named() {
+fn the_cause_of_a_mistake_is_named() {
     if !is_installed("python3", "--version") {
         return;
     }
-    let slips: [(&str, &[&str]); 3] = [
+    let mistakes: [(&str, &[&str]); 3] = [
         (
             "dies-beside-a-timer",
             &[
                 "No `echo` succeeded",
-                "Node n0 wrote an error to stderr and is still running:",
+                "Node n0 logged an error and kept running:",
                 "KeyError: 'ehco'",
             ],
         ),
@@ -101,51 +110,48 @@ fn the_cause_of_a_slip_is_named() {
         ),
         (
             "numbers-its-messages",
-            &["expected `src` to be a string, found a number", "another name or type"],
+            &["expected `src` to be a string, found a number", "a message has the form"],
         ),
     ];
     std::thread::scope(|scope| {
-        for (name, words) in slips {
+        for (name, words) in mistakes {
             scope.spawn(move || {
                 let options = "--node-count 1 --concurrency 5";
-                slip(&Sandbox::new(), name, options).expect_code(1).expect_said(words);
+                mistake(&Sandbox::new(), name, options).expect_code(1).expect_said(words);
             });
         }
     });
 }
 
 #[test]
-fn one_complaint_stands_for_all_that_are_equal() {
+fn equal_violations_are_reported_once() {
     if !is_installed("python3", "--version") {
         return;
     }
-    let said = slip(&Sandbox::new(), "numbers-its-messages", "--node-count 3").stdout;
+    let said = mistake(&Sandbox::new(), "numbers-its-messages", "--node-count 3").stdout;
     assert_eq!(
         said.matches("found a number").count(),
         2,
         "once in the verdict, once in the trail:\n{said}"
     );
     assert!(
-        said.contains("The same goes for n") && said.contains("3 nodes broke the protocol"),
+        said.contains("The same happened on n") && said.contains("3 nodes violated the protocol"),
         "{said}"
     );
 }
 
 #[test]
-fn what_libraries_do_is_no_slip() {
+fn the_habits_of_libraries_are_allowed() {
     if !is_installed("python3", "--version") {
         return;
     }
     let sandbox = Sandbox::new();
-    let greeting = slip(&sandbox, "greets-as-the-sdk-does", "--node-count 1");
+    let greeting = mistake(&sandbox, "greets-as-the-sdk-does", "--node-count 1");
     greeting.expect_code(0).expect_said(&["all of them ok"]);
-    let without_code = slip(&sandbox, "leaves-out-a-code", "--node-count 1");
-    without_code.expect_code(0).expect_said(&["error 0 (timeout)", "try again"]);
+    let without_code = mistake(&sandbox, "leaves-out-a-code", "--node-count 1");
+    without_code.expect_code(0).expect_said(&["without a `code`", "try again"]);
     assert!(!without_code.stdout.contains("malformed"), "{}", without_code.stdout);
-    sandbox
-        .glomers("why store/current")
-        .expect_code(0)
-        .expect_said(&["Warnings", "error 0 (timeout)"]);
+    sandbox.glomers("why store/current").expect_code(0).expect_said(&["without a `code`"]);
 }
 
 #[test]
@@ -155,17 +161,17 @@ fn a_log_of_an_earlier_run_is_named() {
     }
     let sandbox = Sandbox::new();
     let log = sandbox.path().join("echo.log");
-    let run = || slip(&sandbox, "keeps-a-log-at-home", "--node-count 1");
+    let run = || mistake(&sandbox, "keeps-a-log-at-home", "--node-count 1");
     run().expect_code(0);
     let ended = run();
-    // Not every file system says when a file was created.
+    // Not every file system records when a file was created.
     if std::fs::metadata(&log).and_then(|log| log.created()).is_ok() {
         ended.expect_code(1).expect_said(&["echo.log, which existed before this run"]);
     }
 }
 
 #[test]
-fn an_interrupted_run_accuses_nobody() {
+fn an_interrupted_run_has_no_verdict() {
     let sandbox = Sandbox::new();
     let options = "--availability total --node-count 5 --latency 200 --time-limit 60 --rate 100";
     let mut command =
@@ -174,7 +180,7 @@ fn an_interrupted_run_accuses_nobody() {
     let journal = || std::fs::metadata(sandbox.run_directory().join("run.journal"));
     assert!(
         eventually(|| journal().is_ok_and(|journal| journal.len() > 20_000)),
-        "no operation was carried out"
+        "no operation ran"
     );
     send(&child, Signal::SIGINT);
     let ended = sandbox.wait(child);
@@ -188,53 +194,86 @@ fn an_interrupted_run_accuses_nobody() {
     sandbox.glomers("check store/latest").expect_code(2).expect_said(&["The run was interrupted"]);
 }
 
-/// Nodes of `nearly_right.py`: the mistake, a run that shows it, and what the report says of its
+const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
+const GOSSIP_OPTIONS: &str = "-w broadcast --node-count 3 --rate 20 --time-limit 3 --recovery-time \
+    1 --nemesis partition --nemesis-interval 1";
+
+/// The mistakes of `nearly_right.py`, each with the options of a run that reveals it, and its
 /// cause.
-const NEARLY_RIGHT: [(&str, &str, &str); 5] = [
-    (
-        "shared-variable",
-        "-w echo --node-count 1 --concurrency 5 --rate 300 --time-limit 1",
-        "That is the reply to operation",
-    ),
+const NEARLY_RIGHT: [(&str, &str, Option<EvidenceKind>); 6] = [
+    ("gossips-once", GOSSIP_OPTIONS, Some(EvidenceKind::Dropped)),
+    ("shared-variable", "-w echo --node-count 1 --concurrency 5 --rate 300 --time-limit 1", None),
     (
         "forgotten-counter",
         "-w unique-ids --node-count 1 --rate 20 --time-limit 12 --nemesis kill --nemesis-delay 1 \
          --nemesis-interval 2",
-        "before its restart, and again after it",
+        Some(EvidenceKind::DuplicateId),
     ),
     (
         "maximum-of-parts",
         "-w pn-counter --node-count 2 --rate 20 --time-limit 2 --recovery-time 2",
-        "A maximum merges only numbers that never shrink",
+        Some(EvidenceKind::MergedByMaximum),
     ),
     (
         "split-cas",
         "-w lin-kv --node-count 2 --concurrency 10 --rate 200 --time-limit 4 --latency 10",
-        "as a read and a write",
+        Some(EvidenceKind::SplitCas),
     ),
     (
         "denied-write",
         "-w lin-kv --node-count 2 --concurrency 2n --rate 50 --time-limit 8 --nemesis loss \
          --nemesis-interval 3",
-        "with an error which says that nothing was written",
+        Some(EvidenceKind::FailedWriteVisible),
     ),
 ];
 
+/// The journal and the headline of the latest run, and the kind of the headline's cause.
+fn diagnosis(sandbox: &Sandbox) -> (Vec<u8>, Finding, Option<EvidenceKind>) {
+    let journal = std::fs::read(sandbox.run_directory().join("run.journal")).expect("it exists");
+    let mut run: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).expect("JSON");
+    let headline: Finding = serde_json::from_value(run["headline"].take()).expect("a headline");
+    let cause =
+        trail_of_finding(|| records(&journal), &headline).and_then(|trail| trail.cause_kind());
+    (journal, headline, cause)
+}
+
 #[test]
-fn the_cause_is_named_and_a_repaired_node_is_not_blamed() {
+fn the_cause_is_named_in_any_encoding_and_a_repaired_node_passes() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;
     }
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/nearly_right.py");
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/what-nodes-get-wrong.md");
-    let page = std::fs::read_to_string(page).expect("the page is there");
-    for (mistake, options, cause) in NEARLY_RIGHT {
-        let run = |arguments: &str| {
-            Sandbox::new()
-                .glomers(format!("test {options} --virtual --seed 1 --bin {node} -- {arguments}"))
-        };
-        run(mistake).expect_code(1).expect_said(&[cause]);
-        run(&format!("{mistake} repaired")).expect_code(0);
-        assert!(page.contains(cause), "the page lists what is said of {mistake}");
+    for (mistake, options, expected) in NEARLY_RIGHT {
+        let line =
+            format!("test {options} --virtual --seed 1 --bin {NODES}/nearly_right.py -- {mistake}");
+        let sandbox = Sandbox::new();
+        let report = sandbox.glomers(&line).expect_code(1).stdout.clone();
+        let (journal, headline, cause) = diagnosis(&sandbox);
+        assert_eq!(cause, expected, "{report}");
+        if mistake == "shared-variable" {
+            assert!(
+                report.contains("reply to operation"),
+                "the finding names the cause:\n{report}"
+            );
+        }
+        encodings::assert_no_false_claim(&journal, &headline);
+        sandbox.glomers(format!("{line} repaired")).expect_code(0);
+    }
+}
+
+#[test]
+fn a_replay_confirms_the_cause_for_a_program_whose_messages_are_opaque() {
+    if !is_installed("python3", "--version") || !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let program = format!("{NODES}/base64_proxy.py -- {NODES}/nearly_right.py gossips-once");
+    let ended =
+        sandbox.glomers(format!("test {GOSSIP_OPTIONS} --virtual --seed 1 --bin {program}"));
+    assert_eq!(diagnosis(&sandbox).2, Some(EvidenceKind::LostDuringFaults), "{}", ended.stdout);
+    // A very slow machine skips the replay.
+    let results: serde_json::Value =
+        serde_json::from_str(&sandbox.read("results.json")).expect("JSON");
+    if results["trail"].get("experiment").is_some() {
+        ended.expect_code(1).expect_said(&["In a replay that delivers the dropped `gossip`"]);
     }
 }

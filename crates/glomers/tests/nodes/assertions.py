@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Unique ids from a counter. Its assertions are lines in a file, which any language can write.
 
-With the argument "wrap" the counter begins anew after three ids.
+With the argument "wrap" the counter starts over after three ids.
 """
 
 import json
@@ -14,7 +14,7 @@ said = set()
 
 
 def assertion(kind, message, condition, hit=True, **details):
-    """Tells the workbench what a condition was, once for true and once for false."""
+    """Reports a condition to Glomers, once when it is true and once when it is false."""
     path = os.environ.get("ANTITHESIS_SDK_LOCAL_OUTPUT")
     if not path or (message, condition, hit) in said:
         return
@@ -47,7 +47,7 @@ def generate():
     return f"{node_id}-{counter}"
 
 
-# What is never reached says nothing of itself, so it is announced.
+# An assertion that is never reached reports nothing, so it is declared in advance.
 assertion("Reachable", "a node gives out a thousand ids", False, hit=False)
 for line in sys.stdin:
     message = json.loads(line)

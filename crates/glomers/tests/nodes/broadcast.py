@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A broadcast node without any library: it tells its neighbours until they have said that they know."""
+"""A broadcast node without any library: it resends each value to its neighbors until they acknowledge it."""
 
 import json
 import sys
@@ -7,10 +7,10 @@ import threading
 import time
 
 node_id = None
-neighbours = []
+neighbors = []
 known = []
-# For each neighbour, what it has not said that it knows.
-untold = {}
+# For each neighbor, the values that it has not acknowledged.
+unacknowledged = {}
 lock = threading.Lock()
 
 
@@ -27,23 +27,23 @@ def learn(value, source):
     if value in known:
         return
     known.append(value)
-    for neighbour in neighbours:
-        if neighbour != source:
-            untold[neighbour].append(value)
-            send(neighbour, {"type": "tell", "value": value})
+    for neighbor in neighbors:
+        if neighbor != source:
+            unacknowledged[neighbor].append(value)
+            send(neighbor, {"type": "gossip", "value": value})
 
 
-def tell_again():
+def retry():
     while True:
         time.sleep(0.5)
         with lock:
-            for neighbour, values in untold.items():
+            for neighbor, values in unacknowledged.items():
                 for value in values:
-                    send(neighbour, {"type": "tell", "value": value})
+                    send(neighbor, {"type": "gossip", "value": value})
 
 
 def handle(message):
-    global node_id, neighbours
+    global node_id, neighbors
     source, body = message["src"], message["body"]
     kind = body["type"]
     if kind == "init":
@@ -51,22 +51,22 @@ def handle(message):
         print("node id set to", node_id, file=sys.stderr)
         reply(message, {"type": "init_ok"})
     elif kind == "topology":
-        neighbours = body["topology"][node_id]
-        untold.update({neighbour: [] for neighbour in neighbours})
+        neighbors = body["topology"][node_id]
+        unacknowledged.update({neighbor: [] for neighbor in neighbors})
         reply(message, {"type": "topology_ok"})
     elif kind == "broadcast":
         learn(body["message"], source)
         reply(message, {"type": "broadcast_ok"})
     elif kind == "read":
         reply(message, {"type": "read_ok", "messages": known})
-    elif kind == "tell":
+    elif kind == "gossip":
         learn(body["value"], source)
-        send(source, {"type": "told", "value": body["value"]})
-    elif kind == "told" and body["value"] in untold.get(source, []):
-        untold[source].remove(body["value"])
+        send(source, {"type": "gossip_ack", "value": body["value"]})
+    elif kind == "gossip_ack" and body["value"] in unacknowledged.get(source, []):
+        unacknowledged[source].remove(body["value"])
 
 
-threading.Thread(target=tell_again, daemon=True).start()
+threading.Thread(target=retry, daemon=True).start()
 for line in sys.stdin:
     with lock:
         handle(json.loads(line))

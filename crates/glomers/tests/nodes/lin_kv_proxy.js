@@ -1,12 +1,12 @@
 #!/usr/bin/env node
-// A key-value store without any library: every request goes to the service lin-kv, and its answer goes back.
+// A key-value store without any library: every request goes to the service lin-kv, and its reply is relayed to the client.
 'use strict';
 
 const readline = require('readline');
 
 let nodeId = null;
 let nextMsgId = 0;
-// By the number of each request to the service: who asked, and with which number.
+// For each request to the service, by its id: the client and the client's msg_id.
 const waiting = new Map();
 
 function send(dest, body) {

@@ -51,7 +51,7 @@ class SharedVariable:
 
 
 class ForgottenCounter:
-    """unique-ids: a counter that begins again with each start of the node."""
+    """unique-ids: a counter that starts over when the node restarts."""
 
     count = 0
     prefix = "" if IS_WRONG else f"{random.getrandbits(64):x}-"
@@ -62,7 +62,7 @@ class ForgottenCounter:
 
 
 class MaximumOfParts:
-    """pn-counter: the parts of the nodes are merged by their maximum, though they also shrink."""
+    """pn-counter: the nodes' subtotals are merged by their maximum, although they can shrink."""
 
     def __init__(self):
         self.parts = {}
@@ -112,7 +112,7 @@ class SplitCas:
 
 
 class DeniedWrite:
-    """lin-kv: the first node has the data. The others say that a request failed if they get no answer to it."""
+    """lin-kv: the first node has the data. The others report a definite failure if a forwarded request times out."""
 
     def __init__(self):
         self.data = {}
@@ -147,7 +147,39 @@ class DeniedWrite:
             self.data[body["key"]] = body["to"]
 
 
+class GossipsOnce:
+    """broadcast: each value is sent to the other nodes once, and never retried."""
+
+    def __init__(self):
+        self.values = set()
+
+    async def topology(self, _):
+        pass
+
+    async def broadcast(self, body):
+        self.values.add(body["message"])
+        for node in nodes:
+            if node != me:
+                tasks.add(asyncio.ensure_future(self.deliver(node, body["message"])))
+
+    async def deliver(self, node, value):
+        while True:
+            try:
+                await rpc(node, {"type": "gossip", "values": [value]})
+                return
+            except RpcError:
+                if IS_WRONG:
+                    return
+
+    async def gossip(self, body):
+        self.values.update(body["values"])
+
+    async def read(self, _):
+        return {"messages": sorted(self.values)}
+
+
 NODES = {
+    "gossips-once": GossipsOnce,
     "shared-variable": SharedVariable,
     "forgotten-counter": ForgottenCounter,
     "maximum-of-parts": MaximumOfParts,

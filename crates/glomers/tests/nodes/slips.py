@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Echoes, and does what authors of nodes do by accident. An argument names the slip, or a habit that is none."""
+"""An echo node. Its argument selects a common mistake, or an unusual behavior that is allowed."""
 
 import json
 import os

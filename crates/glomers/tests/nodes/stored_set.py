@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A set that survives a kill: each element is on the disk before it is acknowledged. With `careless` it is only in the file."""
+"""A set that survives a kill: each value is synced before it is acknowledged. With `careless` it is written but not synced."""
 
 import json
 import os
@@ -9,7 +9,7 @@ path = os.path.join(os.environ["GLOMERS_DATA_DIR"], "elements")
 elements = []
 if os.path.exists(path):
     with open(path) as file:
-        # A kill may leave the last line unfinished. Nobody was told of it.
+        # A kill may leave the last line unfinished. That value was never acknowledged.
         elements = [json.loads(line) for line in file if line.endswith("\n")]
 with open(path, "w") as file:
     file.writelines(json.dumps(element) + "\n" for element in elements)

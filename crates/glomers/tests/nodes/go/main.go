@@ -1,4 +1,4 @@
-// Unique ids from a counter, with assertions by Antithesis's SDK. With the argument "wrap" the counter begins anew after three ids.
+// Unique ids from a counter, with assertions by Antithesis's SDK. With the argument "wrap" the counter starts over after three ids.
 package main
 
 import (
