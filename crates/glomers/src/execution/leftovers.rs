@@ -25,7 +25,7 @@ const FOREIGN_DATA: [&str; 9] = [
     "duplicate-elements",
     "wrong-echo",
     "wrong-read",
-    "nonlinearizable",
+    "not-linearizable",
 ];
 
 /// The files outside `scratch` that nodes have open for writing and that are older than `scratch`.

@@ -36,6 +36,8 @@ pub(super) struct Case<'a> {
     pub(super) requests: Vec<&'a Transfer>,
     /// The requests that wrote `values`, with the index of the value.
     pub(super) writes: Vec<(usize, &'a Transfer)>,
+    /// In a history that is not linearizable, the value that the offending operation observed.
+    pub(super) observed: Option<ClientValue>,
     pub(super) gaps: Vec<Gap<'a>>,
     pub(super) ledger: Option<Ledger<'a>>,
     flow: OnceCell<Option<Flow<'a>>>,
@@ -61,6 +63,7 @@ impl<'a> Case<'a> {
             requests: calls.iter().flat_map(|call| run.requests_of(call)).collect(),
             calls,
             writes: Vec::new(),
+            observed: None,
             gaps: Vec::new(),
             ledger: None,
             flow: OnceCell::new(),

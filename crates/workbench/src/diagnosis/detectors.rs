@@ -33,7 +33,12 @@ const DETECTORS: &[&[Detector]] = &[
     &[crashes::unexpected_reply, crashes::uncaught_timeout],
     &[handlers::failing_handler],
     &[waits::wait_cycle],
-    &[results::zero_value, results::zero_padding, results::shifted_offsets],
+    &[
+        results::zero_value,
+        results::zero_padding,
+        results::shifted_offsets,
+        results::exclusive_poll,
+    ],
     &[updates::failed_write_visible, updates::aborted_read],
     &[
         services::split_cas,
@@ -68,9 +73,9 @@ const DETECTORS: &[&[Detector]] = &[
         replies::not_relayed,
         waits::blocked_by_drop,
         handlers::peer_never_replies,
+        replies::no_reply,
     ],
     &[waits::no_recovery],
-    &[replies::no_reply],
     &[counters::totals],
     &[results::not_found],
 ];

@@ -63,6 +63,8 @@ pub enum EvidenceKind {
     ZeroPadding,
     /// `poll` and `send` disagree on offsets in a systematic way.
     ShiftedOffsets,
+    /// `poll` starts after the requested offset.
+    ExclusivePoll,
     /// Where and when an id was generated twice.
     DuplicateId,
     /// A node handled two updates of a key concurrently.

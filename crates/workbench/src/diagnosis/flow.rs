@@ -24,6 +24,8 @@ use super::values::{self, ClientValue};
 const MAX_BYTES: usize = 32 << 20;
 /// The maximum number of pairs of a host and a value.
 const MAX_PAIRS: usize = 1 << 21;
+/// How many messages with values are examined for their shape.
+const SHAPE_SAMPLE: usize = 100;
 /// The evidence that proves a field; see [`weight`].
 const PROOF: u32 = 3;
 
@@ -40,6 +42,8 @@ pub(super) struct Flow<'a> {
     /// For each transfer, the values in it. `None` is the clients' protocol.
     contents: Vec<Vec<(Option<Field>, ValueId)>>,
     proven: FxHashSet<Field>,
+    /// The shapes of the messages that carried values. Such a message is readable even if empty.
+    shapes: FxHashSet<Field>,
     /// For each pair of a host and a value, the first transfer that brought the value.
     arrivals: Vec<Option<&'a Transfer>>,
 }
@@ -67,6 +71,7 @@ impl<'a> Flow<'a> {
             hosts: FxHashMap::default(),
             contents: Vec::new(),
             proven: FxHashSet::default(),
+            shapes: FxHashSet::default(),
             arrivals: Vec::new(),
         };
         flow.parse(run)?;
@@ -80,7 +85,12 @@ impl<'a> Flow<'a> {
         }
         flow.prove();
         let (rejected, is_complete) = flow.trace(true);
-        (rejected.is_empty() && is_complete && !flow.proven.is_empty()).then_some(flow)
+        if !rejected.is_empty() || !is_complete || flow.proven.is_empty() {
+            return None;
+        }
+        let carriers = flow.arrivals.iter().flatten().filter(|sent| sent.is_internal());
+        flow.shapes = carriers.take(SHAPE_SAMPLE).map(|sent| fields::shape(sent)).collect();
+        Some(flow)
     }
 
     pub(super) fn id(&self, value: &ClientValue) -> Option<ValueId> {
@@ -106,7 +116,7 @@ impl<'a> Flow<'a> {
         let is_unreadable =
             || transfer.payload().values().any(|part| self.has_data(part, !is_reply));
         match self.carried(transfer).next() {
-            None if is_unreadable() => true,
+            None if !self.shapes.contains(&fields::shape(transfer)) && is_unreadable() => true,
             _ => contents.any(|(_, found)| *found == value) && !self.carries(transfer, value),
         }
     }

@@ -55,7 +55,7 @@ impl Story {
         let end = call.completion.as_ref().map_or(u64::MAX, |(at, _)| at.sequence);
         let mut has_reply = false;
         for request in run.requests_of(call).take(MAX_REQUESTS) {
-            self.steps.extend(run.show(&[request]));
+            self.steps.extend(run.show_group(&[request], case.values.first()));
             let reply = run.reply_to(request);
             has_reply = reply.is_some_and(|reply| reply.arrives_before(end));
             if let Some(reply) = reply {
@@ -74,7 +74,11 @@ impl Story {
     fn add_exchange(&mut self, case: &Case<'_>, request: &Transfer) {
         let run = case.run;
         let sent: Vec<&Transfer> = run.sent_while_handling(request).collect();
-        let importance = if case.calls.len() == 1 { Importance::Normal } else { Importance::Minor };
+        let importance = if case.calls.len() == 1 && case.values.is_empty() {
+            Importance::Normal
+        } else {
+            Importance::Minor
+        };
         let Some(arrival) = request.arrival().filter(|_| sent.len() > MAX_EXCHANGED) else {
             return self.add(run.show(&sent), importance);
         };
@@ -124,7 +128,8 @@ impl Story {
             let is_new = followed.is_some_and(|(flow, id)| {
                 flow.arrival(&first.dest, id).is_none_or(|arrival| arrival.index >= first.index)
             });
-            let is_normal = is_literal || (is_new && first.is_internal());
+            let is_normal =
+                case.calls.is_empty() && (is_literal || (is_new && first.is_internal()));
             let importance = if is_normal { Importance::Normal } else { Importance::Minor };
             self.add(run.show_group(&group, Some(value)), importance);
             if followed.is_some() && first.is_internal() {

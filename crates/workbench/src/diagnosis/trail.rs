@@ -150,6 +150,12 @@ impl Trail {
         let highest = self.steps.iter().map(Step::importance).max();
         let mut steps: Vec<&Step> =
             self.steps.iter().filter(|step| Some(step.importance()) == highest).collect();
+        // The start and end of a fault go first, since a dropped message already names the fault.
+        while steps.len() > limit
+            && let Some(index) = steps.iter().rposition(|step| step.hosts.is_empty())
+        {
+            steps.remove(index);
+        }
         step::remove_middle(&mut steps, limit);
         steps
     }

@@ -11,6 +11,7 @@ use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
 use super::recording::{Incident, Transfer};
+use crate::text::grouped;
 use crate::trace::HostEvent;
 
 /// How many names a sentence lists.
@@ -46,6 +47,11 @@ pub(super) fn and(mut parts: Vec<Text>) -> Text {
         Some(last) if !parts.is_empty() => text!("{} and {}", Text::join(parts, ", "), last),
         last => last.unwrap_or_default(),
     }
+}
+
+/// `Both` or `All 3`.
+pub(super) fn all(number: usize) -> String {
+    if number == 2 { "Both".to_owned() } else { format!("All {}", grouped(number as u64)) }
 }
 
 /// The type of a message.
@@ -135,6 +141,6 @@ pub(super) fn message_counts(messages: &[&Transfer]) -> Text {
         let rest = kinds.split_off(MAX_KINDS).iter().map(|(_, count)| count).sum();
         kinds.push(("other".to_owned(), rest));
     }
-    let parts = kinds.iter().map(|(kind, count)| text!("{} {kind}", crate::text::grouped(*count)));
+    let parts = kinds.iter().map(|(kind, count)| text!("{} {kind}", grouped(*count)));
     text!("{} {}", and(parts.collect()), if messages.len() == 1 { "message" } else { "messages" })
 }

@@ -74,7 +74,7 @@ fn nodes_that_assign_offsets_independently() {
     let mut plan = plan("kafka");
     plan.latency.mean_ms = 20.0;
     let outcome = run_plan(&plan, script, Log::router);
-    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::InFlight));
 }
 
 /// Keeps each log under its key in `lin-kv`: reads it, and writes it back with the message at its

@@ -77,7 +77,7 @@ fn a_replica_that_answers_from_its_own_copy() {
         at 2.5s client 1 read [0 nil]\n\
         at 3s client 2 read [0 nil]\n";
     let outcome = run("lin-kv", script, |node| Replica::router(node, Mistake::ReadsItsCopy));
-    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Dropped));
 }
 
 #[test]

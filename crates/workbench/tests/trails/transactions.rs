@@ -73,7 +73,7 @@ fn transactions_that_do_not_see_each_other() {
         at 1s client 1 txn [[:append 2 6] [:r 1 nil]]\n\
         at 2s client 2 txn [[:r 1 nil] [:r 2 nil]]\n";
     let outcome = run_plan(&plan, script, Replica::router);
-    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Unreachable));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::InFlight));
 }
 
 /// Keeps each list under its key in `lin-kv`, and retries a compare-and-set after any error.

@@ -11,12 +11,11 @@ use crate::diagnosis::values::{self, ClientValue};
 
 /// Prefixes of the kinds of finding that a missed write can cause. For the others, such as a dirty
 /// read, it is irrelevant what a node did not know.
-const KINDS: [&str; 12] = [
+const KINDS: [&str; 11] = [
     "lost",
     "stale",
     "unseen",
     "missing-insert",
-    "nonlinearizable",
     "long-fork",
     "inconsistent-offsets",
     "poll-skip",
@@ -37,6 +36,8 @@ pub(in crate::diagnosis) struct Gap<'a> {
     /// Whether not knowing the value is a mistake. It is not if the two requests were concurrent
     /// and the nodes tried to coordinate them.
     pub(in crate::diagnosis) is_decisive: bool,
+    /// Whether the reader received a reply from another host before it replied itself.
+    pub(in crate::diagnosis) asks_others: bool,
 }
 
 impl<'a> Gap<'a> {
@@ -49,13 +50,13 @@ impl<'a> Gap<'a> {
         let period = write.arrival()?.sequence..run.reply_to(read)?.sequence();
         let body = read.json();
         let is_relevant = match &value.key {
-            Some(key) => values::touches(&body, key) && !values::written(&body).contains(value),
+            Some(key) => values::touches(&body, key) && write.index != read.index,
             None => values::is_read(&body),
         };
         let call = run.call_of(write)?;
         if period.is_empty()
             || !is_relevant
-            || run.call_of(read)?.outcome() != Some(OperationKind::Ok)
+            || !run.call_of(read)?.has_result()
             || call.outcome() == Some(OperationKind::Fail)
             || run.returned(read).contains(value)
         {
@@ -67,9 +68,9 @@ impl<'a> Gap<'a> {
                 run.sent_while_handling(request).filter_map(|sent| run.reply_to(sent));
             replies.any(|reply| reply.arrives_before(end))
         };
-        let is_decisive =
-            call.ends_before(read.sequence()) || !(coordinates(write) || coordinates(read));
-        Some(Self { value: value.clone(), write, read, period, is_decisive })
+        let asks_others = coordinates(read);
+        let is_decisive = call.ends_before(read.sequence()) || !(asks_others || coordinates(write));
+        Some(Self { value: value.clone(), write, read, period, is_decisive, asks_others })
     }
 
     /// The node that received the write.
@@ -91,11 +92,11 @@ impl<'a> Gap<'a> {
 /// The gaps of a case. For a register, adds the latest write and the value read to the case.
 pub(super) fn find<'a>(case: &mut Case<'a>) -> Vec<Gap<'a>> {
     let (run, kind) = (case.run, case.question.kind.as_deref());
+    if case.question.is_about_register() && case.values.is_empty() {
+        return of_register(case).into_iter().collect();
+    }
     if kind.is_some_and(|kind| !KINDS.iter().any(|prefix| kind.starts_with(prefix))) {
         return Vec::new();
-    }
-    if kind == Some("nonlinearizable") && case.values.is_empty() {
-        return of_register(case).into_iter().collect();
     }
     let mut reads = case.requests.clone();
     if reads.is_empty() {
@@ -121,12 +122,17 @@ fn of_register<'a>(case: &mut Case<'a>) -> Option<Gap<'a>> {
             .then_some((*at, write, value))
     });
     let latest = acknowledged.max_by_key(|(at, ..)| *at);
-    let expected =
-        read.field("from").map(|from| ClientValue::new(read.field("key").as_ref(), &from));
-    let observed = expected.or_else(|| run.returned(read).pop());
-    case.values.extend(observed.clone());
+    let from = read.field("from").map(|from| ClientValue::new(read.field("key").as_ref(), &from));
+    let is_refused = run.acknowledgment(read).is_none();
+    case.observed = from.clone().filter(|_| !is_refused).or_else(|| run.returned(read).pop());
+    case.values.extend(case.observed.clone());
     case.find_writes();
-    let (_, write, value) = latest.filter(|(.., value)| Some(value) != observed.as_ref())?;
+    // A refused `cas` contradicts only the value that it expected.
+    let is_missed = |value: &ClientValue| match from.as_ref().filter(|_| is_refused) {
+        Some(expected) => value == expected,
+        None => Some(value) != case.observed.as_ref(),
+    };
+    let (_, write, value) = latest.filter(|(.., value)| is_missed(value))?;
     case.writes.push((case.values.len(), write));
     case.values.push(value.clone());
     Gap::new(run, &value, write, read)

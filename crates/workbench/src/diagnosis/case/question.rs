@@ -122,6 +122,10 @@ impl Question {
         self.is_one_of(&LIVENESS)
     }
 
+    pub(in crate::diagnosis) fn is_about_register(&self) -> bool {
+        self.is_one_of(&["not-linearizable"])
+    }
+
     pub(in crate::diagnosis) fn is_about_flood(&self) -> bool {
         self.is_one_of(&FLOODS)
     }

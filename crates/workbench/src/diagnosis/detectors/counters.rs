@@ -131,7 +131,10 @@ pub(super) fn counted_twice(case: &Case<'_>) -> Option<Evidence> {
     let sentence = text!(
         "The read is {}, which is exactly the amount in the {} of `{}` that {} received.",
         error(excess),
-        count(copies.iter().map(|(_, extra)| *extra as u64).sum(), "extra copy"),
+        match copies.iter().map(|(_, extra)| *extra as u64).sum() {
+            1 => "extra copy".to_owned(),
+            extra => count(extra, "extra copy"),
+        },
         kind(copy),
         name(ledger.reader())
     );

@@ -9,8 +9,7 @@ use crate::diagnosis::case::{Case, Gap};
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::flow::{Flow, ValueId};
 use crate::diagnosis::recording::{Recording, Transfer};
-use crate::diagnosis::wording::{common_fate, fate, kind, name, names, seconds};
-use crate::text::grouped;
+use crate::diagnosis::wording::{all, common_fate, fate, kind, name, names, seconds};
 
 pub(super) const RETRY_HINT: &str =
     "resend a message until it is acknowledged, or gossip periodically.";
@@ -57,7 +56,8 @@ pub(super) fn not_delivered(case: &Case<'_>) -> Option<Evidence> {
         };
         let evidence =
             evidence.steps(run.show(&[gap.write])).steps(run.show_lacking(gap.read, &gap.value));
-        Some(advise(run, gap, evidence))
+        // If the reader asked another node, the question is why that node lacked the value.
+        Some(advise(run, gap, evidence).only_if(gap.is_of_set() || !gap.asks_others))
     })
 }
 
@@ -132,13 +132,13 @@ fn blocked_on_way(
             src
         ),
         (None, _) => {
-            let total = grouped(attempts.len() as u64);
+            let all = all(attempts.len());
             let end = if gave_up {
                 text!(" No node retried after {}.", seconds(last.sent.time))
             } else {
                 text!("")
             };
-            text!("All {total} messages that carried {value} to {} were {lost}.{}", dest, end)
+            text!("{all} messages that carried {value} to {} were {lost}.{}", dest, end)
         }
     };
     if target != gap.reader() {
@@ -210,7 +210,10 @@ fn not_forwarded(
     let hint = "no node ever forwarded a value that it received from another node. Neighbors must \
         pass values on.";
     Evidence::cause(EvidenceKind::NotForwarded, sentence)
-        .hint_if(gap.is_of_set() && !relays && !delivered.is_empty(), hint)
+        .hint_if(
+            gap.is_of_set() && !relays && neighbor.is_some_and(|sent| sent.src != *gap.origin()),
+            hint,
+        )
         .carried_by(value, &delivered)
         .claim(not_carried(gap, reader))
         .steps(run.show_group(example.copied().as_slice(), Some(value)))

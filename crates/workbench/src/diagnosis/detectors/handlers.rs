@@ -7,8 +7,8 @@ use super::replies::failed_request;
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::Transfer;
-use crate::diagnosis::wording::{error, kind, name, tally};
-use crate::text::{count, grouped};
+use crate::diagnosis::wording::{all, error, kind, name, tally};
+use crate::text::count;
 
 /// The errors that a correct handler does not return.
 const DEFECTS: [ErrorCode; 3] =
@@ -27,15 +27,15 @@ pub(super) fn failing_handler(case: &Case<'_>) -> Option<Evidence> {
     let (request, reply, total) = tally(&mut failing.map(|(request, _)| kind(request)))
         .into_iter()
         .find_map(|(failing, total)| {
-            let mut all = exchanges().filter(|(request, _)| kind(request) == failing);
-            let (request, reply) = all.next()?;
-            (1 + all.count() as u64 == total).then_some((request, reply, total))
+            let mut others = exchanges().filter(|(request, _)| kind(request) == failing);
+            let (request, reply) = others.next()?;
+            (1 + others.count() as u64 == total).then_some((request, reply, total))
         })?;
     let (kind, node) = (kind(request), name(&request.dest));
     let is_missing = reply.error_code() == Some(ErrorCode::NOT_SUPPORTED);
     let others = match total {
         1 => String::new(),
-        _ => format!(" All {} replies to `{kind}` were errors.", grouped(total)),
+        _ => format!(" {} replies to `{kind}` were errors.", all(total as usize)),
     };
     let error = error(reply);
     let sentence = match is_missing {
@@ -49,7 +49,7 @@ pub(super) fn failing_handler(case: &Case<'_>) -> Option<Evidence> {
         || case.question.node.as_ref() == Some(&request.src);
     let evidence = Evidence::cause(EvidenceKind::FailingHandler, sentence).only_if(is_relevant);
     let hint = format!("register a handler for `{kind}`, as for the clients' requests.");
-    Some(evidence.hint_if(is_missing, &hint).steps(run.show(&[request, reply])))
+    Some(evidence.hint_if(is_missing, &hint).steps(run.show(&[request])))
 }
 
 /// An operation failed after its node had sent a type of request that is never answered.
@@ -61,17 +61,17 @@ pub(super) fn peer_never_replies(case: &Case<'_>) -> Option<Evidence> {
     };
     let mut sent = run.sent_while_handling(failed);
     let request = sent.next().filter(|sent| sent.is_request() && sent.is_between_nodes())?;
-    let all = || {
+    let similar = || {
         run.transfers.iter().filter(|sent| sent.is_between_nodes() && sent.kind() == request.kind())
     };
     if request.arrival().is_none()
-        || all().any(|sent| run.reply_to(sent).is_some())
+        || similar().any(|sent| run.reply_to(sent).is_some())
         || run.client_requests().any(|other| other.dest == failed.dest && ever_succeeds(other))
     {
         return None;
     }
     let delivered =
-        count(all().filter(|sent| sent.arrival().is_some()).count() as u64, "such request");
+        count(similar().filter(|sent| sent.arrival().is_some()).count() as u64, "such request");
     let sentence = text!(
         "{} sent `{}` to {}, which never replied. The nodes received {delivered} and answered \
          none.",

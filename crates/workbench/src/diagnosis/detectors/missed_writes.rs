@@ -13,9 +13,9 @@ use crate::diagnosis::reach::Reach;
 use crate::diagnosis::recording::{Fault, Incident, Recording, Transfer};
 use crate::diagnosis::values::{self, ClientValue};
 use crate::diagnosis::wording::{
-    common_fate, crashed, duration, kind, message_counts, name, seconds,
+    all, common_fate, crashed, duration, kind, message_counts, name, seconds,
 };
-use crate::text::{count, grouped};
+use crate::text::count;
 
 /// How long a node may collect values before it sends them.
 const BATCHING: Duration = Duration::from_secs(1);
@@ -61,20 +61,20 @@ pub(super) fn lost_in_crash(case: &Case<'_>) -> Option<Evidence> {
                 let mut later = run.client_requests().filter(|read| read.sent > crash.at);
                 // A node that never sends anything, or that kept the value, has another problem.
                 let ever_sends = run.transfers.iter().any(|sent| sent.src == *gap.origin() && sent.is_internal());
-                if reach.sent.iter().any(|sent| sent.arrival().is_some())
+                if !reach.sent.is_empty()
                     || !ever_sends
                     || later.any(|read| run.returned(read).contains(value))
                 {
                     return None;
                 }
                 let sentence = text!(
-                    "{} {} {} after it acknowledged {value}. No message had left it in that time, \
-                     and no later read returned the value.",
+                    "{} {} {} after it acknowledged {value}. It had sent no message since \
+                     receiving the value, and no later read returned it.",
                     name(gap.origin()),
                     crashed(crash),
                     duration(crash.at.time.since(acknowledged.time))
                 );
-                (reach.sent.is_empty()).then(|| Evidence::cause(EvidenceKind::LostInCrash, sentence))?.steps(vec![crash.step()])
+                Evidence::cause(EvidenceKind::LostInCrash, sentence).steps(vec![crash.step()])
             }
         };
         let hint = "a restart clears memory. Store a value durably, or replicate it, before you \
@@ -142,8 +142,8 @@ pub(super) fn explain_unreachable(
             fate(&direct)
         ),
         [_, ..] => text!(
-            "all {} messages that could have carried it there were {}",
-            grouped(direct.len() as u64),
+            "{} messages that could have carried it there were {}",
+            all(direct.len()).to_lowercase(),
             fate(&direct)
         ),
         [] if reach.sent.is_empty() => text!(

@@ -55,7 +55,11 @@ pub(super) fn zero_value(case: &Case<'_>) -> Option<Evidence> {
         Some("txn") => "a key that was never written must read as null. Go's maps return 0.",
         _ => "a read of a missing key must fail with error 20. Go's maps return 0.",
     };
-    Some(Evidence::cause(EvidenceKind::ZeroValue, sentence).hint(hint).steps(run.show(&[read])))
+    Some(
+        Evidence::cause(EvidenceKind::ZeroValue, sentence)
+            .hint(hint)
+            .steps(run.show_group(&[read], Some(&zero))),
+    )
 }
 
 fn reports_missing_key(request: &Transfer, reply: &Transfer) -> bool {
@@ -146,6 +150,39 @@ pub(super) fn shifted_offsets(case: &Case<'_>) -> Option<Evidence> {
     Some(Evidence::cause(EvidenceKind::ShiftedOffsets, sentence).steps(run.show(&[send, poll])))
 }
 
+/// Every poll that returned records started one offset too late.
+pub(super) fn exclusive_poll(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    let (_, send) = *case
+        .writes
+        .first()
+        .filter(|_| case.question.is_one_of(&["lost-write", "unseen", "poll-skip"]))?;
+    let (key, offset) = (plain(&send.field("key")?), run.acknowledgment(send)?.field("offset")?);
+    let mut example = None;
+    for poll in run.client_requests().filter(|request| request.kind() == Some("poll")) {
+        let (Some(offsets), Some(reply)) = (poll.field("offsets"), run.acknowledgment(poll)) else {
+            continue;
+        };
+        for (polled_key, found, _) in values::polled(&reply.json()) {
+            let requested = offsets.get(polled_key)?;
+            if found.as_i64()? <= requested.as_i64()? {
+                return None;
+            }
+            let is_example = *polled_key == key && *requested == offset && poll.sent > send.sent;
+            example = example.or(is_example.then_some(poll));
+        }
+    }
+    let sentence =
+        text!("No `poll` returned the record at the offset that it requested, only later ones.");
+    let evidence = Evidence::cause(EvidenceKind::ExclusivePoll, sentence)
+        .hint("a poll starts at the requested offset, not after it.");
+    Some(
+        evidence
+            .steps(run.show_group(&[send], None))
+            .steps(run.show_group(&[example?], case.values.first())),
+    )
+}
+
 /// Where and when the same id was generated twice.
 pub(super) fn duplicate_id(case: &Case<'_>) -> Option<Evidence> {
     /// Requests that are further apart did not read the same clock or counter.
@@ -189,9 +226,11 @@ pub(super) fn duplicate_id(case: &Case<'_>) -> Option<Evidence> {
         }
         false => hint,
     };
-    let is_local = |request: &Transfer| is_local(run, request);
+    // The hints are about ids that a node generates alone, and it may already use its name.
+    let has_name = first.dest != second.dest && id.contains(first.dest.as_str());
+    let has_hint = is_local(run, first) && is_local(run, second) && !has_name;
     let evidence = Evidence::cause(EvidenceKind::DuplicateId, sentence);
-    Some(evidence.hint_if(is_local(first) && is_local(second), hint).steps(steps))
+    Some(evidence.hint_if(has_hint, hint).steps(steps))
 }
 
 /// Whether a node replied without contacting another host.

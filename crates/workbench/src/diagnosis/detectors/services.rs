@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use glomers_check::{Piece, text};
+use glomers_protocol::ErrorCode;
 use serde_json::Value as Json;
 
 use crate::diagnosis::case::Case;
@@ -12,7 +13,6 @@ use crate::diagnosis::store::{Access, Effect};
 use crate::diagnosis::values::{self, plain};
 use crate::diagnosis::wording::{json, kind, name, seconds};
 use crate::text::grouped;
-use crate::trace::Position;
 
 /// A write that a node sends within this time after a read is based on that read.
 const REACTION: Duration = Duration::from_millis(10);
@@ -80,11 +80,14 @@ pub(super) fn ignored_cas(case: &Case<'_>) -> Option<Evidence> {
         name(&cas.dest),
         run.reply_to(cas)?.error_code()?.0.to_string()
     );
-    let evidence = Evidence::cause(EvidenceKind::IgnoredCas, sentence)
-        .hint("a failed `cas` changes nothing. Read the key again, and retry until it succeeds.");
-    Some(
-        evidence.steps(run.show(&[request, cas])).steps(run.show(run.reply_to(request).as_slice())),
-    )
+    let hint = match run.reply_to(cas)?.error_code() {
+        Some(ErrorCode::KEY_DOES_NOT_EXIST) => {
+            "the key does not exist yet. Set `create_if_not_exists` in the `cas`."
+        }
+        _ => "a failed `cas` changes nothing. Read the key again, and retry until it succeeds.",
+    };
+    let evidence = Evidence::cause(EvidenceKind::IgnoredCas, sentence).hint(hint);
+    Some(evidence.steps(run.show(&[request, cas])))
 }
 
 fn is_update(request: &Transfer) -> bool {
@@ -119,9 +122,8 @@ impl<'a, 'b> Overwrite<'a, 'b> {
         let is_unseen = match replaced.node() == node && !has_crashed(replaced) {
             // A node knows its own writes, unless two of its handlers read the same value.
             true => read.is_some_and(|read| {
-                let is_reaction = |at: Position| write.request.sent.time.since(at.time) < REACTION;
                 reads.next().is_some_and(|other| other.hash == read.hash)
-                    && read.reply.arrival().is_some_and(is_reaction)
+                    && is_reaction(write, read)
             }),
             false => read.is_some() || write.hash != replaced.hash,
         };
@@ -162,6 +164,10 @@ impl<'a, 'b> Overwrite<'a, 'b> {
     }
 }
 
+fn is_reaction(write: &Access<'_>, read: &Access<'_>) -> bool {
+    read.reply.arrival().is_some_and(|at| write.request.sent.time.since(at.time) < REACTION)
+}
+
 /// How often a value appears in a JSON value, as a scalar or as a key.
 fn occurrences(whole: &Json, value: &str) -> usize {
     match whole {
@@ -190,13 +196,22 @@ pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
     let mut overwrites =
         (0..store.accesses.len()).filter(is_near).filter_map(|index| Overwrite::new(case, index));
     let Overwrite { write, replaced, read } = overwrites.find(|found| match case.ledger {
-        // Overwriting an initial zero loses nothing.
-        Some(_) => found.replaced.number != Some(0),
+        // An initial zero is no loss, and a string may be a lock.
+        Some(_) => found
+            .replaced
+            .value()
+            .is_some_and(|old| old != 0 && !old.is_string() && !old.is_boolean()),
         None => found.is_relevant(case),
     })?;
     let crash = run.crash(write.node(), replaced.request.sequence()..write.request.sequence());
     let crash = crash.filter(|_| read.is_none());
     let circumstance = match (read, crash) {
+        (Some(_), _) if replaced.node() == write.node() => {
+            text!(", which it had written for a concurrent request")
+        }
+        (Some(read), _) if !is_reaction(write, read) => {
+            text!(" from {}, which it had not read", name(replaced.node()))
+        }
         (Some(read), _) if read.reply.sent < replaced.reply.sent => {
             text!(
                 ", which {} had written after {} read the key",
@@ -222,7 +237,9 @@ pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
         None => "a `write` replaces whatever is there. Use `cas`, and retry if it fails.",
     };
     let mut steps = run.show(&[replaced.request, write.request]);
-    steps.extend(run.show(read.map(|read| read.request).as_slice()));
+    steps.extend(
+        run.show(read.filter(|read| is_reaction(write, read)).map(|read| read.request).as_slice()),
+    );
     steps.extend(crash.map(Incident::step));
     Some(Evidence::cause(EvidenceKind::BlindWrite, sentence).hint(hint).steps(steps))
 }
@@ -230,7 +247,7 @@ pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
 /// A node executed a client's `cas` as a read and a write, and another write came in between.
 pub(super) fn split_cas(case: &Case<'_>) -> Option<Evidence> {
     let (run, store) = (case.run, case.store());
-    let last = case.last_request().filter(|_| case.question.is_one_of(&["nonlinearizable"]))?;
+    let last = case.last_request().filter(|_| case.question.is_about_register())?;
     let (client_key, end) = (last.field("key")?, run.handling(last).end);
     let has_key = |request: &&Transfer| {
         request.sequence() < end && request.field("key").as_ref() == Some(&client_key)
@@ -256,13 +273,16 @@ pub(super) fn split_cas(case: &Case<'_>) -> Option<Evidence> {
         if requests.iter().any(is_rival) || run.acknowledgment(request).is_none() {
             return None;
         }
+        let has_read = store
+            .while_handling(run, request)
+            .any(|read| read.effect == Effect::Read && read.key == write.key);
         let sentence = text!(
-            "{} executed {}, a `cas` from {} to {}, as a plain `write` to {}. By then the value \
-             was {}.",
+            "{} executed {}, a `cas` from {} to {}, as {} in {}. The write replaced {}.",
             name(&request.dest),
             run.operation(request),
             json(&from),
             json(&to),
+            if has_read { "a read and a write" } else { "a write" },
             name(&write.request.dest),
             value(replaced)
         );

@@ -11,10 +11,8 @@ use crate::diagnosis::wording::{clip, error, name};
 /// A read returned the value of a write that failed with a definite error.
 pub(super) fn failed_write_visible(case: &Case<'_>) -> Option<Evidence> {
     let (run, read) =
-        (case.run, case.last_request().filter(|_| case.question.is_one_of(&["nonlinearizable"]))?);
-    // The first value of such a case is the one that the operation observed.
-    let value =
-        case.values.first().filter(|value| case.gaps.iter().all(|gap| gap.value != **value))?;
+        (case.run, case.last_request().filter(|_| case.question.is_about_register())?);
+    let value = case.observed.as_ref()?;
     let end = run.handling(read).end;
     let is_write = |request: &&Transfer| {
         request.index != read.index

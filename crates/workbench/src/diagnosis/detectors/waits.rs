@@ -13,6 +13,7 @@ use crate::diagnosis::wording::{
     and, duration, error, fate, kind, message_counts, name, seconds, tally,
 };
 use crate::text::{count, grouped};
+use crate::trace::Position;
 
 /// A node that takes this long to reply is stalled.
 const STALL: Duration = Duration::from_millis(450);
@@ -35,10 +36,12 @@ pub(super) fn wait_cycle(case: &Case<'_>) -> Option<Evidence> {
     let cycle = stalled.iter().find_map(|first| cycle_from(run, first, &stalled))?;
     let began = cycle.iter().map(|request| request.sent.time).max()?;
     let is_in_cycle = |sent: &Transfer| cycle.iter().any(|request| request.src == sent.src);
-    let mut replies =
+    let replies =
         run.transfers.iter().filter(|sent| sent.in_reply_to().is_some() && is_in_cycle(sent));
-    let resumed =
-        replies.find(|reply| reply.sent.time > began + REACTION).map(|reply| reply.sent.time);
+    let (early, late): (Vec<Time>, Vec<Time>) =
+        replies.map(|reply| reply.sent.time).partition(|at| *at <= began + REACTION);
+    let (began, resumed) =
+        (early.last().map_or(began, |last| began.max(*last)), late.first().copied());
     let mut incidents = run.incidents.iter().filter(|incident| incident.at.time < began + STALL);
     if resumed.is_some_and(|at| at.since(began) < STALL)
         || incidents.any(|incident| cycle.iter().any(|request| request.src == incident.node))
@@ -47,6 +50,9 @@ pub(super) fn wait_cycle(case: &Case<'_>) -> Option<Evidence> {
     }
     let waits = cycle.iter().enumerate().map(|(index, request)| match index {
         0 => text!("{} waits for a reply from {}", name(&request.src), name(&request.dest)),
+        _ if index + 1 == cycle.len() => {
+            text!("and {} for one from {}", name(&request.src), name(&request.dest))
+        }
         _ => text!("{} for one from {}", name(&request.src), name(&request.dest)),
     });
     let silence = match resumed {
@@ -54,7 +60,7 @@ pub(super) fn wait_cycle(case: &Case<'_>) -> Option<Evidence> {
         None => text!("after {}", seconds(began)),
     };
     let subject = if cycle.len() == 1 { "It" } else { "They" };
-    let sentence = text!("{}. {subject} answered no request {}.", and(waits.collect()), silence);
+    let sentence = text!("{}. {subject} answered no request {}.", Text::join(waits, ", "), silence);
     let is_relevant = resumed.is_none()
         || failed_request(case).is_some()
         || matches!(case.question.limit, Some(Limit::Latency(_)));
@@ -79,7 +85,14 @@ fn cycle_from<'a>(
     loop {
         let last = path[path.len() - 1];
         if let Some(start) = path.iter().position(|request| request.src == last.dest) {
-            return Some(path.split_off(start));
+            // A node that ignored a request before it began to wait has another problem.
+            let was_idle = |own: &&Transfer| {
+                let is_earlier = |at: Position| at.time + REACTION < own.sent.time;
+                stalled
+                    .iter()
+                    .any(|other| other.dest == own.src && other.arrival().is_some_and(is_earlier))
+            };
+            return Some(path.split_off(start)).filter(|cycle| !cycle.iter().any(was_idle));
         }
         let arrival = last.arrival()?.time;
         let next = stalled.iter().find(|next| {
@@ -87,15 +100,6 @@ fn cycle_from<'a>(
                 && next.sent.time <= arrival + REACTION
                 && replied_at(run, next) > arrival + REACTION
         })?;
-        // A node that ignored a request while it was idle has another problem.
-        let was_idle = |request: &&Transfer| {
-            request.arrival().is_some_and(|at| at.time + REACTION < next.sent.time)
-        };
-        if stalled.iter().any(|request| {
-            (request.dest == next.src || request.dest == first.src) && was_idle(request)
-        }) {
-            return None;
-        }
         path.push(next);
     }
 }

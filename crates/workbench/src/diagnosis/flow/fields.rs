@@ -19,6 +19,13 @@ pub(super) fn child(field: Field, step: impl Hash) -> Field {
     FxBuildHasher.hash_one((field, step))
 }
 
+/// A hash of a message's type, and of the names and JSON types of its fields.
+pub(super) fn shape(message: &Transfer) -> Field {
+    let payload = message.payload();
+    let fields = payload.iter().map(|(name, part)| (name, std::mem::discriminant(part)));
+    fields.fold(child(0, message.kind()), child)
+}
+
 /// Scans the messages of one run.
 pub(super) struct Scanner<'a> {
     ids: &'a FxHashMap<ClientValue, ValueId>,

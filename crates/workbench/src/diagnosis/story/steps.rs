@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use crate::diagnosis::recording::{Call, Fault, Incident, Recording, Transfer};
 use crate::diagnosis::trail::Step;
-use crate::diagnosis::values::ClientValue;
+use crate::diagnosis::values::{Body, ClientValue};
 use crate::diagnosis::wording::{self, clip, name, seconds};
 use crate::text::grouped;
 use crate::trace::HostEvent;
@@ -33,8 +33,10 @@ impl Recording {
         read: &Transfer,
         value: &ClientValue,
     ) -> Vec<Step> {
-        let outcome = text!(", without value {}", value.bare());
-        vec![self.step(&[read], None, Some(outcome))]
+        // In other replies, what the node did return is the evidence.
+        let is_list = value.key.is_none() || read.kind() == Some("poll");
+        let outcome = is_list.then(|| text!(", without value {}", value.bare()));
+        vec![self.step(&[read], Some(value), outcome)]
     }
 
     /// One step for similar messages. A long payload is cut to the part about `focus`.
@@ -77,18 +79,16 @@ impl Recording {
             }
             Some(_) => Text::default(),
         };
-        let outcome = outcome.unwrap_or_else(|| self.outcome(first));
-        let short = match payload.values().next() {
-            Some(only) if payload.len() == 1 => only.clone(),
-            _ => Json::Object(payload.clone()),
-        };
-        let short = quote(&short, QUOTE_CHARS[0], focus);
+        let outcome = outcome.unwrap_or_else(|| self.outcome(first, focus));
+        let short = summarize(first, &payload, focus);
         let full = quote(&Json::Object(payload), QUOTE_CHARS[1], focus);
         // In the full trail, the reply to a client is a step of its own.
         let operation = self.call_of(first).filter(|_| first.src.is_client());
         let suffix = operation.map_or_else(|| outcome.clone(), |call| text!(" ({})", call.name()));
+        let is_final = operation.is_some_and(|call| call.invocation.get("final?").is_some());
+        let prefix = if is_final { "final " } else { "" };
         let descriptions = [
-            text!("{kind}{}{}{}{}", short, &fate, outcome, &repeats),
+            text!("{prefix}{kind}{}{}{}{}", short, &fate, outcome, &repeats),
             text!("{kind}{}{}{}{}", full, fate, suffix, repeats),
         ];
         let route = text!("{} → {}", self.host(first, &first.src), self.host(first, &first.dest));
@@ -100,22 +100,43 @@ impl Recording {
     }
 
     /// How a request ended: `, acknowledged`. Empty for other messages.
-    fn outcome(&self, request: &Transfer) -> Text {
+    fn outcome(&self, request: &Transfer, focus: Option<&ClientValue>) -> Text {
         let Some(reply) = self.reply_to(request) else {
             let is_unanswered = request.is_request() && request.arrival().is_some();
             return if is_unanswered { ", no reply".into() } else { Text::default() };
         };
+        let completion = self.call_of(request).and_then(|call| call.completion.as_ref());
+        let is_malformed = completion.is_some_and(|(_, end)| end.exception().is_some());
         let payload = reply.payload();
-        match payload.values().next() {
+        match reply.error_code() {
             _ if reply.loss().is_some() && reply.is_internal() => ", reply dropped".into(),
-            _ if reply.is_error() => match reply.error_code() {
-                Some(code) => text!(", error {}", code.0.to_string()),
-                None => ", error without a code".into(),
-            },
-            None => ", acknowledged".into(),
-            Some(only) if payload.len() == 1 => text!(", returned {}", wording::json(only)),
-            Some(_) => text!(", returned {}", wording::json(&Json::Object(payload))),
+            Some(code) => text!(", error {}", code.0.to_string()),
+            None if reply.is_error() => ", error without a code".into(),
+            None if is_malformed => ", malformed reply".into(),
+            None if payload.is_empty() => ", acknowledged".into(),
+            None => text!(", returned{}", summarize(reply, &payload, focus)),
         }
+    }
+}
+
+/// A payload in a few words, after a space. Uses the terms of the clients' and services' protocols
+/// where they apply.
+fn summarize(message: &Transfer, payload: &Body, focus: Option<&ClientValue>) -> Text {
+    let field = |name: &str| payload.get(name).filter(|_| !message.is_between_nodes());
+    let brief = |value: &Json| quote(value, QUOTE_CHARS[0], focus);
+    if let Some(key) = field("key").map(wording::json) {
+        return match (field("from").zip(field("to")), field("value").or(field("msg"))) {
+            (Some((from, to)), _) => text!(" key {} from{} to{}", key, brief(from), brief(to)),
+            (None, Some(value)) => text!("{} to key {}", brief(value), key),
+            (None, None) => text!(" key {}", key),
+        };
+    }
+    if let Some(offset) = field("offset") {
+        return text!(" offset{}", brief(offset));
+    }
+    match payload.values().next() {
+        Some(only) if payload.len() == 1 => brief(only),
+        _ => brief(&Json::Object(payload.clone())),
     }
 }
 
@@ -126,7 +147,10 @@ fn quote(payload: &Json, limit_chars: usize, focus: Option<&ClientValue>) -> Tex
     }
     let text = payload.to_string();
     let start = focus.and_then(|focus| match &focus.key {
-        Some(key) => text.find(&format!("\"{key}\":")),
+        // An entry of a map, or a part of a transaction.
+        Some(key) => text
+            .find(&format!("\"{key}\":"))
+            .or_else(|| text[..text.find(&format!("\",{key},"))?].rfind('[')),
         None => [",", "]"]
             .iter()
             .find_map(|end| text.find(&format!(",{}{end}", focus.value)))

@@ -70,7 +70,7 @@ fn cause_of_split(found: u64, service_key: &str, rival: Option<Json>) -> Option<
     script.rpc("n2", "lin-kv", write(found), json!({"type": "write_ok"}));
     script.rpc("n1", "lin-kv", write(5), json!({"type": "write_ok"}));
     script.reply(cas, json!({}));
-    script.cause("nonlinearizable", &[cas])
+    script.cause("not-linearizable", &[cas])
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn a_failed_write_is_blamed_only_if_it_was_forwarded() {
         }
         let read = script.call("n0", json!({"type": "read", "key": 0}), json!({"value": 8}));
         script.reply(failed, json!({"type": "error", "code": 11}));
-        script.cause("nonlinearizable", &[read])
+        script.cause("not-linearizable", &[read])
     };
     assert_eq!((cause(true), cause(false)), (Some(EvidenceKind::FailedWriteVisible), None));
 }

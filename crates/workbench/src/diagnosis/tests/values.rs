@@ -81,7 +81,7 @@ fn a_value_that_is_overtaken_by_the_next_one() {
             script.deliver(copies[index]);
         }
         let read = script.call("n1", json!({"type": "read", "key": "x"}), json!({"value": 70}));
-        let trail = script.explain(&Finding::of("nonlinearizable", "", [read]));
+        let trail = script.explain(&Finding::of("not-linearizable", "", [read]));
         let is_of_y = |claim: &Claim| matches!(claim, Claim::Carries { message, .. } if *message == copies[2]);
         assert!(!trail.claims().iter().any(is_of_y), "a value is not found under another key");
         trail.cause_kind()
@@ -94,7 +94,7 @@ fn a_read_that_returns_a_value_is_not_said_to_lack_it() {
     let mut script = Script::new();
     script.call("n0", json!({"type": "write", "key": 0, "value": 7}), json!({}));
     let read = script.call("n1", json!({"type": "read", "key": 0}), json!({"value": 7}));
-    assert_eq!(script.cause("nonlinearizable", &[read]), None);
+    assert_eq!(script.cause("not-linearizable", &[read]), None);
 }
 
 fn send(value: u64) -> Json {
@@ -145,6 +145,21 @@ fn polls_that_disagree_with_sends_in_one_way() {
     assert_eq!(cause(json!([[0, 12], [1, 13]])), Some(EvidenceKind::ShiftedOffsets));
     assert_eq!(cause(json!([[12, 1], [13, 2]])), Some(EvidenceKind::ShiftedOffsets));
     assert_eq!(cause(json!([[1, 12], [1, 13]])), None);
+}
+
+#[test]
+fn polls_that_start_after_the_requested_offset() {
+    let cause = |offset: u64| {
+        let mut script = Script::new();
+        script.call("n0", send(12), json!({"offset": 0}));
+        script.call("n0", send(13), json!({"offset": 1}));
+        for offset in [0, offset] {
+            let request = json!({"type": "poll", "offsets": {"9": offset}});
+            script.call("n0", request, json!({"msgs": {"9": [[1, 13]]}}));
+        }
+        script.explain(&about_key("lost-write", &[], "9", &[12])).cause_kind()
+    };
+    assert_eq!((cause(0), cause(1)), (Some(EvidenceKind::ExclusivePoll), None));
 }
 
 #[test]
