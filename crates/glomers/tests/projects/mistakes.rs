@@ -2,7 +2,6 @@
 //! names it, in its first sentence or in the reasons for a missed limit. The tests of the web page
 //! use the same files.
 
-use std::fmt::Write;
 use std::fs;
 use std::path::PathBuf;
 
@@ -41,8 +40,8 @@ fn assert_named_first(number: &str) {
     let said = &ended.expect_code(1).stdout;
     let first =
         said.lines().find(|line| line.starts_with("Analysis invalid!")).expect("it is invalid");
-    let place: &str = if first.contains("Expected net.") { said } else { first };
-    assert!(place.contains(expected["says"].as_str().expect("a text")), "{said}");
+    let report: &str = if first.contains("Expected net.") { said } else { first };
+    assert!(report.contains(expected["says"].as_str().expect("a text")), "{said}");
 }
 
 macro_rules! mistakes {
@@ -53,27 +52,10 @@ macro_rules! mistakes {
         })*
 
         #[test]
-        fn every_challenge_has_a_mistake_and_the_book_lists_them() {
+        fn every_challenge_has_a_mistake() {
             let numbers: Vec<&str> =
                 challenges::ALL.iter().map(|challenge| challenge.number).collect();
             assert_eq!(numbers, [$($number),*]);
-            let mut table = String::from("| challenge | mistake | the report says |\n\
-                |---|---|---|\n");
-            for number in numbers {
-                let text = fs::read_to_string(programs().join(format!("{number}.js")))
-                    .expect("it is there");
-                let mistake = text
-                    .lines()
-                    .nth(1)
-                    .and_then(|line| line.strip_prefix("// "))
-                    .expect("a comment");
-                let says = expected()[number]["says"].as_str().expect("a text").to_owned();
-                let _ = writeln!(table, "| {number} | {mistake} | {says} |");
-            }
-            let page = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-                .join("../../docs/src/what-nodes-get-wrong.md");
-            let page = fs::read_to_string(page).expect("the page is there");
-            assert!(page.contains(&table), "the page needs this table:\n{table}");
         }
     };
 }

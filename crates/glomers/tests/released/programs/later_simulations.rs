@@ -144,7 +144,7 @@ mod simulations {
         let script = "at 1s for 500ms kill all\nwhen n1 sends tell 3 times, after 10ms for 100ms \
             cut n1 from n2";
         let lost = set().nemesis_script(script).run(Server::forgetful);
-        lost.assert_invalid("is missing");
+        lost.assert_invalid("is lost");
         let again = Simulation::replay(&lost.replay.to_string()).run(Server::forgetful);
         assert_eq!(
             (again.validity, again.failure.clone()),
@@ -255,7 +255,7 @@ mod own_workload {
             [Simulation::of(&TICKETS).setting("windows", "3"), Simulation::of_file(FILE)]
         {
             simulation.clone().node_count(1).run(Booth::router).assert_valid();
-            simulation.node_count(2).run(Booth::router).assert_invalid("Id 1 was returned twice");
+            simulation.node_count(2).run(Booth::router).assert_invalid("The id 1 was given to");
         }
     }
 }
