@@ -200,7 +200,7 @@ const CASES: &[Case] = &[
         "an exception is answered with error 13",
         "echo",
         "def handle(r):\n    reply(r, {'type': 'error', 'code': 13, 'text': \"KeyError: 'ecko'\"})",
-        &["`echo` requests failed with error 13 (crash)", "KeyError: 'ecko'", "node-logs/n0.log"],
+        &["`echo` requests failed with error 13 (crash)", "KeyError: 'ecko'", "handler crashed"],
     ),
     python(
         "no handler for a type",
@@ -245,14 +245,14 @@ const CASES: &[Case] = &[
         "unique-ids --node-count 2",
         "count = 0\ndef handle(r):\n    global count\n    count += 1\n    reply(r, {'type': \
          'generate_ok', 'id': count})",
-        &["was returned twice", "both generated id"],
+        &["both generated id"],
     ),
     python(
         "a handler sleeps in the reading loop",
         "echo --time-limit 7 --rate 2",
         "def handle(r):\n    time.sleep(5.5)\n    reply(r, {'type': 'echo_ok', 'echo': \
          r['body']['echo']})",
-        &["arrived after the request had timed out", "blocks other messages"],
+        &["arrived after the request had timed out", "delays every later message"],
     ),
     python(
         "a handler waits for a reply that only the reading loop could give it",

@@ -61,7 +61,8 @@ fn one_failure_is_one_group_whichever_node_it_happens_to() {
 #[test]
 fn the_headline_of_a_run_of_the_first_release_is_explained_too() {
     let sandbox = Sandbox::new();
-    run(&sandbox, "test --seed 7 --nodes n1,n2", "wrong-echo").expect_code(1);
+    run(&sandbox, "test --seed 7 --nodes n1,n2 --expect net.clients.msg-count<1", "wrong-echo")
+        .expect_code(1);
     let why = || sandbox.glomers("why store/current").stdout;
     let now = why();
     let mut run: serde_json::Value =
@@ -250,10 +251,7 @@ fn the_cause_is_named_in_any_encoding_and_a_repaired_node_passes() {
         let (journal, headline, cause) = diagnosis(&sandbox);
         assert_eq!(cause, expected, "{report}");
         if mistake == "shared-variable" {
-            assert!(
-                report.contains("reply to operation"),
-                "the finding names the cause:\n{report}"
-            );
+            assert!(report.contains("another request"), "the finding names the cause:\n{report}");
         }
         encodings::assert_no_false_claim(&journal, &headline);
         sandbox.glomers(format!("{line} repaired")).expect_code(0);

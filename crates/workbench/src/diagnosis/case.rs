@@ -52,9 +52,9 @@ impl<'a> Case<'a> {
         calls.drain(..calls.len().saturating_sub(MAX_CALLS));
         if calls.is_empty() && question.is_about_liveness() && run.truncated_at.is_none() {
             let last_result =
-                run.calls.iter().rposition(|call| call.has_result() && !call.is_local());
+                run.calls.iter().rposition(|call| call.has_result() && call.has_request());
             let later = &run.calls[last_result.map_or(0, |index| index + 1)..];
-            calls.extend(later.iter().find(|call| !call.is_local()));
+            calls.extend(later.iter().find(|call| call.has_request()));
         }
         let mut case = Self {
             run,

@@ -31,7 +31,7 @@ type Detector = fn(&Case<'_>) -> Option<Evidence>;
 const DETECTORS: &[&[Detector]] = &[
     OF_PREFIX,
     &[crashes::unexpected_reply, crashes::uncaught_timeout],
-    &[handlers::failing_handler],
+    &[handlers::failing_handler, handlers::failing_client_handler],
     &[waits::wait_cycle],
     &[
         results::zero_value,

@@ -13,7 +13,7 @@ use super::values::ClientValue;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum EvidenceKind {
-    /// Every request of one type between nodes failed with the same error.
+    /// A handler is missing, or crashes.
     FailingHandler,
     /// A node exited after a reply to a message that had no `msg_id`.
     UnexpectedReply,

@@ -145,6 +145,11 @@ impl Recording {
         sent.filter(|sent| sent.src == request.dest && sent.is_internal())
     }
 
+    /// Whether a node handled a request without contacting another node or a service.
+    pub(super) fn is_local(&self, request: &Transfer) -> bool {
+        self.sent_while_handling(request).next().is_none()
+    }
+
     /// The messages in which a node passed on the payload of a request unchanged.
     pub(super) fn forwards<'a>(
         &'a self,
@@ -265,9 +270,9 @@ impl Call {
         self.completion.as_ref().is_some_and(|(_, end)| end.is_ok() || end.is_refused())
     }
 
-    /// Whether the client completed it without sending a request.
-    pub(super) fn is_local(&self) -> bool {
-        self.requests.is_empty()
+    /// Whether the client sent a request for it. Some operations only change the client.
+    pub(super) fn has_request(&self) -> bool {
+        !self.requests.is_empty()
     }
 
     pub(super) fn ends_before(&self, sequence: u64) -> bool {

@@ -10,7 +10,6 @@ use serde_json::Value as Json;
 
 use super::delivery::RETRY_HINT;
 use super::missed_writes::explain_unreachable;
-use super::results::is_local;
 use crate::diagnosis::case::{Add, Case, Ledger};
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::reach::Reach;
@@ -92,7 +91,7 @@ pub(super) fn cached_read(case: &Case<'_>) -> Option<Evidence> {
         access.is_change() && case.store().is_data(access) && access.reply.sequence() < ledger.end
     })?;
     let evidence = Evidence::cause(EvidenceKind::CachedRead, sentence);
-    is_local(run, ledger.read).then(|| evidence.steps(run.show(&[last.request, ledger.read])))
+    run.is_local(ledger.read).then(|| evidence.steps(run.show(&[last.request, ledger.read])))
 }
 
 /// The extra copies of messages that the reader received add up to the error.

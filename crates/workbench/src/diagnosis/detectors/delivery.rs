@@ -4,7 +4,6 @@ use glomers_check::text;
 use glomers_protocol::NodeId;
 
 use super::missed_writes::has_healed;
-use super::results::is_local;
 use crate::diagnosis::case::{Case, Gap};
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::flow::{Flow, ValueId};
@@ -21,7 +20,7 @@ const DUPLICATES: [&str; 3] = ["duplicated", "duplicate", "duplicate-elements"];
 /// Adjusts the evidence about a gap to the kind of request that missed the write.
 pub(super) fn advise(run: &Recording, gap: &Gap<'_>, evidence: Evidence) -> Evidence {
     let is_local_read =
-        !gap.is_of_set() && gap.read.kind() == Some("read") && is_local(run, gap.read);
+        !gap.is_of_set() && gap.read.kind() == Some("read") && run.is_local(gap.read);
     let hint = "the node replied from its own copy. A linearizable read must first confirm that \
         the copy is current.";
     evidence.only_if(gap.is_decisive).hint_if(is_local_read, hint)

@@ -1,4 +1,4 @@
-//! Types of request between nodes that never work.
+//! Handlers that are missing, crash, or never reply.
 
 use glomers_check::text;
 use glomers_protocol::ErrorCode;
@@ -50,6 +50,29 @@ pub(super) fn failing_handler(case: &Case<'_>) -> Option<Evidence> {
     let evidence = Evidence::cause(EvidenceKind::FailingHandler, sentence).only_if(is_relevant);
     let hint = format!("register a handler for `{kind}`, as for the clients' requests.");
     Some(evidence.hint_if(is_missing, &hint).steps(run.show(&[request])))
+}
+
+/// The handler of a client's request is missing or crashed, without involving another host.
+pub(super) fn failing_client_handler(case: &Case<'_>) -> Option<Evidence> {
+    let (run, request) = (case.run, failed_request(case)?);
+    let (node, kind) = (name(&request.dest), kind(request));
+    let (sentence, hint) =
+        match run.reply_to(request).filter(|_| run.is_local(request))?.error_code()? {
+            ErrorCode::NOT_SUPPORTED => (
+                text!("{} reported that it does not support `{kind}` (error 10).", node),
+                format!("register a handler for `{kind}`."),
+            ),
+            ErrorCode::CRASH => (
+                text!("{} reported that its `{kind}` handler crashed (error 13).", node),
+                "the node's stderr may have the stack trace.".to_owned(),
+            ),
+            _ => return None,
+        };
+    Some(
+        Evidence::cause(EvidenceKind::FailingHandler, sentence)
+            .hint(&hint)
+            .steps(run.show(&[request])),
+    )
 }
 
 /// An operation failed after its node had sent a type of request that is never answered.

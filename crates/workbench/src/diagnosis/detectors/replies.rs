@@ -95,7 +95,7 @@ pub(super) fn not_relayed(case: &Case<'_>) -> Option<Evidence> {
 /// Where a request or its reply ended up.
 pub(super) fn no_reply(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
-    let call = case.calls.iter().find(|call| !call.has_result() || call.is_local())?;
+    let call = case.calls.iter().find(|call| !call.has_result() || !call.has_request())?;
     let operation = call.name();
     let Some(request) = run.requests_of(call).last() else {
         let sentence = text!("{} sent no request.", operation).capitalized();
@@ -135,5 +135,11 @@ pub(super) fn no_reply(case: &Case<'_>) -> Option<Evidence> {
     evidence.steps.extend(run.show(run.reply_to(request).as_slice()));
     let incidents = run.incidents_of(&request.dest, request.sequence()..run.handling(request).end);
     evidence.steps.extend(incidents.take(2).map(Incident::step));
+    let is_slow =
+        run.reply_to(request).is_some_and(|reply| ended.is_some_and(|ended| ended < reply.sent));
+    let is_undisturbed = run.incidents_of(&request.dest, 0..u64::MAX).next().is_none();
+    let hint = "the node contacted no other host in that time. A handler that sleeps or blocks \
+        delays every later message.";
+    let evidence = evidence.hint_if(is_slow && is_undisturbed && run.is_local(request), hint);
     Some(evidence.only_if(explains && failed_request(case).is_some()))
 }

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
-use crate::diagnosis::recording::{Recording, Transfer};
+use crate::diagnosis::recording::Transfer;
 use crate::diagnosis::values::{self, ClientValue, plain};
 use crate::diagnosis::wording::{clip, name, seconds};
 use crate::text::count;
@@ -228,14 +228,9 @@ pub(super) fn duplicate_id(case: &Case<'_>) -> Option<Evidence> {
     };
     // The hints are about ids that a node generates alone, and it may already use its name.
     let has_name = first.dest != second.dest && id.contains(first.dest.as_str());
-    let has_hint = is_local(run, first) && is_local(run, second) && !has_name;
+    let has_hint = run.is_local(first) && run.is_local(second) && !has_name;
     let evidence = Evidence::cause(EvidenceKind::DuplicateId, sentence);
     Some(evidence.hint_if(has_hint, hint).steps(steps))
-}
-
-/// Whether a node replied without contacting another host.
-pub(super) fn is_local(run: &Recording, request: &Transfer) -> bool {
-    run.sent_while_handling(request).next().is_none()
 }
 
 /// Whether a text is a large integer that is exactly how a double prints.
