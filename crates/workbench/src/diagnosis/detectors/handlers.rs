@@ -39,7 +39,7 @@ pub(super) fn failing_handler(case: &Case<'_>) -> Option<Evidence> {
     };
     let error = error(reply);
     let sentence = match is_missing {
-        true => text!("{} has no handler for `{kind}`: it replied with {error}.{others}", node),
+        true => text!("{} has no handler for `{kind}`: it replied with error 10.{others}", node),
         false => text!("{} answered {}'s `{kind}` with {error}.{others}", node, name(&request.src)),
     };
     // The defect explains missing data and missing replies, but not every other failure.

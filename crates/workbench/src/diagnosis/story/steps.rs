@@ -136,6 +136,10 @@ fn summarize(message: &Transfer, payload: &Body, focus: Option<&ClientValue>) ->
     }
     match payload.values().next() {
         Some(only) if payload.len() == 1 => brief(only),
+        // Leave room on the line for the reason of the drop.
+        _ if message.loss().is_some() => {
+            quote(&Json::Object(payload.clone()), QUOTE_CHARS[0] / 2, focus)
+        }
         _ => brief(&Json::Object(payload.clone())),
     }
 }
