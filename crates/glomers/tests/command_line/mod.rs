@@ -104,7 +104,7 @@ const TYPED: [(&str, i32, &str); 28] = [
     ),
     ("list", 0, "echo/"),
     ("version", 0, "glomers 0."),
-    ("init gossip --language python", 0, "for challenge 1"),
+    ("init gossip --language python", 0, "Created gossip"),
     ("explain 3c", 0, "3c: Broadcast under partitions"),
     ("explain broadcast", 0, "\n\ntopology\n\n"),
     ("doc getting-started", 0, "# "),
@@ -183,7 +183,7 @@ fn an_invalid_run_suggests_commands_that_work() {
     quiet.expect_code(1).expect_said(&["Analysis invalid!"]);
     assert_eq!((quiet.stdout.lines().count(), &*quiet.stderr), (1, ""), "only the verdict");
     let ended = sandbox.glomers(hostile("wrong-echo", ""));
-    ended.expect_code(1).expect_said(&[r#""type":"echo_ok""#, "report.html"]);
+    ended.expect_code(1).expect_said(&["client 0 → n0", "report.html"]);
     let commands =
         ended.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split_once("/glomers "));
     let commands: Vec<&str> = commands.map(|(_, words)| words).collect();

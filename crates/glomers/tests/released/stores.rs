@@ -20,7 +20,7 @@ const RUNS: &[(&str, &str, i32, &str)] = &[
     ("46833b5", "echo/20261223T100238.757Z", 2, "exited with status 1"),
     ("46833b5", "lin-kv/20261223T100238.753Z", 2, ""),
     ("46833b5", "txn-rw-register/20261223T100120.811Z", 0, ""),
-    ("46833b5", "unique-ids/20261223T100200.289Z", 1, "operation 7 (generate"),
+    ("46833b5", "unique-ids/20261223T100200.289Z", 1, "generate (operation 7)"),
     ("4ed5946", "broadcast/20261223T094845.604Z", 0, ""),
     ("4ed5946", "g-set/20261223T095157.089Z", 1, "add 7"),
     ("4ed5946", "jobs/20261223T092803.968Z", 1, "dequeue"),
@@ -97,6 +97,8 @@ fn the_command_of_an_old_run_still_describes_the_same_test() {
     copy(&kept("stores/4ed5946/kafka"), &sandbox.store().join("kafka"));
     let shown = sandbox.glomers("store show kafka/20261223T092816.052Z");
     shown.expect_code(0).expect_said(&[" --txn --revision 0 -- kafka"]);
+    // The three crashes of its clients are deliberate, and don't count as operations.
+    shown.expect_said(&["24 (24 ok, 0 failed, 0 unknown)"]);
 }
 
 #[test]

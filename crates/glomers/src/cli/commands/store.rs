@@ -234,8 +234,9 @@ fn shown(run: &RunPath, summary: &RunSummary) -> String {
     };
     row("workload", summary.workload.clone().unwrap_or_default());
     row("started", run.started().map(|time| time.to_string()).unwrap_or_default());
-    if let Some(operations) = operations(summary) {
-        row("operations", operations);
+    if let Some((count, outcomes)) = summary.operations.zip(summary.outcomes) {
+        let (count, [ok, unknown, failed]) = (text::grouped(count), outcomes.map(text::grouped));
+        row("operations", format!("{count} ({ok} ok, {failed} failed, {unknown} unknown)"));
     }
     for (name, figure) in &summary.figures {
         row(name, format!("{}", (figure * 1000.0).round() / 1000.0));
@@ -252,22 +253,6 @@ fn shown(run: &RunPath, summary: &RunSummary) -> String {
     let mut text = wrap::hang(&text::escape_lines(&summary.sentence()), &head, "", columns) + "\n";
     text.extend(summary.findings.iter().map(|finding| verdict::item(&finding.sentence, columns)));
     format!("{text}\n{}\n", table.trim_fmt())
-}
-
-/// The operations by outcome. As in the verdict, the deliberate crashes of kafka's clients are
-/// counted separately.
-fn operations(summary: &RunSummary) -> Option<String> {
-    let (count, [ok, unknown, failed]) = summary.operations.zip(summary.outcomes)?;
-    let crashes = summary.functions.iter().find(|(function, _)| function == "crash");
-    let crashes = crashes.map_or(0, |(_, [_, _, unknown, _])| *unknown);
-    let [count, ok, failed, unknown] =
-        [count.saturating_sub(crashes), ok, failed, unknown.saturating_sub(crashes)]
-            .map(text::grouped);
-    let mut text = format!("{count} ({ok} ok, {failed} failed, {unknown} unknown)");
-    if crashes > 0 {
-        text.push_str(&format!(", plus {}", text::count(crashes, "deliberate client restart")));
-    }
-    Some(text)
 }
 
 impl PruneArguments {

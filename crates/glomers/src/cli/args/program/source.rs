@@ -72,7 +72,8 @@ impl Project {
             directory => format!("(cd {directory} && {build})"),
         };
         let product = shell::path(&directory.join(product));
-        let advice = format!("Build it first:\n  {command}\nThen pass {product} instead.");
+        let prefix = if product.contains('/') { "" } else { "./" };
+        let advice = format!("Build it first:\n  {command}\nThen pass {prefix}{product} instead.");
         directory.join(manifest).is_file().then_some(advice)
     }
 }
