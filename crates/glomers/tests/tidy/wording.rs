@@ -37,14 +37,28 @@ const REJECTED: &[(&str, &str)] = &[
     ("licences?|centres?|fulfil|analyse[d]?", "the American spelling"),
 ];
 
-/// Released names that contain a rejected word, and so can't change.
-const RELEASED: &[&str] = &[];
+/// Released names and keys that contain a rejected word, and correct phrases that contain one.
+const RELEASED: &[&str] = &[
+    "tested_too_little",
+    ".behaviour",
+    "behaviour:",
+    "`behaviour`",
+    "\"time-out\"",
+    "\"nobody\"",
+    "kill nobody",
+    "cut nobody",
+    "`time-out`",
+    "carry_out, carry_out_in_order",
+    "licences.txt",
+    "there is no",
+    "There is no",
+];
 
 const FOLDERS: [&str; 7] = ["bench", "crates", "docs", "nodes", "packaging", "playground", "tests"];
 
 /// Folders and files that are generated, or that quote earlier versions.
 const EXEMPT: [&str; 6] =
-    ["target", "node_modules", "tests/api", "tests/released", "released.rs", "tidy/wording.rs"];
+    ["target", "node_modules", "tests/api", "released", "released.rs", "tidy/wording.rs"];
 
 const EXTENSIONS: [&str; 14] = [
     "rs", "md", "py", "js", "mjs", "ts", "go", "java", "toml", "html", "txt", "yml", "patch",
