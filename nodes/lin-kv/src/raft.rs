@@ -50,6 +50,8 @@ pub struct Tuning {
     pub snapshot_at: u64,
     /// How many applied entries remain after a snapshot, for followers that are a little behind.
     pub kept_entries: u64,
+    /// The maximum number of entries in one request; at least one is sent.
+    pub max_entries: usize,
     /// The promises for which the sync is skipped, like etcd's option of the same name. A power
     /// loss can then break them.
     pub unsafe_no_fsync: &'static [Promise],
@@ -62,6 +64,7 @@ impl Tuning {
         election_timeout: Duration::from_millis(400),
         snapshot_at: 4096,
         kept_entries: 1024,
+        max_entries: 1024,
         unsafe_no_fsync: &[],
     };
 }

@@ -7,8 +7,7 @@ use crate::log::{Command, DiskError, Log, Promise};
 use crate::rpcs::{AppendEntries, AppendEntriesResult, InstallSnapshot, InstallSnapshotResult};
 
 impl Raft {
-    /// Syncs the leader's log and sends the new entries: one request to each follower, however many
-    /// entries there are.
+    /// Syncs the leader's log and sends the new entries: one request to each follower.
     pub(crate) fn flush(&mut self) -> Result<(), DiskError> {
         let Role::Leader(leadership) = &mut self.role else { return Ok(()) };
         self.state.sync(Promise::Entries)?;
@@ -24,8 +23,8 @@ impl Raft {
         self.reconsider_members()
     }
 
-    /// Sends a follower the entries that it lacks. Requests are pipelined: the next one continues
-    /// from there, without waiting for the result.
+    /// Sends a follower the next batch of the entries that it lacks. Requests are pipelined: the
+    /// next one continues from there, without waiting for the result.
     fn send_entries(&mut self, peer: &NodeId) {
         let Role::Leader(leadership) = &mut self.role else { return };
         let Some(follower) = leadership.followers.get_mut(peer) else { return };
@@ -34,7 +33,9 @@ impl Raft {
         let prev_log_index = follower.next_index - 1;
         let request = match (log.from(follower.next_index), log.term_at(prev_log_index)) {
             (Some(entries), Some(prev_log_term)) => {
-                let (entries, leader_commit) = (entries.to_vec(), self.applied.last_included_index);
+                let batch = entries.iter().take(self.tuning.max_entries.max(1));
+                let entries: Vec<_> = batch.cloned().collect();
+                let leader_commit = self.applied.last_included_index;
                 let sent = sent(prev_log_index + entries.len() as u64);
                 let append = AppendEntries {
                     term,
@@ -154,6 +155,10 @@ impl Raft {
         follower.round = follower.round.max(sent.round);
         if result.success {
             follower.match_index = follower.match_index.max(sent.up_to);
+            // The last batch was full.
+            if follower.next_index <= leadership.synced_index {
+                self.send_entries(peer);
+            }
         } else {
             follower.next_index = result.conflict_index.max(follower.match_index + 1);
             self.send_entries(peer);

@@ -102,7 +102,8 @@ const MANY: Faults = Faults {
     careless: &[],
 };
 
-const TUNING: Tuning = Tuning { snapshot_at: 30, kept_entries: 10, ..Tuning::DEFAULT };
+const TUNING: Tuning =
+    Tuning { snapshot_at: 30, kept_entries: 10, max_entries: 3, ..Tuning::DEFAULT };
 
 fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
