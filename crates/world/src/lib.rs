@@ -101,9 +101,9 @@ pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
 pub use message_event::{MessageEnd, MessageEvent};
 pub use network::{
-    DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Latency, LatencyDistribution,
-    LinkDelay, LinkOrder, Links, Loss, MessageCounts, NetworkStatistics, Packet, Partition,
-    Reordering, Rule, RuleId, Scheduler, Slowness, Verdict, Waiting,
+    DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold, Latency,
+    LatencyDistribution, LinkDelay, LinkOrder, Links, Loss, MessageCounts, NetworkStatistics,
+    Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Verdict, Waiting,
 };
 pub use node_files::{VirtualLog, open_node_log};
 pub use note::{Note, NoteKind};

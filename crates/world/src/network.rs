@@ -11,6 +11,7 @@
 //! - `held`: messages that have arrived and wait, because their host is paused or has not answered
 //!   init; `readiness`: when a host counts as ready.
 //! - `restart`: which messages reach a restarted node.
+//! - `parked`: messages that a rule holds on their link.
 //! - `link_order`: whether messages between two nodes keep their order; `connections`: how they
 //!   keep it.
 //! - `order`: the policy that decides how long a message takes, and so the order of arrivals.
@@ -26,6 +27,7 @@ mod latency;
 mod link_order;
 mod message;
 mod order;
+mod parked;
 mod readiness;
 mod restart;
 mod rules;
@@ -48,10 +50,11 @@ pub use link_order::LinkOrder;
 pub(crate) use message::{Addressee, Arrival, Message, Outgoing, Sent, Trace};
 use order::ActiveOrder;
 pub use order::{DelayBounds, DeliveryOrder, LinkDelay, Scheduler, Waiting};
+use parked::Parked;
 use rules::Rules;
 pub use rules::{
-    Duplication, Flakiness, Links, Loss, Packet, Partition, Reordering, Rule, RuleId, Slowness,
-    Verdict,
+    Duplication, Flakiness, Hold, Links, Loss, Packet, Partition, Reordering, Rule, RuleId,
+    Slowness, Verdict,
 };
 pub use statistics::{MessageCounts, NetworkStatistics};
 
@@ -70,6 +73,7 @@ pub(crate) struct Network {
     in_flight: InFlightStore,
     connections: Connections,
     rules: Rules,
+    parked: Parked,
     statistics: NetworkStatistics,
     next_message: u64,
     latency_random: Random,
@@ -102,6 +106,7 @@ impl Network {
             in_flight: InFlightStore::default(),
             connections: Connections::default(),
             rules: Rules::default(),
+            parked: Parked::default(),
             statistics: NetworkStatistics::default(),
             next_message: 0,
             latency_random: Random::derive(options.seed, "network"),
@@ -255,6 +260,7 @@ impl Network {
             self.arrivals.plan(until, slot);
             return None;
         }
+        let was_parked = self.parked.take_released(slot);
         let InFlight { arrival, body, has_arrived } = self.in_flight.take(slot);
         self.endpoints.get_mut(arrival.dest).in_flight_bytes -= weight(&body);
         let arrived = if has_arrived {
@@ -265,7 +271,12 @@ impl Network {
             None
         } else {
             let dest = self.current_receiver(&arrival);
-            self.judge_arrival(now, Arrival { dest, ..arrival }, &body, trace)
+            let arrival = Arrival { dest, ..arrival };
+            if was_parked {
+                self.find_receiver(now, arrival, DropReason::DeadHost, trace)
+            } else {
+                self.judge_arrival(now, arrival, &body, trace)
+            }
         };
         let Some(arrival) = arrived else {
             self.recycle(body);
@@ -324,6 +335,10 @@ impl Network {
     ) -> Option<Arrival> {
         // Fault rules do not apply to the network's own notices.
         if !self.rules.is_empty() && !self.is_announcer(arrival.src) {
+            if let Some(rule) = self.holder(now, &arrival, body) {
+                self.park(now, rule, arrival, body, trace);
+                return None;
+            }
             let packet = packet(&self.endpoints, &arrival, body, now);
             let mut decision = self.rules.on_deliver(&packet);
             if arrival.connection.is_some() {

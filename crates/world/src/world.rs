@@ -327,6 +327,7 @@ impl World {
     /// Ends a network fault. Does nothing if it has already ended.
     pub fn remove_rule(&mut self, rule: RuleId) {
         if self.network.remove_rule(rule) {
+            self.network.unpark(self.clock.now(), rule);
             self.records.journal.append(self.clock.now(), WireEntry::RuleRemoved { rule: rule.0 });
         }
     }

@@ -115,6 +115,9 @@ impl Network {
             return Some(now);
         }
         arrival.connection?;
+        if self.parked.is_behind_released(slot) {
+            return Some(now);
+        }
         let arrival = arrival.clone();
         let (connection, to) = self.connection_of(&arrival)?;
         let (number, until) = connection.ends[to].held_up?;

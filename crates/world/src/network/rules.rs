@@ -1,9 +1,10 @@
 //! Network faults: rules that inspect a packet and return a verdict.
 //!
 //! - `links`: [`Links`], the links that a rule affects.
-//! - `partition`, `loss`, `duplication`, `lateness`: the common rules.
+//! - `partition`, `loss`, `duplication`, `lateness`, `hold`: the common rules.
 
 mod duplication;
+mod hold;
 mod lateness;
 mod links;
 mod loss;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 pub use duplication::Duplication;
 use glomers_node::{NodeId, Random, Time};
+pub use hold::Hold;
 pub use lateness::{Reordering, Slowness};
 pub use links::Links;
 pub use loss::{Flakiness, Loss};
@@ -44,6 +46,12 @@ pub trait Rule {
     /// Looks at a message as it is due, just before its receiver sees it.
     fn on_deliver(&mut self, _packet: &Packet<'_>, _random: &mut Random) -> Verdict {
         Verdict::Pass
+    }
+
+    /// Whether a message that is due waits until this rule is removed. No rule applies to a held
+    /// message again.
+    fn holds(&mut self, _packet: &Packet<'_>) -> bool {
+        false
     }
 }
 
@@ -162,6 +170,11 @@ impl Rules {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.installed.is_empty()
+    }
+
+    /// The first rule that holds the packet.
+    pub(crate) fn holder(&mut self, packet: &Packet<'_>) -> Option<RuleId> {
+        self.installed.iter_mut().find_map(|each| each.rule.holds(packet).then_some(each.id))
     }
 
     pub(crate) fn on_send(&mut self, packet: &Packet<'_>) -> Decision {

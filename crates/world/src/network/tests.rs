@@ -6,6 +6,7 @@ use std::fmt::{self, Write as _};
 use super::*;
 
 mod connections;
+mod holds;
 mod restarts;
 
 /// A network whose trace is text, driven by hand.
