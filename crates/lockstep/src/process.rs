@@ -117,6 +117,11 @@ impl Process {
         self.tree.may_have_written()
     }
 
+    /// Whether the program has called `fsync` or `fdatasync` on a file of its own.
+    pub fn has_synced(&self) -> bool {
+        self.tree.has_synced
+    }
+
     /// Kills every process of the program, as SIGKILL does, and waits until they are gone. Does
     /// nothing if it has ended.
     pub fn kill(&mut self) {

@@ -13,6 +13,7 @@ pub(crate) struct Tree {
     never: std::convert::Infallible,
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) is_paused: bool,
+    pub(crate) has_synced: bool,
     pub(crate) counters: Counters,
     pub(crate) notices: Vec<Notice>,
 }

@@ -56,6 +56,10 @@ trait Files {
     fn replace(&mut self, name: &str, bytes: &[u8]) -> io::Result<()>;
     fn sync(&mut self) -> Result<(), StorageError>;
 
+    fn has_synced(&self) -> bool {
+        false
+    }
+
     /// Fault injection, only for tests and simulations.
     fn crash(&mut self, _loss: CrashLoss, _random: &mut Random) {}
     fn fail_after(&mut self, _calls: u64, _kind: io::ErrorKind) {}
@@ -212,6 +216,12 @@ impl Storage {
     /// reload the state from the files.
     pub fn sync(&self) -> Result<(), StorageError> {
         self.files.borrow_mut().sync()
+    }
+
+    /// Whether any file has been made durable, for tests and simulations. Always `false` for files
+    /// in a directory.
+    pub fn has_synced(&self) -> bool {
+        self.files.borrow().has_synced()
     }
 
     /// Simulates a crash of the node's machine, for tests and simulations. Does nothing to files in

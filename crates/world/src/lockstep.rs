@@ -219,6 +219,10 @@ impl SteppedProgram for Lockstep {
         self.process.is_networked().then(|| self.process.has_news())
     }
 
+    fn has_synced(&self) -> bool {
+        self.process.has_synced()
+    }
+
     fn kill(&mut self) -> io::Result<()> {
         self.process.kill();
         match self.kill_loss {

@@ -48,6 +48,10 @@ impl Files for Memory {
         Ok(())
     }
 
+    fn has_synced(&self) -> bool {
+        !self.durable.is_empty()
+    }
+
     fn fail_after(&mut self, calls: u64, kind: ErrorKind) {
         self.failure = Some((calls, kind));
     }

@@ -27,6 +27,11 @@ pub trait SteppedProgram: fmt::Debug {
         None
     }
 
+    /// Whether the program is known to have synced a file.
+    fn has_synced(&self) -> bool {
+        false
+    }
+
     /// Ends the program, and applies the kill's data loss to its files. It is not stepped again.
     ///
     /// # Errors

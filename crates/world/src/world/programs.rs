@@ -327,6 +327,12 @@ impl World {
         }
     }
 
+    /// Whether the host is a program under virtual time that has synced a file.
+    pub fn has_synced(&self, host: HostIndex) -> bool {
+        let engine = self.hosts[host.slot()].program().map(|program| &program.engine);
+        matches!(engine, Some(Engine::Stepped(stepped)) if stepped.has_synced())
+    }
+
     /// Kills a program.
     pub(crate) fn end_program(&mut self, host: HostIndex) {
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };

@@ -25,6 +25,8 @@ impl Tree {
         if kind != SFlag::S_IFREG.bits() && kind != SFlag::S_IFDIR.bits() {
             return Ok(Action::Execute);
         }
+        // Loggers sync the standard error stream, which may be a file.
+        self.has_synced |= registers.argument(0) > libc::STDERR_FILENO as u64;
         self.on_disk(|disk| disk.sync(&File::from(file)));
         Ok(Action::Return(0))
     }

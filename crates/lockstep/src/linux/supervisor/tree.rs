@@ -77,6 +77,7 @@ pub(crate) struct Tree {
     /// Whether a process has begun to read standard input.
     pub(crate) has_read_input: bool,
     pub(crate) is_paused: bool,
+    pub(crate) has_synced: bool,
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) counters: Counters,
     pub(crate) notices: Vec<Notice>,
@@ -123,6 +124,7 @@ impl Tree {
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
             has_read_input: false,
             is_paused: false,
+            has_synced: false,
             exit: None,
             counters: Counters::default(),
             notices: Vec::new(),
