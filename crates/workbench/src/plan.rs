@@ -112,10 +112,25 @@ pub struct Plan {
     /// 10 s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_limit: Option<Duration>,
+    /// How the load differs from Maelstrom's. Only sweeps change it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub load: Load,
     /// The revision of the simulation's rules; see [`Plan::REVISION`]. A stored plan keeps its
     /// revision, so that it replays exactly.
     #[serde(default, skip_serializing_if = "is_default")]
     pub revision: u32,
+}
+
+/// Changes to a workload's operations that expose more bugs. The default is Maelstrom's load.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Load {
+    /// Whether most operations go to the node that the adversary is attacking, and every write to a
+    /// register has a unique value.
+    pub is_aimed: bool,
+    /// Whether the rate rises to thousands of operations per second in short bursts.
+    pub has_bursts: bool,
 }
 
 #[doc(hidden)]
@@ -172,6 +187,7 @@ impl Plan {
             fresh_chance: None,
             message_limit: None,
             cpu_limit: None,
+            load: Load::default(),
             revision: Self::REVISION,
         }
     }

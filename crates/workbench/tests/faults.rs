@@ -340,6 +340,19 @@ fn the_script_of_a_random_run_replays_its_faults() {
 }
 
 #[test]
+fn the_adversary_kills_nodes_without_storage_only_if_kills_are_allowed() {
+    let kills = |allowed: &str| {
+        let run = |seed| {
+            let simulation = simulation(&[nemeses::ADVERSARY], seed);
+            simulation.setting("nemesis-adversary-faults", allowed).run(Gossip::router).faults
+        };
+        (0..3).map(run).collect::<String>().matches("kill").count()
+    };
+    assert_eq!(kills("kill-durable"), 0);
+    assert!(kills("kill") > 3);
+}
+
+#[test]
 fn the_faults_of_a_run_are_recovered_from_any_prefix_of_its_history() {
     let script = "at 100ms for 2s cut n0 from n1\nat 200ms for 300ms cut n2 to n3\nat 400ms kill \
         n4\nat 500ms for 1s lose 30%\nwhen n1 sends rumor 9 times for 1s delay n0 to n1 by 5ms";

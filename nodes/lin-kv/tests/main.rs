@@ -1,5 +1,6 @@
 //! The integration tests of this crate, linked as one program.
 
+mod adversary;
 #[path = "../../../tests/caught.rs"]
 mod caught;
 mod cluster;

@@ -22,7 +22,7 @@ const SCRIPT: &str = "nemesis-script";
 /// All topics, with one sentence each: the services, the faults, and the fault script.
 pub fn topics() -> impl Iterator<Item = (&'static str, &'static str)> {
     let services = glomers_world::services::ALL.iter().map(|service| (service.name, service.doc));
-    let faults = nemeses::ALL.iter().map(|fault| (fault.name, fault.doc));
+    let faults = nemeses::definitions().map(|fault| (fault.name, fault.doc));
     services.chain(faults).chain([(SCRIPT, nemeses::script::DOC)])
 }
 

@@ -178,7 +178,7 @@ impl fmt::Debug for CheckedPlan {
 /// Checks the names and numbers in a plan.
 fn check_values(plan: &Plan) -> Result<(), PlanError> {
     if let Some(name) = plan.nemesis.iter().find(|name| nemeses::find(name).is_none()) {
-        let known = nemeses::names().collect::<Vec<_>>().join(", ");
+        let known = nemeses::definitions().map(|fault| fault.name).collect::<Vec<_>>().join(", ");
         return Err(PlanError::UnknownFault { name: name.clone(), known });
     }
     for (index, node) in plan.nodes.iter().enumerate() {

@@ -272,6 +272,12 @@ impl Cluster {
         self.is_running(world, node) && self.servers[node].is_paused
     }
 
+    /// Whether the node has synced a file, and so is meant to survive a kill.
+    pub(crate) fn has_synced(&self, world: &World, node: usize) -> bool {
+        self.servers[node].storage.has_synced()
+            || self.running_host(world, node).is_some_and(|host| world.has_synced(host))
+    }
+
     /// Kills a node. It loses its memory, and as much storage as the plan says. Does nothing if it
     /// is not running.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) {

@@ -2,10 +2,11 @@
 //!
 //! Random faults, one per file, alternately start and end, with random pauses that average
 //! `--nemesis-interval`. Each has its own schedule and random stream, so disabling one does not
-//! affect the others. A [`script`] lists faults with their times. In both cases a fault is a value,
-//! which `fault` injects and heals. The faults of any run can be written as a script that replays
-//! them.
+//! affect the others. The `adversary` reacts to the traffic instead. A [`script`] lists faults with
+//! their times. In each case a fault is a value, which `fault` injects and heals. The faults of any
+//! run can be written as a script that replays them.
 
+pub(crate) mod adversary;
 mod asymmetric;
 mod description;
 mod duplication;
@@ -30,6 +31,7 @@ use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::World;
 
+use self::adversary::{Adversary, Order};
 pub use self::description::describe;
 use self::fault::{Fault, Injection};
 use self::script::{Request, ScriptRun, Start, Statement};
@@ -47,10 +49,11 @@ pub struct Definition {
     pub explanation: &'static str,
     /// Its options.
     pub settings: &'static [&'static Setting],
-    build: fn(&Settings) -> Generator,
+    /// `None` for the adversary, which has no schedule.
+    build: Option<fn(&Settings) -> Generator>,
 }
 
-/// Every fault, in alphabetical order.
+/// Every random fault, in alphabetical order.
 pub const ALL: &[Definition] = &[
     asymmetric::DEFINITION,
     duplication::DEFINITION,
@@ -65,7 +68,15 @@ pub const ALL: &[Definition] = &[
     slow::DEFINITION,
 ];
 
-/// The names of all faults.
+/// The name of the fault that aims at the current coordinator, instead of acting at random.
+pub const ADVERSARY: &str = adversary::DEFINITION.name;
+
+/// Every fault that a plan can name: the adversary, and the random faults.
+pub fn definitions() -> impl Iterator<Item = &'static Definition> + Clone {
+    [&adversary::DEFINITION].into_iter().chain(ALL)
+}
+
+/// The names of all random faults.
 pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.iter().map(|definition| definition.name)
 }
@@ -85,7 +96,7 @@ pub fn all_but(excluded: &[&str]) -> Vec<&'static str> {
 
 /// The fault of that name.
 pub fn find(name: &str) -> Option<&'static Definition> {
-    ALL.iter().find(|definition| definition.name == name)
+    definitions().find(|definition| definition.name == name)
 }
 
 /// Generates a fault each time one starts. Uses only the given stream, and consumes the same amount
@@ -132,6 +143,7 @@ pub(crate) struct InjectionId(usize);
 pub(crate) struct Nemesis {
     schedules: Vec<Schedule>,
     script: ScriptRun,
+    adversary: Option<Adversary>,
     mean_pause: Duration,
     /// When every fault ends, if that is before the end of the operations.
     heal_at: Option<Time>,
@@ -161,29 +173,56 @@ impl Nemesis {
     /// The faults of a plan: random ones, each with its own stream of the seed, and those of its
     /// script.
     pub(crate) fn new(plan: &Plan, script: &[Statement], world: &mut World) -> Self {
-        let schedule = |definition: &Definition| Schedule {
-            name: definition.name,
-            generate: (definition.build)(&plan.settings),
-            random: Random::derive(plan.seed, &format!("nemesis {}", definition.name)),
-            due: Time::ZERO + plan.nemesis_delay,
-            active: None,
+        let schedule = |definition: &Definition| {
+            Some(Schedule {
+                name: definition.name,
+                generate: (definition.build?)(&plan.settings),
+                random: Random::derive(plan.seed, &format!("nemesis {}", definition.name)),
+                due: Time::ZERO + plan.nemesis_delay,
+                active: None,
+            })
         };
         let schedules = ALL
             .iter()
             .filter(|definition| plan.nemesis.iter().any(|name| name == definition.name))
-            .map(schedule)
+            .filter_map(schedule)
             .collect();
         let script = ScriptRun::start(script.to_vec(), world);
         let heals_early = !plan.liveness.is_zero() && !plan.nemesis.is_empty();
         let heal_at =
             heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
-        Self { schedules, script, mean_pause: plan.nemesis_interval, heal_at, ..Self::default() }
+        let has_adversary = plan.nemesis.iter().any(|name| name == ADVERSARY);
+        let adversary = has_adversary.then(|| Adversary::start(plan, world));
+        Self {
+            schedules,
+            script,
+            adversary,
+            mean_pause: plan.nemesis_interval,
+            heal_at,
+            ..Self::default()
+        }
     }
 
     /// When it acts next, counted from the first operation.
     pub(crate) fn due(&self) -> Option<Time> {
         let of_schedules = self.schedules.iter().map(|schedule| schedule.due);
-        of_schedules.chain(self.script.due()).chain(self.heal_at).min()
+        of_schedules
+            .chain(self.script.due())
+            .chain(self.adversary.as_ref().map(Adversary::due))
+            .chain(self.heal_at)
+            .min()
+    }
+
+    /// The index of the node that the adversary is attacking.
+    pub(crate) fn victim(&self) -> Option<usize> {
+        self.adversary.as_ref()?.victim()
+    }
+
+    /// Records that an operation has succeeded.
+    pub(crate) fn observe_success(&mut self, now: Time) {
+        if let Some(adversary) = &mut self.adversary {
+            adversary.observe_success(now);
+        }
     }
 
     /// Acts, if something is due.
@@ -197,6 +236,7 @@ impl Nemesis {
         if self.heal_at.is_some_and(|at| at <= now) {
             self.heal_at = None;
             self.schedules.clear();
+            self.adversary = None;
             self.is_healing = true;
         }
         if let Some(id) = self.settled_change(&context) {
@@ -206,6 +246,9 @@ impl Nemesis {
             if let Some(step) = self.act_at_random(index, now, &mut context) {
                 return Some(step);
             }
+        }
+        if let Some(step) = self.obey_adversary(now, &mut context) {
+            return Some(step);
         }
         loop {
             if self.is_healing {
@@ -243,6 +286,7 @@ impl Nemesis {
         cluster: &mut Cluster,
     ) -> Vec<Step> {
         (self.schedules, self.script, self.heal_at) = (Vec::new(), ScriptRun::default(), None);
+        self.adversary = None;
         let mut context = FaultContext { world, cluster };
         let ids: Vec<InjectionId> = self.active.iter().map(|(id, _)| *id).collect();
         ids.into_iter().filter_map(|id| self.end(id, now, &mut context)).collect()
@@ -251,6 +295,16 @@ impl Nemesis {
     /// The faults so far, as a script that replays them.
     pub(crate) fn script(&self) -> FaultScript {
         script_of(&self.record)
+    }
+
+    /// Executes the adversary's next order. Both ends of an attack name it in the history.
+    fn obey_adversary(&mut self, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
+        let next_id = InjectionId(self.record.len());
+        let step = match self.adversary.as_mut()?.next(now, next_id, context)? {
+            Order::Begin(fault) => self.begin(fault.name(), fault, Value::Nil, now, context).1,
+            Order::End(id) => self.end(id, now, context)?,
+        };
+        Some(Step { request: Value::string(&step.fault), ..step })
     }
 
     /// An active membership change that has finished, if any.

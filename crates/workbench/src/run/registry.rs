@@ -47,7 +47,7 @@ pub(crate) fn is_of_fault(name: &str) -> bool {
 /// Every setting, once for each workload or fault that has it.
 pub fn settings() -> impl Iterator<Item = SettingOwner> {
     let workloads = workloads::all().map(|owner| (OwnerKind::Workload, owner.name, owner.settings));
-    let faults = nemeses::ALL.iter().map(|owner| (OwnerKind::Fault, owner.name, owner.settings));
+    let faults = nemeses::definitions().map(|owner| (OwnerKind::Fault, owner.name, owner.settings));
     workloads.chain(faults).flat_map(|(kind, name, settings)| {
         settings.iter().map(move |setting| SettingOwner { kind, name, setting })
     })

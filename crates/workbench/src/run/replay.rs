@@ -28,7 +28,7 @@ pub use story::story;
 
 use super::nemeses::script;
 use super::{CheckedPlan, PlanError, registry};
-use crate::plan::{FaultScript, Plan, PlannedDelay, PlannedOperation};
+use crate::plan::{FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
 
 /// The format that is read and written. The line `format 1` may be left out.
 const FORMAT: &str = "1";
@@ -74,6 +74,7 @@ impl Replay {
             operations: Some(plan.operations.unwrap_or_default()),
             nemesis: Vec::new(),
             nemesis_delay: Duration::ZERO,
+            load: Load::default(),
             settings: plan.settings.without(registry::is_of_fault),
             ..plan
         })?;

@@ -229,6 +229,8 @@ impl<'a> Runner<'a> {
                 self.record_step(step)?;
             }
             self.clients.follow_members(&mut self.cluster, &mut self.world);
+            let victim = self.nemesis.victim().filter(|_| self.plan.load.is_aimed);
+            self.clients.free.favor(victim, self.plan.nodes.len());
             let wake = loop {
                 match generator.next(&mut self.clients.context(now)) {
                     Next::Operation(request) => self.invoke(generator, request),
@@ -279,7 +281,9 @@ impl<'a> Runner<'a> {
         let spread: Box<dyn Generator> = if let Some(operations) = &self.plan.operations {
             Box::new(Scripted::new(generated, operations, self.plan.concurrency))
         } else if self.plan.rate_hz > 0.0 {
-            Box::new(Stagger::new(self.plan.rate_hz, generated))
+            Box::new(
+                Stagger::new(self.plan.rate_hz, generated).with_bursts(self.plan.load.has_bursts),
+            )
         } else {
             Box::new(Idle)
         };
@@ -322,6 +326,9 @@ impl<'a> Runner<'a> {
         while let Some((thread, mut operation)) = self.clients.next_completed() {
             self.record(&mut operation);
             generator.observe(thread, &operation);
+            if operation.kind == OperationKind::Ok {
+                self.nemesis.observe_success(self.elapsed());
+            }
             let is_unknown = operation.kind == OperationKind::Info;
             self.observer.operation(operation);
             if is_unknown {

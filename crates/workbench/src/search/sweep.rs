@@ -5,11 +5,13 @@
 //!   their strength, the latency and the rate, within the bounds of the plan. Groce, Zhang, Eide,
 //!   Chen and Regehr, "Swarm Testing" (2012): a test that omits features finds bugs that a test
 //!   with all of them hides.
+//! - `aim`: the seeds that use the adversary, and the default faults;
 //! - `inconclusive`: runs with too few operations for a verdict;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `report`: the failures in groups, and the verdict.
 
+mod aim;
 mod behavior;
 mod goals;
 mod inconclusive;
@@ -24,6 +26,7 @@ use glomers_check::Validity;
 use glomers_world::LatencyDistribution;
 use serde::{Deserialize, Serialize};
 
+pub use self::aim::with_default_faults;
 use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
 pub use self::goals::Goals;
@@ -59,6 +62,9 @@ pub struct SeedResult {
     pub sentence: String,
     /// How many operations were invoked.
     pub operations: u64,
+    /// How many of them succeeded, if the run had faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub succeeded_under_faults: Option<u64>,
     /// How long the run took in virtual time, in milliseconds.
     pub virtual_ms: u64,
     /// The hash over every event.
@@ -123,6 +129,8 @@ impl SeedResult {
             tested_too_little: is_inconclusive,
             sentence,
             operations: conclusion.counts.invoked,
+            succeeded_under_faults: (!conclusion.faults.text().is_empty())
+                .then_some(conclusion.counts.ok),
             virtual_ms: conclusion.ended_at.as_ns() / 1_000_000,
             trace_hash: conclusion.trace_hash,
             behaviour: behavior,

@@ -107,13 +107,40 @@ pub struct Stagger<G> {
     mean_pause_ns: f64,
     due: Time,
     was_blocked: bool,
+    has_bursts: bool,
 }
 
 impl<G: Generator> Stagger<G> {
     /// Spreads `inner`. The rate is in operations a second and above zero.
     pub fn new(rate_hz: f64, inner: G) -> Self {
         assert!(rate_hz > 0.0, "the rate must be above zero, but is {rate_hz}");
-        Self { inner, mean_pause_ns: 1e9 / rate_hz, due: Time::ZERO, was_blocked: false }
+        Self {
+            inner,
+            mean_pause_ns: 1e9 / rate_hz,
+            due: Time::ZERO,
+            was_blocked: false,
+            has_bursts: false,
+        }
+    }
+
+    /// Adds a burst at the end of every four seconds: 30 ms at 2,000 operations per second.
+    pub(crate) fn with_bursts(self, has_bursts: bool) -> Self {
+        Self { has_bursts, ..self }
+    }
+
+    /// The time of the operation after one at `from`, for a random `factor` with a mean of 1.
+    fn after(&self, from: Time, factor: f64) -> Time {
+        const PERIOD_NS: u64 = 4_000_000_000;
+        const BURST_NS: u64 = 30_000_000;
+        const BURST_PAUSE_NS: f64 = 500_000.0;
+        let pause_ns = (factor * self.mean_pause_ns) as u64;
+        let until_burst_ns = (PERIOD_NS - BURST_NS).saturating_sub(from.as_ns() % PERIOD_NS);
+        let limit_ns = match until_burst_ns {
+            _ if !self.has_bursts => u64::MAX,
+            0 => (factor * BURST_PAUSE_NS) as u64,
+            _ => until_burst_ns,
+        };
+        from + Duration::from_nanos(pause_ns.min(limit_ns))
     }
 }
 
@@ -126,8 +153,7 @@ impl<G: Generator> Generator for Stagger<G> {
         match next {
             Next::Operation(_) => {
                 let from = if self.was_blocked { context.now } else { self.due };
-                let pause_ns = context.random.f64() * 2.0 * self.mean_pause_ns;
-                self.due = from + Duration::from_nanos(pause_ns as u64);
+                self.due = self.after(from, context.random.f64() * 2.0);
                 self.was_blocked = false;
             }
             Next::WhenFree => self.was_blocked = true,
@@ -231,6 +257,29 @@ mod tests {
             times.len()
         );
         assert!(times.iter().all(|at| *at < Time::ZERO + limit));
+    }
+
+    #[test]
+    fn bursts_add_many_operations_in_a_short_time() {
+        let stagger = Stagger::new(10.0, echo()).with_bursts(true);
+        let times = invocations(&mut TimeLimit::new(Duration::from_secs(8), stagger), 3);
+        let in_burst = |at: &&Time| at.as_ns() % 4_000_000_000 >= 3_970_000_000;
+        let count = times.iter().filter(in_burst).count();
+        assert!((100..140).contains(&count), "{count} operations in two bursts");
+        assert!((60..100).contains(&(times.len() - count)), "{} in all", times.len());
+    }
+
+    #[test]
+    fn a_favored_node_gets_most_operations_while_it_has_free_threads() {
+        let (mut random, mut free) = (Random::derive(1, "workload"), FreeThreads::all(6));
+        free.favor(Some(1), 3);
+        let mut favored = |free: &FreeThreads| {
+            (0..1000).filter(|_| free.pick(&mut random).expect("a thread is free") % 3 == 1).count()
+        };
+        assert!((750..850).contains(&favored(&free)));
+        free.take(1);
+        free.take(4);
+        assert_eq!(favored(&free), 0);
     }
 
     #[test]

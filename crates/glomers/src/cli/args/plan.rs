@@ -25,6 +25,9 @@ use super::workload::WorkloadArguments;
 use crate::cli::error::CliError;
 use crate::platform::system::HAS_PROCESSES;
 
+/// Turns off the default faults of a sweep.
+const NO_FAULTS: &str = "none";
+
 /// The options of a plan.
 #[derive(Debug, Args)]
 pub(crate) struct PlanArguments {
@@ -80,12 +83,12 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "KIND", default_value = "random")]
     schedule: Schedule,
 
-    /// Comma-separated faults to inject. `glomers explain FAULT` describes each one.
+    /// Comma-separated faults to inject, or `none`. `glomers explain FAULT` describes each one.
     #[arg(
         long,
         value_name = "FAULTS",
         value_delimiter = ',',
-        value_parser = values::Name::new(nemeses::names())
+        value_parser = values::Name::new(nemeses::definitions().map(|fault| fault.name).chain([NO_FAULTS]))
     )]
     nemesis: Vec<String>,
 
@@ -191,8 +194,11 @@ impl PlanArguments {
     ) -> Result<CheckedPlan, CliError> {
         let plan = self.unchecked(seed)?;
         let registered = self.registered.without_unused(&plan, sources)?;
-        if self.nemesis.is_empty() {
+        if plan.nemesis.is_empty() {
             sources.warn_unused(&["nemesis-interval", "nemesis-delay"], "without --nemesis");
+        }
+        if plan.nemesis == [nemeses::ADVERSARY] {
+            sources.warn_unused(&["nemesis-interval"], "with the adversary, which times itself");
         }
         if self.latency.is_zero() && self.latency_dist != Distribution::Constant {
             sources.warn_unused(&["latency-dist"], "without a --latency above 0");
@@ -221,7 +227,7 @@ impl PlanArguments {
             },
             links: self.links,
             schedule: self.schedule,
-            nemesis: self.nemesis.clone(),
+            nemesis: self.nemesis.iter().filter(|name| *name != NO_FAULTS).cloned().collect(),
             nemesis_interval: self.nemesis_interval,
             nemesis_delay: self.nemesis_delay,
             nemesis_kill_storage: self.nemesis_kill_storage,
@@ -238,8 +244,8 @@ impl PlanArguments {
     }
 
     fn check(&self, plan: Plan) -> Result<CheckedPlan, CliError> {
-        let may_kill =
-            plan.nemesis_script.is_some() || self.nemesis.iter().any(|fault| fault == "kill");
+        let may_kill = plan.nemesis_script.is_some()
+            || self.nemesis.iter().any(|fault| fault == "kill" || fault == nemeses::ADVERSARY);
         if plan.nemesis_kill_storage != KillStorage::Kept && !may_kill {
             let text =
                 "--nemesis-kill-storage has no effect unless nodes are killed. Add --nemesis kill.";

@@ -211,6 +211,11 @@ impl Sources {
         &self.path[0]
     }
 
+    /// Whether the command names a challenge, whose official options then apply.
+    pub(crate) fn has_challenge(&self) -> bool {
+        self.entries.iter().any(|entry| entry.source == Source::Challenge)
+    }
+
     pub(super) fn command(&self) -> &Command {
         &self.command
     }

@@ -96,11 +96,14 @@ impl SweepArguments {
             return exhaustive::run(&plan, &settings, arrivals, self.format, self.quiet);
         }
         warn_about_one_seed(sources);
-        warn_about_unchecked_recovery(&plan, settings.mode);
         if self.out.is_some() {
             sources.warn_unused(&["store"], "with --out, since no run is stored");
         }
         let swarm = if self.fixed { Swarm::NONE } else { open_choices(sources) };
+        let is_bare = !sources.has("nemesis") && !sources.has_challenge() && !plan.has_faults();
+        let faulty = sweep::with_default_faults(&plan).filter(|_| is_bare && swarm.faults);
+        let plan = faulty.map_or(Ok(plan), CheckedPlan::new)?;
+        warn_about_unchecked_recovery(&plan, settings.mode);
         let shard = self.seeds_of_shard()?;
         let (seeds, mut file, mut results) = match &self.out {
             None => (Vec::from([shard.clone()]), None, Results::default()),
@@ -135,6 +138,9 @@ impl SweepArguments {
         let skipped = total(&results.missing(shard));
         let report = results.report().with_skipped(skipped);
         let mut summary = Summary::of_sweep(&plan, &self.seeds, &report);
+        if is_bare && plan.nodes.len() > 1 {
+            self.format.print_prose(&describe_default_faults(&plan))?;
+        }
         self.format.print_prose(&summary.details)?;
         if file.is_none() && !is_interrupted {
             for (group, failure) in
@@ -196,6 +202,19 @@ pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> Strin
 /// The number of seeds in these ranges.
 pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
     seeds.iter().map(|range| range.end - range.start).sum()
+}
+
+/// The faults of a sweep that names none, and how to add more.
+fn describe_default_faults(plan: &Plan) -> String {
+    if plan.nemesis.is_empty() {
+        return "No faults were injected. To add some: --nemesis adversary,partition,loss\n\n"
+            .to_owned();
+    }
+    format!(
+        "Faults: {}.\nOnly nodes that sync files are killed. For more faults, or for none, use\n  \
+         --nemesis adversary,kill,duplication    --nemesis none\n\n",
+        plan.nemesis.join(", ")
+    )
 }
 
 /// Warns about the options with which the nodes are not required to recover from faults.

@@ -20,13 +20,13 @@ is neither symmetric nor transitive.
 It finds protocols that assume that a reply can take the request's path back, and failure detectors
 that suspect nodes that are alive but can't reach them.",
     settings: &[&LINKS],
-    build: |settings| {
+    build: Some(|settings| {
         let share = settings.fraction(&LINKS);
         Box::new(move |nodes, random| {
             let cut = choose(share, nodes, random);
             Generated { fault: Fault::Cut(cut), request: Value::record([("links", share)]) }
         })
-    },
+    }),
 };
 
 const LINKS: Setting = Setting {

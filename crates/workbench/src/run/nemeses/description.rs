@@ -9,7 +9,8 @@ use super::links::BadLinks;
 /// cut off from n0 and n2`, `the partition heals`. `None` for any other operation; for the start of
 /// other network faults, use the description in the journal.
 pub fn describe(operation: &Operation) -> Option<String> {
-    if operation.process != Process::Nemesis || operation.value.is_nil() {
+    let is_request = operation.value.is_nil() || operation.value.as_str().is_some();
+    if operation.process != Process::Nemesis || is_request {
         return None;
     }
     let text = match operation.f.as_str() {
@@ -21,6 +22,7 @@ pub fn describe(operation: &Operation) -> Option<String> {
         "stop-loss" => "message loss ends",
         "stop-flaky" => "the flaky links recover",
         "stop-slow" => "the slow links recover",
+        "stop-hold" => "the held messages are released",
         "stop-duplication" => "message duplication ends",
         "stop-reordering" => "message reordering ends",
         _ => return None,

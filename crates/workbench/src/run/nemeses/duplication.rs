@@ -16,7 +16,7 @@ immediately, or later, after other messages.
 It finds handlers that are not idempotent: increments that are applied twice, votes that are counted
 twice, and replies that are matched to the wrong request.",
     settings: &[&PROBABILITY, &LAG],
-    build: |settings| {
+    build: Some(|settings| {
         let (probability, lag) = (settings.fraction(&PROBABILITY), settings.duration(&LAG));
         Box::new(move |_, _| {
             let strength = [("probability", probability), ("lag-ms", lag.as_secs_f64() * 1e3)];
@@ -25,7 +25,7 @@ twice, and replies that are matched to the wrong request.",
                 request: Value::record(strength),
             }
         })
-    },
+    }),
 };
 
 const PROBABILITY: Setting = Setting {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use glomers_check::{Name, Value};
 use glomers_protocol::NodeId;
 use glomers_world::{
-    Duplication, Flakiness, Links, Loss, Partition, Reordering, Rule, RuleId, Slowness, World,
+    Duplication, Flakiness, Hold, Links, Loss, Partition, Reordering, Rule, RuleId, Slowness, World,
 };
 
 use super::links::BadLinks;
@@ -22,6 +22,8 @@ pub(crate) enum Fault {
     Slow { nodes: Vec<NodeId>, delay: Duration },
     /// Messages on these links are delayed.
     Delay { links: BadLinks, delay: Duration },
+    /// Messages on these links, or only the first of them, wait until the fault ends.
+    Hold { links: BadLinks, is_once: bool },
     /// Messages between nodes are lost with this probability.
     Lose { probability: f64 },
     /// Messages between nodes arrive twice with this probability, the copy up to `lag` later.
@@ -45,6 +47,7 @@ impl Fault {
             Self::Cut(_) => "partition",
             Self::Flaky { .. } => "flaky",
             Self::Slow { .. } | Self::Delay { .. } => "slow",
+            Self::Hold { .. } => "hold",
             Self::Lose { .. } => "loss",
             Self::Duplicate { .. } => "duplication",
             Self::Reorder { .. } => "reordering",
@@ -65,7 +68,10 @@ impl Fault {
     /// Removes a node from the fault's targets. Returns `false` if no target is left.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
         match self {
-            Self::Cut(links) | Self::Flaky { links, .. } | Self::Delay { links, .. } => {
+            Self::Cut(links)
+            | Self::Flaky { links, .. }
+            | Self::Delay { links, .. }
+            | Self::Hold { links, .. } => {
                 links.leave_out(node);
                 !links.is_empty()
             }
@@ -104,6 +110,10 @@ impl Fault {
             Self::Delay { links, delay } => {
                 let rule = Slowness { links: links.to_links(), delay: *delay };
                 (Some(context.world.install_rule(rule)), links.to_value("slowed"))
+            }
+            Self::Hold { links, is_once } => {
+                let hold = if *is_once { Hold::once } else { Hold::all };
+                (Some(context.world.install_rule(hold(links.to_links()))), links.to_value("held"))
             }
             Self::Lose { probability } => {
                 of_whole_network(context.world, Loss { probability: *probability })

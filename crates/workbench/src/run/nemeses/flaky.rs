@@ -19,14 +19,14 @@ messages; the other links lose none.
 It finds nodes that keep retrying a bad link when a route through another node would work, and
 failure detectors that flap with every message that arrives.",
     settings: &[&LINKS, &PROBABILITY],
-    build: |settings| {
+    build: Some(|settings| {
         let (share, probability) = (settings.fraction(&LINKS), settings.fraction(&PROBABILITY));
         Box::new(move |nodes, random| {
             let links = choose(share, nodes, random);
             let request = Value::record([("links", share), ("probability", probability)]);
             Generated { fault: Fault::Flaky { links, probability }, request }
         })
-    },
+    }),
 };
 
 const LINKS: Setting = Setting {

@@ -17,7 +17,7 @@ down are lost.
 It finds data that was acknowledged but kept only in memory, and IDs and counters that restart from
 the beginning.",
     settings: &[&NODES],
-    build: |settings| Target::generator(settings, &NODES, Fault::Kill),
+    build: Some(|settings| Target::generator(settings, &NODES, Fault::Kill)),
 };
 
 const NODES: Setting = Setting {

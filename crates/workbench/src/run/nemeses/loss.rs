@@ -15,13 +15,13 @@ While this fault is active, every message between nodes is lost with the same pr
 It finds nodes that send a message only once. A message that must arrive needs an acknowledgment, a
 timeout, and a retry that is harmless if the first attempt did arrive.",
     settings: &[&PROBABILITY],
-    build: |settings| {
+    build: Some(|settings| {
         let probability = settings.fraction(&PROBABILITY);
         Box::new(move |_, _| Generated {
             fault: Fault::Lose { probability },
             request: Value::record([("probability", probability)]),
         })
-    },
+    }),
 };
 
 const PROBABILITY: Setting = Setting {

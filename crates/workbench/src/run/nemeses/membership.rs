@@ -17,7 +17,7 @@ members, and some of them move to each new member.
 A joining node starts under a new name. Its init message lists the members, but not the node itself.
 Once it has replied, a member receives `add_member` with the new name, and replies `add_member_ok`
 when the node is permanently a member. After an error, or 5 s without a reply, the next member is
-.
+asked.
 
 A leaving node receives `remove_member` with its own name, and replies `remove_member_ok` when the
 others no longer need it. It is then killed and never restarted. If it has not agreed within 10 s,
@@ -28,7 +28,7 @@ A node that is not a member replies to clients with error 40 (not-a-member).
 It finds majorities that are computed from the initial members, new nodes that miss earlier data,
 and data that is lost when its only replica leaves.",
     settings: &[],
-    build: |_| {
+    build: Some(|_| {
         let mut first_count = None;
         let mut newest = 0;
         Box::new(move |nodes, random| {
@@ -55,7 +55,7 @@ and data that is lost when its only replica leaves.",
                 request: Value::Vector(vec![Value::keyword(word), Value::from(node.as_str())]),
             }
         })
-    },
+    }),
 };
 
 /// The number in a name such as `n3`.
@@ -76,7 +76,7 @@ mod tests {
         for count in [1, 2, 5] {
             let mut nodes = numbered_nodes(count);
             let mut names = nodes.clone();
-            let mut choose = (DEFINITION.build)(&Settings::default());
+            let mut choose = DEFINITION.build.expect("it is random")(&Settings::default());
             let mut random = Random::derive(1, "nemesis membership");
             for _ in 0..100 {
                 match choose(&nodes, &mut random).fault {

@@ -22,14 +22,14 @@ each group still work.
 It finds nodes that assume that links work in both directions: a leader that keeps sending
 heartbeats but receives no replies, or a follower that starts one election after another.",
     settings: &[&NODES],
-    build: |settings| {
+    build: Some(|settings| {
         let kinds = Target::of(settings, &NODES);
         Box::new(move |nodes, random| {
             let (kind, direction, cut) = choose(&kinds, nodes, random);
             let request = Value::Vector(vec![kind.to_value(), Value::keyword(direction)]);
             Generated { fault: Fault::Cut(cut), request }
         })
-    },
+    }),
 };
 
 const NODES: Setting = Setting {

@@ -24,7 +24,7 @@ fewer, some kinds cut no link; they are chosen only if the option allows no othe
 It finds nodes that wait forever for a reply, act without a majority, or never resend lost
 messages.",
     settings: &[&KINDS],
-    build: |settings| {
+    build: Some(|settings| {
         let allowed = settings.words(&KINDS);
         let kinds: Vec<Kind> =
             Kind::ALL.into_iter().filter(|kind| allowed.contains(&kind.name())).collect();
@@ -33,7 +33,7 @@ messages.",
             let cut = kind.choose(nodes, random);
             Generated { fault: Fault::Cut(cut), request: Value::keyword(kind.name()) }
         })
-    },
+    }),
 };
 
 const KINDS: Setting = Setting {
@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn every_partition_of_three_nodes_cuts_a_link() {
-        let mut choose = (DEFINITION.build)(&Settings::default());
+        let mut choose = DEFINITION.build.expect("it is random")(&Settings::default());
         let mut random = Random::derive(1, "nemesis partition");
         for _ in 0..200 {
             let Fault::Cut(links) = choose(&numbered_nodes(3), &mut random).fault else {

@@ -16,7 +16,7 @@ node that has not yet replied to init is not paused.
 It finds nodes that still act as leader after another has been elected, locks and leases that are
 used after they have expired, and timeouts that all fire at once.",
     settings: &[&NODES],
-    build: |settings| Target::generator(settings, &NODES, Fault::Pause),
+    build: Some(|settings| Target::generator(settings, &NODES, Fault::Pause)),
 };
 
 const NODES: Setting = Setting {

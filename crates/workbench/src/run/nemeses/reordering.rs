@@ -16,7 +16,7 @@ messages that were sent later arrive first.
 It finds nodes that assume that messages arrive in order: a stale value overwrites a newer one, or a
 reply to an old request is treated as current.",
     settings: &[&PROBABILITY, &DELAY],
-    build: |settings| {
+    build: Some(|settings| {
         let (probability, delay) = (settings.fraction(&PROBABILITY), settings.duration(&DELAY));
         Box::new(move |_, _| {
             let strength = [("probability", probability), ("delay-ms", delay.as_secs_f64() * 1e3)];
@@ -25,7 +25,7 @@ reply to an old request is treated as current.",
                 request: Value::record(strength),
             }
         })
-    },
+    }),
 };
 
 const PROBABILITY: Setting = Setting {

@@ -59,6 +59,9 @@ Faults
   lose 20% on n1 to n2        drop messages on these links at random
   slow n1 by 200ms            delay messages to and from these nodes
   delay n1 to n2 by 200ms     delay messages in this direction
+  hold n1 to n2               keep messages until the fault ends; then they
+                              arrive, even if the link is cut
+  hold n1 to n2 once          keep only the next message
   duplicate 10% within 1s     deliver messages twice, up to 1 s apart
   reorder 10% within 1s       delay messages at random, by up to 1 s
   kill n1, n2                 kill nodes; they restart when the fault ends
@@ -202,6 +205,8 @@ impl fmt::Display for Fault {
                 write!(formatter, "slow {} by {}", list(nodes), Span(*delay))
             }
             Self::Delay { links, delay } => write!(formatter, "delay {links} by {}", Span(*delay)),
+            Self::Hold { links, is_once: false } => write!(formatter, "hold {links}"),
+            Self::Hold { links, is_once: true } => write!(formatter, "hold {links} once"),
             Self::Lose { probability } => write!(formatter, "lose {}", Percent(*probability)),
             Self::Duplicate { probability, lag } => {
                 write!(formatter, "duplicate {} within {}", Percent(*probability), Span(*lag))

@@ -15,10 +15,10 @@ delayed by the same amount, so messages on a link keep their order. No message i
 It finds timeouts that are too short, and elections and retries that pile up when waiting would have
 been enough.",
     settings: &[&NODES, &DELAY],
-    build: |settings| {
+    build: Some(|settings| {
         let delay = settings.duration(&DELAY);
         Target::generator(settings, &NODES, move |nodes| Fault::Slow { nodes, delay })
-    },
+    }),
 };
 
 const NODES: Setting = Setting {

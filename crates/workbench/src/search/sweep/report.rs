@@ -147,10 +147,39 @@ impl Report {
             text.extend(unmet.iter().map(|goal| format!("  {}\n", escape(goal))));
             text.push('\n');
         }
+        if !is_invalid {
+            text.extend(self.progress());
+        }
         if validity == Validity::Valid && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE {
             let _ = writeln!(text, "{}", self.coverage);
         }
         text
+    }
+
+    /// The fraction of operations that succeeded in the runs with faults, if there were any.
+    pub fn success_under_faults(&self) -> Option<f64> {
+        let (mut succeeded, mut invoked) = (0, 0);
+        for result in &self.results {
+            if let Some(count) = result.succeeded_under_faults {
+                (succeeded, invoked) = (succeeded + count, invoked + result.operations);
+            }
+        }
+        (invoked > 0).then(|| succeeded as f64 / invoked as f64)
+    }
+
+    /// A line on whether the cluster made progress under its faults.
+    fn progress(&self) -> Option<String> {
+        /// A cluster that commits less than this has little to lose.
+        const LOW_PERCENT: f64 = 10.0;
+        let percent = self.success_under_faults()? * 100.0;
+        Some(if percent < LOW_PERCENT {
+            format!(
+                "The cluster made little progress: only {percent:.0}% of operations succeeded in \
+                 the runs with faults. Try fewer faults, or a longer --time-limit.\n"
+            )
+        } else {
+            format!("In the runs with faults, {percent:.0}% of operations succeeded.\n")
+        })
     }
 
     /// How many runs had this verdict.

@@ -7,8 +7,11 @@ use glomers_node::Random;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use serde::Serialize;
 
+use super::aim;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan, numbered_nodes};
+use crate::run::nemeses::ADVERSARY;
+use crate::run::nemeses::adversary::FAULTS;
 use crate::{text, workloads};
 
 /// The options of a plan that a seed may choose. The others stay as the user set them.
@@ -36,6 +39,12 @@ pub struct Swarm {
 const CALM_PERIOD: Duration = Duration::from_secs(10);
 /// The rate that the busiest seeds reach at least.
 const BUSY_HZ: f64 = 100.0;
+/// The range of rates against the adversary: enough to grow logs, and cheap enough for many seeds.
+const AIMED_HZ: (f64, f64) = (10.0, 40.0);
+/// The fraction of seeds with bursts of operations.
+const BURSTY: f64 = 0.125;
+/// Spare clients are added only up to this total.
+const MAX_SPARE_CLIENTS: usize = 75;
 /// The number of operations that fit into the time limit at the lowest rate.
 const MIN_OPERATIONS: f64 = 20.0;
 /// The recovery time must hold this many of the slowest messages in a row: a value may cross
@@ -56,87 +65,120 @@ impl Swarm {
 /// final operations is extended by ten fault-free seconds, in which the nodes must recover.
 pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     let mut varied = Plan { seed, ..plan.clone() };
-    let mut choices = Vec::new();
     let stream = |name: &str| Random::derive(seed, &format!("swarm {name}"));
+    let faults = (swarm.faults && !plan.nemesis.is_empty())
+        .then(|| vary_faults(&mut varied, &mut stream("adversary"), &mut stream("faults")));
+    varied.load.is_aimed = swarm.clients && varied.nemesis.iter().any(|name| name == ADVERSARY);
+    varied.load.has_bursts = swarm.rate && swarm.clients && stream("bursts").chance(BURSTY);
+    let mut choices = Vec::new();
     // A script of faults refers to the nodes of the plan.
     if swarm.nodes && plan.nodes.len() > 1 && plan.nemesis_script.is_none() {
-        let min = if plan.nemesis.is_empty() { 1 } else { 2 };
-        // Where the number of clients is fixed, each node still gets one.
-        let max = if swarm.clients {
-            plan.nodes.len()
-        } else {
-            plan.concurrency.clamp(1, plan.nodes.len())
-        };
-        let count = (1 + stream("nodes").below(plan.nodes.len() as u64) as usize).max(min).min(max);
-        varied.nodes = numbered_nodes(count);
-        choices.push(text::count(count as u64, "node"));
+        choices.push(vary_nodes(&mut varied, swarm, &mut stream("nodes")));
     }
     if swarm.clients {
-        // A node without a client would be asked nothing, not even at the end.
-        let min = varied.nodes.len();
-        let max = plan.concurrency.max(2 * min);
-        varied.concurrency = min + stream("clients").below((max - min + 1) as u64) as usize;
-        choices.push(text::count(varied.concurrency as u64, "client"));
+        choices.push(vary_clients(&mut varied, &mut stream("clients")));
     }
     if swarm.rate && plan.rate_hz > 0.0 {
-        let highest = BUSY_HZ.max(4.0 * plan.rate_hz);
-        let enough = MIN_OPERATIONS / plan.time_limit.as_secs_f64().max(0.001);
-        let lowest = (plan.rate_hz / 4.0).max(enough).min(highest);
-        let rate_hz = lowest * (highest / lowest).powf(stream("rate").f64());
-        varied.rate_hz = (rate_hz * 10.0).round().max(1.0) / 10.0;
-        choices.push(format!("{} operations/s", varied.rate_hz));
+        choices.push(vary_rate(&mut varied, &mut stream("rate")));
     }
     if swarm.latency {
-        let mut random = stream("latency");
-        let bound_ms = if plan.latency.is_none() { 50.0 } else { 2.0 * plan.latency.mean_ms };
-        // A third of the runs have none: then the order of messages is decided by who is scheduled
-        // first.
-        varied.latency.mean_ms = if random.chance(1.0 / 3.0) {
-            0.0
-        } else {
-            (random.f64() * bound_ms * 10.0).round() / 10.0
-        };
-        let kinds = [
-            LatencyDistribution::Constant,
-            LatencyDistribution::Uniform,
-            LatencyDistribution::Exponential,
-        ];
-        varied.latency.distribution = kinds[random.below(3) as usize];
-        if stream("long tail").chance(0.25)
-            && let Some(max_ms) = long_tail_limit_ms(plan)
-        {
-            let mean_ms = varied.latency.mean_ms.min(max_ms);
-            varied.latency = Latency { mean_ms, distribution: LatencyDistribution::LongTail };
-        }
-        let Latency { mean_ms, distribution } = varied.latency;
-        choices.push(match varied.latency.is_none() {
-            true => "no latency".to_owned(),
-            false => format!("latency {mean_ms} ms {}", name_of(distribution)),
-        });
+        choices.push(vary_latency(&mut varied, &mut stream("latency"), &mut stream("long tail")));
     }
-    if swarm.faults && !plan.nemesis.is_empty() {
-        let mut random = stream("faults");
-        let one = random.below(plan.nemesis.len() as u64) as usize;
-        varied.nemesis.retain(|_| random.chance(0.5));
-        if varied.nemesis.is_empty() {
-            // Without a fault the seed would not test what the plan asks for.
-            varied.nemesis.push(plan.nemesis[one].clone());
-        }
-        let factor = 0.2 * 10_f64.powf(random.f64());
-        let interval = plan.nemesis_interval.mul_f64(factor).min(plan.time_limit / 4);
-        let interval = interval.max(Duration::from_millis(1));
-        varied.nemesis_interval = Duration::from_millis(interval.as_millis() as u64);
-        // The options of faults that are off would be refused.
-        let unused = |name: &str| crate::run::registry::find_setting(name, &varied).is_err();
-        let settings = varied.settings.clone().without(unused);
-        varied.settings = settings;
-        let interval_s = varied.nemesis_interval.as_secs_f64();
-        choices.push(format!("{} every {interval_s} s", varied.nemesis.join(" and ")));
-    }
+    choices.extend(faults);
     if needs_calm_period(&varied) {
         add_calm_period(&mut varied);
     }
     (varied, choices.join(", "))
+}
+
+fn vary_nodes(plan: &mut Plan, swarm: Swarm, random: &mut Random) -> String {
+    let min = if plan.nemesis.is_empty() { 1 } else { 2 };
+    // If the number of clients is fixed, each node still gets one.
+    let max =
+        if swarm.clients { plan.nodes.len() } else { plan.concurrency.clamp(1, plan.nodes.len()) };
+    let mut count = 1 + random.below(plan.nodes.len() as u64) as usize;
+    // With three nodes, a single victim decides every majority.
+    if plan.nemesis == [ADVERSARY] {
+        count = if random.chance(0.75) { 3 } else { count.max(4) };
+    }
+    plan.nodes = numbered_nodes(count.max(min).min(max));
+    text::count(plan.nodes.len() as u64, "node")
+}
+
+fn vary_clients(plan: &mut Plan, random: &mut Random) -> String {
+    // A node without a client would get no request, not even a final read.
+    let min = plan.nodes.len();
+    let max = plan.concurrency.max(2 * min);
+    plan.concurrency = min + random.below((max - min + 1) as u64) as usize;
+    // The clients of a node that is cut off wait for their timeouts, so it needs spare ones. Final
+    // operations run once per client, which makes many clients expensive.
+    if plan.load.is_aimed || plan.load.has_bursts {
+        let per_node = if has_final_operations(plan) { 4 } else { 15 };
+        plan.concurrency = max.max(per_node * min).min(max.max(MAX_SPARE_CLIENTS));
+    }
+    text::count(plan.concurrency as u64, "client")
+}
+
+fn vary_rate(plan: &mut Plan, random: &mut Random) -> String {
+    let mut highest = BUSY_HZ.max(4.0 * plan.rate_hz);
+    let enough = MIN_OPERATIONS / plan.time_limit.as_secs_f64().max(0.001);
+    let mut lowest = (plan.rate_hz / 4.0).max(enough).min(highest);
+    if plan.load.is_aimed {
+        lowest = lowest.max(AIMED_HZ.0);
+        highest = lowest.max(AIMED_HZ.1).max(plan.rate_hz);
+    }
+    let rate_hz = lowest * (highest / lowest).powf(random.f64());
+    plan.rate_hz = (rate_hz * 10.0).round().max(1.0) / 10.0;
+    let bursts = if plan.load.has_bursts { " with bursts" } else { "" };
+    format!("{} operations/s{bursts}", plan.rate_hz)
+}
+
+fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) -> String {
+    const DISTRIBUTIONS: [LatencyDistribution; 3] = [
+        LatencyDistribution::Constant,
+        LatencyDistribution::Uniform,
+        LatencyDistribution::Exponential,
+    ];
+    let bound_ms = if plan.latency.is_none() { 50.0 } else { 2.0 * plan.latency.mean_ms };
+    // A third of the runs have no latency, so that scheduling alone decides the order of messages.
+    plan.latency.mean_ms = if random.chance(1.0 / 3.0) {
+        0.0
+    } else {
+        (random.f64() * bound_ms * 10.0).round() / 10.0
+    };
+    plan.latency.distribution = DISTRIBUTIONS[random.below(3) as usize];
+    if long_tail.chance(0.25)
+        && let Some(max_ms) = long_tail_limit_ms(plan)
+    {
+        let mean_ms = plan.latency.mean_ms.min(max_ms);
+        plan.latency = Latency { mean_ms, distribution: LatencyDistribution::LongTail };
+    }
+    let Latency { mean_ms, distribution } = plan.latency;
+    match plan.latency.is_none() {
+        true => "no latency".to_owned(),
+        false => format!("latency {mean_ms} ms {}", name_of(distribution)),
+    }
+}
+
+fn vary_faults(plan: &mut Plan, adversary: &mut Random, random: &mut Random) -> String {
+    let description = if aim::choose_adversary(plan, adversary) {
+        format!("{ADVERSARY} ({})", plan.settings.words(&FAULTS).join(", "))
+    } else {
+        let fallback = plan.nemesis[random.below(plan.nemesis.len() as u64) as usize].clone();
+        plan.nemesis.retain(|_| random.chance(0.5));
+        if plan.nemesis.is_empty() {
+            // Without a fault, the seed would not test what the plan asks for.
+            plan.nemesis.push(fallback);
+        }
+        let factor = 0.2 * 10_f64.powf(random.f64());
+        let interval = plan.nemesis_interval.mul_f64(factor).min(plan.time_limit / 4);
+        plan.nemesis_interval = Duration::from_millis(interval.as_millis().max(1) as u64);
+        format!("{} every {} s", plan.nemesis.join(" and "), plan.nemesis_interval.as_secs_f64())
+    };
+    // The options of faults that are off would be rejected.
+    let is_unused = |name: &str| crate::run::registry::find_setting(name, plan).is_err();
+    plan.settings = plan.settings.clone().without(is_unused);
+    description
 }
 
 /// Extends a run by a period without faults, in which the nodes must serve requests again.
@@ -164,11 +206,14 @@ fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
 /// Whether the run needs a calm period at its end, because it has no final reads to show that the
 /// nodes recover. Nodes that have lost their disks need not recover.
 fn needs_calm_period(plan: &Plan) -> bool {
-    let workload = || workloads::of(plan).map(|definition| (definition.build)(plan));
     plan.has_faults()
         && plan.liveness.is_zero()
         && plan.nemesis_kill_storage != KillStorage::Lost
-        && workload().is_ok_and(|workload| workload.final_generator.is_none())
+        && !has_final_operations(plan)
+}
+
+fn has_final_operations(plan: &Plan) -> bool {
+    workloads::of(plan).is_ok_and(|workload| (workload.build)(plan).final_generator.is_some())
 }
 
 fn name_of(distribution: LatencyDistribution) -> &'static str {

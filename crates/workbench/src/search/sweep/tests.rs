@@ -11,6 +11,7 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         tested_too_little: false,
         sentence: format!("Sentence {seed}."),
         operations,
+        succeeded_under_faults: None,
         virtual_ms: 1,
         trace_hash: seed,
         behaviour: Behavior::default(),

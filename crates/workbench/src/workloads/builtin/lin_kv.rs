@@ -1,9 +1,12 @@
 //! lin-kv: a key-value store in which every operation takes effect at one moment between its
 //! request and its reply.
 
+mod unique;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use self::unique::UniqueValues;
 use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
@@ -73,6 +76,9 @@ fn build(plan: &Plan) -> Workload {
     let timeout_ms = (10.0 * plan.latency.mean_ms).max(1000.0);
     let client = KeyValueClient { timeout: Duration::from_secs_f64(timeout_ms / 1e3) };
     let deletes = plan.settings.fraction(&DELETES);
+    if plan.load.is_aimed {
+        return Workload::new(UniqueValues::new(deletes), client);
+    }
     Workload::new(Registers::new(plan.concurrency, plan.nodes.len(), deletes), client)
 }
 

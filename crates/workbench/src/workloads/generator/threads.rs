@@ -8,18 +8,34 @@ pub struct FreeThreads {
     free: Vec<usize>,
     /// The position of each thread in `free`, or `BUSY`.
     position: Vec<usize>,
+    /// The index of a favored node, and the number of nodes.
+    favored: Option<(usize, usize)>,
 }
 
 const BUSY: usize = usize::MAX;
+/// The probability that a thread of the favored node is picked, if one is free.
+const FAVOR: f64 = 0.7;
 
 impl FreeThreads {
     /// All of `count` threads, free.
     pub fn all(count: usize) -> Self {
-        Self { free: (0..count).collect(), position: (0..count).collect() }
+        Self { free: (0..count).collect(), position: (0..count).collect(), favored: None }
     }
 
-    /// A free thread, chosen uniformly at random.
+    /// Makes [`pick`](Self::pick) favor the threads of one node, or of none.
+    pub(crate) fn favor(&mut self, node: Option<usize>, node_count: usize) {
+        self.favored = node.map(|node| (node, node_count));
+    }
+
+    /// A random free thread. Each is equally likely, unless a sweep aims the load at one node.
     pub fn pick(&self, random: &mut Random) -> Option<usize> {
+        if let Some((node, node_count)) = self.favored {
+            let favored = || self.free.iter().copied().filter(|thread| thread % node_count == node);
+            let count = favored().count() as u64;
+            if count > 0 && random.chance(FAVOR) {
+                return favored().nth(random.below(count) as usize);
+            }
+        }
         match self.free.len() {
             0 => None,
             1 => Some(self.free[0]),

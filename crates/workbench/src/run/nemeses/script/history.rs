@@ -25,9 +25,10 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 let text = request.value.as_str();
                 let mut statements = text.iter().flat_map(|_| plan.faults());
                 let statement = statements.find(|statement| Some(&*statement.to_string()) == text);
-                let fault = match statement {
-                    Some(statement) => statement.fault.clone(),
-                    None => random_fault(plan, name, &request.value, &result.value),
+                let fault = match (statement, text) {
+                    (Some(statement), _) => statement.fault.clone(),
+                    (None, Some(attack)) => parse_fault(plan, attack),
+                    (None, None) => random_fault(plan, name, &request.value, &result.value),
                 };
                 let Some(fault) = fault else { continue };
                 let due = statement.and_then(|statement| Some(now + statement.lasts?));
@@ -35,7 +36,11 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 record.push(Recorded { fault, start: now, end: None });
             }
             Action::End(name) => {
-                if let Some(index) = ending(&active, name, now) {
+                let attack = request.value.as_str().and_then(|text| parse_fault(plan, text));
+                let is_named =
+                    |fault: &Active<'_>| Some(&record[fault.index].fault) == attack.as_ref();
+                let named = active.iter().position(is_named);
+                if let Some(index) = named.or_else(|| ending(&active, name, now)) {
                     record[active.remove(index).index].end = Some(now);
                 }
             }
@@ -82,12 +87,20 @@ fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
         .or_else(|| first(&|_| true))
 }
 
+/// An attack of the adversary, which the history names at both its start and its end.
+fn parse_fault(plan: &CheckedPlan, text: &str) -> Option<Fault> {
+    super::parse::statements(&format!("at 0s {text}"), &plan.nodes).ok()?.pop()?.fault
+}
+
 /// A random fault, with its strength from the plan and its targets from the history.
 fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value) -> Option<Fault> {
-    let mut generate = (find(name)?.build)(&plan.settings);
+    let mut generate = (find(name)?.build?)(&plan.settings);
     let mut fault = generate(&plan.nodes, &mut Random::derive(0, name)).fault;
     match &mut fault {
-        Fault::Cut(links) | Fault::Flaky { links, .. } | Fault::Delay { links, .. } => {
+        Fault::Cut(links)
+        | Fault::Flaky { links, .. }
+        | Fault::Delay { links, .. }
+        | Fault::Hold { links, .. } => {
             *links = BadLinks::from_value(result)?;
         }
         Fault::Slow { nodes, .. } => *nodes = node_ids(result.as_sequence()?.get(1)?)?,

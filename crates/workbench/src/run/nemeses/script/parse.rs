@@ -11,8 +11,8 @@ use super::{ScriptError, Start, Statement, Trigger};
 use crate::plan::name_problem;
 use crate::plan::span::Span;
 
-const FAULTS: &str =
-    "cut, lose, slow, delay, duplicate, reorder, kill, pause, `NODE joins`, `NODE leaves` or heal";
+const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, `NODE joins`, \
+    `NODE leaves` or heal";
 
 pub(super) fn statements(text: &str, nodes: &[NodeId]) -> Result<Vec<Statement>, ScriptError> {
     let mut statements = Vec::new();
@@ -196,6 +196,7 @@ impl<'a> Reader<'a> {
                 self.expect("by")?;
                 Fault::Delay { links, delay: self.duration()? }
             }
+            "hold" => Fault::Hold { links: self.links()?, is_once: self.accept("once") },
             "duplicate" => {
                 let probability = self.probability()?;
                 self.expect("within")?;

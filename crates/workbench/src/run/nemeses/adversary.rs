@@ -1,0 +1,398 @@
+//! The adversary: a fault that watches the traffic between nodes, and aims at the coordinator.
+//!
+//! Random faults rarely produce the interleavings that break consensus, and several at once mostly
+//! keep the cluster down. The adversary instead attacks one leader after another, each just as the
+//! previous one returns, so that a majority keeps committing while stale leaders keep reappearing.
+//! It knows nothing about the protocol: `traffic` infers rounds and replies from the messages.
+//!
+//! Each attack is an ordinary [`Fault`] (see `attack`), so the run is recorded as a script. The
+//! adversary issues at most one order per nanosecond, which leaves that script no ties to resolve.
+
+mod attack;
+mod traffic;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers_node::{Random, Time};
+use glomers_protocol::NodeId;
+use glomers_world::World;
+
+pub(crate) use self::attack::FAULTS;
+use self::attack::{Arsenal, Attack, Move};
+use self::traffic::{Kind, Signal, Traffic};
+use super::fault::Fault;
+use super::{Definition, FaultContext, InjectionId};
+use crate::plan::Plan;
+
+pub(crate) const DEFINITION: Definition = Definition {
+    name: "adversary",
+    doc: "attacks whichever node currently leads, with the timing that breaks consensus protocols",
+    explanation: "\
+The adversary watches who sends what to whom. The node that keeps sending requests to several peers
+at once is the coordinator. The adversary isolates it, measures how long another node takes to step
+in, and scales all further timing to that. It then attacks each new coordinator just as the previous
+one returns, and backs off if no operation succeeds for a while.
+
+Each seed adds one tactic: restart a node right after it replies, hold a reply until the next round,
+or silence a node as it receives a reply. It kills only nodes that have synced a file, unless you
+also name the fault `kill`. All attacks are recorded in faults.txt.
+
+It finds stale reads, votes that are forgotten or counted in the wrong term, and committed entries
+that a new leader overwrites.",
+    settings: &[&FAULTS],
+    build: None,
+};
+
+const TICK: Duration = Duration::from_nanos(1);
+/// The failover time that is assumed until it is measured, or if no node ever takes over.
+const DEFAULT_FAILOVER: Duration = Duration::from_millis(500);
+const MIN_FAILOVER: Duration = Duration::from_millis(100);
+/// How long the cluster gets to start, and a node to take over from the first coordinator.
+const MAX_WAIT: Duration = Duration::from_secs(5);
+
+// These are multiples of the failover time.
+/// The mean interval between two attacks on the coordinator.
+const PACE: f64 = 2.4;
+/// The range of an attack's duration, unless the next attack ends it.
+const ATTACK_LENGTH: (f64, f64) = (2.0, 8.0);
+/// The range of a muted node's silence.
+const SILENCE_LENGTH: (f64, f64) = (0.6, 8.0);
+/// The range of the latency that an attack adds.
+const DELAY: (f64, f64) = (0.4, 6.0);
+/// A reply is held for at most this long.
+const MAX_HOLD: f64 = 16.0;
+/// After this long without a successful operation, the adversary backs off.
+const MAX_STALL: f64 = 10.0;
+
+/// What the adversary asks the nemesis to do.
+pub(super) enum Order {
+    Begin(Fault),
+    End(InjectionId),
+}
+
+/// The adversary of one run.
+pub(super) struct Adversary {
+    nodes: Vec<NodeId>,
+    traffic: Rc<RefCell<Traffic>>,
+    random: Random,
+    arsenal: Arsenal,
+    style: Style,
+    /// How long the cluster takes to replace its coordinator: the unit of all timing.
+    failover: Duration,
+    /// The limit of every wait, so that even a short run has several attacks.
+    max_wait: Duration,
+    phase: Phase,
+    /// When the phase next acts by itself.
+    phase_due: Time,
+    /// Pending steps, in order of time.
+    agenda: Vec<(Time, Step)>,
+    /// The attacks in progress, oldest first.
+    active: Vec<(InjectionId, Attack)>,
+    last_success: Time,
+    not_before: Time,
+}
+
+/// The choices that a seed makes once. Tactics are not combined, because they spoil each other.
+struct Style {
+    tactic: Tactic,
+    /// The probability that the tactic is applied to a novel reply.
+    eagerness: f64,
+    /// This seed's factor on [`PACE`].
+    pace: f64,
+    /// This seed's factor on the time after which a kind of message is novel again.
+    memory: f64,
+    /// How many nodes may be under attack at once. Usually a minority.
+    max_victims: usize,
+}
+
+/// The reaction to a novel reply, such as a vote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Tactic {
+    None,
+    /// Restart the node that replied, which then may have forgotten its promise.
+    Restart,
+    /// Hold the reply until its receiver begins the same kind of round again.
+    Hold,
+    /// Let the reply arrive, but drop whatever its receiver sends next.
+    Silence,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// Waits for the first successful operation.
+    Starting,
+    /// The first coordinator is isolated, until another node begins a round.
+    Measuring {
+        since: Time,
+        coordinator: usize,
+    },
+    Attacking,
+    /// All attacks have ended, until an operation succeeds again.
+    BackingOff,
+}
+
+enum Step {
+    Begin(Attack),
+    End(InjectionId),
+}
+
+impl Adversary {
+    /// Starts watching the messages of `world`.
+    pub(super) fn start(plan: &Plan, world: &mut World) -> Self {
+        let mut random = Random::derive(plan.seed, "nemesis adversary");
+        let traffic = Rc::new(RefCell::new(Traffic::new(&plan.nodes, DEFAULT_FAILOVER)));
+        let watched = Rc::clone(&traffic);
+        world.watch(move |event| watched.borrow_mut().observe(event));
+        let max_wait = MAX_WAIT.min(plan.time_limit.saturating_sub(plan.liveness) / 4).max(TICK);
+        let first = Time::ZERO + plan.nemesis_delay;
+        Self {
+            nodes: plan.nodes.clone(),
+            traffic,
+            arsenal: Arsenal::new(plan, &mut random),
+            style: Style::new(plan.nodes.len(), &mut random),
+            random,
+            failover: DEFAULT_FAILOVER.min(max_wait),
+            max_wait,
+            phase: Phase::Starting,
+            phase_due: first + max_wait,
+            agenda: Vec::new(),
+            active: Vec::new(),
+            last_success: Time::ZERO,
+            not_before: first,
+        }
+    }
+
+    /// When [`next`](Self::next) must be called.
+    pub(super) fn due(&self) -> Time {
+        if self.traffic.borrow().has_signals() {
+            return Time::ZERO;
+        }
+        let step = self.agenda.first().map_or(Time::MAX, |(at, _)| *at);
+        step.min(self.phase_due).max(self.not_before)
+    }
+
+    /// The next order, if one is due. A fault that it begins must get the id `next_id`.
+    pub(super) fn next(
+        &mut self,
+        now: Time,
+        next_id: InjectionId,
+        context: &FaultContext<'_>,
+    ) -> Option<Order> {
+        let signals = self.traffic.borrow_mut().take_signals();
+        for signal in signals {
+            self.react(now, signal, context);
+        }
+        if now < self.not_before {
+            return None;
+        }
+        if self.phase_due <= now {
+            self.advance(now, context);
+        }
+        while self.agenda.first().is_some_and(|(at, _)| *at <= now) {
+            let order = match self.agenda.remove(0).1 {
+                Step::Begin(attack) => self.begin(now, next_id, attack),
+                Step::End(id) => self.end(id),
+            };
+            if order.is_some() {
+                self.not_before = now + TICK;
+                return order;
+            }
+        }
+        None
+    }
+
+    /// Records that an operation has succeeded.
+    pub(super) fn observe_success(&mut self, now: Time) {
+        self.last_success = now;
+        if matches!(self.phase, Phase::Starting | Phase::BackingOff) {
+            self.phase_due = self.phase_due.min(now + self.failover);
+        }
+    }
+
+    /// The index of the node that was attacked last, while that attack lasts.
+    pub(super) fn victim(&self) -> Option<usize> {
+        self.victims().next_back().map(|(_, attack)| attack.node)
+    }
+
+    fn victims(&self) -> impl DoubleEndedIterator<Item = &(InjectionId, Attack)> {
+        self.active.iter().filter(|(_, attack)| attack.has_victim())
+    }
+
+    /// Takes the phase's next step.
+    fn advance(&mut self, now: Time, context: &FaultContext<'_>) {
+        let has_stalled = now.since(self.last_success) > self.units(MAX_STALL);
+        match self.phase {
+            Phase::Starting => {
+                let coordinator = self.attack_coordinator(now, self.max_wait, context);
+                self.phase = Phase::Measuring { since: now, coordinator };
+                self.phase_due = now + self.max_wait;
+            }
+            Phase::Attacking if has_stalled => {
+                let ids: Vec<InjectionId> = self.active.iter().map(|(id, _)| *id).collect();
+                ids.into_iter().for_each(|id| self.plan(now + TICK, Step::End(id)));
+                self.set_failover(self.failover.mul_f64(1.25));
+                self.phase = Phase::BackingOff;
+                self.phase_due = now + self.units(MAX_STALL);
+            }
+            Phase::Measuring { .. } | Phase::Attacking | Phase::BackingOff => {
+                if self.phase != Phase::Attacking {
+                    (self.phase, self.last_success) = (Phase::Attacking, now);
+                }
+                let lasts = self.random_units(ATTACK_LENGTH);
+                self.attack_coordinator(now, lasts, context);
+                self.postpone_attack(now);
+            }
+        }
+    }
+
+    /// Plans an attack on the coordinator, and returns its index.
+    fn attack_coordinator(
+        &mut self,
+        now: Time,
+        lasts: Duration,
+        context: &FaultContext<'_>,
+    ) -> usize {
+        let is_free = |node| self.victims().all(|(_, attack)| attack.node != node);
+        let (node, peer) = self.traffic.borrow().coordinator(is_free);
+        let may_kill = self.arsenal.may_kill(node, context);
+        let delay = self.random_units(DELAY);
+        let action = match self.phase {
+            Phase::Starting => self.arsenal.isolation(may_kill, delay),
+            _ => self.arsenal.choose(may_kill, delay, &mut self.random),
+        };
+        if let Some(action) = action {
+            self.plan(now + TICK, Step::Begin(Attack { action, node, peer, lasts }));
+        }
+        node
+    }
+
+    fn postpone_attack(&mut self, now: Time) {
+        let pace = PACE * self.style.pace * (0.5 + self.random.f64());
+        self.phase_due = now + self.units(pace).max(TICK);
+    }
+
+    fn react(&mut self, now: Time, signal: Signal, context: &FaultContext<'_>) {
+        match (signal, self.phase) {
+            (Signal::Round { node, .. }, Phase::Measuring { since, coordinator })
+                if node != coordinator =>
+            {
+                self.set_failover(now.since(since));
+                (self.phase, self.last_success) = (Phase::Attacking, now);
+                self.postpone_attack(now);
+            }
+            (Signal::Round { node, kind }, _) => {
+                let is_awaited =
+                    |attack: &Attack| attack.action == Move::Hold(kind) && attack.peer == node;
+                let held = self.active.iter().filter(|(_, attack)| is_awaited(attack));
+                let ids: Vec<InjectionId> = held.map(|(id, _)| *id).collect();
+                ids.into_iter().for_each(|id| self.plan(now + TICK, Step::End(id)));
+            }
+            (Signal::Reply { src, dest, request }, Phase::Attacking) => {
+                if self.random.chance(self.style.eagerness) {
+                    self.apply_tactic(now + TICK, src, dest, request, context);
+                }
+            }
+            (Signal::Reply { .. }, _) => {}
+        }
+    }
+
+    /// Reacts to a novel reply from `src` to `dest`.
+    fn apply_tactic(
+        &mut self,
+        at: Time,
+        src: usize,
+        dest: usize,
+        request: Kind,
+        context: &FaultContext<'_>,
+    ) {
+        let mut is_silenced = self.style.tactic == Tactic::Silence;
+        if self.style.tactic == Tactic::Restart && self.arsenal.may_kill(src, context) {
+            let lasts = Duration::from_millis(2);
+            self.plan(
+                at,
+                Step::Begin(Attack { action: Move::Restart, node: src, peer: dest, lasts }),
+            );
+            is_silenced = self.random.chance(0.5);
+        }
+        if self.style.tactic == Tactic::Hold && self.arsenal.allows(Move::Hold(request)) {
+            let (action, lasts) = (Move::Hold(request), self.units(MAX_HOLD));
+            self.plan(at, Step::Begin(Attack { action, node: src, peer: dest, lasts }));
+        }
+        if is_silenced && self.arsenal.allows(Move::Mute) {
+            let lasts = self.random_units(SILENCE_LENGTH);
+            self.plan(at, Step::Begin(Attack { action: Move::Mute, node: dest, peer: src, lasts }));
+        }
+    }
+
+    /// Begins an attack, and hands over to it from the oldest ones.
+    fn begin(&mut self, now: Time, id: InjectionId, attack: Attack) -> Option<Order> {
+        if self.active.iter().any(|(_, other)| attack.repeats(other)) {
+            return None;
+        }
+        if attack.has_victim() {
+            let mut ids: Vec<InjectionId> = self.victims().map(|(id, _)| *id).collect();
+            ids.truncate((ids.len() + 1).saturating_sub(self.style.max_victims));
+            ids.into_iter().for_each(|id| self.plan(now, Step::End(id)));
+            if self.phase == Phase::Attacking {
+                self.postpone_attack(now);
+            }
+        }
+        self.plan(now + attack.lasts, Step::End(id));
+        self.active.push((id, attack));
+        Some(Order::Begin(attack.fault(&self.nodes)))
+    }
+
+    fn end(&mut self, id: InjectionId) -> Option<Order> {
+        let index = self.active.iter().position(|(active, _)| *active == id)?;
+        self.active.remove(index);
+        Some(Order::End(id))
+    }
+
+    fn plan(&mut self, at: Time, step: Step) {
+        let index = self.agenda.partition_point(|(planned, _)| *planned <= at);
+        self.agenda.insert(index, (at, step));
+    }
+
+    fn set_failover(&mut self, failover: Duration) {
+        self.failover = failover.max(MIN_FAILOVER).min(self.max_wait);
+        self.traffic.borrow_mut().forget_after(self.units(self.style.memory));
+    }
+
+    fn units(&self, count: f64) -> Duration {
+        self.failover.mul_f64(count)
+    }
+
+    fn random_units(&mut self, range: (f64, f64)) -> Duration {
+        let count = skewed(&mut self.random, range);
+        self.units(count)
+    }
+}
+
+impl Style {
+    fn new(node_count: usize, random: &mut Random) -> Self {
+        const TACTICS: [Tactic; 4] = [Tactic::None, Tactic::Restart, Tactic::Hold, Tactic::Silence];
+        let tactic = TACTICS[random.below(TACTICS.len() as u64) as usize];
+        let eagerness = match tactic {
+            Tactic::Hold => 0.7,
+            _ if random.chance(0.5) => 0.5,
+            _ => 0.2,
+        };
+        let minority = (node_count.saturating_sub(1) / 2).max(1);
+        Self {
+            tactic,
+            eagerness,
+            pace: skewed(random, (0.5, 2.0)),
+            memory: skewed(random, (0.5, 2.0)),
+            max_victims: minority + usize::from(random.chance(0.25)),
+        }
+    }
+}
+
+/// A number in the range, more often a small one. Unlike a log-uniform distribution it needs no
+/// `powf`, whose result differs between platforms.
+fn skewed(random: &mut Random, (min, max): (f64, f64)) -> f64 {
+    let uniform = random.f64();
+    min + (max - min) * uniform * uniform
+}

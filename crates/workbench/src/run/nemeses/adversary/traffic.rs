@@ -1,0 +1,262 @@
+//! Infers the structure of an unknown protocol from the messages between nodes.
+//!
+//! - A *round* is a request that a node sends to several peers at once.
+//! - A *reply* has `in_reply_to`, or goes back to a peer whose request has just arrived.
+//! - A message is *novel* if its sender has not sent its [`Kind`] for a while. Heartbeats are not
+//!   novel; a request for votes is, and so is each vote.
+//!
+//! A wrong inference only makes an attack less effective. It never affects a verdict.
+
+use std::hash::BuildHasher;
+use std::time::Duration;
+use std::{fmt, mem};
+
+use glomers_node::Time;
+use glomers_protocol::{NodeId, RawValue};
+use glomers_world::{MessageEnd, MessageEvent};
+use rustc_hash::{FxBuildHasher, FxHashMap};
+use serde::de::{Deserializer, MapAccess, Visitor};
+
+/// Messages that are this close together count as simultaneous.
+const INSTANT: Duration = Duration::from_millis(2);
+
+/// A hash of a message's type and its true flags, such as `granted`. If the types seen so far don't
+/// tell messages apart, it includes the approximate size.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Kind(u64);
+
+/// A novel message. Nodes are given by their index.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Signal {
+    Round { node: usize, kind: Kind },
+    Reply { src: usize, dest: usize, request: Kind },
+}
+
+pub(super) struct Traffic {
+    nodes: Vec<Node>,
+    /// After this long, a kind is novel again.
+    memory: Duration,
+    /// The first few distinct types, hashed.
+    types: Vec<u64>,
+    /// The requests in flight, by message number.
+    requests: FxHashMap<u64, Kind>,
+    signals: Vec<Signal>,
+}
+
+struct Node {
+    id: NodeId,
+    /// Its recent share of all requests, with rounds weighted most.
+    activity: f64,
+    /// The last request that it sent, and the receiver.
+    last_request: Option<(Time, Kind, usize)>,
+    /// The last request that it received from each peer.
+    received: Vec<Option<(Time, Kind)>>,
+    /// When it last sent each kind.
+    sent: FxHashMap<u64, Time>,
+}
+
+impl Traffic {
+    pub(super) fn new(ids: &[NodeId], memory: Duration) -> Self {
+        let node = |id: &NodeId| Node {
+            id: id.clone(),
+            activity: 0.0,
+            last_request: None,
+            received: vec![None; ids.len()],
+            sent: FxHashMap::default(),
+        };
+        Self {
+            nodes: ids.iter().map(node).collect(),
+            memory,
+            types: Vec::new(),
+            requests: FxHashMap::default(),
+            signals: Vec::new(),
+        }
+    }
+
+    pub(super) fn forget_after(&mut self, memory: Duration) {
+        self.memory = memory;
+    }
+
+    pub(super) fn has_signals(&self) -> bool {
+        !self.signals.is_empty()
+    }
+
+    pub(super) fn take_signals(&mut self) -> Vec<Signal> {
+        mem::take(&mut self.signals)
+    }
+
+    /// The most active of the eligible nodes, and the peer that it last sent a request to.
+    pub(super) fn coordinator(&self, is_eligible: impl Fn(usize) -> bool) -> (usize, usize) {
+        let eligible = self.nodes.iter().enumerate().filter(|(index, _)| is_eligible(*index));
+        let busiest =
+            eligible.max_by(|(_, one), (_, other)| one.activity.total_cmp(&other.activity));
+        let index = busiest.map_or(0, |(index, _)| index);
+        let next = (index + 1) % self.nodes.len();
+        (index, self.nodes[index].last_request.map_or(next, |(_, _, dest)| dest))
+    }
+
+    pub(super) fn observe(&mut self, event: &MessageEvent<'_>) {
+        let index = |id: &NodeId| self.nodes.iter().position(|node| node.id == *id);
+        match (index(event.src).zip(index(event.dest)), event.end) {
+            (Some((src, dest)), MessageEnd::Sent) if src != dest => self.sent(src, dest, event),
+            (Some((src, dest)), MessageEnd::Delivered) => {
+                if let Some(kind) = self.requests.remove(&event.message) {
+                    self.nodes[dest].received[src] = Some((event.time, kind));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn sent(&mut self, src: usize, dest: usize, event: &MessageEvent<'_>) {
+        let now = event.time;
+        let shape = Shape::of(event.body);
+        let kind = self.kind(&shape, event.body.len());
+        let node = &mut self.nodes[src];
+        let is_recent = |at: Time| now.since(at) <= INSTANT;
+        let request = node.received[dest].filter(|(at, _)| shape.is_reply || is_recent(*at));
+        if let Some((_, request)) = request {
+            if self.is_novel(src, hash((kind, request)), now) {
+                self.signals.push(Signal::Reply { src, dest, request });
+            }
+            return;
+        }
+        let previous = node.last_request.replace((now, kind, dest));
+        let is_repeated =
+            previous.is_some_and(|(at, same, to)| is_recent(at) && same == kind && to != dest);
+        let is_round = is_repeated || self.nodes.len() == 2;
+        self.requests.insert(event.message, kind);
+        self.nodes.iter_mut().for_each(|node| node.activity *= 0.9);
+        self.nodes[src].activity += if is_round { 1.0 } else { 0.1 };
+        if is_round && self.is_novel(src, kind.0, now) {
+            self.signals.push(Signal::Round { node: src, kind });
+        }
+    }
+
+    fn kind(&mut self, shape: &Shape, size: usize) -> Kind {
+        /// With fewer types than this, such as `raft` and `raft_ok`, the payload is opaque.
+        const READABLE: usize = 3;
+        if self.types.len() < READABLE && !self.types.contains(&shape.type_hash) {
+            self.types.push(shape.type_hash);
+        }
+        // Four classes for each doubling of the size.
+        let size_class = (size as u128 + 1).saturating_pow(4).ilog2();
+        let size_class = if self.types.len() < READABLE { size_class } else { 0 };
+        Kind(hash((shape.type_hash, shape.flags_hash, size_class)))
+    }
+
+    fn is_novel(&mut self, node: usize, kind: u64, now: Time) -> bool {
+        let before = self.nodes[node].sent.insert(kind, now);
+        before.is_none_or(|before| now.since(before) >= self.memory)
+    }
+}
+
+/// Hashes are only compared with each other, so they may differ between platforms.
+fn hash(value: impl std::hash::Hash) -> u64 {
+    FxBuildHasher.hash_one(value)
+}
+
+/// What the top-level fields of a body reveal.
+#[derive(Default)]
+struct Shape {
+    type_hash: u64,
+    flags_hash: u64,
+    is_reply: bool,
+}
+
+impl Shape {
+    fn of(body: &str) -> Self {
+        serde_json::Deserializer::from_str(body)
+            .deserialize_map(Self::default())
+            .unwrap_or_default()
+    }
+}
+
+impl<'de> Visitor<'de> for Shape {
+    type Value = Self;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("a message body")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Self, A::Error> {
+        while let Some((name, value)) = fields.next_entry::<&str, &RawValue>()? {
+            match (name, value.get()) {
+                ("type", text) => self.type_hash = hash(text),
+                ("in_reply_to", text) => self.is_reply = text != "null",
+                (_, "true") => self.flags_hash = self.flags_hash.wrapping_add(hash(name)),
+                _ => {}
+            }
+        }
+        Ok(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::numbered_nodes;
+
+    /// Three nodes, on which each message is delivered as it is sent.
+    struct Cluster(Traffic, u64);
+
+    impl Cluster {
+        fn new() -> Self {
+            Self(Traffic::new(&numbered_nodes(3), Duration::from_millis(500)), 0)
+        }
+
+        fn send(&mut self, ms: u64, src: usize, dests: &[usize], body: &str) -> Vec<Signal> {
+            let (ids, time) = (numbered_nodes(3), Time::ZERO + Duration::from_millis(ms));
+            for dest in dests {
+                self.1 += 1;
+                for end in [MessageEnd::Sent, MessageEnd::Delivered] {
+                    let (src, dest, message) = (&ids[src], &ids[*dest], self.1);
+                    self.0.observe(&MessageEvent {
+                        end,
+                        time,
+                        message,
+                        src,
+                        claimed_src: None,
+                        dest,
+                        body,
+                    });
+                }
+            }
+            self.0.take_signals()
+        }
+    }
+
+    /// Heartbeats of n0, then an election of n1.
+    #[track_caller]
+    fn check_election(heartbeat: &str, ack: &str, request_vote: &str, vote: &str) {
+        let mut cluster = Cluster::new();
+        for ms in (0..1000).step_by(100) {
+            let signals = [cluster.send(ms, 0, &[1, 2], heartbeat), cluster.send(ms, 2, &[0], ack)];
+            assert_eq!(signals.concat().len(), if ms == 0 { 2 } else { 0 }, "at {ms} ms");
+        }
+        assert_eq!(cluster.0.coordinator(|_| true).0, 0);
+        let [Signal::Round { node: 1, kind }] = cluster.send(1200, 1, &[0, 2], request_vote)[..]
+        else {
+            panic!("the election is not a novel round")
+        };
+        let reply = Signal::Reply { src: 2, dest: 1, request: kind };
+        assert_eq!(cluster.send(1201, 2, &[1], vote), [reply]);
+        assert_eq!(cluster.0.coordinator(|node| node != 0).0, 1);
+    }
+
+    #[test]
+    fn an_election_stands_out_from_heartbeats() {
+        check_election(
+            r#"{"type":"append","msg_id":1}"#,
+            r#"{"type":"append_ok","in_reply_to":1}"#,
+            r#"{"type":"vote","msg_id":1}"#,
+            r#"{"type":"vote_ok","granted":true,"in_reply_to":1}"#,
+        );
+    }
+
+    #[test]
+    fn sizes_and_times_are_enough() {
+        let opaque = |size| format!(r#"{{"type":"raft","data":"{}"}}"#, "x".repeat(size));
+        check_election(&opaque(90), &opaque(20), &opaque(50), &opaque(20));
+    }
+}

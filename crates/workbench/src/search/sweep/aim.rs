@@ -1,0 +1,117 @@
+//! Which seeds of a sweep use the adversary, and which faults a sweep uses if none are named.
+
+use glomers_check::AvailabilityGoal;
+use glomers_node::Random;
+
+use crate::plan::{KillStorage, Plan};
+use crate::run::nemeses::adversary::FAULTS;
+use crate::run::nemeses::{self, ADVERSARY};
+
+/// The workloads that promise a total order, which nodes usually provide by consensus.
+const CONSENSUS_WORKLOADS: [&str; 2] = ["lin-kv", "txn-list-append"];
+/// Faults that any such node must tolerate. Maelstrom never duplicates messages, and kills need
+/// storage, so those two must be named.
+const DEFAULT_FAULTS: [&str; 6] =
+    [ADVERSARY, "partition", "one-way", "loss", "reordering", "pause"];
+/// The random faults that the adversary can use in their place.
+const AIMABLE: [&str; 5] = ["partition", "one-way", "slow", "pause", "kill"];
+
+/// The plan with the default faults of a sweep, or `None` if it gets none: it has faults already,
+/// has a single node, is not a consensus workload, or sets limits that faults would break.
+///
+/// If the adversary kills a node, which it does only to nodes that sync files, unsynced data is
+/// lost.
+pub fn with_default_faults(plan: &Plan) -> Option<Plan> {
+    let is_eligible = !plan.has_faults()
+        && plan.nodes.len() > 1
+        && plan.workload_file.is_none()
+        && CONSENSUS_WORKLOADS.contains(&plan.workload.as_str())
+        && plan.availability == AvailabilityGoal::None
+        && plan.expectations.is_empty();
+    is_eligible.then(|| Plan {
+        nemesis: DEFAULT_FAULTS.map(str::to_owned).to_vec(),
+        nemesis_kill_storage: KillStorage::UnsyncedLost,
+        ..plan.clone()
+    })
+}
+
+/// Decides whether a seed uses the adversary. If so, it replaces the random faults, and may use
+/// only the kinds that the plan names. If not, the plan is left with its random faults.
+pub(super) fn choose_adversary(plan: &mut Plan, random: &mut Random) -> bool {
+    let is_named = |fault: &str| plan.nemesis.iter().any(|name| name == fault);
+    // The options of a random fault, such as its targets, don't apply to the adversary.
+    let is_customized = |fault: &str| {
+        let mut settings = nemeses::find(fault).into_iter().flat_map(|fault| fault.settings);
+        settings.any(|setting| plan.settings.names().any(|name| name == setting.name))
+    };
+    let mut allowed: Vec<&str> =
+        AIMABLE.into_iter().filter(|fault| is_named(fault) && !is_customized(fault)).collect();
+    let probability = match is_named(ADVERSARY) {
+        true if plan.nemesis.len() == 1 => 1.0,
+        true => 0.75,
+        false if allowed.is_empty() || plan.nodes.len() < 2 => 0.0,
+        false => 0.5,
+    };
+    if !random.chance(probability) {
+        plan.nemesis.retain(|name| name != ADVERSARY);
+        return false;
+    }
+    if is_named(ADVERSARY) {
+        allowed.retain(|fault| *fault == "kill");
+        allowed.extend(plan.settings.words(&FAULTS));
+    }
+    allowed.sort_unstable();
+    allowed.dedup();
+    let allowed = allowed.join(",");
+    plan.settings.set(&FAULTS, &allowed).expect("these are the setting's words");
+    plan.nemesis = vec![ADVERSARY.to_owned()];
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    /// The faults that the adversary gets in 100 seeds, and how many seeds use it.
+    fn aimed(faults: &[&str], setting: Option<(&str, &str)>) -> (Vec<String>, usize) {
+        let mut plan = Plan::new("lin-kv", 0);
+        plan.nemesis = faults.iter().map(|&name| name.to_owned()).collect();
+        if let Some((name, value)) = setting {
+            let setting = crate::run::registry::find_setting(name, &plan).expect("a setting");
+            plan.settings.set(setting, value).expect("a valid value");
+        }
+        let allowed = (0..100).filter_map(|seed| {
+            let mut plan = plan.clone();
+            let is_aimed = choose_adversary(&mut plan, &mut Random::derive(seed, "test"));
+            assert_eq!(is_aimed, plan.nemesis.iter().any(|name| name == ADVERSARY));
+            is_aimed.then(|| plan.settings.text(&FAULTS).to_owned())
+        });
+        let allowed: Vec<String> = allowed.collect();
+        (allowed.iter().cloned().collect::<BTreeSet<_>>().into_iter().collect(), allowed.len())
+    }
+
+    #[test]
+    fn the_adversary_gets_only_the_faults_that_were_named() {
+        let (allowed, count) = aimed(&["partition", "loss"], None);
+        assert!(allowed == ["partition"] && (35..65).contains(&count), "{allowed:?} {count}");
+        assert_eq!(aimed(&["loss"], None).1, 0);
+        assert_eq!(aimed(&["pause", "kill"], Some(("nemesis-kill-nodes", "all"))).0, ["pause"]);
+        let all = "kill-durable,one-way,partition,pause,slow";
+        assert_eq!(aimed(&[ADVERSARY], None), (vec![all.to_owned()], 100));
+        assert_eq!(aimed(&[ADVERSARY, "kill"], Some((FAULTS.name, "slow"))).0, ["kill,slow"]);
+    }
+
+    #[test]
+    fn only_consensus_workloads_get_faults_by_default() {
+        let plan = Plan::new("lin-kv", 0);
+        let faulty = with_default_faults(&plan).expect("lin-kv gets faults");
+        assert!(!faulty.nemesis.iter().any(|name| name == "kill"));
+        let total = Plan { availability: AvailabilityGoal::Total, ..plan.clone() };
+        let lone = Plan { nodes: plan.nodes[..1].to_vec(), ..plan };
+        for plan in [faulty, total, lone, Plan::new("broadcast", 0)] {
+            assert_eq!(with_default_faults(&plan), None);
+        }
+    }
+}
