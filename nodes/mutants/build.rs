@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 const NODES: [&str; 4] = ["broadcast", "kafka", "lin-kv", "txn-list-append"];
-/// Those that every test run tries. `GLOMERS_MUTANTS=all` tries all, and `GLOMERS_MUTANTS=kafka/`
-/// all of kafka.
+/// The mutants that every test run tries. `GLOMERS_MUTANTS=all` tries all, and
+/// `GLOMERS_MUTANTS=kafka/` all of kafka.
 const FEW: [&str; 4] = [
     "broadcast/forgotten-load",
     "kafka/shared-offsets",
@@ -24,65 +24,65 @@ fn main() {
         Some(part) => name.contains(part),
     };
     let nodes =
-        Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("this crate stands beside the nodes");
+        Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("this crate is beside the nodes");
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
     let (mut modules, mut list) = (String::new(), String::new());
-    // Unpacked from an archive, this crate stands alone: then there are none.
+    // Unpacked from an archive, this crate has no nodes beside it.
     for node in NODES.into_iter().filter(|node| nodes.join(node).join("mutants").is_dir()) {
         let source = nodes.join(node).join("src");
         println!("cargo::rerun-if-changed={}", source.display());
         let patches = nodes.join(node).join("mutants");
         println!("cargo::rerun-if-changed={}", patches.display());
-        let mut mutants = vec![("original".to_owned(), "Nothing is wrong.".to_owned(), None)];
+        let mut mutants = Vec::new();
         for path in files(&patches) {
             let patch = Patch::read(&path);
-            // Also of those that are left out: each must fit.
+            // Even a patch that is not tried must apply.
             patch.apply(
                 &fs::read_to_string(nodes.join(node).join(&patch.file))
                     .expect("the patched file is there"),
             );
             let name =
                 path.file_stem().and_then(|name| name.to_str()).expect("a plain name").to_owned();
-            mutants.push((name, patch.what.clone(), Some(patch)));
+            mutants.push((name, patch));
         }
         mutants.retain(|(name, ..)| is_wanted(&format!("{node}/{name}")));
-        for (name, what, patch) in mutants {
+        for (name, patch) in mutants {
             let module = format!("{node}_{name}").replace('-', "_");
             copy(
                 &source,
                 &out.join(&module),
                 &module,
-                patch.as_ref().map(|patch| (nodes.join(node).join(&patch.file), patch)),
+                (&nodes.join(node).join(&patch.file), &patch),
             );
             let lib = out.join(&module).join("lib.rs");
             writeln!(
                 modules,
                 "#[allow(warnings, clippy::all)]\n#[path = {lib:?}]\npub mod {module};"
             )
-            .expect("memory takes it");
+            .expect("a string accepts any write");
             let kind = node.replace('-', "_");
-            writeln!(list, "mutant!({kind} {module}, {node:?}, {name:?}, {what:?}),")
-                .expect("memory takes it");
+            writeln!(list, "subject!({kind} {module}, {node:?}, {name:?}, {:?}),", patch.bug)
+                .expect("a string accepts any write");
         }
     }
     let text = format!(
-        "{modules}\n/// The nodes, each with its bug.\npub const MUTANTS: &[Mutant] = &[\n\
+        "{modules}\n/// The nodes, each with its bug.\npub const MUTANTS: &[Subject] = &[\n\
          {list}];\n"
     );
     fs::write(out.join("mutants.rs"), text).expect("the output directory is writable");
 }
 
-/// Copies a directory of sources, so that they stand in a module of a crate and not at its root.
-fn copy(from: &Path, to: &Path, module: &str, patched: Option<(PathBuf, &Patch)>) {
+/// Copies a directory of sources, so that they compile as a module instead of a crate.
+fn copy(from: &Path, to: &Path, module: &str, (file, patch): (&Path, &Patch)) {
     fs::create_dir_all(to).expect("the output directory is writable");
     for path in files(from) {
         let target = to.join(path.file_name().expect("a file has a name"));
         if path.is_dir() {
-            copy(&path, &target, module, patched.clone());
+            copy(&path, &target, module, (file, patch));
             continue;
         }
         let mut text = fs::read_to_string(&path).expect("a source is text");
-        if let Some((_, patch)) = patched.as_ref().filter(|(file, _)| *file == path) {
+        if path == file {
             text = patch.apply(&text);
         }
         // Their examples are for the originals.
@@ -108,10 +108,10 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 struct Patch {
     path: PathBuf,
     /// The bug in a sentence: the first line.
-    what: String,
+    bug: String,
     /// The file, from the directory of the node.
     file: String,
-    /// What stands there, and what takes its place.
+    /// The old text and its replacement.
     pieces: Vec<(String, String)>,
 }
 
@@ -132,11 +132,11 @@ impl Patch {
                 }
                 ("-", Some((old, _))) => old.push_str(rest),
                 ("+", Some((_, new))) => new.push_str(rest),
-                _ => panic!("{}: {line:?} is no line of a diff", path.display()),
+                _ => panic!("{}: {line:?} is not a line of a diff", path.display()),
             }
         }
-        let what = head.lines().next().unwrap_or_default().to_owned();
-        Self { path: path.to_owned(), what, file: file.to_owned(), pieces }
+        let bug = head.lines().next().unwrap_or_default().to_owned();
+        Self { path: path.to_owned(), bug, file: file.to_owned(), pieces }
     }
 
     fn apply(&self, text: &str) -> String {

@@ -1,74 +1,79 @@
-//! Every mutant is found, and the nodes as they are have no bug to be found.
+//! A sweep finds every mutant, and raises no alarm for the original nodes.
 //!
-//! `GLOMERS_MUTANTS=all GLOMERS_SEEDS=1000 cargo test --release -p mutants -- --nocapture` tries
-//! them all and prints the table of `docs/src/figures.md`. `GLOMERS_MUTANTS=kafka/` tries those of
-//! one node. `GLOMERS_SEEDS` sets how many seeds each gets.
+//! `GLOMERS_MUTANTS=all cargo test --release -p mutants -- --nocapture` tries all mutants, and
+//! prints the table of `docs/src/figures.md`. `GLOMERS_MUTANTS=kafka/` tries those of one node.
+//! `GLOMERS_SEEDS` sets the number of seeds for the originals.
 
-use std::io::Write;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+use std::io::{Write, stdout};
+use std::time::Instant;
 
+use glomers_workbench::search::sweep::{SeedResult, Verdict};
 use glomers_workbench::seeds;
-use mutants::{Effort, Found, MUTANTS, Mutant};
+use mutants::{MUTANTS, ORIGINALS, Subject};
 
-/// Bugs that no simulation here has found in a thousand runs.
-const NOT_FOUND: [&str; 5] = [
-    "lin-kv/commit-without-check",
-    "lin-kv/forgotten-term-check",
-    "lin-kv/late-votes-count",
-    "lin-kv/length-without-term",
-    "lin-kv/vote-before-sync",
-];
+const MAX_SEEDS: u64 = 2000;
+/// Below this fraction of successful operations, a sweep mostly measures a dead cluster.
+const MIN_SUCCESS: f64 = 0.2;
 
 #[test]
-fn every_mutant_is_found_and_no_original() {
+fn every_mutant_is_found() {
     assert!(!MUTANTS.is_empty(), "the nodes beside this crate have no patches");
-    let is_thorough = std::env::var_os("GLOMERS_MUTANTS").is_some();
-    let most_seeds = seeds(100).end;
-    let next = AtomicUsize::new(0);
-    let wrong = Mutex::new(Vec::new());
-    let threads = thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(|| {
-                while let Some(mutant) = MUTANTS.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let is_original = mutant.name == "original";
-                    let effort =
-                        Effort { seeds: most_seeds, is_thorough: is_thorough && !is_original };
-                    let found = mutant.try_out(effort);
-                    if effort.is_thorough {
-                        let _ = writeln!(std::io::stdout(), "{}", row(mutant, &found));
-                    }
-                    let name = format!("{}/{}", mutant.node, mutant.name);
-                    let is_to_be_found = !is_original && !NOT_FOUND.contains(&name.as_str());
-                    if found.is_found() != is_to_be_found {
-                        wrong
-                            .lock()
-                            .expect("no test thread panics with it")
-                            .push(format!("{name}: {found:?}"));
-                    }
-                }
-            });
-        }
-    });
-    let wrong = wrong.into_inner().expect("no test thread panics with it");
-    assert!(wrong.is_empty(), "after {most_seeds} seeds:\n{}", wrong.join("\n"));
+    let problems: Vec<String> = MUTANTS.iter().filter_map(|mutant| hunt(mutant).err()).collect();
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
-/// The mutant as a row of a table.
-fn row(mutant: &Mutant, found: &Found) -> String {
-    let cell = |seeds: Option<u64>| seeds.map_or_else(|| "–".to_owned(), |seeds| seeds.to_string());
-    let searches =
-        found.by_schedule.iter().map(|(_, seeds)| *seeds).chain([found.by_swarm]).map(cell);
-    let searches = searches.collect::<Vec<_>>().join(" | ");
-    let shrunk = found.shrunk.as_ref().map_or_else(
-        || "– | –".to_owned(),
-        |shrunk| {
-            let faults =
-                if shrunk.faults.is_empty() { "none".to_owned() } else { shrunk.faults.join(", ") };
-            format!("{faults} | {}", shrunk.size)
-        },
-    );
-    format!("| {} | `{}` | {} | {searches} | {shrunk} |", mutant.node, mutant.name, mutant.what)
+#[test]
+fn the_originals_make_progress_and_raise_no_alarm() {
+    let is_tried = |original: &&Subject| MUTANTS.iter().any(|mutant| mutant.node == original.node);
+    for Subject { node, run, .. } in ORIGINALS.iter().filter(is_tried) {
+        let (mut succeeded, mut invoked, mut alarms) = (0, 0, Vec::new());
+        for result in seeds(3).map(run) {
+            succeeded += result.succeeded_under_faults.unwrap_or_default();
+            invoked += result.operations;
+            if result.validity == Verdict::Invalid {
+                alarms.push(format!(
+                    "seed {} ({}): {}",
+                    result.seed, result.variation, result.sentence
+                ));
+            }
+        }
+        let success = succeeded as f64 / invoked as f64;
+        println!(
+            "{node}: {} alarms, {:.0}% of operations succeeded",
+            alarms.len(),
+            success * 100.0
+        );
+        assert!(alarms.is_empty(), "{node}:\n{}", alarms.join("\n"));
+        assert!(success >= MIN_SUCCESS, "{node}: {succeeded} of {invoked} operations succeeded");
+    }
+}
+
+/// Sweeps until the mutant fails, and prints its row of the table.
+#[expect(clippy::disallowed_methods, reason = "the table reports the time, and nothing checks it")]
+fn hunt(mutant: &Subject) -> Result<(), String> {
+    let Subject { node, name, bug, run } = mutant;
+    let original = ORIGINALS.iter().find(|original| original.node == *node);
+    let original = original.expect("every mutant has an original").run;
+    let (start, first) = (Instant::now(), seeds(0).start);
+    let tried = first..first + MAX_SEEDS;
+    let Some(result) = tried.clone().map(run).find(shows_bug) else {
+        let has_effect =
+            tried.into_iter().any(|seed| run(seed).trace_hash != original(seed).trace_hash);
+        let problem = if has_effect { "was not found" } else { "never changes a trace" };
+        return Err(format!("{node}/{name} {problem} in {MAX_SEEDS} seeds"));
+    };
+    let (count, seconds) = (result.seed - first + 1, start.elapsed().as_secs_f64());
+    let faults = if result.variation.contains("adversary") { "adversary" } else { "random" };
+    let _ = writeln!(stdout(), "| {node} | `{name}` | {bug} | {count} | {seconds:.1} | {faults} |");
+    match original(result.seed).validity {
+        Verdict::Invalid => {
+            Err(format!("{node}/{name}: the original also fails seed {}", result.seed))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// A low success rate under faults does not count as finding the bug.
+fn shows_bug(result: &SeedResult) -> bool {
+    result.failure.as_ref().is_some_and(|failure| !failure.is_about_success())
 }
