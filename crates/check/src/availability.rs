@@ -84,13 +84,17 @@ impl Checker for Availability {
         let mut verdict = Verdict::new(Validity::from(reached), [("ok-fraction", fraction)]);
         if !reached {
             let why = first_reason.as_ref().map(|reason| format!(". {reason}")).unwrap_or_default();
+            let required = if goal < 1.0 {
+                format!("at least {:.2}%", goal * 100.0)
+            } else {
+                "all".to_owned()
+            };
             verdict.findings.push(Finding::of(
                 "availability",
                 format!(
-                    "{ok} of {} succeeded ({:.2}%), but at least {:.2}% must succeed{why}.",
+                    "{ok} of {} succeeded ({:.2}%), but {required} must succeed{why}.",
                     counted(ended, "operation"),
-                    single * 100.0,
-                    goal * 100.0
+                    single * 100.0
                 ),
                 first_failure.into_iter().collect::<Vec<u64>>(),
             ));

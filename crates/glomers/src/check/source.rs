@@ -297,6 +297,7 @@ impl Source {
         let metadata = Metadata {
             workload: workload.map(|workload| (workload, "from the exported run")),
             spans,
+            plan: recorded.plan.filter(|plan| plan.concurrency <= MAX_CLIENTS),
             seed: recorded.seed,
             models: promised_models(&recorded.arguments),
             nodes: recorded.nodes,
