@@ -1,4 +1,4 @@
-/** The licences of the libraries that are in the site. */
+/** The licenses of the libraries that are in the site. */
 
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ type Package = { version?: string; license?: string; dev?: boolean };
 
 const here = join(import.meta.dirname, "..");
 
-export function licences(): string {
+export function licenses(): string {
   const lock = JSON.parse(readFileSync(join(here, "package-lock.json"), "utf8")) as {
     packages: Record<string, Package>;
   };

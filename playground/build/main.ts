@@ -1,9 +1,10 @@
 /**
  * Builds the site:
  *
- *     npm run build -- MODULE [DIRECTORY]
+ *     npm run build -- CORE MODULE [DIRECTORY]
  *
- * MODULE is `glomers.wasm`. DIRECTORY is `target/playground` of the repository if it is not given.
+ * MODULE is `glomers.wasm`, and CORE is the same program without the bundled nodes. DIRECTORY defaults to
+ * `target/playground` of the repository.
  *
  * Each file but the pages and `offline.js` has a hash of its content in its name, so that no cache can mix two versions.
  */
@@ -18,16 +19,17 @@ import { type BuildOptions, build } from "esbuild";
 import { readCourse } from "./course.ts";
 import { glomersOf } from "./glomers.ts";
 import { buildLibrary, pythonTexts } from "./library.ts";
-import { licences } from "./licences.ts";
+import { licenses } from "./licenses.ts";
 import { readQuickjs } from "./quickjs.ts";
 
-/** How the files of Python begin, which are loaded when somebody chooses it. */
+/** Files with these prefixes are loaded on demand: Python, and the program with the bundled nodes. */
 const PYTHON = "python";
+const NODES = "nodes";
 
 const here = resolve(import.meta.dirname, "..");
-const [module, directory = join(here, "../target/playground")] = process.argv.slice(2);
-if (!module) {
-  console.error("Which module? npm run build -- path/to/glomers.wasm");
+const [core, module, directory = join(here, "../target/playground")] = process.argv.slice(2);
+if (!core || !module) {
+  console.error("Usage: npm run build -- CORE MODULE [DIRECTORY]");
   process.exit(2);
 }
 
@@ -98,13 +100,14 @@ const python = {
   lock: JSON.stringify({ ...JSON.parse(pyodide("pyodide-lock.json").toString()), packages: {} }),
   texts: pythonTexts(),
 };
-const known = { LIBRARY: library, PYTHON: JSON.stringify(python) };
+const nodes = pack(NODES, readFileSync(module)).name;
+const known = { LIBRARY: library, PYTHON: JSON.stringify(python), NODES: JSON.stringify(nodes) };
 const parts = {
   worker: pack(
     "worker",
     await bundle("src/worker/main.ts", { format: "iife", define: known, external: ["node:*", "ws"] }),
   ),
-  glomers: pack("glomers", readFileSync(module)),
+  glomers: pack("glomers", readFileSync(core)),
   quickjs: pack("quickjs", readQuickjs()),
 };
 const define = { PARTS: JSON.stringify(parts), COURSE: JSON.stringify(course), START: JSON.stringify(start) };
@@ -125,7 +128,7 @@ page("index.html", {
 
 // After all that a visit needs, since it has their hashes.
 const files = readdirSync(directory)
-  .filter((name) => !name.startsWith(PYTHON))
+  .filter((name) => !name.startsWith(PYTHON) && !name.startsWith(NODES))
   .map((name) => [name, integrityOf(readFileSync(join(directory, name)))]);
 const version = integrityOf(JSON.stringify(files));
 const offline = { FILES: JSON.stringify(Object.fromEntries(files)), VERSION: JSON.stringify(version) };
@@ -134,6 +137,6 @@ writeFileSync(
   await bundle("src/offline/offline.ts", { format: "iife", define: offline }),
 );
 
-writeFileSync(join(directory, "licences.txt"), licences());
+writeFileSync(join(directory, "licences.txt"), licenses());
 
 for (const name of readdirSync(directory).sort()) console.log(`${statSync(join(directory, name)).size} ${name}`);

@@ -33,8 +33,8 @@ async function answer(request: Request): Promise<Response> {
   const name = new URL(request.url).pathname.replace(/.*\//, "") || "index.html";
   const cache = await caches.open(CACHE);
   const found = (await cache.match(name)) ?? (await fetch(request));
-  // Python is downloaded on demand, and is then available offline too.
-  if (found.ok && name.startsWith("python")) await cache.put(name, found.clone());
+  // Python and the bundled nodes are loaded on demand, and then work offline too.
+  if (found.ok && /^(python|nodes)/.test(name)) await cache.put(name, found.clone());
   if (!CONFINED.includes(name)) return found;
   const headers = new Headers(found.headers);
   headers.set("content-security-policy", "sandbox allow-scripts");

@@ -1,6 +1,6 @@
 /** The Worker's side of the protocol. Requests are handled one at a time. */
 
-import type { Reply, Request } from "../contract.ts";
+import type { Files, Reply, Request } from "../contract.ts";
 import { JavaScript } from "./javascript/interpreter.ts";
 import type { Interpreter } from "./program.ts";
 import { Python } from "./python/interpreter.ts";
@@ -11,12 +11,15 @@ import { Workbench } from "./workbench.ts";
 declare const LIBRARY: string;
 /** The parts of Python; the build fills them in. */
 declare const PYTHON: PythonParts;
+/** The site's name for the build of `glomers` that includes the bundled nodes. */
+declare const NODES: string;
 
 interface Parts {
   workbench: Workbench;
   javascript: JavaScript;
   /** Loaded when a project has a file in Python. */
   python?: Promise<Python>;
+  hasNodes?: true;
 }
 
 let parts: Parts | undefined;
@@ -61,11 +64,22 @@ async function run(parts: Parts, { id, words, files }: Request & { kind: "run" }
     parts.python ??= startPython(workbench);
     interpreters.push(await parts.python);
   }
+  if (!parts.hasNodes && needsBundledNodes(words, files)) {
+    workbench.module = await WebAssembly.compile(await get(NODES));
+    parts.hasNodes = true;
+  }
   const start = performance.now();
   workbench.replaceProject(files);
   const print = (stream: "stdout" | "stderr", text: string) => reply({ kind: "printed", id, stream, text });
   const status = await workbench.run(words, interpreters, print);
   reply({ kind: "ended", id, status, milliseconds: performance.now() - start });
+}
+
+/** Whether a command may run a bundled node: it starts nodes, and names no file of the project. */
+function needsBundledNodes(words: string[], files: Files): boolean {
+  const startsNodes = ["test", "sweep", "diff", "challenge", "demo", "node"].includes(words[0] ?? "");
+  const isFile = (word: string) => word.replace(/^--bin=/, "").replace(/^(\.|\/project)\//, "") in files;
+  return startsNodes && (words.includes("node") || !words.some(isFile));
 }
 
 async function startPython({ files }: Workbench): Promise<Python> {

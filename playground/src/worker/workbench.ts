@@ -17,10 +17,11 @@ export type Print = (stream: "stdout" | "stderr", text: string) => void;
 
 export class Workbench {
   readonly files = new Directory();
-  readonly #module: WebAssembly.Module;
+  /** The program. It can be replaced between commands, and the files stay. */
+  module: WebAssembly.Module;
 
   constructor(module: WebAssembly.Module) {
-    this.#module = module;
+    this.module = module;
     for (const path of [PROJECT, "/home", "/tmp"]) makeDirectories(this.files, path);
   }
 
@@ -34,7 +35,7 @@ export class Workbench {
     ];
     const system = new WASI(["glomers", ...words], [`PWD=${PROJECT}`, "HOME=/home"], descriptors, { debug: false });
     const programs = new Programs(interpreters);
-    const instance = await WebAssembly.instantiate(this.#module, {
+    const instance = await WebAssembly.instantiate(this.module, {
       wasi_snapshot_preview1: { ...system.wasiImport, ...additions(system) },
       glomers_programs: programs.imports,
     });

@@ -52,8 +52,8 @@ for (const [colorScheme, width] of [
 }
 
 test("a first visit transfers less than 2.5 MB, also from a server that compresses nothing", { skip }, () => {
-  // Python and the licenses are loaded only on demand.
-  const names = readdirSync(DIRECTORY).filter((name) => !/^(python|licences)/.test(name));
+  // Python, the bundled nodes and the licenses are loaded on demand.
+  const names = readdirSync(DIRECTORY).filter((name) => !/^(python|nodes|licences.txt)/.test(name));
   const bytes = names.reduce((sum, name) => sum + statSync(join(DIRECTORY, name)).size, 0);
   assert.ok(bytes < 2_500_000, `${bytes} bytes`);
 });
