@@ -32,7 +32,7 @@ enum Progress<M: Model> {
     Monitored(Option<Box<dyn Monitor<M::Action>>>, Vec<Begun<M::Action>>),
     /// A search follows the history.
     Searched(Box<Searched<M>>),
-    /// The monitor found that an order fits.
+    /// The monitor found a valid order.
     Linearizable,
     /// The monitor found that no order fits.
     Violated(Box<Violation>, Vec<Begun<M::Action>>),

@@ -53,7 +53,7 @@ pub(crate) fn parallel<I: Send, T: Send>(
         }
     };
     thread::scope(|scope| {
-        // However this closure ends, dropping these two ends the threads.
+        // Dropping these two stops the threads, even if the closure panics.
         let (queue, _guard) = (queue, CancelOnDrop(&cancel));
         // The results from index `delivered` on; `None` for an unfinished item.
         let mut results = VecDeque::new();

@@ -177,14 +177,13 @@ fn operation(
             (None, None) => Value::Nil,
             (Some(name), None) | (None, Some(name)) => {
                 return Err(format!(
-                    "it succeeded and has no attribute {name:?}; set `absent` to the result that \
-                     this stands for"
+                    "it succeeded and has no attribute {name:?}; set `absent` to the result that such a span represents"
                 ));
             }
             (Some(value), Some(result)) => {
                 return Err(format!(
                     "it succeeded and has neither the attribute {value:?} nor {result:?}; set \
-                     `absent` to the result that this stands for"
+                     `absent` to the result that such a span represents"
                 ));
             }
         },

@@ -72,7 +72,7 @@ pub(crate) struct CheckArguments {
     #[arg(long, value_name = "LIST")]
     version_orders: Option<VersionOrders>,
 
-    /// Stop checking after this time. It is in seconds or has a unit, such as 2.5 or 500ms. An
+    /// Stop checking after this time. In seconds, or with a unit such as 500ms. An
     /// undecided history is then unknown.
     #[arg(long, value_name = "SECONDS", value_parser = values::positive_seconds)]
     time_limit: Option<Duration>,

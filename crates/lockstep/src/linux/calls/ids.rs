@@ -33,7 +33,7 @@ impl Tree {
         running.or_else(ended).map_or(tid, i64::from)
     }
 
-    /// The kernel's id for one that the program knows; a negative one is that of a process group.
+    /// Translates a program's id to the kernel's. A negative id names a process group.
     fn tid_of(&self, id: u64) -> u64 {
         let id = id as Tid;
         let wanted = id.saturating_abs();

@@ -35,7 +35,7 @@ pub struct Swarm {
     pub clients: bool,
 }
 
-/// How much longer such runs last.
+/// The length of the period without faults at the end of a run.
 const CALM_PERIOD: Duration = Duration::from_secs(10);
 /// The rate that the busiest seeds reach at least.
 const BUSY_HZ: f64 = 100.0;
