@@ -27,9 +27,9 @@ use std::time::Duration;
 
 use glomers_check::{Finding, Mode, Validity, edn};
 use glomers_node::Time;
-use glomers_workbench::diagnosis;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
+use glomers_workbench::search::run_experiment;
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
 use glomers_world::{ClockKind, Journal, World};
 
@@ -235,7 +235,7 @@ fn run_in(
     let excerpt = explain(&mut conclusion, request.mode, directory, &mut problems);
     if request.clock == ClockKind::Virtual && real_time <= MAX_REPLAYED {
         let executor = virtual_run::executor(request.program, request.mode, NonZero::new(1));
-        diagnosis::run_experiment(&mut conclusion, plan, &executor);
+        run_experiment(&mut conclusion, plan, &executor);
     }
     if let Some(remark) = leftovers::remark(&leftovers, &conclusion) {
         conclusion.add_explanation(remark);

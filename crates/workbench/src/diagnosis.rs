@@ -5,21 +5,25 @@
 //! interprets the nodes' own messages only if the run proves that it can.
 //!
 //! - `recording`: the journal in memory, with requests, replies and operations linked.
-//! - `case`: what a finding is about: values, operations, a node or a limit.
+//! - `question`: what a finding is about; `case`: its values and operations in the recording.
+//! - `carried`: a literal search for a value in a message.
 //! - Three analyses: `reach` (which nodes could have learned of an event), `flow` (which messages
 //!   carried which `values`), and `store` (the contents of the key-value services).
 //! - `detectors`: one function per known mistake. Each returns `evidence`, or nothing.
-//! - `story`: the steps of a case; `wording`: shared phrases.
+//! - `story`: each `step` of a case; `wording`: shared phrases.
 //! - [`trail`]: the result.
-//! - `experiment`: replays a run with one change, to test a cause.
+//! - `experiment`: reads a replay with one change, which tests a cause.
 
+mod carried;
 mod case;
 mod detectors;
 mod evidence;
 mod experiment;
 mod flow;
+mod question;
 mod reach;
 mod recording;
+mod step;
 mod store;
 mod story;
 pub mod trail;
@@ -29,9 +33,9 @@ mod wording;
 use glomers_check::Finding;
 use glomers_world::journal::Record;
 
-use self::case::{Case, Limit, Question};
+use self::case::Case;
 pub use self::evidence::{Claim, EvidenceKind};
-pub use self::experiment::run_experiment;
+use self::question::{Limit, Question};
 use self::recording::Recording;
 use self::story::Story;
 use self::trail::Trail;
@@ -82,7 +86,7 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     let run = Recording::read(records, question);
     let case = Case::new(&run, question);
     let evidence = detectors::run(&case);
-    // That detector chooses a value of its own, and shows its path.
+    // The slow-path detector supplies its own steps.
     let has_path = evidence.iter().any(|found| found.kind == EvidenceKind::SlowPath);
     let story = if has_path { Story::default() } else { Story::new(&case) };
     Trail::new(case.subject(), evidence, story)

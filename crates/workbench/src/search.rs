@@ -3,9 +3,13 @@
 //! - [`sweep`]: one test under many seeds;
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
-//! - [`inevitable`]: the moment at which a run's failure became inevitable.
+//! - [`inevitable`]: the moment at which a run's failure became inevitable;
+//! - [`run_experiment`]: a failed run with one change, to test its cause.
 
 pub mod exhaustive;
+mod experiment;
 pub mod inevitable;
 pub mod shrink;
 pub mod sweep;
+
+pub use self::experiment::run_experiment;

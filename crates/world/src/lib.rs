@@ -103,11 +103,11 @@ pub use message_event::{MessageEnd, MessageEvent};
 pub use network::{
     DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold, Latency,
     LatencyDistribution, LinkDelay, LinkOrder, Links, Loss, MessageCounts, NetworkStatistics,
-    Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Verdict, Waiting,
+    Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Startup, Verdict, Waiting,
 };
 pub use node_files::{VirtualLog, open_node_log};
 pub use note::{Note, NoteKind};
-pub use options::{Limits, Startup, WorldOptions};
+pub use options::{Limits, WorldOptions};
 pub use process::{LoneEvent, LoneProcess};
 pub use program::{
     ExitReport, ExitStatus, LoggedError, ProcessSpec, SpawnError, StepOutcome, SteppedProgram,

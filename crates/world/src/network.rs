@@ -51,6 +51,7 @@ pub(crate) use message::{Addressee, Arrival, Message, Outgoing, Sent, Trace};
 use order::ActiveOrder;
 pub use order::{DelayBounds, DeliveryOrder, LinkDelay, Scheduler, Waiting};
 use parked::Parked;
+pub use restart::Startup;
 use rules::Rules;
 pub use rules::{
     Duplication, Flakiness, Hold, Links, Loss, Packet, Partition, Reordering, Rule, RuleId,
@@ -59,7 +60,6 @@ pub use rules::{
 pub use statistics::{MessageCounts, NetworkStatistics};
 
 use crate::ids::{HostIndex, HostRole};
-use crate::options::Startup;
 use crate::schedule::{Due, PlanningOrder, Schedule};
 
 /// The hosts' names and the messages between them.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::clock::ClockKind;
-use crate::network::{Latency, LinkOrder};
+use crate::network::{Latency, LinkOrder, Startup};
 
 /// The options of a world.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,19 +26,6 @@ pub struct WorldOptions {
     pub startup: Startup,
     /// Limits on the resources that nodes can use.
     pub limits: Limits,
-}
-
-/// How nodes start and restart.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Startup {
-    /// A program starts at the instant at which it is added, and its monotonic clock always starts
-    /// at the same reading. Messages in flight to a killed node reach its successor.
-    Simultaneous,
-    /// As on a real machine. Programs under virtual time start 1 to 2 ms apart, and share clocks
-    /// whose readings depend on the seed, so generators that are seeded from a clock differ. Of the
-    /// messages in flight to a killed node, only those from its peers reach its successor.
-    Staggered,
 }
 
 /// Limits on the memory, disk space, messages and CPU time that nodes can use.

@@ -1,12 +1,10 @@
 //! What a diagnosis is about, resolved against the recording.
 //!
-//! - `question`: the subject as the caller states it.
 //! - `gap`: a reply that should have reflected an earlier write.
 //! - `ledger`: the adds that a counter's read should have reflected.
 
 mod gap;
 mod ledger;
-mod question;
 
 use std::cell::OnceCell;
 
@@ -14,8 +12,8 @@ use glomers_protocol::text::{escape, excerpt, list};
 
 pub(super) use self::gap::Gap;
 pub(super) use self::ledger::{Add, Ledger};
-pub(super) use self::question::{Limit, Question};
 use super::flow::Flow;
+use super::question::{Limit, Question};
 use super::recording::{Call, Recording, Transfer};
 use super::store::Store;
 use super::values::{self, ClientValue};

@@ -6,7 +6,7 @@ use glomers_check::Text;
 use glomers_protocol::NodeId;
 
 use super::recording::Transfer;
-use super::trail::Step;
+use super::step::Step;
 use super::values::ClientValue;
 
 /// The kind of a piece of evidence. Unlike its sentence, it is meant to be compared.

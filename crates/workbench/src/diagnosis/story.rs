@@ -11,7 +11,7 @@ use self::steps::MAX_MESSAGES;
 use super::case::Case;
 use super::evidence::Claim;
 use super::recording::{Call, Incident, Transfer};
-use super::trail::{Importance, Step};
+use super::step::{Importance, Step};
 use super::wording::{message_counts, name, names};
 use crate::trace::HostEvent;
 

@@ -1,19 +1,17 @@
 //! The result of a diagnosis: the cause of a failure, and the steps that led to it.
 
-mod carried;
-mod step;
-
 use std::fmt;
 
-use glomers_check::{Finding, Text, Value};
+use glomers_check::{Finding, Text, Validity, Value};
 use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
 
-pub use self::carried::CarriedValue;
-pub(super) use self::step::Importance;
-pub use self::step::Step;
-use super::case::Question;
+pub use super::carried::CarriedValue;
 use super::evidence::{Claim, Evidence, EvidenceKind, Suspect};
+use super::experiment;
+use super::question::Question;
+pub use super::step::Step;
+use super::step::{self, Importance};
 use super::story::Story;
 pub(crate) use super::wording::name;
 use crate::text::count;
@@ -42,13 +40,13 @@ pub struct Trail {
     #[serde(default, skip_serializing)]
     hint: Option<Text>,
     #[serde(default, skip_serializing)]
-    pub(super) experiment: Option<Text>,
+    pub(crate) experiment: Option<Text>,
     #[serde(skip)]
     evidence: Vec<EvidenceKind>,
     #[serde(skip)]
     claims: Vec<Claim>,
     #[serde(skip)]
-    pub(super) suspect: Option<Suspect>,
+    suspect: Option<Suspect>,
 }
 
 impl Trail {
@@ -139,9 +137,20 @@ impl Trail {
     }
 
     /// What happened when the run was replayed with one change; see
-    /// [`run_experiment`](super::run_experiment).
+    /// [`run_experiment`](crate::search::run_experiment).
     pub fn experiment(&self) -> Option<&Text> {
         self.experiment.as_ref()
+    }
+
+    /// The number of the dropped message that the cause blames, if it blames one.
+    pub(crate) fn dropped_message(&self) -> Option<u64> {
+        self.suspect.as_ref().map(|suspect| suspect.number)
+    }
+
+    /// Describes a replay that delivered the [dropped message](Self::dropped_message). `None`
+    /// unless that made a difference.
+    pub(crate) fn describe_delivery(&self, journal: &[u8], validity: Validity) -> Option<Text> {
+        experiment::describe_delivery(self.suspect.as_ref()?, journal, validity)
     }
 
     /// The most important steps, at most `limit`, in order. Print each as its time, its

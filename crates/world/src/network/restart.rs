@@ -6,7 +6,19 @@
 
 use super::{Arrival, Network, Presence};
 use crate::ids::{HostIndex, HostRole};
-use crate::options::Startup;
+
+/// How nodes start and restart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Startup {
+    /// A program starts at the instant at which it is added, and its monotonic clock always starts
+    /// at the same reading. Messages in flight to a killed node reach its successor.
+    Simultaneous,
+    /// As on a real machine. Programs under virtual time start 1 to 2 ms apart, and share clocks
+    /// whose readings depend on the seed, so generators that are seeded from a clock differ. Of the
+    /// messages in flight to a killed node, only those from its peers reach its successor.
+    Staggered,
+}
 
 impl Network {
     /// The host at which a message arrives. If that host is dead, the message is dropped.

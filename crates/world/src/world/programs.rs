@@ -10,9 +10,8 @@ use crate::host::{Engine, Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::WireEntry;
 use crate::lockstep::{Launch, start_in_lockstep};
-use crate::network::{Arrival, DropReason, EndpointKind, Presence, Trace};
+use crate::network::{Arrival, DropReason, EndpointKind, Presence, Startup, Trace};
 use crate::note::NoteKind;
-use crate::options::Startup;
 use crate::process::RealProcess;
 use crate::program::{
     ExitReport, ExitStatus, Overflow, ProcessSpec, SpawnError, SteppedProgram, node_seed,
@@ -99,7 +98,8 @@ impl World {
             limits: self.options.limits,
             interrupt: self.programs.interrupt,
         };
-        let host = self.add_stepped(id.clone(), start_in_lockstep(&id, spec, &launch)?)?;
+        let program = start_in_lockstep(&id, spec, &launch)?;
+        let host = self.add_stepped(id, program)?;
         if let Some(program) = self.hosts[host.slot()].program_mut() {
             program.starts_at = starts_at;
         }

@@ -162,7 +162,7 @@ fn numbers(message: &Transfer) -> Vec<(String, i128)> {
         match value {
             Json::Array(items) => items.iter().for_each(|item| collect(name, item, found)),
             Json::Object(entries) => {
-                entries.iter().for_each(|(key, part)| collect(key, part, found))
+                entries.iter().for_each(|(key, part)| collect(key, part, found));
             }
             scalar => found.extend(scalar.as_i64().map(|number| (name.to_owned(), number.into()))),
         }

@@ -3,7 +3,6 @@
 use glomers_check::text;
 use glomers_protocol::NodeId;
 
-use super::missed_writes::has_healed;
 use crate::diagnosis::case::{Case, Gap};
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::flow::{Flow, ValueId};
@@ -200,8 +199,7 @@ fn not_forwarded(
     let example =
         delivered.iter().find(|sent| neighbor.is_none_or(|neighbor| sent.dest == neighbor.src));
     let relays = run.transfers.iter().any(|sent| {
-        let is_relayed =
-            |id| flow.arrival(&sent.src, id).is_some_and(|source| source.is_internal());
+        let is_relayed = |id| flow.arrival(&sent.src, id).is_some_and(Transfer::is_internal);
         sent.is_between_nodes()
             && sent.in_reply_to().is_none()
             && flow.carried(sent).any(is_relayed)
@@ -308,4 +306,10 @@ pub(super) fn reordered(case: &Case<'_>) -> Option<Evidence> {
             .carried_by(new, &[later])
             .steps(run.show(&[earlier, later, read])),
     )
+}
+
+/// Whether the faults that dropped these messages had ended before a read.
+pub(super) fn has_healed(run: &Recording, dropped: &[&Transfer], read: &Transfer) -> bool {
+    let mut faults = dropped.iter().flat_map(|sent| run.faults_behind(sent));
+    faults.all(|fault| fault.ended.is_some_and(|ended| ended < read.sent))
 }

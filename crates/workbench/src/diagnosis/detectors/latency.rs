@@ -6,9 +6,10 @@ use glomers_check::{Text, at_quantile, text};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 
-use crate::diagnosis::case::{Case, Limit};
+use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::flow::{Flow, ValueId};
+use crate::diagnosis::question::Limit;
 use crate::diagnosis::recording::Transfer;
 use crate::diagnosis::wording::{duration, name};
 use crate::text::count;

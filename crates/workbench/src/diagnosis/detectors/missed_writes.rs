@@ -6,7 +6,7 @@ use glomers_check::{Text, text};
 use glomers_protocol::NodeId;
 use rustc_hash::FxHashSet;
 
-use super::delivery::{RETRY_HINT, advise};
+use super::delivery::{RETRY_HINT, advise, has_healed};
 use crate::diagnosis::case::{Case, Gap};
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::reach::Reach;
@@ -36,9 +36,11 @@ fn last_sighting<'a>(run: &'a Recording, gap: &Gap<'a>) -> Option<&'a Transfer> 
 /// A node crashed with the value, and did not have it afterward.
 pub(super) fn lost_in_crash(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
-    case.gaps.iter().filter(|gap| gap.is_of_set() || gap.read.kind() == Some("read")).find_map(|gap| {
+    let is_read = |gap: &&Gap<'_>| gap.is_of_set() || gap.read.kind() == Some("read");
+    case.gaps.iter().filter(is_read).find_map(|gap| {
         let (value, end) = (&gap.value, gap.period.end);
-        let delivery = case.complete_flow().and_then(|flow| flow.arrival(gap.reader(), flow.id(value)?));
+        let delivery =
+            case.complete_flow().and_then(|flow| flow.arrival(gap.reader(), flow.id(value)?));
         let delivery = delivery.filter(|sent| sent.is_internal() && sent.index > gap.write.index);
         let evidence = match last_sighting(run, gap).or(delivery) {
             Some(sighting) => {
@@ -50,7 +52,8 @@ pub(super) fn lost_in_crash(case: &Case<'_>) -> Option<Evidence> {
                     seconds(crash.at.time)
                 );
                 let carriers = if sighting.is_internal() { vec![sighting] } else { Vec::new() };
-                let evidence = Evidence::cause(EvidenceKind::LostInCrash, sentence).carried_by(value, &carriers);
+                let evidence = Evidence::cause(EvidenceKind::LostInCrash, sentence)
+                    .carried_by(value, &carriers);
                 evidence.steps(vec![crash.step()]).steps(run.show_group(&[sighting], Some(value)))
             }
             None => {
@@ -60,7 +63,10 @@ pub(super) fn lost_in_crash(case: &Case<'_>) -> Option<Evidence> {
                 let reach = Reach::new(run, gap.origin(), period);
                 let mut later = run.client_requests().filter(|read| read.sent > crash.at);
                 // A node that never sends anything, or that kept the value, has another problem.
-                let ever_sends = run.transfers.iter().any(|sent| sent.src == *gap.origin() && sent.is_internal());
+                let ever_sends = run
+                    .transfers
+                    .iter()
+                    .any(|sent| sent.src == *gap.origin() && sent.is_internal());
                 if !reach.sent.is_empty()
                     || !ever_sends
                     || later.any(|read| run.returned(read).contains(value))
@@ -79,7 +85,12 @@ pub(super) fn lost_in_crash(case: &Case<'_>) -> Option<Evidence> {
         };
         let hint = "a restart clears memory. Store a value durably, or replicate it, before you \
             acknowledge it.";
-        Some(evidence.hint(hint).steps(run.show(&[gap.write])).steps(run.show_lacking(gap.read, value)))
+        Some(
+            evidence
+                .hint(hint)
+                .steps(run.show(&[gap.write]))
+                .steps(run.show_lacking(gap.read, value)),
+        )
     })
 }
 
@@ -173,12 +184,6 @@ pub(super) fn explain_unreachable(
         Some(blocked) => evidence.suspect(blocked, missing),
         None => evidence,
     })
-}
-
-/// Whether the faults that dropped these messages had ended before a read.
-pub(super) fn has_healed(run: &Recording, dropped: &[&Transfer], read: &Transfer) -> bool {
-    let mut faults = dropped.iter().flat_map(|sent| run.faults_behind(sent));
-    faults.all(|fault| fault.ended.is_some_and(|ended| ended < read.sent))
 }
 
 /// The reader received messages, but never returned a value that was written elsewhere.

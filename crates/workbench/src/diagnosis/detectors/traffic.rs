@@ -6,9 +6,10 @@ use glomers_check::{Text, text};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use serde_json::Value as Json;
 
-use crate::diagnosis::case::{Case, Limit};
+use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::flow::Flow;
+use crate::diagnosis::question::Limit;
 use crate::diagnosis::recording::{Recording, Transfer};
 use crate::diagnosis::store::{Effect, Store};
 use crate::diagnosis::wording::{and, kind, message_counts, name, names, tally};

@@ -6,8 +6,9 @@ use glomers_check::{Text, text};
 use glomers_node::Time;
 
 use super::replies::failed_request;
-use crate::diagnosis::case::{Case, Limit};
+use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
+use crate::diagnosis::question::Limit;
 use crate::diagnosis::recording::{Recording, Transfer};
 use crate::diagnosis::wording::{
     and, duration, error, fate, kind, message_counts, name, seconds, tally,

@@ -9,7 +9,7 @@ use glomers_world::journal::Record;
 use rustc_hash::FxHashMap;
 
 use super::{Call, Fault, Incident, Recording, Transfer};
-use crate::diagnosis::case::Question;
+use crate::diagnosis::question::Question;
 use crate::run::nemeses;
 use crate::trace::{self, Event, EventKind, HostEvent, Message, Position, Replies};
 

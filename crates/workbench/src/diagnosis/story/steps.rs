@@ -5,7 +5,7 @@ use glomers_protocol::NodeId;
 use serde_json::Value as Json;
 
 use crate::diagnosis::recording::{Call, Fault, Incident, Recording, Transfer};
-use crate::diagnosis::trail::Step;
+use crate::diagnosis::step::Step;
 use crate::diagnosis::values::{Body, ClientValue};
 use crate::diagnosis::wording::{self, clip, name, seconds};
 use crate::text::grouped;

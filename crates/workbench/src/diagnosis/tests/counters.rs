@@ -87,7 +87,7 @@ fn subtotals_that_are_merged_by_their_maximum() {
 fn an_add_whose_only_message_is_dropped() {
     let mut script = Script::new();
     add(&mut script, "n0", 5, |script| {
-        script.lose("n0", "n1", &json!({"type": "more", "data": "NQ=="}))
+        script.lose("n0", "n1", &json!({"type": "more", "data": "NQ=="}));
     });
     add(&mut script, "n0", 2, |script| {
         script.pass("n0", "n1", &json!({"type": "more", "data": "Mg=="}));

@@ -82,7 +82,9 @@ fn a_value_that_is_overtaken_by_the_next_one() {
         }
         let read = script.call("n1", json!({"type": "read", "key": "x"}), json!({"value": 70}));
         let trail = script.explain(&Finding::of("not-linearizable", "", [read]));
-        let is_of_y = |claim: &Claim| matches!(claim, Claim::Carries { message, .. } if *message == copies[2]);
+        let y = copies[2];
+        let is_of_y =
+            |claim: &Claim| matches!(claim, Claim::Carries { message, .. } if *message == y);
         assert!(!trail.claims().iter().any(is_of_y), "a value is not found under another key");
         trail.cause_kind()
     };

@@ -5,8 +5,8 @@ use glomers_protocol::NodeId;
 use glomers_world::journal::Record;
 use rustc_hash::FxHashMap;
 
-use crate::diagnosis::trail::CarriedValue;
-use crate::diagnosis::values::ClientValue;
+use super::carried::CarriedValue;
+use super::values::ClientValue;
 use crate::plan::expectation::{Expectation, quantile};
 use crate::trace;
 
@@ -17,23 +17,23 @@ const FLOODS: [&str; 2] = ["too-many-messages", "endless-exchange"];
 
 /// What to explain.
 #[derive(Default)]
-pub(in crate::diagnosis) struct Question {
+pub(super) struct Question {
     /// The kind of the finding. `None` if the user asked about a value or an operation.
-    pub(in crate::diagnosis) kind: Option<String>,
-    pub(in crate::diagnosis) values: Vec<ClientValue>,
+    pub(super) kind: Option<String>,
+    pub(super) values: Vec<ClientValue>,
     /// A literal search for each of `values`.
-    pub(in crate::diagnosis) searches: Vec<CarriedValue>,
+    pub(super) searches: Vec<CarriedValue>,
     /// History indices of invocations or completions.
-    pub(in crate::diagnosis) operations: Vec<u64>,
+    pub(super) operations: Vec<u64>,
     /// The indices of the invocations of `operations`.
     invocations: Vec<u64>,
-    pub(in crate::diagnosis) node: Option<NodeId>,
-    pub(in crate::diagnosis) limit: Option<Limit>,
+    pub(super) node: Option<NodeId>,
+    pub(super) limit: Option<Limit>,
 }
 
 /// A missed limit that the journal can explain.
 #[derive(Clone, Copy, PartialEq)]
-pub(in crate::diagnosis) enum Limit {
+pub(super) enum Limit {
     /// On the number of messages that nodes and services send.
     Messages,
     /// On the time until a value is on all nodes.
@@ -43,7 +43,7 @@ pub(in crate::diagnosis) enum Limit {
 }
 
 impl Question {
-    pub(in crate::diagnosis) fn of_finding(finding: &Finding) -> Self {
+    pub(super) fn of_finding(finding: &Finding) -> Self {
         // No message carries the absence of a value.
         let is_present = |subject: &&Subject| {
             !subject.value.is_nil() && subject.value.as_sequence() != Some(&[])
@@ -60,7 +60,7 @@ impl Question {
         }
     }
 
-    pub(in crate::diagnosis) fn of_value(value: &Value) -> Self {
+    pub(super) fn of_value(value: &Value) -> Self {
         Self {
             values: vec![ClientValue::of_subject(&Subject { key: None, value: value.clone() })],
             searches: vec![CarriedValue::new(value)],
@@ -68,12 +68,12 @@ impl Question {
         }
     }
 
-    pub(in crate::diagnosis) fn of_operation(index: u64) -> Self {
+    pub(super) fn of_operation(index: u64) -> Self {
         Self { operations: vec![index], ..Self::default() }
     }
 
     /// Asks about the operation whose latency is at a quantile.
-    pub(in crate::diagnosis) fn choose_by_latency(
+    pub(super) fn choose_by_latency(
         &mut self,
         records: &mut dyn Iterator<Item = Record>,
         quantile: f64,
@@ -84,10 +84,7 @@ impl Question {
     }
 
     /// Finds the invocation of each operation, so that a reader knows in advance which ones matter.
-    pub(in crate::diagnosis) fn find_invocations(
-        &mut self,
-        records: &mut dyn Iterator<Item = Record>,
-    ) {
+    pub(super) fn find_invocations(&mut self, records: &mut dyn Iterator<Item = Record>) {
         let last = self.operations.iter().copied().max().unwrap_or_default();
         let mut open: FxHashMap<u64, u64> = FxHashMap::default();
         for operation in trace::operations(records).take_while(|operation| operation.index <= last)
@@ -102,36 +99,36 @@ impl Question {
         }
     }
 
-    pub(in crate::diagnosis) fn is_about(&self, invocation: &Operation) -> bool {
+    pub(super) fn is_about(&self, invocation: &Operation) -> bool {
         self.invocations.contains(&invocation.index)
     }
 
-    pub(in crate::diagnosis) fn may_be_in(&self, body: &str) -> bool {
+    pub(super) fn may_be_in(&self, body: &str) -> bool {
         self.searches.iter().any(|search| search.may_be_in(body))
     }
 
-    pub(in crate::diagnosis) fn names_something(&self) -> bool {
+    pub(super) fn names_something(&self) -> bool {
         !self.values.is_empty() || !self.operations.is_empty() || self.node.is_some()
     }
 
-    pub(in crate::diagnosis) fn is_one_of(&self, kinds: &[&str]) -> bool {
+    pub(super) fn is_one_of(&self, kinds: &[&str]) -> bool {
         self.kind.as_deref().is_some_and(|kind| kinds.contains(&kind))
     }
 
-    pub(in crate::diagnosis) fn is_about_liveness(&self) -> bool {
+    pub(super) fn is_about_liveness(&self) -> bool {
         self.is_one_of(&LIVENESS)
     }
 
-    pub(in crate::diagnosis) fn is_about_register(&self) -> bool {
+    pub(super) fn is_about_register(&self) -> bool {
         self.is_one_of(&["not-linearizable"])
     }
 
-    pub(in crate::diagnosis) fn is_about_flood(&self) -> bool {
+    pub(super) fn is_about_flood(&self) -> bool {
         self.is_one_of(&FLOODS)
     }
 
     /// Whether it can be answered even if it names nothing.
-    pub(in crate::diagnosis) fn is_about_run(&self) -> bool {
+    pub(super) fn is_about_run(&self) -> bool {
         self.limit.is_some() || self.is_about_liveness() || self.is_about_flood()
     }
 }

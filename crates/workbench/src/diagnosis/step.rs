@@ -38,7 +38,7 @@ pub struct Step {
 /// Decides which steps a short report shows, and which a long trail omits first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(in crate::diagnosis) enum Importance {
+pub(super) enum Importance {
     Minor,
     #[default]
     Normal,
@@ -78,7 +78,7 @@ impl Step {
         self.summary.clone().unwrap_or_else(|| self.pieces())
     }
 
-    pub(in crate::diagnosis) fn event(at: Position, host: Option<&NodeId>, pieces: Text) -> Self {
+    pub(super) fn event(at: Position, host: Option<&NodeId>, pieces: Text) -> Self {
         Self {
             time: at.time,
             sequence: at.sequence,
@@ -94,16 +94,12 @@ impl Step {
     }
 
     /// A step for a message, with a short and a full description.
-    pub(in crate::diagnosis) fn message(
-        at: Position,
-        route: Text,
-        [short, full]: [Text; 2],
-    ) -> Self {
+    pub(super) fn message(at: Position, route: Text, [short, full]: [Text; 2]) -> Self {
         let step = Self::event(at, None, text!("{}: {}", &route, full));
         Self { route: Some(route), summary: Some(short), ..step }
     }
 
-    pub(in crate::diagnosis) fn of(self, importance: Importance) -> Self {
+    pub(super) fn of(self, importance: Importance) -> Self {
         Self { importance, ..self }
     }
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value as Json};
 
-use crate::diagnosis::values::{plain, to_json};
+use super::values::{plain, to_json};
 use crate::trace::payload;
 
 /// A value to search for in messages.
@@ -31,7 +31,7 @@ impl CarriedValue {
     }
 
     /// A cheap test that rules out most bodies without parsing them.
-    pub(in crate::diagnosis) fn may_be_in(&self, body: &str) -> bool {
+    pub(super) fn may_be_in(&self, body: &str) -> bool {
         // Escapes and spaces can change the spelling.
         body.contains('\\')
             || self.value.is_array()

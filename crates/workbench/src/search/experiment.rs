@@ -1,0 +1,60 @@
+//! Tests a cause instead of guessing it: under virtual time, a run can be replayed with one change.
+
+use glomers_check::{Text, Validity};
+use glomers_world::Journal;
+
+use crate::diagnosis::trail::Trail;
+use crate::executor::{Executor, Job};
+use crate::plan::Plan;
+use crate::run::{CheckedPlan, registry};
+use crate::verdict::Conclusion;
+
+/// A run with more messages or nodes takes too long to replay. Unlike a duration, these limits
+/// don't depend on the machine.
+const MAX_MESSAGES: u64 = 10_000;
+const MAX_NODES: usize = 10;
+
+/// Replays a small invalid run with faults, and adds the result to its trail and its results; see
+/// [`Trail::experiment`].
+///
+/// If the cause is a dropped message, the replay delivers it. If that does not help, or there is no
+/// such message, a second replay omits all faults. The run must have used virtual time, and the
+/// executor must host the same nodes. A replay that is canceled or can't start adds nothing.
+pub fn run_experiment(conclusion: &mut Conclusion, plan: &CheckedPlan, executor: &Executor<'_>) {
+    let is_small =
+        conclusion.statistics.all.msg_count <= MAX_MESSAGES && plan.nodes.len() <= MAX_NODES;
+    let has_faults = !conclusion.faults.text().trim().is_empty();
+    let (Some(trail), Some(failure)) = (&mut conclusion.trail, &conclusion.failure) else { return };
+    if !is_small || !has_faults {
+        return;
+    }
+    let delivered = deliver(trail, plan, executor);
+    trail.experiment = delivered.or_else(|| {
+        let replay = executor.run(Job::new(&without_faults(plan)?)).ok()?.conclusion;
+        match &replay.failure {
+            Some(other) => failure
+                .is_shown_by(other)
+                .then(|| "Without faults, the test fails in the same way.".into()),
+            None => (replay.validity == Validity::Valid)
+                .then(|| "Without faults, the same test passes.".into()),
+        }
+    });
+    if conclusion.results.get("trail").is_some() {
+        conclusion.results.insert("trail", trail.to_value());
+    }
+}
+
+/// `None` unless delivering the dropped message makes a difference.
+fn deliver(trail: &Trail, plan: &CheckedPlan, executor: &Executor<'_>) -> Option<Text> {
+    let message = trail.dropped_message()?;
+    let mut job = Job::with_journal(plan, Journal::in_memory());
+    job.world().exempt_from_faults(message);
+    let replay = executor.run(job).ok()?.conclusion;
+    trail.describe_delivery(replay.journal.as_ref()?, replay.validity)
+}
+
+fn without_faults(plan: &CheckedPlan) -> Option<CheckedPlan> {
+    let plan = plan.clone().into_plan();
+    let settings = plan.settings.without(registry::is_of_fault);
+    CheckedPlan::new(Plan { nemesis: Vec::new(), nemesis_script: None, settings, ..plan }).ok()
+}
