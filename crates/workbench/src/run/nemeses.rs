@@ -37,6 +37,7 @@ use self::fault::{Fault, Injection};
 use self::script::{Request, ScriptRun, Start, Statement};
 use super::cluster::Cluster;
 use crate::plan::settings::{Setting, Settings};
+use crate::plan::span::Span;
 use crate::plan::{FaultScript, Plan};
 
 /// The definition of a random fault.
@@ -297,14 +298,16 @@ impl Nemesis {
         script_of(&self.record)
     }
 
-    /// Executes the adversary's next order. Both ends of an attack name it in the history.
+    /// Executes the adversary's next order. In the history, both ends of an attack quote its
+    /// statement.
     fn obey_adversary(&mut self, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
         let next_id = InjectionId(self.record.len());
-        let step = match self.adversary.as_mut()?.next(now, next_id, context)? {
-            Order::Begin(fault) => self.begin(fault.name(), fault, Value::Nil, now, context).1,
-            Order::End(id) => self.end(id, now, context)?,
+        let (id, step) = match self.adversary.as_mut()?.next(now, next_id, context)? {
+            Order::Begin(fault) => self.begin(fault.name(), fault, Value::Nil, now, context),
+            Order::End(id) => (id, self.end(id, now, context)?),
         };
-        Some(Step { request: Value::string(&step.fault), ..step })
+        let start = Span(self.record[id.0].start.since(Time::ZERO));
+        Some(Step { request: Value::string(format!("at {start} {}", step.fault)), ..step })
     }
 
     /// An active membership change that has finished, if any.

@@ -7,6 +7,7 @@ use glomers_protocol::NodeId;
 use super::super::fault::Fault;
 use super::super::links::{BadLinks, node_ids};
 use super::super::{Recorded, find, script_of};
+use super::{Start, Statement};
 use crate::plan::FaultScript;
 use crate::run::CheckedPlan;
 
@@ -27,7 +28,7 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 let statement = statements.find(|statement| Some(&*statement.to_string()) == text);
                 let fault = match (statement, text) {
                     (Some(statement), _) => statement.fault.clone(),
-                    (None, Some(attack)) => parse_fault(plan, attack),
+                    (None, Some(attack)) => parse_attack(plan, attack).and_then(|it| it.fault),
                     (None, None) => random_fault(plan, name, &request.value, &result.value),
                 };
                 let Some(fault) = fault else { continue };
@@ -36,10 +37,11 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 record.push(Recorded { fault, start: now, end: None });
             }
             Action::End(name) => {
-                let attack = request.value.as_str().and_then(|text| parse_fault(plan, text));
-                let is_named =
-                    |fault: &Active<'_>| Some(&record[fault.index].fault) == attack.as_ref();
-                let named = active.iter().position(is_named);
+                let attack = request.value.as_str().and_then(|text| parse_attack(plan, text));
+                let named = active.iter().position(|fault| {
+                    let start = Start::At(record[fault.index].start.since(Time::ZERO));
+                    attack.as_ref().is_some_and(|attack| attack.start == start)
+                });
                 if let Some(index) = named.or_else(|| ending(&active, name, now)) {
                     record[active.remove(index).index].end = Some(now);
                 }
@@ -88,8 +90,8 @@ fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
 }
 
 /// An attack of the adversary, which the history names at both its start and its end.
-fn parse_fault(plan: &CheckedPlan, text: &str) -> Option<Fault> {
-    super::parse::statements(&format!("at 0s {text}"), &plan.nodes).ok()?.pop()?.fault
+fn parse_attack(plan: &CheckedPlan, text: &str) -> Option<Statement> {
+    super::parse::statements(text, &plan.nodes).ok()?.pop()
 }
 
 /// A random fault, with its strength from the plan and its targets from the history.

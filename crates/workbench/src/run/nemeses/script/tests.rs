@@ -75,8 +75,8 @@ fn errors_have_a_line_and_a_column() {
         ),
         (
             "at 1s explode n1",
-            "line 1, column 7: expected cut, lose, slow, delay, duplicate, reorder, kill, pause, \
-             `NODE joins`, `NODE leaves` or heal",
+            "line 1, column 7: expected cut, lose, slow, delay, hold, duplicate, reorder, kill, \
+             pause, `NODE joins`, `NODE leaves` or heal",
         ),
         (
             "at 1s cut n1 n2",
