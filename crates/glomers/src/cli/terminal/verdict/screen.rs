@@ -4,7 +4,7 @@
 //! are always counted at 80 columns, so a terminal of any size and a pipe get the same words.
 
 use glomers_check::{Finding, RemarkKind};
-use glomers_protocol::text;
+use glomers_protocol::{NodeId, text};
 use glomers_workbench::diagnosis::trail::{Step, Trail};
 
 use super::full::{self, sections};
@@ -155,6 +155,10 @@ impl Screen {
             }
         };
         let indent = |label: &str| " ".repeat(wrap::width(label));
+        // Several operations without a message between nodes are evidence, not a story.
+        let is_operation = |step: &&Step| step.hosts.iter().any(NodeId::is_client);
+        let are_operations =
+            trail.is_none_or(|trail| trail.key_steps(MAX_STEPS).iter().all(is_operation));
         for limit in (1..=MAX_STEPS).rev() {
             let lines = lines(limit);
             // Shortening every step to one row loses less than omitting steps.
@@ -162,11 +166,15 @@ impl Screen {
                 let needed = lines.iter().map(|(label, words)| {
                     height(&text::escape(words), label, &indent(label)).min(rows)
                 });
-                if needed.sum::<usize>() <= self.rows {
+                let needed = needed.sum::<usize>();
+                if needed <= self.rows {
+                    let has_heading = are_operations && lines.len() > 1 && needed < self.rows;
+                    self.rows -= usize::from(has_heading);
+                    let heading = if has_heading { "The operations that show it:\n" } else { "" };
                     let line = |(label, words): &(String, String)| {
                         self.clipped(&text::escape(words), label, &indent(label), rows)
                     };
-                    return lines.iter().map(line).collect();
+                    return heading.to_owned() + &lines.iter().map(line).collect::<String>();
                 }
             }
         }
