@@ -244,8 +244,8 @@
 //!     registers("read-uncommitted", &["ok [[:w :x 1]]", "ok [[:r :x 7]]", "ok [[:r :x 1]]"]),
 //!     "(:unwritten-read)"
 //! );
-//! // reply-mismatch: a reply that does not match its request. A reply has the request's micro-operations,
-//! // with the reads filled in.
+//! // reply-mismatch: a reply that does not match its request. A reply has the request's
+//! // micro-operations, with the reads filled in.
 //! let request = Operation::invoke(0, "txn", edn::read("[[:r :x nil] [:append :y 1]]")?);
 //! let reply = request.completed(OperationKind::Ok, edn::read("[[:r :x [1]]]")?).at(1, 1_000);
 //! let verdict = check(&History::new(vec![request, reply]), ListAppend::new(Options::default()));

@@ -15,8 +15,9 @@ fn run(checker: &str, lines: &[&str]) -> Verdict {
 /// `checker` may be followed by a slash and a consistency model.
 fn verdict(checker: &str, history: &History) -> Verdict {
     let (checker, model) = checker.split_once('/').unwrap_or((checker, "serializable"));
-    let options = CheckOptions::of_workload(Keys::None, vec![model.parse().unwrap()], Mode::Strict);
-    check(history, registry::find(checker).unwrap().build(&options))
+    let options =
+        CheckOptions::of_workload(Keys::None, vec![model.parse().expect("a model")], Mode::Strict);
+    check(history, registry::find(checker).expect("a checker").build(&options))
 }
 
 fn kinds(verdict: &Verdict) -> Vec<&str> {
@@ -51,7 +52,10 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     ("rw-register", &["0 fail txn [[:w 9 7]]", "1 ok txn [[:r 9 7] [:r 8 0]]"]),
     ("rw-register", &["0 ok txn [[:r 1 nil] [:w 2 1]]", "1 ok txn [[:r 2 nil] [:w 1 1]]"]),
     ("rw-register", &["0 ok txn [[:r 1 nil] [:w 1 1]]", "1 ok txn [[:r 1 nil] [:w 1 2]]"]),
-    ("rw-register/read-atomic", &["0 ok txn [[:w 1 1] [:w 2 1]]", "1 ok txn [[:r 2 nil] [:r 1 1]]"]),
+    (
+        "rw-register/read-atomic",
+        &["0 ok txn [[:w 1 1] [:w 2 1]]", "1 ok txn [[:r 2 nil] [:r 1 1]]"],
+    ),
     ("list-append/strict-serializable", &["0 ok txn [[:append 1 5]]", "1 ok txn [[:r 1 nil]]"]),
     ("list-append", &["0 ok txn [[:append 1 5] [:append 1 6]]", "1 ok txn [[:r 1 [6 5]]]"]),
 ];

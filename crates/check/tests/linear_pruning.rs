@@ -230,7 +230,7 @@ fn the_hints_of_random_automata_are_true() {
 }
 
 #[test]
-#[should_panic(expected = "is said to be Sets")]
+#[should_panic(expected = "is declared as Sets")]
 fn a_hint_that_is_not_true_is_found() {
     let rows = vec![vec![Some(vec![Some(1), Some(2), None])]];
     let automaton =

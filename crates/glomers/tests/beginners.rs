@@ -176,7 +176,7 @@ const CASES: &[Case] = &[
         "init is not answered",
         "echo",
         "def init(r):\n    pass",
-        &["did not answer its init message within 10 s", "reads stdin"],
+        &["did not answer its init message within 10 s", "flushes stdout"],
     ),
     python(
         "init is answered with another type",

@@ -14,8 +14,8 @@ fn program(role: &str, address: &str) -> Program {
 
 fn start(role: &str, address: &str) -> (Process, Output) {
     let (mut process, mut output) =
-        (Process::start(&program(role, address)).unwrap(), Output::default());
-    process.step(0, b"", &mut output).unwrap();
+        (Process::start(&program(role, address)).expect("it starts"), Output::default());
+    process.step(0, b"", &mut output).expect("it runs");
     (process, output)
 }
 
@@ -23,14 +23,14 @@ fn start(role: &str, address: &str) -> (Process, Output) {
 /// path, they use TCP.
 fn converse(path: Option<&str>) -> [String; 2] {
     let (server, mut output) = start("server", path.unwrap_or("0"));
-    let port = String::from_utf8(std::mem::take(&mut output.stdout)).unwrap();
+    let port = String::from_utf8(std::mem::take(&mut output.stdout)).expect("it is text");
     let mut both = [(server, output), start("client", path.unwrap_or(port.trim()))];
     while let Some((process, output)) =
         both.iter_mut().find(|(process, _)| process.is_networked() && process.has_news())
     {
-        process.step(0, b"", output).unwrap();
+        process.step(0, b"", output).expect("it runs");
     }
-    both.map(|(_, output)| String::from_utf8(output.stdout).unwrap())
+    both.map(|(_, output)| String::from_utf8(output.stdout).expect("it is text"))
 }
 
 #[test]

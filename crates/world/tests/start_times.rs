@@ -57,7 +57,7 @@ fn simultaneous_starts_are_at_the_first_instant_of_2026() {
 
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
-#[expect(clippy::disallowed_methods, clippy::print_stderr, reason = "it reports its clocks")]
+#[expect(clippy::disallowed_methods, reason = "it reports its clocks")]
 fn clock_role() {
     let unix_time = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     eprintln!("{} {:?}", unix_time.expect("it is after 1970").as_millis(), Instant::now());

@@ -162,7 +162,7 @@ mod tests {
             (&["--speed", "9"][..], &["--speed"][..]),
             (&["9"], &["9"]),
             (&["--acknowledge"], &["--acknowledge", "missing"]),
-            (&["--profile", "fast"], &["fast", "low-latency and low-traffic"]),
+            (&["--profile", "fast"], &["fast", "low-latency or low-traffic"]),
             (&["--acknowledge", "2"], &["2", "at-once, copied or stored"]),
             (&["--interval-ms", "0"], &["0", "positive whole number of milliseconds"]),
             (&["--interval-ms", "1.5"], &["1.5", "positive whole number"]),

@@ -100,7 +100,7 @@ fn a_damaged_line_is_named_and_the_file_stays_as_it_is() {
     machines.lose_power(&["n1"]);
     let error =
         machines.broadcast("n1", "10").expect_err("the node does not know what it has stored");
-    assert!(error.text.contains("line 2 is damaged"), "{}", error.text);
+    assert!(error.text.contains("line 2 is corrupt"), "{}", error.text);
     assert_eq!(
         disk.read("values.jsonl").expect("it can be read").as_deref(),
         Some(&b"7\n8 9\n"[..])

@@ -180,9 +180,13 @@ fn the_counter_of_chapter_4_loses_nothing_to_late_writes() {
         .rate_hz(20.0)
         .time_limit(10 * SECOND)
         .latency(50.0, LatencyDistribution::LongTail);
+    let mut valid_count = 0;
     for outcome in late.sweep(seeds(100), Counter::router) {
-        outcome.assert_valid();
+        // A final read may time out too, which leaves the run undecided.
+        assert!(outcome.failure.is_none(), "seed {}: {}", outcome.seed, outcome.sentence);
+        valid_count += usize::from(outcome.validity == Validity::Valid);
     }
+    assert!(valid_count >= seeds(100).count() / 2, "only {valid_count} runs are valid");
 }
 
 #[test]

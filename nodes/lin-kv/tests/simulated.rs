@@ -146,7 +146,7 @@ fn a_disk_may_fail() {
         assert!(ok >= least_ok, "{ok} of 500 operations succeed on the two other nodes");
         let refused = outcome.history.iter().filter_map(|operation| operation.error.as_ref());
         let reasons: BTreeSet<String> = refused.map(ToString::to_string).collect();
-        assert!(reasons.iter().any(|reason| reason.contains("n1 can't remember")), "{reasons:?}");
+        assert!(reasons.iter().any(|reason| reason.contains("n1 can't write")), "{reasons:?}");
     }
 }
 

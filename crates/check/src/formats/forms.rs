@@ -112,7 +112,7 @@ impl<R: BufRead> Forms<R> {
                     // Leave the bracket to the enclosing sequence, or to the parser, which reports
                     // it.
                     End::Before if matches!(self.context, Context::Within { .. }) => {
-                        count = context
+                        count = context;
                     }
                     End::Before | End::Here => count = context + 1,
                 }

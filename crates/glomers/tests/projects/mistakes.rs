@@ -1,5 +1,5 @@
 //! A wrong program for each challenge, with a mistake that is common in first attempts. The report
-//! names it, in its first sentence or in the reasons for a missed limit. The tests of the web page
+//! names it. The tests of the web page
 //! use the same files.
 
 use std::fs;
@@ -11,8 +11,8 @@ use serde_json::Value;
 use super::{can_try, templates};
 use crate::support::Sandbox;
 
-/// Where the programs are, and `expected.json`: for each challenge a command with its options, and
-/// what the first sentence says.
+/// Where the programs are, and `expected.json`: for each challenge a command, the kind of the
+/// headline, and a phrase of the report.
 fn programs() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../playground/tests/programs")
 }
@@ -23,7 +23,7 @@ fn expected() -> Value {
 }
 
 /// Runs the wrong program of a challenge.
-fn assert_named_first(number: &str) {
+fn assert_named(number: &str) {
     if !can_try("node", "--version") {
         return;
     }
@@ -36,19 +36,19 @@ fn assert_named_first(number: &str) {
     }
     let expected = &expected()[number];
     let command = expected["command"].as_str().expect("a command");
+    let command = command.replace('\'', "");
     let ended = sandbox.glomers(format!("{command} --virtual --seed 1 --bin ./{program}"));
-    let said = &ended.expect_code(1).stdout;
-    let first =
-        said.lines().find(|line| line.starts_with("Analysis invalid!")).expect("it is invalid");
-    let report: &str = if first.contains("Expected net.") { said } else { first };
-    assert!(report.contains(expected["says"].as_str().expect("a text")), "{said}");
+    let report = &ended.expect_code(1).stdout;
+    let run: Value = serde_json::from_str(&sandbox.read("run.json")).expect("it is JSON");
+    assert_eq!(run["headline"]["kind"], expected["kind"], "{report}");
+    assert!(report.contains(expected["says"].as_str().expect("a text")), "{report}");
 }
 
 macro_rules! mistakes {
     ($($name:ident $number:literal),*) => {
         $(#[test]
         fn $name() {
-            assert_named_first($number);
+            assert_named($number);
         })*
 
         #[test]

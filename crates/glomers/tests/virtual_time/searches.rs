@@ -77,13 +77,6 @@ fn a_signal_ends_every_search_without_a_verdict() {
             "spinning",
             "no order was tried",
         ),
-        // The node spins in the run that would store the failed seed.
-        (
-            &one,
-            "sweep -w echo --node-count 1 --seeds 0..1 --bin ./node -- started".to_owned(),
-            "spinning",
-            "To replay and store seed 0",
-        ),
         (&one, format!("diff ./node ./node {long}"), "started", ""),
         (&one, format!("diff ./node ./node {spin}"), "spinning", ""),
         (&many, "keep --bin ./node -- node".to_owned(), "spinning", ""),
@@ -97,6 +90,14 @@ fn a_signal_ends_every_search_without_a_verdict() {
             "shrink --jobs 1 --out small.txt --bin ./node -- small.txt".to_owned(),
             "spinning",
             "glomers replay small.txt",
+        ),
+        // The node spins in the run that would store the failed seed. That run becomes the latest,
+        // so this case comes last.
+        (
+            &one,
+            "sweep -w echo --node-count 1 --seeds 0..1 --bin ./node -- started".to_owned(),
+            "spinning",
+            "To replay and store seed 0",
         ),
     ];
     for (sandbox, line, awaited, expected) in cases {

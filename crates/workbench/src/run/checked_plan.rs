@@ -278,7 +278,7 @@ mod tests {
         type Spoil = fn(&mut Plan);
         let wrong: [(&str, Spoil); 14] = [
             ("no workload \"meteor\"", |plan| plan.workload = "meteor".to_owned()),
-            ("called \"../echo\", but its file describes \"a-test\"", |plan| {
+            ("named \"../echo\", but its file describes \"a-test\"", |plan| {
                 let text = "name = \"a-test\"\nchecker = \"stats\"\noperations.poke = { \
                     request.type = \"poke\", ok.type = \"poke_ok\" }";
                 *plan = Plan {

@@ -12,8 +12,18 @@ mod project_2;
 #[path = "3d/main.rs"]
 mod project_3d;
 #[path = "3a/unsolved.rs"]
+#[expect(
+    clippy::allow_attributes,
+    clippy::allow_attributes_without_reason,
+    reason = "learners write this"
+)]
 mod unsolved;
 #[path = "3a/written.rs"]
+#[expect(
+    clippy::allow_attributes,
+    clippy::allow_attributes_without_reason,
+    reason = "learners write this"
+)]
 mod written;
 
 /// The node of `glomers new 3a --unsolved`, and the same after a learner's work.

@@ -177,7 +177,8 @@ fn operation(
             (None, None) => Value::Nil,
             (Some(name), None) | (None, Some(name)) => {
                 return Err(format!(
-                    "it succeeded and has no attribute {name:?}; set `absent` to the result that such a span represents"
+                    "it succeeded and has no attribute {name:?}; set `absent` to the result that \
+                     such a span represents"
                 ));
             }
             (Some(value), Some(result)) => {

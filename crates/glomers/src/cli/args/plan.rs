@@ -88,7 +88,7 @@ pub(crate) struct PlanArguments {
         long,
         value_name = "FAULTS",
         value_delimiter = ',',
-        value_parser = values::Name::new(nemeses::definitions().map(|fault| fault.name).chain([NO_FAULTS]))
+        value_parser = values::Name::new(fault_names())
     )]
     nemesis: Vec<String>,
 
@@ -289,6 +289,10 @@ impl PlanArguments {
 
 fn read_script(path: &Path) -> Result<FaultScript, CliError> {
     Ok(FaultScript::new(read("--nemesis-script", path)?))
+}
+
+fn fault_names() -> impl Iterator<Item = &'static str> {
+    nemeses::definitions().map(|fault| fault.name).chain([NO_FAULTS])
 }
 
 /// The text of the file that an option names.

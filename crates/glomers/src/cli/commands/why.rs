@@ -86,7 +86,8 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
     for (index, finding) in headline.iter().chain(&run.findings).enumerate() {
         // The verdict quotes a stored headline. A recovered one may be worded differently.
         let verdict = run.sentence.as_deref().unwrap_or_default();
-        let is_quoted = index == 0 && (run.headline.is_some() || verdict.contains(&finding.sentence));
+        let is_quoted =
+            index == 0 && (run.headline.is_some() || verdict.contains(&finding.sentence));
         if !is_quoted && !why::is_hint(finding) {
             sections.push(paragraph(&finding.sentence));
         }

@@ -244,6 +244,9 @@ pub(crate) mod tests {
         world.append_user_record(&[255; 3]);
         world.finish().expect("writable");
         let (values, damage) = values(&directory);
-        assert!(values.is_empty() && damage.is_some_and(|damage| damage.contains("no operation")));
+        assert!(
+            values.is_empty()
+                && damage.is_some_and(|damage| damage.contains("is not an operation"))
+        );
     }
 }

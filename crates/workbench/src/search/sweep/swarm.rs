@@ -262,7 +262,7 @@ mod tests {
         }
         assert!(distinct.len() > 490, "{} different plans", distinct.len());
         assert!(distinct.iter().any(|choices| choices.contains("no latency")));
-        assert!((50..250).contains(&busy), "{busy} of 500 seeds reach 50 operations a second");
+        assert!((25..125).contains(&busy), "{busy} of 500 seeds reach 50 operations a second");
     }
 
     #[test]
