@@ -110,14 +110,16 @@ pub(crate) fn check(pages: &[Page]) -> usize {
         let threads = [0, 1, 2, 3].map(|first| scope.spawn(every_fourth(first)));
         threads.map(|thread| thread.join().expect("the commands end")).into()
     });
+    let mut mismatches = Vec::new();
     for (page, steps) in &pages {
         let commands = commands_of(steps);
         let known = runs.iter().position(|others| others.starts_with(&commands));
         let index = known.expect("every page was run");
         for (step, said) in steps.iter().zip(&said[index % 4][index / 4]) {
-            step.compare(said, &page.path);
+            mismatches.extend(step.mismatch(said, &page.path));
         }
     }
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n\n"));
     pages.iter().map(|(_, steps)| steps.len()).sum()
 }
 
@@ -162,22 +164,29 @@ fn run(commands: &[String]) -> Vec<Output> {
 }
 
 impl Step<'_> {
-    fn compare(&self, Output { text, status }: &Output, page: &Path) {
-        let index = format!("{}: $ {}", page.display(), self.command);
+    /// How the output or the exit status differs from the page, if it does.
+    fn mismatch(&self, Output { text, status }: &Output, page: &Path) -> Option<String> {
         // As in `1 invalid`, but not `0 invalid`.
         let verdict = Regex::new("(?i)(^|[^0] +)invalid").expect("an expression");
         let expects_failure = self.shown.iter().any(|line| verdict.is_match(line));
-        assert_eq!(
-            status != "0",
-            expects_failure,
-            "{index}\nended with {status} and said:\n{text}"
-        );
-        let pattern = pattern(&self.shown);
-        assert!(
-            pattern.is_match(text),
-            "{index}\nsaid:\n{text}\nThe page shows:\n{}",
-            self.shown.join("\n")
-        );
+        let matches = (status != "0") == expects_failure && pattern(&self.shown).is_match(text);
+        (!matches).then(|| {
+            let (page, command, shown) = (
+                page.display(),
+                &self.command,
+                self.shown.join(
+                    "
+",
+                ),
+            );
+            format!(
+                "{page}: $ {command}
+exited with {status}:
+{text}
+The page shows:
+{shown}"
+            )
+        })
     }
 }
 
