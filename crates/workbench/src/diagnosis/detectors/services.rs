@@ -52,7 +52,13 @@ pub(super) fn ignored_cas(case: &Case<'_>) -> Option<Evidence> {
             store.while_handling(run, request).filter(|access| access.effect != Effect::Read);
         let attempts: Vec<&Access<'_>> = attempts.filter(adds_amount).collect();
         let last = attempts.last().filter(|last| last.reply.arrives_before(reply.sequence()))?;
+        // A later attempt may be a retry, even if it adds another amount.
+        let may_be_retry = |access: &Access<'_>| {
+            access.request.sequence() > last.reply.sequence()
+                && access.request.kind() != Some("read")
+        };
         let is_ignored = attempts.iter().all(|access| access.effect == Effect::FailedCas)
+            && !store.while_handling(run, request).any(may_be_retry)
             && !run.sent_while_handling(request).any(|sent| sent.is_between_nodes());
         is_ignored.then_some(last.request.index)
     };

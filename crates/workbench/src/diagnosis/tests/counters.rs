@@ -29,6 +29,17 @@ fn an_ignored_cas_is_not_an_overwrite() {
 }
 
 #[test]
+fn a_cas_that_is_retried_with_a_stale_target_was_not_ignored() {
+    let mut script = Script::new();
+    add(&mut script, "n0", 5, |script| script.cas_sum("n0", "lin-kv", [0, 5], true));
+    add(&mut script, "n1", 7, |script| {
+        script.cas_sum("n1", "lin-kv", [0, 7], false);
+        script.cas_sum("n1", "lin-kv", [5, 7], true);
+    });
+    assert_ne!(cause_of_read(script, "n2", 7), Some(EvidenceKind::IgnoredCas));
+}
+
+#[test]
 fn a_write_is_blind_only_if_its_node_missed_the_old_value() {
     let cause = |seen| {
         let mut script = Script::new();
