@@ -188,9 +188,10 @@ fn examine(
     let names = usual_names(&beginning, &mut recognition, question, metadata);
     beginning.iter_mut().for_each(|operation| names.rename(operation));
     let chosen = if beginning.is_empty() {
-        Err(damage.take().filter(|reason| metadata.unfinished != Some(reason)).unwrap_or_else(
-            || "The history contains no operations, so nothing was checked.".to_owned(),
-        ))
+        Err(damage
+            .take()
+            .filter(|reason| metadata.unfinished != Some(reason))
+            .unwrap_or_else(|| "It contains no operations, so nothing was checked.".to_owned()))
     } else {
         choice::choose(question, metadata, &recognition, watch)
     };

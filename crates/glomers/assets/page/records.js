@@ -58,7 +58,7 @@ export async function showHistory(part, run, choose) {
     part("history-count").textContent = `${items.length.toLocaleString("en")} of ${lines.length.toLocaleString("en")} entries`;
   });
   const read = async () => {
-    lines = new Lines(new Uint8Array(await (await answerTo(`/history/${run}`)).arrayBuffer()));
+    lines = new Lines(new Uint8Array(await (await answerTo(`/history/${run}?values=json-text`)).arrayBuffer()));
     await search.run({ lines, length: lines.length, get: (index) => lines.get(index) });
   };
   await read();

@@ -143,9 +143,10 @@ impl RunPage {
         metrics.extend(summary.version.clone().map(|version| ("version", version)));
         metrics.extend(summary.operations.map(|count| ("operations", grouped(count as f64))));
         let outcomes = summary.outcomes.map(|outcomes| outcomes.map(|count| grouped(count as f64)));
-        metrics.extend(outcomes.map(|[ok, info, fail]| {
-            ("outcomes", format!("{ok} ok, {fail} failed, {info} unknown"))
-        }));
+        metrics
+            .extend(outcomes.map(|[ok, info, fail]| {
+                ("outcomes", format!("{ok} ok, {fail} fail, {info} info"))
+            }));
         metrics.extend(summary.figures.iter().map(|(name, value)| (*name, grouped(*value))));
         let logs = files_in(files::NODE_LOGS, relative, directory);
         let first_log = first_log(summary.headline.as_ref(), &logs);

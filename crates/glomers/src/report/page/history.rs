@@ -13,11 +13,13 @@ const MAX_JSON: usize = 200_000;
 
 /// How values are written.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Values {
-    /// As a string of JSON, shortened.
+    /// As a string of EDN, shortened.
     #[default]
     Text,
+    /// As a string of JSON, shortened.
+    JsonText,
     /// As JSON.
     Json,
 }
@@ -28,12 +30,15 @@ pub(crate) fn history_line(operation: &Operation, values: Values) -> String {
         Process::Client(number) => Some(number),
         Process::Nemesis => None,
     };
-    let shown = |value: &Value| shortened(&value.to_json(), MAX_VALUE);
+    let shown = |value: &Value| match values {
+        Values::JsonText => shortened(&value.to_json(), MAX_VALUE),
+        Values::Text | Values::Json => shortened(&value.to_string(), MAX_VALUE),
+    };
     let error = operation.error.as_ref().map(shown);
     let function = json!(shortened(&operation.f, MAX_VALUE));
     let [process, error] = [json!(process), json!(error)];
     let value = match values {
-        Values::Text => Some(json!(shown(&operation.value)).to_string()),
+        Values::Text | Values::JsonText => Some(json!(shown(&operation.value)).to_string()),
         Values::Json => Some(operation.value.to_json()).filter(|value| value.len() <= MAX_JSON),
     };
     let (index, time_ns, kind) = (operation.index, operation.time_ns, operation.kind.name());

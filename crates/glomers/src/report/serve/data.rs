@@ -6,8 +6,8 @@
 //!   and with `?text=TEXT` or `?carried=VALUE` the messages that contain it. With `?value=JSON` or
 //!   `?finding=N` it is a trail, as in the results; finding 0 is the headline of `run.json`.
 //! - `/history/RUN`: one JSON array per line, of index, time, process, type, function, value and
-//!   error. `?values=json` sends values as JSON instead of text. The header `x-journal-damage` says
-//!   where a damaged journal ends.
+//!   error. Values are strings of EDN; `?values=json-text` sends strings of JSON, and
+//!   `?values=json` sends JSON. The header `x-journal-damage` says where a damaged journal ends.
 
 use std::io;
 

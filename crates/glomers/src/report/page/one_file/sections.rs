@@ -269,7 +269,9 @@ fn lines(
                 json!(line).to_string()
             }),
             EventKind::Operation(operation) => {
-                history.add(distance_ns, entry_limit_ns, || history_line(&operation, Values::Text));
+                history.add(distance_ns, entry_limit_ns, || {
+                    history_line(&operation, Values::JsonText)
+                });
                 values.add(distance_ns, entry_limit_ns, || history_line(&operation, Values::Json));
             }
             _ => {}
