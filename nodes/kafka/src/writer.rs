@@ -68,16 +68,17 @@ impl Core {
                 break slot;
             }
             self.catch_up(self.own).await;
-            if self.replica.borrow().entries(self.own, slot..slot + 1)[0].is_of(own, life) {
-                // An attempt whose reply was lost did succeed.
-                break slot;
-            }
-            tracing::debug!("{own}: slot {slot} of its journal was closed by another node");
+            // Honor any promise that another node wrote here, even after this entry succeeded.
             loop {
                 let journals = self.replica.borrow().journals_to_read();
                 let Some(&journal) = journals.first() else { break };
                 self.catch_up(journal).await;
             }
+            if self.replica.borrow().entries(self.own, slot..slot + 1)[0].is_of(own, life) {
+                // An attempt whose reply was lost did succeed.
+                break slot;
+            }
+            tracing::debug!("{own}: slot {slot} of its journal was closed by another node");
         };
         let mut replica = self.replica.borrow_mut();
         replica.settle();

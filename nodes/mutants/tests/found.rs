@@ -48,6 +48,14 @@ fn the_originals_make_progress_and_raise_no_alarm() {
     }
 }
 
+/// In this seed, a node's past is closed while the reply to its last entry is delayed.
+#[test]
+fn kafka_honors_a_promise_that_follows_a_lost_reply() {
+    let kafka = ORIGINALS.iter().find(|original| original.node == "kafka").expect("it is listed");
+    let result = (kafka.run)(7);
+    assert_eq!(result.validity, Verdict::Valid, "{}", result.sentence);
+}
+
 /// Sweeps until the mutant fails, and prints its row of the table.
 #[expect(clippy::disallowed_methods, reason = "the table reports the time, and nothing checks it")]
 fn hunt(mutant: &Subject) -> Result<(), String> {
