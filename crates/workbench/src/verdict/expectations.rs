@@ -23,20 +23,36 @@ pub struct Judgement {
     pub margin: Option<f64>,
 }
 
+impl Judgement {
+    /// The verdict on this limit alone: unknown if the run does not have the metric.
+    pub fn validity(&self) -> Validity {
+        match self.figure {
+            None => Validity::Unknown,
+            Some(_) if self.is_met => Validity::Valid,
+            Some(_) => Validity::Invalid,
+        }
+    }
+}
+
 /// Checks results against every expectation, and adds the outcome to them.
 pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> Vec<Judgement> {
     if expectations.is_empty() {
         return Vec::new();
     }
     let latencies = results.perf.summary().ok;
-    let (mut judgements, mut findings) = (Vec::new(), Vec::new());
+    let (mut judgements, mut findings, mut doubts) = (Vec::new(), Vec::new(), Vec::new());
     for expectation in expectations {
         let judgement = judge(expectation, &results.map, &latencies);
-        // An undecided checker may not have computed the metric.
-        if judgement.figure.is_some() || results.validity != Validity::Unknown {
-            findings.extend(finding(expectation, &judgement, &results.map));
-        }
+        let list = if judgement.figure.is_some() { &mut findings } else { &mut doubts };
+        list.extend(finding(expectation, &judgement, &results.map));
         judgements.push(judgement);
+    }
+    // A missing metric proves nothing. If a checker is undecided, its reason already covers that.
+    if !doubts.is_empty() && results.validity != Validity::Unknown {
+        results.doubts.extend(doubts);
+        if results.validity == Validity::Valid {
+            results.validity = Validity::Unknown;
+        }
     }
     if !findings.is_empty() {
         results.validity = Validity::Invalid;
@@ -48,7 +64,7 @@ pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> 
         Value::record([
             ("expected", Value::from(judgement.expectation.as_str())),
             ("figure", judgement.figure.map_or(Value::Nil, Value::Float)),
-            ("valid?", Value::Bool(judgement.is_met)),
+            ("valid?", judgement.validity().to_value()),
         ])
     });
     add_entry(&mut results.map, "expectations", Value::Vector(entries.collect()));
@@ -92,7 +108,7 @@ fn judge(expectation: &Expectation, results: &Value, latencies: &Latencies) -> J
     }
 }
 
-/// The finding, if the limit was missed.
+/// The finding, if the limit was missed or the metric is missing.
 fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) -> Option<Finding> {
     if judgement.is_met {
         return None;

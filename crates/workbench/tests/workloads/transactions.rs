@@ -134,7 +134,7 @@ fn invisible_writes_get_a_warning_that_an_expectation_can_forbid() {
     // Writes can't cross a partition that lasts for the whole run.
     run(&strict.nemesis_script("at 0s cut n0 from n1, n2"), Behavior::Chatty).assert_valid();
     let typo = lenient.expect("warnings.no-replicaton=0");
-    assert_eq!(run(&typo, Behavior::Correct).validity, Validity::Invalid);
+    assert_eq!(run(&typo, Behavior::Correct).validity, Validity::Unknown);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The measurements of a run, as rows of a report.
 
+use glomers_check::Validity;
 use glomers_protocol::text::grouped;
 use glomers_workbench::verdict::OperationCounts;
 use glomers_world::ClockKind;
@@ -65,7 +66,11 @@ pub(crate) fn targets(report: &Report) -> Vec<String> {
     let target = judgements.map(|judgement| {
         let expectation = judgement.expectation.as_str();
         let (path, limit) = expectation.split_at(expectation.find(['<', '>', '=']).unwrap_or(0));
-        let outcome = if judgement.is_met { "meets" } else { "misses" };
+        let outcome = match judgement.validity() {
+            Validity::Valid => "meets",
+            Validity::Invalid => "misses",
+            Validity::Unknown => "target",
+        };
         format!("{} ({outcome} {limit})", in_words(path, judgement.figure))
     });
     target.collect()
