@@ -98,18 +98,6 @@ fn final_reads_come_after_every_fault_has_healed_and_the_nodes_had_time() {
 #[test]
 fn a_missed_expectation_makes_a_run_invalid_and_names_the_metric() {
     let reads = busy("broadcast", 4).setting("topology", "line");
-    let (outcome, _) = run(&reads.clone().expect("net.all.msgs-per-op<0.5"), false);
-    assert_caught(&outcome, &["Expected net.all.msgs-per-op<0.5, but it was"]);
-}
-
-#[test]
-fn a_limit_on_a_missing_metric_makes_a_run_unknown() {
-    let reads = busy("broadcast", 4).setting("topology", "line").expect("workload.lost<5");
-    let (outcome, _) = run(&reads, false);
-    assert_eq!(outcome.validity, Validity::Unknown);
-    for words in ["no metric workload.lost", "lost-count"] {
-        assert!(outcome.sentence.contains(words), "{}", outcome.sentence);
-    }
     let (outcome, _) = run(&reads.expect("net.all.msgs-per-op<0.5"), false);
     assert_caught(&outcome, &["Expected net.all.msgs-per-op<0.5, but it was"]);
 }

@@ -133,8 +133,19 @@ fn invisible_writes_get_a_warning_that_an_expectation_can_forbid() {
     }
     // Writes can't cross a partition that lasts for the whole run.
     run(&strict.nemesis_script("at 0s cut n0 from n1, n2"), Behavior::Chatty).assert_valid();
-    let typo = lenient.expect("warnings.no-replicaton=0");
-    assert_eq!(run(&typo, Behavior::Correct).validity, Validity::Unknown);
+}
+
+#[test]
+fn a_limit_on_a_missing_metric_makes_a_run_unknown() {
+    let lenient = busy("txn-rw-register", 16).setting("consistency-models", "read-uncommitted");
+    for (limit, words) in [("stats.okay-count>0", "ok-count"), ("warnings.typo=0", "`typo`")] {
+        let limited = lenient.clone().expect(limit);
+        let outcome = run(&limited, Behavior::Correct);
+        assert_eq!(outcome.validity, Validity::Unknown);
+        assert!(outcome.sentence.contains(words), "{}", outcome.sentence);
+        let missed = run(&limited.expect("stats.ok-count<1"), Behavior::Correct);
+        assert_eq!(kinds(&missed), ["limit: stats.ok-count<1"]);
+    }
 }
 
 #[test]
