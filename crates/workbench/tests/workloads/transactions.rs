@@ -138,7 +138,7 @@ fn invisible_writes_get_a_warning_that_an_expectation_can_forbid() {
 #[test]
 fn a_limit_on_a_missing_metric_makes_a_run_unknown() {
     let lenient = busy("txn-rw-register", 16).setting("consistency-models", "read-uncommitted");
-    for (limit, words) in [("stats.okay-count>0", "ok-count"), ("warnings.typo=0", "`typo`")] {
+    for (limit, words) in [("workload.lost<5", "no metric"), ("warnings.typo=0", "`typo`")] {
         let limited = lenient.clone().expect(limit);
         let outcome = run(&limited, Behavior::Correct);
         assert_eq!(outcome.validity, Validity::Unknown);
