@@ -2,6 +2,7 @@
 //!
 //! - `record`: [`Record`] and [`Entry`], what a reader sees.
 //! - `wire`: how a record is encoded.
+//! - `extension`: [`Extension`], the kinds of records that format 2 added.
 //! - `frame`: the container, which survives a killed run.
 //! - `packing`: compression, with the feature `zstd`.
 //! - `writer`: numbers and encodes records.
@@ -9,6 +10,7 @@
 //! - `reader`: [`JournalReader`].
 
 mod encoding;
+mod extension;
 mod frame;
 mod packing;
 mod reader;
@@ -25,6 +27,7 @@ use std::path::Path;
 
 #[doc(hidden)]
 pub use encoding::append_encoded;
+pub use extension::Extension;
 pub use reader::{JournalReadError, JournalReader};
 pub use record::{Entry, Record};
 pub use recorder::JournalError;

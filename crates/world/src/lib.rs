@@ -71,6 +71,7 @@
 )]
 
 mod clock;
+mod connection;
 mod host;
 mod ids;
 pub mod journal;
@@ -96,6 +97,7 @@ mod wake;
 mod world;
 
 pub use clock::ClockKind;
+pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
 pub use glomers_lockstep::bind_worker_thread;
 pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};

@@ -5,6 +5,7 @@ use std::{fmt, io};
 
 use glomers_protocol::text::{escape, excerpt};
 use glomers_workbench::trace::{Event, EventKind, HostEvent, Reader};
+use glomers_world::ConnectionEvent;
 use glomers_world::journal::Record;
 
 use crate::store::run_directory::journal::{self, Journal};
@@ -75,6 +76,9 @@ fn node_of(event: &Event) -> Option<String> {
     let host = match &event.kind {
         EventKind::Sent(message) => &message.src,
         EventKind::Host(host, event) if event.text().is_some() => host,
+        EventKind::Connection(connection, ConnectionEvent::Sent { from, .. }) => {
+            connection.host(*from)
+        }
         _ => return None,
     };
     (!host.is_client()).then(|| escape(host.as_str()).to_string())
@@ -96,6 +100,7 @@ fn describe(event: Event) -> Option<String> {
         EventKind::Host(_, event) => event.text()?.to_owned(),
         EventKind::Operation(operation) => excerpt(operation.to_string().as_bytes(), BODY_CHARS),
         EventKind::Undecodable(error) => error.to_string(),
+        EventKind::Connection(connection, event) => escape(&connection.describe(event)).to_string(),
         _ => return None,
     })
 }

@@ -1,7 +1,9 @@
 //! How operations are recorded in the journal, in one total order with the messages.
 
 use glomers_check::{Operation, Value};
-use glomers_world::journal::{Entry, JournalReadError, JournalReader, Record, append_encoded};
+use glomers_world::journal::{
+    Entry, Extension, JournalReadError, JournalReader, Record, append_encoded,
+};
 
 /// Appends an operation to `out` in the journal's format, which is its postcard encoding.
 pub fn encode(operation: &Operation, out: &mut Vec<u8>) {
@@ -48,7 +50,7 @@ pub fn decode(sequence: u64, bytes: &[u8]) -> Result<Operation, RecordError> {
 /// The operation in a record, or why it can't be decoded. `None` for any other record.
 pub fn read(record: &Record) -> Option<Result<Operation, RecordError>> {
     let Entry::UserRecord(bytes) = &record.entry else { return None };
-    Some(decode(record.sequence, bytes))
+    (!Extension::is_tagged(bytes)).then(|| decode(record.sequence, bytes))
 }
 
 /// Reads the operations of a journal one after the other.

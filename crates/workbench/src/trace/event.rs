@@ -5,7 +5,7 @@ use std::sync::Arc;
 use glomers_check::Operation;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::{DropReason, HostRole};
+use glomers_world::{Connection, ConnectionEvent, DropReason, HostRole};
 
 use super::message::{Message, Position};
 use crate::run::operation_record::RecordError;
@@ -61,6 +61,8 @@ pub enum EventKind {
     RuleInstalled(u64, String),
     /// The network fault with this rule ended.
     RuleRemoved(u64),
+    /// Something happened to a TCP connection between two hosts.
+    Connection(Arc<Connection>, ConnectionEvent),
 }
 
 /// What happened to a host.
@@ -88,7 +90,7 @@ pub enum HostEvent {
 }
 
 impl Event {
-    /// The host at which the event happened. Drops and faults of the network have none.
+    /// The host at which the event happened. Drops, connections and network faults have none.
     pub fn host(&self) -> Option<&NodeId> {
         match &self.kind {
             EventKind::Sent(message) => Some(&message.src),

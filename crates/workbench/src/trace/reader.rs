@@ -6,7 +6,7 @@ use glomers_check::Operation;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::HostRole;
-use glomers_world::journal::{Entry, Record};
+use glomers_world::journal::{Entry, Extension, Record};
 use rustc_hash::FxHashMap;
 
 use super::event::{Event, EventKind, HostEvent};
@@ -91,6 +91,14 @@ impl Reader {
             }
             Entry::Delivered { message } => self.fates.ended(message, None)?,
             Entry::Dropped { message, reason } => self.fates.ended(message, Some(reason))?,
+            Entry::UserRecord(bytes) if Extension::is_tagged(&bytes) => {
+                match Extension::decode(&bytes)? {
+                    Extension::Connection(connection, event) => {
+                        EventKind::Connection(Arc::new(connection), event)
+                    }
+                    _ => return None,
+                }
+            }
             Entry::UserRecord(bytes) => match operation_record::decode(sequence, &bytes) {
                 Ok(operation) => {
                     self.find_origin(time, &operation);

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::journal::Entry;
-use glomers_world::{DropReason, HostRole};
+use glomers_world::journal::{Entry, Extension};
+use glomers_world::{Connection, ConnectionEvent, DropReason, HostRole};
 use serde_json::{Value, json};
 
 use super::*;
@@ -189,6 +189,20 @@ fn events_before_the_first_operation_are_on_the_clock_of_the_history() {
     assert_eq!(times.collect::<Vec<_>>(), [0, 0, 1, 2, 3, 4]);
     let invocations = messages(journal(entries)).map(|message| message.invocation);
     assert_eq!(invocations.collect::<Vec<_>>(), [Some(7), None]);
+}
+
+#[test]
+fn a_connection_event_is_neither_an_operation_nor_a_message() {
+    let connection = Connection::new(0, ("n0".into(), 40_000), ("n1".into(), 80));
+    let extension = Extension::Connection(connection.clone(), ConnectionEvent::Refused);
+    let records = || journal([Entry::UserRecord(extension.encode())]);
+    let kinds: Vec<EventKind> = read(records()).map(|event| event.kind).collect();
+    let [EventKind::Connection(found, ConnectionEvent::Refused)] = &kinds[..] else {
+        panic!("{kinds:?}")
+    };
+    assert_eq!(**found, connection);
+    assert!(records().all(|record| operation_record::read(&record).is_none()));
+    assert_eq!(messages(records()).count(), 0);
 }
 
 #[test]

@@ -27,9 +27,9 @@ pub(crate) const MAX_FRAME_BYTES: u32 = 256 << 20;
 
 const MAGIC: [u8; 4] = *b"GLMJ";
 /// The version of the record format, including user records. Older readers reject a new kind of
-/// record, so adding one needs a new version. The current `wire` then remains as the reader of
-/// format 1.
-const VERSION: u16 = 1;
+/// record, so adding one needs a new version. Format 2 is format 1 with
+/// [extensions](super::Extension).
+const VERSION: u16 = 2;
 const HASHED_BYTES: usize = HEADER_BYTES - 8;
 
 /// The metadata of a frame.
@@ -73,7 +73,7 @@ impl FrameHeader {
             return Err(HeaderFault::NotAFrame);
         }
         let version = u16::from_le_bytes(field(bytes, 4));
-        if version != VERSION {
+        if !(1..=VERSION).contains(&version) {
             return Err(HeaderFault::Version(version));
         }
         let header = Self {

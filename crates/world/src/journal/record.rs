@@ -115,6 +115,7 @@ pub enum Entry {
         /// A sentence that describes it, free of control characters.
         text: String,
     },
-    /// An entry written by the caller in its own encoding, such as a client's operation.
+    /// An entry written by the caller in its own encoding, such as a client's operation, or an
+    /// [`Extension`](super::Extension).
     UserRecord(Vec<u8>),
 }

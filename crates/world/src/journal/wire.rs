@@ -1,5 +1,4 @@
-//! The encoding of records in format 1: postcard, with borrowed text, and each name spelled out
-//! once per frame.
+//! The encoding of records: postcard, with borrowed text, and each name spelled out once per frame.
 
 use std::borrow::Cow;
 
