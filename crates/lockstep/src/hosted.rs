@@ -8,9 +8,11 @@
 
 use std::ffi::OsString;
 use std::io;
+use std::net::SocketAddrV4;
 use std::path::Path;
 
 use crate::error::{StartError, StepError};
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
@@ -81,6 +83,9 @@ pub(crate) struct Tree {
 
 impl Tree {
     pub(crate) fn start(program: &Program) -> Result<Tree, StartError> {
+        if program.network.is_some() {
+            return Err(StartError::NotHosted { path: program.path.clone() });
+        }
         let directory =
             std::path::absolute(program.directory.as_deref().unwrap_or(Path::new(".")))?;
         let variables = program.environment.iter();
@@ -114,6 +119,21 @@ impl Tree {
             notices: Vec::new(),
         })
     }
+
+    /// A hosted program has no sockets.
+    pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
+        Vec::new()
+    }
+
+    pub(crate) fn accept_connection(
+        &mut self,
+        _local: SocketAddrV4,
+        _remote: SocketAddrV4,
+    ) -> Result<ConnectionId, ConnectionError> {
+        Err(ConnectionError::Refused)
+    }
+
+    pub(crate) fn arrive(&mut self, _connection: ConnectionId, _arrival: Arrival<'_>) {}
 
     pub(crate) fn step(
         &mut self,

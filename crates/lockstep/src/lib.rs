@@ -63,6 +63,8 @@
 //! - **Disks.** A sync returns at once, without waiting for a real disk. With
 //!   [`Program::keep_synced`], the supervisor remembers the synced data, and
 //!   [`Process::lose_power`] preserves it.
+//! - **Sockets.** With [`Program::network`], the caller carries the program's TCP connections, and
+//!   nothing else is reachable; see [`net`].
 //!
 //! If a program spins on the clock, time advances in small increments. If it exceeds its
 //! [budget](Program::budget) of CPU time per virtual second, the step fails with an error that
@@ -88,9 +90,10 @@
 //! - **The processor's own randomness.** The RDRAND and RDSEED instructions, which
 //!   `std::random_device` of GNU C++ uses, bypass the kernel. Reading the time-stamp counter with
 //!   SIGSEGV blocked works, but makes the kernel reset the program's handler for that signal.
-//! - **The network.** Data from outside arrives on a socket in real time, and a program that waits
-//!   for it appears idle. TCP, UDP and Unix sockets work between processes of one tree. They also
-//!   work between programs stepped by one thread, if the caller steps each program that [has
+//! - **The real network.** Without a simulated network, sockets are the kernel's. Data from outside
+//!   arrives in real time, and a program that waits for it appears idle. TCP, UDP and Unix sockets
+//!   work between processes of one tree, and between programs stepped by one thread, if the caller
+//!   steps each program that [has
 //!   news](Process::has_news). Nagle's algorithm is always off, but `TCP_CORK` and `MSG_MORE` hold
 //!   data back in real time. Port numbers that the kernel chooses differ from run to run.
 //! - **Stack addresses** depend on the lengths of the program's path, arguments and environment.
@@ -125,11 +128,13 @@
 //! # Modules, in reading order
 //!
 //! `program` describes what to run, `process` is the caller's handle, and `outcome` and `error`
-//! hold the results. `linux` is the supervisor, and lists its own modules. `hosted` replaces the
+//! hold the results. `net` has the types of a simulated network.
+//! `linux` is the supervisor, and lists its own modules. `hosted` replaces the
 //! supervisor on WebAssembly, where the host page runs the programs through imported functions
 //! (which are `unsafe`). `unsupported` covers all other systems.
 
 mod error;
+pub mod net;
 mod outcome;
 mod process;
 mod program;

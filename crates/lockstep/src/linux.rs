@@ -2,6 +2,7 @@
 //!
 //! - `calls`: the handlers of trapped system calls;
 //! - `supervisor`: the state of the process tree, and the loop that runs its threads;
+//! - `net`: the sockets of a simulated network;
 //! - `loader`: starts a program and prepares it for virtual time;
 //! - `models`: randomness, disks and CPUs, as a program sees them;
 //! - `kernel`: `ptrace`, registers and memory.
@@ -13,6 +14,7 @@ mod calls;
 mod kernel;
 mod loader;
 mod models;
+mod net;
 mod supervisor;
 
 pub use std::process::ExitStatus;

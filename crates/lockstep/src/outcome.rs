@@ -83,6 +83,15 @@ pub enum Notice {
     /// The program has too many processes. The supervisor needs a descriptor for each, and has none
     /// left, so new processes are killed as they start.
     TooManyProcesses,
+    /// The program has too many simulated connections. The supervisor needs a descriptor for each,
+    /// and has none left, so new connections fail.
+    TooManyConnections,
+    /// The program used something that the [simulated network](crate::net) does not support, so
+    /// the call failed or had no effect.
+    UnsupportedCall {
+        /// The system call, and in parentheses what was unsupported about it.
+        name: String,
+    },
     /// The kernel loaded the program at random addresses, which could not be changed.
     DrawnAddresses,
     /// The durable state of the program's files is no longer known, because one of them could not
@@ -124,6 +133,13 @@ impl fmt::Display for Notice {
                 "it has more processes than can be supervised, so new ones are killed; raise the \
                  limit with `ulimit -n`",
             ),
+            Notice::TooManyConnections => formatter.write_str(
+                "it has more connections than can be simulated, so new ones fail; raise the limit \
+                 with `ulimit -n`",
+            ),
+            Notice::UnsupportedCall { name } => {
+                write!(formatter, "it called {name}, which the simulated network does not support")
+            }
             Notice::DrawnAddresses => formatter.write_str(
                 "its memory addresses are randomized, so the run may not be reproducible; if this \
                  is a container, start it with `--security-opt seccomp=unconfined`",

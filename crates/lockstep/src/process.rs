@@ -1,5 +1,7 @@
 //! The caller's handle to a supervised program.
 
+mod network;
+
 use std::io;
 use std::marker::PhantomData;
 

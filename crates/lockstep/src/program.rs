@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use crate::net::Network;
+
 /// A program to run, with everything that determines its view of time and randomness.
 ///
 /// Two processes behave identically if they have the same `Program`, the same directory and files,
@@ -20,6 +22,7 @@ pub struct Program {
     pub(crate) directory: Option<PathBuf>,
     pub(crate) inherits_environment: bool,
     pub(crate) environment: Vec<(OsString, OsString)>,
+    pub(crate) network: Option<Network>,
     pub(crate) seed: u64,
     pub(crate) unix_time_ns: u64,
     pub(crate) cpu_count: usize,
@@ -43,6 +46,7 @@ impl Program {
             directory: None,
             inherits_environment: true,
             environment: Vec::new(),
+            network: None,
             seed: 0,
             // 2026-01-01T00:00:00Z.
             unix_time_ns: 1_767_225_600_000_000_000,
@@ -93,6 +97,14 @@ impl Program {
     #[must_use]
     pub fn clear_environment(mut self) -> Program {
         self.inherits_environment = false;
+        self
+    }
+
+    /// Makes the program a machine on a [simulated network](crate::net), in place of this machine's
+    /// network. Every write is then a trapped call.
+    #[must_use]
+    pub fn network(mut self, network: Network) -> Program {
+        self.network = Some(network);
         self
     }
 

@@ -1,9 +1,11 @@
 //! Supervision on unsupported systems: starting a program is an error.
 
 use std::io;
+use std::net::SocketAddrV4;
 pub use std::process::ExitStatus;
 
 use crate::error::{StartError, StepError};
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
@@ -36,6 +38,22 @@ impl Tree {
     }
 
     pub(crate) fn deadline_ns(&self) -> Option<u64> {
+        match self.never {}
+    }
+
+    pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
+        match self.never {}
+    }
+
+    pub(crate) fn accept_connection(
+        &mut self,
+        _local: SocketAddrV4,
+        _remote: SocketAddrV4,
+    ) -> Result<ConnectionId, ConnectionError> {
+        match self.never {}
+    }
+
+    pub(crate) fn arrive(&mut self, _connection: ConnectionId, _arrival: Arrival<'_>) {
         match self.never {}
     }
 

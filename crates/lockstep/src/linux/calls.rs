@@ -6,6 +6,7 @@
 //! - `futex`, `files`, `signals`: waiting for a futex, a file descriptor or a signal;
 //! - `reads`: reading files, sockets and random bytes;
 //! - `sockets`: creating sockets, and their options;
+//! - `net`: sockets on a simulated network, and writes;
 //! - `attempts`: waiting for file locks and System V objects;
 //! - `ids`, `machine`: process ids, and queries about CPUs;
 //! - `syncs`: making files durable.
@@ -17,6 +18,7 @@ mod files;
 mod futex;
 mod ids;
 mod machine;
+mod net;
 mod reads;
 mod signals;
 mod sockets;

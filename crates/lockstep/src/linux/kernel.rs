@@ -2,7 +2,7 @@
 //!
 //! - `sys`: safe wrappers for `ptrace` and related requests; `poll`: nonblocking polls;
 //! - `arch`: registers, call numbers and machine code of one processor; `call`: the trapped system
-//!   calls by meaning, on any processor;
+//!   calls by meaning, on any processor; `net_call`: those that a simulated network adds;
 //! - `memory`: reads and writes a traced program's memory;
 //! - `affinity`: the CPUs of the supervising threads;
 //! - `watchdog`: the only code that measures real time and CPU time.
@@ -11,6 +11,7 @@ pub(super) mod affinity;
 pub(super) mod arch;
 pub(super) mod call;
 pub(super) mod memory;
+pub(super) mod net_call;
 pub(super) mod poll;
 pub(super) mod sys;
 pub(super) mod watchdog;
@@ -33,6 +34,12 @@ pub(crate) enum CallError {
 impl From<Gone> for CallError {
     fn from(_: Gone) -> CallError {
         CallError::Gone
+    }
+}
+
+impl From<nix::errno::Errno> for CallError {
+    fn from(error: nix::errno::Errno) -> CallError {
+        CallError::Errno(error as i32)
     }
 }
 

@@ -21,6 +21,11 @@ impl Tree {
             registers.set_call_number(number);
             registers.store(self.thread(id).tid)?;
         }
+        if self.net.is_some()
+            && let Some(action) = self.dispatch_net(id, registers)?
+        {
+            return Ok(action);
+        }
         let Some(call) = arch::call(number) else { return Ok(Action::Execute) };
         let mut action = self.dispatch_call(id, call, registers)?;
         if let Some(kept) = kept.filter(|kept| kept.number == number)

@@ -68,7 +68,8 @@ impl Tree {
         if is_cpu_limit(&path) || path.starts_with(JAVA_PERF_DATA) {
             return Err(CallError::Errno(libc::ENOENT));
         }
-        let Some(path) = self.cpu_files.replacement_for(&path, self.program.cpu_count) else {
+        let replacement = self.cpu_files.replacement_for(&path, self.program.cpu_count);
+        let Some(path) = replacement.or_else(|| self.net.as_mut()?.replacement_for(&path)) else {
             return Ok(Action::Execute);
         };
         let address = write_below_stack(tid, registers, path.as_bytes())?;

@@ -37,6 +37,8 @@ enum Readiness {
     Empty,
     /// It would return random bytes.
     Random,
+    /// It would return this result, which the kernel does not know: the socket is simulated.
+    Returns(i64),
 }
 
 impl Tree {
@@ -89,6 +91,7 @@ impl Tree {
     fn wait_to_read(&mut self, id: Id, registers: &Registers, readiness: Readiness) -> Action {
         match readiness {
             Readiness::Ready | Readiness::Random => Action::Execute,
+            Readiness::Returns(result) => Action::Return(result),
             // A thread that keeps polling needs time to pass.
             Readiness::Empty => self.pause_if_spinning(id, registers).unwrap_or(Action::Execute),
             Readiness::Waits { timeout_ns, is_stdin } => {
@@ -160,20 +163,31 @@ impl Tree {
         {
             return Readiness::Random;
         }
+        if kind == SFlag::S_IFSOCK
+            && let Some(result) =
+                self.net.as_ref().and_then(|it| it.read_result(data.st_ino, &file))
+        {
+            return Readiness::Returns(result.map_or_else(|error| -(error as i64), |it| it as i64));
+        }
         if self.has_event(id, &file, libc::POLLIN) {
             return Readiness::Ready;
         }
         if is_immediate || is_non_blocking(&file) {
             return Readiness::Empty;
         }
-        let timeout_ns =
-            (kind == SFlag::S_IFSOCK).then(|| sys::receive_timeout_ns(&file)).flatten().map(
-                |rounded_ns| self.receive_timeouts.get(&data.st_ino).copied().unwrap_or(rounded_ns),
-            );
+        let timeout_ns = (kind == SFlag::S_IFSOCK)
+            .then(|| self.receive_timeout_ns(&file, data.st_ino))
+            .flatten();
         Readiness::Waits { timeout_ns, is_stdin: self.streams.is_stdin(&data) }
+    }
+
+    /// A socket's receive timeout as the program set it, before the kernel rounded it.
+    pub(super) fn receive_timeout_ns(&self, socket: &OwnedFd, inode: u64) -> Option<u64> {
+        let rounded_ns = sys::receive_timeout_ns(socket)?;
+        Some(self.receive_timeouts.get(&inode).copied().unwrap_or(rounded_ns))
     }
 }
 
-fn is_non_blocking(file: &OwnedFd) -> bool {
+pub(super) fn is_non_blocking(file: &OwnedFd) -> bool {
     fcntl(file, FcntlArg::F_GETFL).unwrap_or(0) & OFlag::O_NONBLOCK.bits() != 0
 }

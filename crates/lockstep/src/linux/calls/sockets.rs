@@ -18,7 +18,7 @@ use crate::outcome::Notice;
 /// follows `dup`, `fork` and `accept` as the real option does.
 const NODELAY_AS_SET: i32 = libc::TCP_THIN_LINEAR_TIMEOUTS;
 /// A whole number of ticks on every kernel: there are 100, 250, 300 or 1000 per second.
-const WHOLE_TICKS_NS: u64 = 20_000_000;
+pub(super) const WHOLE_TICKS_NS: u64 = 20_000_000;
 
 impl Tree {
     pub(super) fn socket(&mut self, registers: &Registers) -> Action {

@@ -11,6 +11,7 @@
 )]
 
 mod shared_page;
+pub(crate) mod sockets;
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;

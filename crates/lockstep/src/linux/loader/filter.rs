@@ -10,15 +10,26 @@ use seccompiler::{
 
 use crate::linux::kernel::arch;
 use crate::linux::kernel::arch::Bits;
+use crate::program::Program;
 
 /// The filter as a BPF program, to be installed between fork and exec.
 ///
 /// A call of another instruction set (`int 0x80`, a 32-bit program) kills the process with SIGSYS,
 /// which is then reported. Such calls have other numbers, so they could bypass the filter.
-pub(crate) fn compile() -> BpfProgram {
+pub(crate) fn compile(program: &Program) -> BpfProgram {
     let mut rules =
         arch::TRAPPED.iter().map(|&(number, _)| (number, Vec::new())).collect::<BTreeMap<_, _>>();
-    for &(number, _, Bits { argument, mask, value }) in arch::TRAPPED_WHERE {
+    let mut conditions =
+        arch::TRAPPED_WHERE.iter().map(|&(number, _, bits)| (number, bits)).collect::<Vec<_>>();
+    if program.network.is_some() {
+        rules.extend(arch::TRAPPED_WITH_NETWORK.iter().map(|&(number, _)| (number, Vec::new())));
+        let requests =
+            arch::NETWORK_REQUESTS.map(|(mask, value)| Bits { argument: 1, mask, value });
+        conditions.extend(requests.map(|bits| (arch::IOCTL, bits)));
+    }
+    // A condition would restrict a call that is always trapped.
+    conditions.retain(|(number, _)| !rules.contains_key(number));
+    for (number, Bits { argument, mask, value }) in conditions {
         let has_value = SeccompCmpOp::MaskedEq(mask);
         let rule = SeccompCondition::new(argument, SeccompCmpArgLen::Dword, has_value, value)
             .and_then(|condition| SeccompRule::new(vec![condition]));

@@ -95,7 +95,7 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
             .as_deref()
             .map(|directory| c_string(directory.as_os_str()))
             .transpose()?,
-        filter: filter::compile(),
+        filter: filter::compile(program),
         streams: [stdin_read.as_raw_fd(), stdout_write.as_raw_fd(), stderr_write.as_raw_fd()],
         theirs: theirs.as_raw_fd(),
         // A CPU mask has no bit for a higher number.

@@ -20,6 +20,8 @@ pub(crate) enum Stream {
     Ids,
     /// Which unsynced data reached the disk before the power failed.
     Disk,
+    /// The first ephemeral port.
+    Ports = 16,
 }
 
 impl Rng {

@@ -22,6 +22,8 @@ pub(crate) struct Thread {
     pub(crate) after: Option<After>,
     /// The deadline of the wait that the thread has just left, in case the wait is restarted.
     pub(crate) kept: Option<KeptDeadline>,
+    /// The emulated call that it waits in.
+    pub(crate) held: Option<HeldCall>,
     /// Detects a loop that reads the clock or yields.
     pub(crate) clock_spin: SpinDetector,
     /// Detects a loop that reads the time-stamp counter.
@@ -48,6 +50,7 @@ impl Thread {
             clear_tid,
             after: None,
             kept: None,
+            held: None,
             clock_spin: SpinDetector::default(),
             counter_spin: SpinDetector::default(),
             tick: None,
@@ -197,6 +200,24 @@ pub(crate) struct KeptDeadline {
     pub(crate) deadline_ns: Option<u64>,
 }
 
+/// A blocked call that the supervisor emulates. The kernel must not execute it, so it is dispatched
+/// again however its wait ends.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct HeldCall {
+    /// The number of bytes that it has transferred.
+    pub(crate) count: usize,
+    pub(crate) deadline_ns: Option<u64>,
+    pub(crate) wake: Wake,
+}
+
+/// What ended the wait of a held call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wake {
+    Ready,
+    Timeout,
+    Signal,
+}
+
 /// A sleep of Go's monitor thread.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tick {
@@ -237,6 +258,8 @@ pub(crate) enum After {
     TimerDescriptor { original: Saved },
     /// The result is a descriptor of a network socket.
     OpenedNetworkSocket,
+    /// Finish a call of a program with a simulated network.
+    Net(AfterNet),
     /// The result says whether a Unix socket was bound or connected.
     AddressedUnixSocket,
     /// The result is the descriptor of a file whose writes are all durable.
@@ -244,6 +267,21 @@ pub(crate) enum After {
     /// The call is about to be repeated. It may be one that blocks in the kernel, and it may
     /// already have written something.
     MakeAgain { is_waiting: bool, written: Option<Written> },
+}
+
+/// What to do when a call of a program with a simulated network returns.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum AfterNet {
+    /// Restore the arguments. The result is a Unix socket that stands in for a network socket.
+    Created { original: Saved },
+    /// Restore the arguments. The result is a connection of the listener with this inode.
+    Accepted { original: Saved, listener: u64 },
+    /// The result says whether a Unix socket was connected.
+    ConnectedUnix,
+    /// Replace the host name in the structure at this address.
+    Uname { address: u64 },
+    /// The held call with this number was skipped, and a signal interrupts it.
+    Interrupted { number: i64 },
 }
 
 /// A write that the supervisor cut short.

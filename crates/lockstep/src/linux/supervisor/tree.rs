@@ -4,6 +4,7 @@
 //! program is idle when no thread is ready. Only then may time advance.
 
 mod budget;
+mod network;
 mod streams;
 mod timers;
 
@@ -31,6 +32,7 @@ use crate::linux::loader::launch::{Launched, launch};
 use crate::linux::models::cpu_files::CpuFiles;
 use crate::linux::models::disk::Disk;
 use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::net::stack::Stack;
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
@@ -73,6 +75,8 @@ pub(crate) struct Tree {
     pub(crate) reads_signals: bool,
     /// The receive timeouts of sockets, by inode, for those that the kernel would round.
     pub(crate) receive_timeouts: BTreeMap<u64, u64>,
+    /// Its sockets, if it has a simulated network.
+    pub(crate) net: Option<Stack>,
     pub(crate) streams: Streams,
     /// Whether a process has begun to read standard input.
     pub(crate) has_read_input: bool,
@@ -97,6 +101,8 @@ impl Tree {
             .as_deref()
             .map(|copies| Disk::new(directory, copies))
             .transpose()?;
+        let new_stack = |network| Stack::new(network, &mut Rng::new(program.seed, Stream::Ports));
+        let net = program.network.clone().map(new_stack).transpose().map_err(io::Error::from)?;
         let Launched { tid, pidfd, is_open, stdin, stdout, stderr } = launch(&program)?;
         let root = FIRST_ID + Rng::new(program.seed, Stream::Ids).below(1_000_000) as Id;
         let mut tree = Tree {
@@ -121,6 +127,7 @@ impl Tree {
             has_woken: false,
             reads_signals: false,
             receive_timeouts: BTreeMap::new(),
+            net,
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
             has_read_input: false,
             is_paused: false,
@@ -192,8 +199,9 @@ impl Tree {
         if self.exit.is_some() || self.is_paused {
             return None;
         }
-        if !self.ready.is_empty() {
-            // The program was just started or resumed, or the last step did not finish.
+        if !self.ready.is_empty() || self.has_socket_news() {
+            // The program was just started or resumed, the last step did not finish, or something
+            // has arrived.
             return Some(self.now_ns);
         }
         let parked = self.threads.values().filter_map(|thread| match &thread.state {
@@ -221,6 +229,7 @@ impl Tree {
             self.turn += u64::from(self.streams.feed()?);
             // The kernel first: a thread that it resumes may write what another thread waits for.
             if self.check_blocked_threads()?
+                || self.poll_sockets()?
                 || self.poll_awaited_files()
                 || self.try_refused()?
                 || self.fire_due()

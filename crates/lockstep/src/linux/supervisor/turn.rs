@@ -2,7 +2,7 @@
 
 use nix::libc;
 
-use super::thread::{Action, After, KeptDeadline, Resume, Saved, State, Wait, Written};
+use super::thread::{Action, After, KeptDeadline, Resume, Saved, State, Wait, Wake, Written};
 use super::tree::Tree;
 use crate::error::StepError;
 use crate::linux::kernel::arch::Registers;
@@ -82,6 +82,14 @@ impl Tree {
     ) -> Result<Flow, Gone> {
         let tid = self.thread(id).tid;
         let stopped_registers = || registers.map_or_else(|| Registers::of(tid), Ok);
+        if let Some(held) = &mut self.thread_mut(id).held {
+            held.wake = match resume {
+                Resume::TimedOut => Wake::Timeout,
+                Resume::Interrupt => Wake::Signal,
+                _ => Wake::Ready,
+            };
+            return self.decide(id, &mut stopped_registers()?);
+        }
         match resume {
             Resume::Go => sys::resume(tid, Until::Trap, 0)?,
             Resume::FinishCall => sys::resume(tid, Until::CallBoundary, 0)?,
@@ -300,6 +308,7 @@ impl Tree {
                     sys::set_tcp_option(&socket, libc::TCP_NODELAY, true);
                 }
             }
+            After::Net(after) => self.finish_net_call(id, after, registers),
             After::AddressedUnixSocket => {
                 if result == 0 {
                     self.notice(Notice::OpenedNetworkSocket);

@@ -4,12 +4,14 @@
 //! To add a processor, write another file with the same public items.
 
 mod clock_code;
+mod net_calls;
 
 use std::io;
 
 pub(crate) use clock_code::{
     CALL_SITES, CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, TURN,
 };
+pub(crate) use net_calls::{IOCTL, NETWORK_REQUESTS, TRAPPED_WITH_NETWORK, net_call};
 use nix::libc;
 use seccompiler::TargetArch;
 
@@ -177,7 +179,7 @@ impl Bits {
     }
 }
 
-/// The number of `write`, which is not trapped.
+/// The number of `write`, which is trapped only with a simulated network.
 pub(crate) const WRITE: i64 = libc::SYS_write;
 
 /// The call with this number, if it is trapped. Uses a table, since a linear search would cost more
@@ -253,6 +255,14 @@ impl Registers {
     pub(crate) fn skip_call(&mut self, result: i64) {
         self.0.orig_rax = u64::MAX;
         self.0.rax = result as u64;
+    }
+
+    /// After a skipped call, makes a pending signal interrupt it: the call fails with `EINTR`, or
+    /// is restarted if the handler asks for that.
+    pub(crate) fn interrupt_call(&mut self, number: i64) {
+        const ERESTARTSYS: i64 = 512;
+        self.set_call_number(number);
+        self.set_result(-ERESTARTSYS);
     }
 
     /// After a call, makes the thread repeat it when resumed.

@@ -159,6 +159,11 @@ impl Streams {
         if from_stderr {
             read_available(&self.stderr, &mut self.buffer, &mut self.output.stderr)?;
         }
+        self.check_limit()
+    }
+
+    /// Fails if the program has printed too much in this step, as far as it has been read.
+    pub(super) fn check_limit(&self) -> Result<(), StepError> {
         let limit = self.output_limit;
         if self.output.stdout.len().max(self.output.stderr.len()) > limit {
             return Err(StepError::OutputLimit { limit });

@@ -1,0 +1,66 @@
+//! Replacements for the files from which a program learns host names.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::os::fd::AsRawFd;
+
+use nix::sys::memfd::{MFdFlags, memfd_create};
+
+use crate::net::Network;
+
+/// The kernel's limit on the length of a host name.
+const MAX_NAME_BYTES: usize = 64;
+
+/// The replacements that the program has opened, by the path that they replace.
+#[derive(Debug, Default)]
+pub(super) struct HostFiles(BTreeMap<Vec<u8>, File>);
+
+impl HostFiles {
+    pub(super) fn replacement_for(&mut self, network: &Network, path: &[u8]) -> Option<String> {
+        if !self.0.contains_key(path) {
+            let content = content(network, path)?;
+            let mut file = File::from(memfd_create("hosts", MFdFlags::MFD_CLOEXEC).ok()?);
+            file.write_all(&content).ok()?;
+            self.0.insert(path.to_vec(), file);
+        }
+        Some(format!("/proc/{}/fd/{}\0", std::process::id(), self.0[path].as_raw_fd()))
+    }
+}
+
+pub(crate) fn host_name(network: &Network) -> &[u8] {
+    let name = network.host_name.as_bytes();
+    &name[..name.len().min(MAX_NAME_BYTES)]
+}
+
+/// The content that replaces a file, if it has a replacement.
+pub(crate) fn content(network: &Network, path: &[u8]) -> Option<Vec<u8>> {
+    Some(match path {
+        b"/etc/hosts" => hosts(network).into_bytes(),
+        b"/etc/hostname" | b"/proc/sys/kernel/hostname" => [host_name(network), b"\n"].concat(),
+        // Resolvers then default to the machine itself, which refuses the query at once.
+        b"/etc/resolv.conf" => b"# There is no name server.\n".to_vec(),
+        b"/etc/nsswitch.conf" => {
+            name_services(&fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default())
+                .into_bytes()
+        }
+        _ => return None,
+    })
+}
+
+fn hosts(network: &Network) -> String {
+    let own = (network.host_name.clone(), network.address);
+    let mut text = "127.0.0.1 localhost\n".to_owned();
+    for (name, address) in [&own].into_iter().chain(network.hosts.iter().filter(|&it| *it != own)) {
+        let _infallible = writeln!(text, "{address} {name}");
+    }
+    text
+}
+
+/// Restricts host lookups to `/etc/hosts`. The other lines stay, so that users are still found.
+fn name_services(original: &str) -> String {
+    let others = original.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let others = others.filter(|line| !line.trim_start().starts_with("hosts"));
+    others.chain(["hosts: files"]).flat_map(|line| [line, "\n"]).collect()
+}

@@ -1,0 +1,149 @@
+//! The state of one simulated socket, and of one end of a connection.
+
+use std::collections::VecDeque;
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use nix::errno::Errno;
+
+use super::options::Options;
+pub(crate) use super::wire::Inode;
+use super::wire::Wire;
+use crate::net::{ConnectionId, KeepAlive};
+
+/// The address of a socket that has not been bound.
+pub(crate) const UNBOUND: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+
+#[derive(Debug)]
+pub(crate) struct Socket {
+    /// A sequence number, which orders sockets in the same way in every run.
+    pub(super) number: u64,
+    pub(crate) local: SocketAddrV4,
+    pub(crate) options: Options,
+    pub(crate) state: State,
+}
+
+#[derive(Debug)]
+pub(crate) enum State {
+    /// A new TCP socket.
+    Unconnected,
+    /// A TCP socket whose blocking `connect` failed. It keeps its wire, so that it can connect
+    /// again.
+    Rejected {
+        wire: Wire,
+        /// The error, until it has been reported.
+        error: Option<Errno>,
+    },
+    Listening {
+        /// The connections that have not been accepted, oldest first.
+        backlog: VecDeque<ConnectionId>,
+        capacity: usize,
+    },
+    /// It is connecting or connected.
+    Connected(ConnectionId),
+    /// Its connection failed, or it stopped listening. The kernel remembers whether the error has
+    /// been reported: until then the near end has `ECONNRESET` pending.
+    Failed {
+        error: Errno,
+        /// Whether `connect` has returned the outcome of the handshake.
+        is_connect_reported: bool,
+    },
+    Udp {
+        peer: Option<SocketAddrV4>,
+    },
+    /// A socket that queries the network interfaces.
+    Netlink {
+        replies: VecDeque<Vec<u8>>,
+    },
+}
+
+impl Socket {
+    pub(crate) fn is_tcp(&self) -> bool {
+        !matches!(self.state, State::Udp { .. } | State::Netlink { .. })
+    }
+
+    pub(crate) fn is_netlink(&self) -> bool {
+        matches!(self.state, State::Netlink { .. })
+    }
+
+    pub(crate) fn is_listening(&self) -> bool {
+        matches!(self.state, State::Listening { .. })
+    }
+}
+
+/// One end of a TCP connection.
+#[derive(Debug)]
+pub(super) struct Connection {
+    pub(super) wire: Wire,
+    /// `None` until the program has accepted it.
+    pub(super) socket: Option<Inode>,
+    pub(super) local: SocketAddrV4,
+    pub(super) remote: SocketAddrV4,
+    pub(super) route: Route,
+    pub(super) phase: Phase,
+    /// Whether `connect` or `accept` has returned it as established.
+    pub(super) is_reported: bool,
+    pub(super) unacknowledged_bytes: usize,
+    /// Delivered data for which the receive buffer has no room yet.
+    pub(super) inbound: VecDeque<u8>,
+    pub(super) input: Input,
+    pub(super) has_sent_shutdown: bool,
+    /// The settings that the caller was last told.
+    pub(super) keep_alive: Option<KeepAlive>,
+}
+
+impl Connection {
+    pub(super) fn new(
+        wire: Wire,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+        route: Route,
+        phase: Phase,
+    ) -> Connection {
+        Connection {
+            wire,
+            socket: None,
+            local,
+            remote,
+            route,
+            phase,
+            is_reported: false,
+            unacknowledged_bytes: 0,
+            inbound: VecDeque::new(),
+            input: Input::Open,
+            has_sent_shutdown: false,
+            keep_alive: None,
+        }
+    }
+}
+
+/// Where the other end of a connection is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Route {
+    /// On another machine, so the caller receives the events.
+    Network,
+    /// On this machine; `None` while the listener's backlog is full.
+    Loopback(Option<ConnectionId>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    Connecting {
+        /// Whether a thread is blocked in `connect`.
+        is_awaited: bool,
+    },
+    Established,
+    /// It failed in a listener's backlog. The error is raised once the program has accepted it.
+    Failed(Errno),
+}
+
+/// The state of the receiving direction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Input {
+    Open,
+    /// End-of-file follows the inbound data.
+    Ending,
+    /// The other end's shutdown has reached the program's socket.
+    Ended,
+    /// The program has shut this direction down, so data is discarded.
+    Discarded,
+}

@@ -1,0 +1,226 @@
+//! All sockets of one machine.
+//!
+//! - `ports`: binding, and finding the listener for an address;
+//! - `handshake`: listening, connecting and accepting;
+//! - `transfer`: sending, receiving, and the end of a connection.
+
+mod handshake;
+mod ports;
+mod transfer;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::fd::OwnedFd;
+
+use nix::errno::Errno;
+
+use super::host_files::HostFiles;
+use super::options::Options;
+use super::socket::{Connection, Inode, Phase, Route, Socket, State, UNBOUND};
+use super::wire::Wiring;
+use crate::linux::kernel::sys;
+use crate::linux::models::rng::Rng;
+use crate::net::{Arrival, ConnectionError, ConnectionId, Network, SocketEvent};
+
+/// The number of sockets at which the closed ones are first removed.
+const MIN_SWEEP_SOCKETS: usize = 256;
+
+#[derive(Debug)]
+pub(crate) struct Stack {
+    pub(crate) network: Network,
+    wiring: Wiring,
+    host_files: HostFiles,
+    /// Includes closed sockets without a connection, until the next sweep.
+    sockets: BTreeMap<Inode, Socket>,
+    sweep_at_sockets: usize,
+    connections: BTreeMap<ConnectionId, Connection>,
+    next_socket: u64,
+    next_connection: u64,
+    next_port: u16,
+    /// Events for the caller.
+    events: Vec<SocketEvent>,
+    /// Events of connections within this machine, each with the end that it is for.
+    looped: VecDeque<(ConnectionId, SocketEvent)>,
+    /// Whether a socket of the program may have become ready.
+    pub(crate) has_news: bool,
+    /// Whether a socket has a new error that the kernel would misreport as `ECONNRESET`.
+    pub(crate) has_new_error: bool,
+    /// Whether a connection failed because the supervisor had no descriptor left.
+    pub(crate) is_exhausted: bool,
+}
+
+impl Stack {
+    pub(crate) fn new(network: Network, rng: &mut Rng) -> nix::Result<Stack> {
+        Ok(Stack {
+            network,
+            wiring: Wiring::new()?,
+            host_files: HostFiles::default(),
+            sockets: BTreeMap::new(),
+            sweep_at_sockets: MIN_SWEEP_SOCKETS,
+            connections: BTreeMap::new(),
+            next_socket: 0,
+            next_connection: 0,
+            next_port: ports::first_ephemeral(rng),
+            events: Vec::new(),
+            looped: VecDeque::new(),
+            has_news: false,
+            has_new_error: false,
+            is_exhausted: false,
+        })
+    }
+
+    /// The null-terminated path of the replacement for a file about hosts, if it has one.
+    pub(crate) fn replacement_for(&mut self, path: &[u8]) -> Option<String> {
+        self.host_files.replacement_for(&self.network, path)
+    }
+
+    /// Registers a socket that the program has just created or accepted.
+    pub(crate) fn add(&mut self, near: &OwnedFd, state: State) -> nix::Result<Inode> {
+        if self.sockets.len() >= self.sweep_at_sockets {
+            self.sweep()?;
+        }
+        let inode = self.wiring.track(near)?;
+        self.next_socket += 1;
+        let socket =
+            Socket { number: self.next_socket, local: UNBOUND, options: Options::default(), state };
+        self.sockets.insert(inode, socket);
+        Ok(inode)
+    }
+
+    /// Forgets the sockets that the program has closed.
+    fn sweep(&mut self) -> nix::Result<()> {
+        self.poll();
+        let open = self.wiring.open_sockets()?;
+        self.sockets.retain(|inode, socket| {
+            open.contains(inode) || matches!(socket.state, State::Connected(_))
+        });
+        self.sweep_at_sockets = MIN_SWEEP_SOCKETS.max(2 * self.sockets.len());
+        Ok(())
+    }
+
+    pub(crate) fn contains(&self, inode: Inode) -> bool {
+        self.sockets.contains_key(&inode)
+    }
+
+    /// A socket that is known to be simulated and open.
+    pub(crate) fn socket(&self, inode: Inode) -> &Socket {
+        &self.sockets[&inode]
+    }
+
+    pub(crate) fn socket_mut(&mut self, inode: Inode) -> &mut Socket {
+        self.sockets.get_mut(&inode).expect("an open socket is never forgotten")
+    }
+
+    fn connection_of(&self, inode: Inode) -> Option<(ConnectionId, &Connection)> {
+        let State::Connected(id) = self.socket(inode).state else { return None };
+        Some((id, self.connections.get(&id)?))
+    }
+
+    fn add_connection(&mut self, connection: Connection) -> ConnectionId {
+        let id = ConnectionId(self.next_connection);
+        self.next_connection += 1;
+        self.connections.insert(id, connection);
+        id
+    }
+
+    /// Whether an address means this machine.
+    fn is_own(&self, address: Ipv4Addr) -> bool {
+        address == self.network.address
+            || address.is_unspecified()
+            || address.octets()[..3] == [127, 0, 0] && !self.is_listed(address)
+    }
+
+    fn is_listed(&self, address: Ipv4Addr) -> bool {
+        self.network.hosts.iter().any(|&(_, listed)| listed == address)
+    }
+
+    pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddrV4> {
+        if let State::Udp { peer } = self.socket(inode).state {
+            return peer;
+        }
+        let (_, connection) = self.connection_of(inode)?;
+        (connection.phase == Phase::Established).then_some(connection.remote)
+    }
+
+    /// The number of sent bytes that the other end has not acknowledged.
+    pub(crate) fn unacknowledged_bytes(&self, inode: Inode) -> usize {
+        self.connection_of(inode).map_or(0, |(_, connection)| connection.unacknowledged_bytes)
+    }
+
+    /// Returns a socket's pending error, and clears it.
+    pub(crate) fn take_error(&mut self, inode: Inode, near: &OwnedFd) -> Option<Errno> {
+        match &mut self.socket_mut(inode).state {
+            State::Rejected { error, .. } => error.take(),
+            State::Failed { error, .. } => sys::sockets::take_error(near).then_some(*error),
+            _ => None,
+        }
+    }
+
+    /// The result of a read, if the kernel's result for the Unix socket would differ from TCP's.
+    pub(crate) fn read_result(&self, inode: Inode, near: &OwnedFd) -> Option<nix::Result<usize>> {
+        match self.sockets.get(&inode)?.state {
+            State::Unconnected | State::Rejected { .. } => Some(Err(Errno::ENOTCONN)),
+            State::Failed { .. } if sys::unread_bytes(near) > 0 => None,
+            // A reset after end-of-file affects only writes.
+            State::Failed { error: Errno::EPIPE, .. } => Some(Ok(0)),
+            State::Failed { error, .. } => sys::sockets::take_error(near).then_some(Err(error)),
+            _ => None,
+        }
+    }
+
+    /// Reports a socket's keep-alive settings to the caller, if they have changed.
+    pub(crate) fn update_keep_alive(&mut self, inode: Inode) {
+        let socket = &self.sockets[&inode];
+        let settings = socket.options.keep_alive();
+        if let State::Connected(id) = socket.state
+            && let Some(connection) = self.connections.get_mut(&id)
+            && std::mem::replace(&mut connection.keep_alive, settings) != settings
+        {
+            let route = connection.route;
+            self.emit(route, SocketEvent::KeepAlive { connection: id, settings });
+        }
+    }
+
+    pub(crate) fn take_events(&mut self) -> Vec<SocketEvent> {
+        std::mem::take(&mut self.events)
+    }
+
+    /// Queues an event for the other end. Consecutive events of a connection are merged if they are
+    /// of the same kind.
+    fn emit(&mut self, route: Route, event: SocketEvent) {
+        use SocketEvent::{Data, KeepAlive, Received};
+        match route {
+            Route::Loopback(peer) => self.looped.extend(peer.map(|peer| (peer, event))),
+            Route::Network => {
+                let id = event.connection();
+                match (self.events.iter_mut().rfind(|last| last.connection() == id), event) {
+                    (Some(Data { bytes, .. }), Data { bytes: more, .. }) => bytes.extend(more),
+                    (Some(Received { bytes, .. }), Received { bytes: more, .. }) => *bytes += more,
+                    (Some(last @ KeepAlive { .. }), event @ KeepAlive { .. }) => *last = event,
+                    (_, event) => self.events.push(event),
+                }
+            }
+        }
+    }
+
+    /// Passes the events of connections within this machine to their other ends.
+    fn run_loopback(&mut self) {
+        const RESET: Arrival<'_> = Arrival::Failure(ConnectionError::Reset);
+        while let Some((peer, event)) = self.looped.pop_front() {
+            match event {
+                SocketEvent::Data { connection, .. } if !self.connections.contains_key(&peer) => {
+                    self.arrive(connection, RESET);
+                }
+                SocketEvent::Data { bytes, .. } => self.arrive(peer, Arrival::Data(&bytes)),
+                SocketEvent::Shutdown { .. } => self.arrive(peer, Arrival::Shutdown),
+                SocketEvent::Reset { .. } => self.arrive(peer, RESET),
+                SocketEvent::Received { bytes, .. } => {
+                    self.arrive(peer, Arrival::Acknowledgment(bytes));
+                }
+                SocketEvent::Connect { .. }
+                | SocketEvent::Close { .. }
+                | SocketEvent::KeepAlive { .. } => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Establishing connections: `listen`, `connect` and `accept`.
+
+use std::collections::VecDeque;
+use std::net::SocketAddrV4;
+use std::os::fd::OwnedFd;
+
+use nix::errno::Errno;
+
+use super::Stack;
+use crate::linux::net::socket::{Connection, Inode, Phase, Route, State};
+use crate::linux::net::wire::{self, Wire};
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+
+/// Linux's default limit on a backlog (`somaxconn`).
+const MAX_BACKLOG: u32 = 4096;
+
+impl Stack {
+    pub(crate) fn listen(&mut self, inode: Inode, near: &OwnedFd, backlog: u32) -> nix::Result<()> {
+        // Linux admits one connection more than it is asked to.
+        let wanted = backlog.min(MAX_BACKLOG) as usize + 1;
+        match &mut self.socket_mut(inode).state {
+            State::Listening { capacity, .. } => *capacity = wanted,
+            State::Unconnected => {
+                self.bind_implicitly(inode)?;
+                self.check_available(inode, self.socket(inode).local)?;
+                wire::listen(near, inode)?;
+                self.socket_mut(inode).state =
+                    State::Listening { backlog: VecDeque::new(), capacity: wanted };
+            }
+            State::Udp { .. } | State::Netlink { .. } => return Err(Errno::EOPNOTSUPP),
+            _ => return Err(Errno::EINVAL),
+        }
+        Ok(())
+    }
+
+    /// Begins to connect a TCP socket, or reports the progress of an earlier call, with the errors
+    /// of a non-blocking `connect`. `is_awaited` says that the thread will wait for the outcome.
+    pub(crate) fn connect(
+        &mut self,
+        inode: Inode,
+        near: &OwnedFd,
+        remote: SocketAddrV4,
+        is_awaited: bool,
+    ) -> nix::Result<()> {
+        match &mut self.sockets.get_mut(&inode).ok_or(Errno::EBADF)?.state {
+            State::Unconnected | State::Rejected { error: None, .. } => {
+                self.begin_connect(inode, near, remote, is_awaited)?;
+                Err(Errno::EINPROGRESS)
+            }
+            State::Connected(id) => {
+                let connection = self.connections.get_mut(id).ok_or(Errno::EBADF)?;
+                if let Phase::Connecting { .. } = connection.phase {
+                    connection.phase = Phase::Connecting { is_awaited };
+                    return Err(Errno::EALREADY);
+                }
+                let was_reported = std::mem::replace(&mut connection.is_reported, true);
+                if was_reported { Err(Errno::EISCONN) } else { Ok(()) }
+            }
+            State::Rejected { .. } | State::Failed { is_connect_reported: false, .. } => {
+                Err(self.take_error(inode, near).unwrap_or(Errno::ECONNABORTED))
+            }
+            _ => Err(Errno::EISCONN),
+        }
+    }
+
+    fn begin_connect(
+        &mut self,
+        inode: Inode,
+        near: &OwnedFd,
+        remote: SocketAddrV4,
+        is_awaited: bool,
+    ) -> nix::Result<()> {
+        let (local, remote) = self.route(inode, remote)?;
+        let state = std::mem::replace(&mut self.socket_mut(inode).state, State::Unconnected);
+        let mut wire = match state {
+            State::Rejected { wire, .. } => wire,
+            _ => self.wiring.attach(near).inspect_err(|_| self.is_exhausted = true)?,
+        };
+        wire.plug(near)?;
+        let route = if self.is_own(*remote.ip()) { Route::Loopback(None) } else { Route::Network };
+        let connection =
+            Connection::new(wire, local, remote, route, Phase::Connecting { is_awaited });
+        let id = self.add_connection(Connection { socket: Some(inode), ..connection });
+        self.socket_mut(inode).state = State::Connected(id);
+        self.emit(route, SocketEvent::Connect { connection: id, local, remote });
+        self.update_keep_alive(inode);
+        self.connect_loopback();
+        Ok(())
+    }
+
+    /// Tries to complete the pending connections within this machine.
+    pub(super) fn connect_loopback(&mut self) {
+        let pending = self.connections.iter().filter(|(_, it)| it.route == Route::Loopback(None));
+        let pending = pending.map(|(&id, it)| (id, it.local, it.remote)).collect::<Vec<_>>();
+        for (id, local, remote) in pending {
+            match self.enqueue(remote, local, Route::Loopback(Some(id))) {
+                Ok(peer) => {
+                    self.connections.entry(id).and_modify(|connection| {
+                        connection.route = Route::Loopback(Some(peer));
+                    });
+                    self.arrive(id, Arrival::Accepted);
+                }
+                Err(ConnectionError::TimedOut) => {}
+                Err(error) => self.arrive(id, Arrival::Failure(error)),
+            }
+        }
+    }
+
+    /// Handles a connection request from another machine.
+    pub(crate) fn accept_connection(
+        &mut self,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+    ) -> Result<ConnectionId, ConnectionError> {
+        if *local.ip() != self.network.address {
+            return Err(ConnectionError::Refused);
+        }
+        self.enqueue(local, remote, Route::Network)
+    }
+
+    /// Adds an established connection to the backlog of a listener.
+    fn enqueue(
+        &mut self,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+        route: Route,
+    ) -> Result<ConnectionId, ConnectionError> {
+        wire::await_forks();
+        for listener in self.listeners(local, remote) {
+            if let State::Listening { backlog, capacity } = &self.socket(listener).state
+                && backlog.len() >= *capacity
+            {
+                // Closing a listener ends the connections in its backlog.
+                if backlog.iter().any(|id| self.connections.contains_key(id)) {
+                    return Err(ConnectionError::TimedOut);
+                }
+            }
+            let wire = match Wire::to_listener(listener) {
+                Ok(wire) => wire,
+                Err(Errno::ECONNREFUSED) => {
+                    self.sockets.remove(&listener);
+                    continue;
+                }
+                Err(error) => {
+                    self.is_exhausted |= error != Errno::EAGAIN;
+                    return Err(ConnectionError::TimedOut);
+                }
+            };
+            let id = self.add_connection(Connection::new(
+                wire,
+                local,
+                remote,
+                route,
+                Phase::Established,
+            ));
+            if let State::Listening { backlog, .. } = &mut self.socket_mut(listener).state {
+                backlog.push_back(id);
+            }
+            self.has_news = true;
+            return Ok(id);
+        }
+        Err(ConnectionError::Refused)
+    }
+
+    /// Registers the socket that the kernel has just accepted from a listener, which belongs to the
+    /// oldest connection in the backlog. Returns the remote address.
+    pub(crate) fn accepted(
+        &mut self,
+        listener: Inode,
+        near: &OwnedFd,
+    ) -> nix::Result<SocketAddrV4> {
+        let listener = self.socket_mut(listener);
+        let State::Listening { backlog, .. } = &mut listener.state else {
+            return Err(Errno::EINVAL);
+        };
+        let id = backlog.pop_front().ok_or(Errno::ECONNABORTED)?;
+        let options = listener.options.clone();
+        Wire::prepare(near)?;
+        let inode = self.add(near, State::Connected(id))?;
+        let connection = self.connections.get_mut(&id).ok_or(Errno::ECONNABORTED)?;
+        (connection.socket, connection.is_reported) = (Some(inode), true);
+        let (local, remote, phase) = (connection.local, connection.remote, connection.phase);
+        let socket = self.socket_mut(inode);
+        (socket.local, socket.options) = (local, options);
+        match phase {
+            Phase::Failed(error) => self.fail(id, error),
+            _ => self.update_keep_alive(inode),
+        }
+        self.connect_loopback();
+        Ok(remote)
+    }
+
+    /// The address of a socket's own end.
+    pub(crate) fn local_address(&self, inode: Inode) -> SocketAddrV4 {
+        self.connection_of(inode).map_or(self.socket(inode).local, |(_, it)| it.local)
+    }
+}

@@ -1,0 +1,245 @@
+//! Established connections: sending, receiving, shutting down, closing and failing.
+
+use std::os::fd::{AsFd, OwnedFd};
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::poll::{PollFd, PollFlags};
+
+use super::Stack;
+use crate::linux::kernel::poll::poll_now;
+use crate::linux::kernel::sys::sockets;
+use crate::linux::net::socket::{Connection, Inode, Input, Phase, State};
+use crate::linux::net::wire;
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent, WINDOW_BYTES};
+
+/// As in Linux, a full socket becomes writable again once a third of its window is free.
+const WRITABLE_BELOW_BYTES: usize = WINDOW_BYTES / 3 * 2;
+
+impl Stack {
+    /// How many bytes a TCP socket can send now, or `None` if it has no connection.
+    pub(crate) fn room(&self, inode: Inode) -> Option<usize> {
+        match self.connection_of(inode)?.1 {
+            Connection { has_sent_shutdown: true, .. } => None,
+            Connection { phase: Phase::Connecting { .. }, .. } => Some(0),
+            connection => Some(WINDOW_BYTES - connection.unacknowledged_bytes),
+        }
+    }
+
+    /// Sends bytes for which there is [`room`](Self::room).
+    pub(crate) fn send(&mut self, inode: Inode, bytes: Vec<u8>) {
+        if let State::Connected(id) = self.socket(inode).state
+            && let Some(connection) = self.connections.get_mut(&id)
+        {
+            connection.unacknowledged_bytes += bytes.len();
+            let route = connection.route;
+            self.emit(route, SocketEvent::Data { connection: id, bytes });
+            self.run_loopback();
+        }
+    }
+
+    /// Makes a socket that has no room unwritable.
+    pub(crate) fn block(&mut self, inode: Inode, near: &OwnedFd) -> nix::Result<()> {
+        let State::Connected(id) = self.socket(inode).state else { return Ok(()) };
+        self.connections.get_mut(&id).map_or(Ok(()), |connection| connection.wire.plug(near))
+    }
+
+    pub(crate) fn shut_down(&mut self, inode: Inode, near: &OwnedFd, how: i32) -> nix::Result<()> {
+        if !matches!(how, libc::SHUT_RD | libc::SHUT_WR | libc::SHUT_RDWR) {
+            return Err(Errno::EINVAL);
+        }
+        match &mut self.socket_mut(inode).state {
+            &mut State::Connected(id) => self.shut_down_connection(id, near, how),
+            State::Listening { .. } if how == libc::SHUT_WR => {}
+            State::Listening { backlog, .. } => {
+                for id in std::mem::take(backlog) {
+                    self.abort(id);
+                }
+                sockets::shut_down(near, libc::SHUT_RDWR);
+                let socket = self.socket_mut(inode);
+                socket.state = State::Failed { error: Errno::ENOTCONN, is_connect_reported: true };
+                socket.local.set_port(0);
+            }
+            _ => return Err(Errno::ENOTCONN),
+        }
+        self.run_loopback();
+        Ok(())
+    }
+
+    fn shut_down_connection(&mut self, id: ConnectionId, near: &OwnedFd, how: i32) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let route = connection.route;
+        if let Phase::Connecting { .. } = connection.phase {
+            self.emit(route, SocketEvent::Reset { connection: id });
+            return self.fail(id, Errno::ECONNRESET);
+        }
+        sockets::shut_down(near, how);
+        if how != libc::SHUT_WR && connection.input != Input::Ended {
+            connection.input = Input::Discarded;
+        }
+        if how != libc::SHUT_RD && !std::mem::replace(&mut connection.has_sent_shutdown, true) {
+            // A blocked writer must wake up and fail.
+            connection.wire.unplug();
+            self.emit(route, SocketEvent::Shutdown { connection: id });
+        }
+        self.flush(id);
+    }
+
+    /// Handles something that the other end of a connection did.
+    pub(crate) fn arrive(&mut self, id: ConnectionId, arrival: Arrival<'_>) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let is_connecting = match connection.phase {
+            Phase::Failed(_) => return,
+            Phase::Connecting { .. } => true,
+            Phase::Established => false,
+        };
+        // Data or a shutdown implies that the other end has accepted.
+        if is_connecting && !matches!(arrival, Arrival::Failure(_)) {
+            connection.phase = Phase::Established;
+            self.has_news |= connection.wire.unplug();
+        }
+        match arrival {
+            Arrival::Accepted => {}
+            Arrival::Data(bytes) => {
+                connection.inbound.extend(bytes);
+                self.flush(id);
+            }
+            Arrival::Shutdown => {
+                if connection.input == Input::Open {
+                    connection.input = Input::Ending;
+                }
+                self.flush(id);
+            }
+            Arrival::Acknowledgment(bytes) => {
+                let unacknowledged = &mut connection.unacknowledged_bytes;
+                *unacknowledged = unacknowledged.saturating_sub(bytes);
+                self.has_news |= *unacknowledged < WRITABLE_BELOW_BYTES && connection.wire.unplug();
+            }
+            Arrival::Failure(error) => {
+                let error = match error {
+                    ConnectionError::TimedOut => Errno::ETIMEDOUT,
+                    _ if is_connecting => Errno::ECONNREFUSED,
+                    _ if connection.input == Input::Ended => Errno::EPIPE,
+                    _ => Errno::ECONNRESET,
+                };
+                self.fail(id, error);
+            }
+        }
+    }
+
+    /// Moves inbound data, and then end-of-file, into the program's receive buffer.
+    fn flush(&mut self, id: ConnectionId) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let bytes = match connection.input {
+            Input::Discarded => connection.inbound.len(),
+            _ if connection.inbound.is_empty() => 0,
+            _ => connection.wire.send(connection.inbound.make_contiguous()),
+        };
+        connection.inbound.drain(..bytes);
+        if connection.input == Input::Ending && connection.inbound.is_empty() {
+            connection.input = Input::Ended;
+            connection.wire.send_end_of_file();
+            self.has_news = true;
+        }
+        if bytes > 0 {
+            let route = connection.route;
+            self.emit(route, SocketEvent::Received { connection: id, bytes });
+            self.has_news = true;
+        }
+    }
+
+    /// Ends a connection, and raises an error on its socket.
+    pub(super) fn fail(&mut self, id: ConnectionId, error: Errno) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let Some(inode) = connection.socket else {
+            connection.phase = Phase::Failed(error);
+            connection.inbound.clear();
+            return;
+        };
+        let Some(Connection { mut wire, phase, is_reported, .. }) = self.connections.remove(&id)
+        else {
+            return;
+        };
+        self.socket_mut(inode).state = if phase == (Phase::Connecting { is_awaited: true }) {
+            wire.unplug();
+            State::Rejected { wire, error: Some(error) }
+        } else {
+            wire.reset();
+            self.has_new_error |= error != Errno::ECONNRESET;
+            State::Failed { error, is_connect_reported: is_reported }
+        };
+        self.has_news = true;
+    }
+
+    /// Resets a connection that the program can no longer use.
+    fn abort(&mut self, id: ConnectionId) {
+        if let Some(connection) = self.connections.remove(&id)
+            && !matches!(connection.phase, Phase::Failed(_))
+        {
+            self.emit(connection.route, SocketEvent::Reset { connection: id });
+        }
+    }
+
+    /// Catches up with the program's untrapped calls: it may have closed sockets, or made room in
+    /// their receive buffers.
+    pub(crate) fn poll(&mut self) {
+        if self.connections.is_empty() {
+            return;
+        }
+        for (id, has_unread_data) in self.closed_connections() {
+            self.close(id, has_unread_data);
+        }
+        let waiting = self.connections.iter().filter(|(_, it)| !it.inbound.is_empty());
+        for id in waiting.map(|(&id, _)| id).collect::<Vec<_>>() {
+            self.flush(id);
+        }
+        self.connect_loopback();
+        self.run_loopback();
+    }
+
+    /// The connections whose sockets have been closed, and whether each had unread data.
+    fn closed_connections(&self) -> Vec<(ConnectionId, bool)> {
+        wire::await_forks();
+        let wires = self.connections.values().map(|connection| connection.wire.as_fd());
+        let mut polled = wires.map(|far| PollFd::new(far, PollFlags::empty())).collect::<Vec<_>>();
+        if poll_now(&mut polled).unwrap_or(0) == 0 {
+            return Vec::new();
+        }
+        let mut open = None;
+        let mut closed = Vec::new();
+        for ((&id, connection), polled) in self.connections.iter().zip(&polled) {
+            let events = polled.revents().unwrap_or(PollFlags::empty());
+            // A socket also hangs up when both of its directions have been shut down.
+            let may_be_open = connection.has_sent_shutdown
+                && matches!(connection.input, Input::Ended | Input::Discarded);
+            let mut is_open = || {
+                let open = open.get_or_insert_with(|| self.wiring.open_sockets()).as_ref();
+                connection.socket.is_some_and(|inode| open.map_or(true, |it| it.contains(&inode)))
+            };
+            if events.contains(PollFlags::POLLHUP) && !(may_be_open && is_open()) {
+                closed.push((id, events.contains(PollFlags::POLLERR)));
+            }
+        }
+        closed
+    }
+
+    fn close(&mut self, id: ConnectionId, has_unread_data: bool) {
+        let Some(connection) = self.connections.get(&id) else { return };
+        let socket = connection.socket.and_then(|inode| self.sockets.remove(&inode));
+        if has_unread_data
+            || connection.phase != Phase::Established
+            || socket.is_none_or(|socket| socket.options.aborts_on_close())
+        {
+            return self.abort(id);
+        }
+        let (route, has_late_data) = (connection.route, !connection.inbound.is_empty());
+        if !connection.has_sent_shutdown {
+            self.emit(route, SocketEvent::Shutdown { connection: id });
+        }
+        if has_late_data {
+            return self.abort(id);
+        }
+        self.connections.remove(&id);
+        self.emit(route, SocketEvent::Close { connection: id });
+    }
+}

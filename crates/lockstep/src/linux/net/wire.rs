@@ -1,0 +1,168 @@
+//! The Unix sockets that stand in for TCP sockets.
+//!
+//! The program holds the *near* end of a pair, and the supervisor holds the *far* end. Received
+//! data flows from far to near. Sent data is taken directly from the program's memory, so the
+//! opposite direction is free to control what `poll` reports:
+//!
+//! - A *plug* of unread bytes makes the near end unwritable, while it connects or its window is
+//!   full. Reading the plug makes it writable, which also triggers an edge-triggered `epoll`.
+//! - One last byte always stays unread. Closing the far end therefore raises `POLLERR` and
+//!   `ECONNRESET` at the near end.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::stat::fstat;
+
+use crate::linux::kernel::sys;
+use crate::linux::kernel::sys::sockets;
+use crate::linux::loader::launch::forking;
+
+/// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
+/// may depend on the order of inodes.
+pub(crate) type Inode = u64;
+
+/// A Unix socket is writable while at most a quarter of its send buffer is in use.
+const NEAR_BUFFER_BYTES: i32 = 16 << 10;
+const PLUG: [u8; 4096] = [0; 4096];
+/// The program's receive buffer. This is Linux's default limit, so it is the same on any machine.
+const FAR_BUFFER_BYTES: i32 = 208 << 10;
+
+/// The far end of a connected socket.
+#[derive(Debug)]
+pub(crate) struct Wire {
+    far: OwnedFd,
+    is_plugged: bool,
+}
+
+impl Wire {
+    fn new(far: OwnedFd) -> Wire {
+        sockets::set_send_buffer(&far, FAR_BUFFER_BYTES);
+        Wire { far, is_plugged: false }
+    }
+
+    /// Connects to a listener of the program. The near end exists once the program accepts it.
+    pub(super) fn to_listener(listener: Inode) -> nix::Result<Wire> {
+        let far = sockets::stream()?;
+        sockets::connect(&far, &name(listener))?;
+        Ok(Wire::new(far))
+    }
+
+    /// Prepares the near end, before the program uses it.
+    pub(super) fn prepare(near: &OwnedFd) -> nix::Result<()> {
+        sockets::set_send_buffer(near, NEAR_BUFFER_BYTES);
+        sockets::send(near, &[0]).map(drop)
+    }
+
+    /// Makes the near end unwritable.
+    pub(super) fn plug(&mut self, near: &OwnedFd) -> nix::Result<()> {
+        if !self.is_plugged {
+            sockets::send(near, &PLUG)?;
+            // The kernel frees a write only when all of it has been read, so the byte that stays
+            // unread needs a write of its own.
+            sockets::send(near, &[0])?;
+            self.is_plugged = true;
+        }
+        Ok(())
+    }
+
+    /// Makes the near end writable. Returns whether that is a change.
+    pub(super) fn unplug(&mut self) -> bool {
+        std::mem::take(&mut self.is_plugged)
+            && sockets::receive(&self.far, &mut [0; PLUG.len() + 1], 0).is_ok()
+    }
+
+    /// Adds to the program's receive buffer. Returns how many bytes fit.
+    pub(super) fn send(&self, bytes: &[u8]) -> usize {
+        sockets::send(&self.far, bytes).unwrap_or(0)
+    }
+
+    pub(super) fn send_end_of_file(&self) {
+        sockets::shut_down(&self.far, libc::SHUT_WR);
+    }
+
+    /// Raises an error at the near end.
+    pub(super) fn reset(self) {
+        let _guard = forking();
+        drop(self.far);
+    }
+}
+
+impl AsFd for Wire {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.far.as_fd()
+    }
+}
+
+/// Creates the wires of a machine, and tracks which of its sockets are still open.
+#[derive(Debug)]
+pub(super) struct Wiring {
+    /// The listener to which near ends are connected, and its inode.
+    listener: (OwnedFd, Inode),
+    /// An `epoll` with all of the program's sockets. It doesn't hold them open, and the kernel
+    /// removes each one when its last descriptor is closed.
+    open: OwnedFd,
+}
+
+impl Wiring {
+    pub(super) fn new() -> nix::Result<Wiring> {
+        let listener = sockets::stream()?;
+        let inode = fstat(&listener)?.st_ino;
+        listen(&listener, inode)?;
+        Ok(Wiring { listener: (listener, inode), open: sockets::epoll()? })
+    }
+
+    /// Begins to track a socket of the program.
+    pub(super) fn track(&self, near: &OwnedFd) -> nix::Result<Inode> {
+        sockets::add_to_epoll(&self.open, near)?;
+        Ok(fstat(near)?.st_ino)
+    }
+
+    /// The tracked sockets that are still open.
+    pub(super) fn open_sockets(&self) -> nix::Result<BTreeSet<Inode>> {
+        await_forks();
+        let path = format!("/proc/self/fdinfo/{}", self.open.as_raw_fd());
+        let text = fs::read_to_string(path).map_err(|_| Errno::EMFILE)?;
+        let watched = text.lines().filter(|line| line.starts_with("tfd:"));
+        let inodes = watched.filter_map(|line| {
+            let inode = line.split_ascii_whitespace().find_map(|word| word.strip_prefix("ino:"))?;
+            Inode::from_str_radix(inode, 16).ok()
+        });
+        Ok(inodes.collect())
+    }
+
+    /// Gives an unconnected socket of the program a far end.
+    pub(super) fn attach(&self, near: &OwnedFd) -> nix::Result<Wire> {
+        let (listener, inode) = &self.listener;
+        // Reserve a descriptor, so that a failure leaves no connection in the listener's backlog.
+        let reserved = sockets::stream()?;
+        sockets::connect(near, &name(*inode))?;
+        drop(reserved);
+        loop {
+            let far = sockets::accept(listener)?;
+            // Any process may connect to an abstract name.
+            if sockets::peer_process(&far) == std::process::id() as sys::Tid {
+                Wire::prepare(near)?;
+                return Ok(Wire::new(far));
+            }
+        }
+    }
+}
+
+/// Makes a socket listen, under a name that no other socket of this machine has.
+pub(super) fn listen(socket: &OwnedFd, inode: Inode) -> nix::Result<()> {
+    sockets::listen(socket, &name(inode))
+}
+
+fn name(listener: Inode) -> String {
+    format!("glomers-tcp-{}-{listener}", std::process::id())
+}
+
+/// Waits for any program that another thread is starting. Until its exec it may hold a copy of a
+/// near end, which would hide that the socket has been closed.
+pub(super) fn await_forks() {
+    drop(forking());
+}

@@ -1,0 +1,177 @@
+//! A simulated network between supervised programs.
+//!
+//! With [`Program::network`](crate::Program::network), a [`Process`](crate::Process) is one machine
+//! with its own address, host name and ports. Its TCP sockets never reach the kernel's network
+//! stack. What it sends becomes a [`SocketEvent`], which the caller passes to the other machine
+//! when it chooses to:
+//!
+//! | event | method to call on the other machine |
+//! |---|---|
+//! | `Connect` | `accept_connection`; then `complete_connect` or `fail_connection` on this one |
+//! | `Data` | `deliver` |
+//! | `Received` | `acknowledge` |
+//! | `Shutdown` | `deliver_shutdown` |
+//! | `Reset` | `fail_connection` |
+//!
+//! The caller is also responsible for TCP's timers (the connect timeout and keep-alive), and for
+//! resetting a connection whose data arrives at an end that has been closed. Connections within one
+//! machine have no events and no latency.
+//!
+//! # What a program sees
+//!
+//! - `0.0.0.0` and `127.0.0.0/24` mean the machine itself. An address that is not in the table of
+//!   hosts is unreachable (`ENETUNREACH`).
+//! - `/etc/hosts`, the host name and the network interfaces (`lo` and `eth0`) describe the
+//!   simulated machine. There is no DNS server.
+//! - There is no IPv6 (`EAFNOSUPPORT`), so servers fall back to IPv4.
+//! - UDP sockets can be bound and connected, but every datagram is lost.
+//! - Writes are trapped, so a write to a full socket or pipe waits in virtual time.
+//! - Ports have no `TIME_WAIT` state. Options that tune TCP, such as buffer sizes and
+//!   `TCP_USER_TIMEOUT`, are stored but have no effect.
+//!
+//! A [`Notice::UnsupportedCall`](crate::Notice::UnsupportedCall) names anything else that the
+//! program tries, such as urgent data or a raw socket.
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::time::Duration;
+
+/// The maximum number of bytes that one end of a connection sends without an
+/// [acknowledgment](crate::Process::acknowledge). Further writes block, or fail with `EAGAIN`.
+pub const WINDOW_BYTES: usize = 256 << 10;
+
+/// A machine's own address and name, and the hosts that it can reach.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Network {
+    pub(crate) address: Ipv4Addr,
+    pub(crate) host_name: String,
+    pub(crate) hosts: Vec<(String, Ipv4Addr)>,
+}
+
+impl Network {
+    /// Creates the network of a machine that can reach only itself. Host names are truncated to the
+    /// kernel's limit of 64 bytes.
+    pub fn new(address: Ipv4Addr, host_name: impl Into<String>) -> Network {
+        Network { address, host_name: host_name.into(), hosts: Vec::new() }
+    }
+
+    /// Adds a reachable host, and lists it in `/etc/hosts`. An address may have several names.
+    #[must_use]
+    pub fn host(mut self, name: impl Into<String>, address: Ipv4Addr) -> Network {
+        self.hosts.push((name.into(), address));
+        self
+    }
+}
+
+/// One end of a connection. Each [`Process`](crate::Process) numbers its own, and never reuses a
+/// number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConnectionId(pub u64);
+
+/// Something that a machine did to a connection with another machine.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SocketEvent {
+    /// It began to connect (SYN). The attempt is pending until the caller completes or fails it.
+    Connect {
+        /// The new connection.
+        connection: ConnectionId,
+        /// The address of this end.
+        local: SocketAddrV4,
+        /// The address that it connects to.
+        remote: SocketAddrV4,
+    },
+    /// It sent data.
+    Data {
+        /// The sending end.
+        connection: ConnectionId,
+        /// The bytes of one or more writes.
+        bytes: Vec<u8>,
+    },
+    /// It will send no more data (FIN), but may still receive.
+    Shutdown {
+        /// The sending end.
+        connection: ConnectionId,
+    },
+    /// It closed the last descriptor, after a `Shutdown`. This is the connection's last event.
+    Close {
+        /// The closed end.
+        connection: ConnectionId,
+    },
+    /// It aborted the connection (RST): it closed a socket that had unread data or a linger time of
+    /// zero, abandoned a `connect`, or closed the listener before accepting. This is the
+    /// connection's last event.
+    Reset {
+        /// The aborted end.
+        connection: ConnectionId,
+    },
+    /// Delivered bytes entered the socket's receive buffer.
+    Received {
+        /// The receiving end.
+        connection: ConnectionId,
+        /// The number of bytes.
+        bytes: usize,
+    },
+    /// It changed the keep-alive settings.
+    KeepAlive {
+        /// The end that sends the probes.
+        connection: ConnectionId,
+        /// `None` if keep-alive is off, which is the default.
+        settings: Option<KeepAlive>,
+    },
+}
+
+impl SocketEvent {
+    /// The end of the connection on the machine that produced the event.
+    pub fn connection(&self) -> ConnectionId {
+        match *self {
+            SocketEvent::Connect { connection, .. }
+            | SocketEvent::Data { connection, .. }
+            | SocketEvent::Shutdown { connection }
+            | SocketEvent::Close { connection }
+            | SocketEvent::Reset { connection }
+            | SocketEvent::Received { connection, .. }
+            | SocketEvent::KeepAlive { connection, .. } => connection,
+        }
+    }
+}
+
+/// When an idle connection is probed, and when it times out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KeepAlive {
+    /// The idle time before the first probe (`TCP_KEEPIDLE`).
+    pub idle: Duration,
+    /// The time between probes (`TCP_KEEPINTVL`).
+    pub interval: Duration,
+    /// The number of unanswered probes after which the connection times out (`TCP_KEEPCNT`).
+    pub probes: u32,
+}
+
+/// Why a connection failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ConnectionError {
+    /// No socket listens on the port (`ECONNREFUSED`).
+    #[error("connection refused")]
+    Refused,
+    /// The other end aborted the connection (`ECONNRESET`).
+    #[error("connection reset by peer")]
+    Reset,
+    /// The other end did not respond (`ETIMEDOUT`).
+    #[error("connection timed out")]
+    TimedOut,
+}
+
+/// Something that arrives for an existing connection.
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    expect(dead_code, reason = "only the supervisor has sockets")
+)]
+pub(crate) enum Arrival<'a> {
+    Accepted,
+    Data(&'a [u8]),
+    Shutdown,
+    Acknowledgment(usize),
+    Failure(ConnectionError),
+}

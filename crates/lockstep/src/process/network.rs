@@ -1,0 +1,65 @@
+//! The caller's side of a program's simulated connections.
+
+use std::net::SocketAddrV4;
+
+use super::Process;
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+
+/// The connections of a program that has a [network](crate::net).
+///
+/// These methods act as the machine's kernel: they never run the program, and they work while it is
+/// paused. If the program has something new to see, its [deadline](Process::deadline_ns) becomes
+/// the time of its last step. A connection that has been closed or has failed is ignored.
+impl Process {
+    /// Returns the events since the last call, in a deterministic order.
+    ///
+    /// Steps produce events, and so do the other methods here. Once the program has ended, the
+    /// events close or reset all its connections.
+    pub fn take_socket_events(&mut self) -> Vec<SocketEvent> {
+        self.tree.take_socket_events()
+    }
+
+    /// Adds a connection from `remote` to the backlog of the socket that listens on `local`. This
+    /// end is then established.
+    ///
+    /// # Errors
+    ///
+    /// [`Refused`](ConnectionError::Refused) if no socket listens there, and
+    /// [`TimedOut`](ConnectionError::TimedOut) if its backlog is full. In the second case TCP would
+    /// ignore the request, and the other end would retry.
+    pub fn accept_connection(
+        &mut self,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+    ) -> Result<ConnectionId, ConnectionError> {
+        self.tree.accept_connection(local, remote)
+    }
+
+    /// Establishes a connection that the program began with a [`SocketEvent::Connect`].
+    pub fn complete_connect(&mut self, connection: ConnectionId) {
+        self.tree.arrive(connection, Arrival::Accepted);
+    }
+
+    /// Queues data for the program. [`SocketEvent::Received`] reports how much of it has entered
+    /// the receive buffer.
+    pub fn deliver(&mut self, connection: ConnectionId, bytes: &[u8]) {
+        self.tree.arrive(connection, Arrival::Data(bytes));
+    }
+
+    /// Lets the program read end-of-file after the data that has been delivered.
+    pub fn deliver_shutdown(&mut self, connection: ConnectionId) {
+        self.tree.arrive(connection, Arrival::Shutdown);
+    }
+
+    /// Reports that the other end has received this many more bytes, so that the program may send
+    /// as many again.
+    pub fn acknowledge(&mut self, connection: ConnectionId, bytes: usize) {
+        self.tree.arrive(connection, Arrival::Acknowledgment(bytes));
+    }
+
+    /// Ends a connection or a pending `connect` with an error. The program can still read what is
+    /// in its receive buffer.
+    pub fn fail_connection(&mut self, connection: ConnectionId, error: ConnectionError) {
+        self.tree.arrive(connection, Arrival::Failure(error));
+    }
+}
