@@ -194,7 +194,7 @@ impl Tree {
         {
             return has_signal && events & libc::POLLIN != 0;
         }
-        let mut polled = [PollFd::new(file.as_fd(), PollFlags::from_bits_truncate(events))];
+        let mut polled = [PollFd::new(file.as_fd(), PollFlags::from_bits_retain(events))];
         poll_now(&mut polled).map_or(true, |count| count > 0)
     }
 
