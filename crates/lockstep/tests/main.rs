@@ -9,6 +9,7 @@ mod containers;
 mod death;
 mod disks;
 mod leaks;
+mod network;
 mod sanitizers;
 mod sockets;
 #[cfg(test)]
