@@ -10,8 +10,9 @@
 //! - [`assert_unreachable!`] fails a run that reaches it.
 //! - [`assert_sometimes!`] fails a sweep in which the condition is never true.
 //! - [`assert_reachable!`] fails a sweep that never reaches it.
+//! - [`assert_same!`] fails a run in which two nodes report different values for one key.
 //!
-//! The names, semantics and report format are those of [Antithesis's
+//! The names, semantics and report format of the first five are those of [Antithesis's
 //! SDKs](https://antithesis.com/docs/using_antithesis/sdk/). Like the SDKs for other languages,
 //! [`run`](crate::run) appends each report to the file in `ANTITHESIS_SDK_LOCAL_OUTPUT`. A test
 //! that uses [`testing`](crate::testing) panics if an assertion fails.
@@ -52,14 +53,16 @@
 //! assert!(text.contains(r#"n1: "only what is there is paid out" was false"#), "{text}");
 //! ```
 //!
-//! Each assertion is reported at most twice until the node restarts: the first time its condition
-//! is true, and the first time it is false. Any other evaluation costs a lookup in a small set.
-//! Details are serialized only for a report.
+//! An assertion about one node is reported at most twice until the node restarts: the first time
+//! its condition is true, and the first time it is false. Any other evaluation costs a lookup in a
+//! small set. Details are serialized only for a report.
 
+pub(crate) mod agreement;
 pub(crate) mod assertion;
 #[cfg_attr(target_family = "wasm", path = "assertions/no_catalog.rs")]
 mod catalog;
 mod macros;
+pub(crate) mod report;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -72,10 +75,12 @@ pub use catalog::*;
 use glomers_protocol::RawValue;
 use serde::Serialize;
 
+use self::agreement::KeyedValue;
+use self::report::Report;
 // The macros are exported from the crate root, and documented here.
 #[doc(inline)]
 pub use crate::{
-    assert_always, assert_always_or_unreachable, assert_reachable, assert_sometimes,
+    assert_always, assert_always_or_unreachable, assert_reachable, assert_same, assert_sometimes,
     assert_unreachable,
 };
 
@@ -99,7 +104,7 @@ pub struct Site {
 pub(crate) struct Reports {
     /// The address of each assertion that was evaluated, with the value of its condition.
     seen: BTreeSet<(usize, bool)>,
-    new: Vec<Assertion>,
+    new: Vec<Report>,
 }
 
 thread_local! {
@@ -115,7 +120,7 @@ impl Reports {
         REPORTS.with_borrow_mut(|current| std::mem::swap(current, self));
     }
 
-    pub(crate) fn take(&mut self) -> Vec<Assertion> {
+    pub(crate) fn take(&mut self) -> Vec<Report> {
         std::mem::take(&mut self.new)
     }
 }
@@ -130,8 +135,8 @@ pub(crate) fn report_catalog_of(server: &str) {
     let is_of_server =
         |site: &&&Site| crates.contains(site.module.split("::").next().unwrap_or_default());
     let listed = CATALOGUE.iter().filter(is_of_server);
-    let listed: Vec<Assertion> =
-        listed.map(|site| site.assertion(false, false, Box::<RawValue>::default())).collect();
+    let listed = listed.map(|site| site.assertion(false, false, Box::<RawValue>::default()));
+    let listed: Vec<Report> = listed.map(Box::new).map(Report::Assertion).collect();
     REPORTS.with_borrow_mut(|reports| reports.new.extend(listed));
 }
 
@@ -152,7 +157,7 @@ impl Site {
         if assertion.is_violated() {
             tracing::error!("{assertion}");
         }
-        REPORTS.with_borrow_mut(|reports| reports.new.push(assertion));
+        REPORTS.with_borrow_mut(|reports| reports.new.push(Report::Assertion(Box::new(assertion))));
     }
 
     fn assertion(&self, hit: bool, condition: bool, details: Box<RawValue>) -> Assertion {
@@ -177,12 +182,18 @@ impl Site {
     }
 }
 
-/// Panics if an assertion of a node under test has failed.
+/// Reports an evaluation of [`assert_same!`].
+#[doc(hidden)]
 #[track_caller]
-pub(crate) fn expect_no_violation(node: &str, assertions: &[Assertion]) {
-    if let Some(violated) = assertions.iter().find(|assertion| assertion.is_violated()) {
-        panic!("{node}: {violated}");
-    }
+pub fn report_same(key: &impl Serialize, value: &impl Serialize, message: &str) {
+    let texts = serde_json::value::to_raw_value(key)
+        .and_then(|key| Ok((key, serde_json::value::to_raw_value(value)?)));
+    let (key, value) = match texts {
+        Ok(texts) => texts,
+        Err(error) => panic!("the key or value of \"{message}\" is not JSON: {error}"),
+    };
+    let report = Report::Same(KeyedValue { message: message.to_owned(), key, value });
+    REPORTS.with_borrow_mut(|reports| reports.new.push(report));
 }
 
 #[cfg(test)]

@@ -160,7 +160,7 @@ impl<I: AsFd, O: AsFd> Driver<I, O> {
         /// The buffer shrinks to this size after a larger burst.
         const KEPT_BYTES: usize = 1 << 20;
         // Write the reports first: the node may be killed as soon as its output is read.
-        self.assertions.write(&self.core.take_assertions());
+        self.assertions.write(&self.core.take_reports());
         let text = self.core.printed();
         let mut rest = text.as_slice();
         while !rest.is_empty() {

@@ -64,6 +64,7 @@
 //! | store data in `lin-kv`, `seq-kv` or `lww-kv`, or get a timestamp | [`services`] |
 //! | store data on the node's own disk | [`Storage`] |
 //! | test a node | [`testing`]; [`assertions`](mod@assertions) state what must hold in every run |
+//! | display the node's state in the report | [`Node::show`] |
 //! | forward messages unchanged | [`Router::otherwise`], [`Node::rpc_raw`], [`protocol`] |
 //!
 //! [`sans_io`] is for programs that run nodes, such as a simulator.
@@ -98,7 +99,7 @@
 //! Start with the API: `node`, `messages`, `router` and `failure`; then `rpc`, `retry`, `attempts`
 //! and `rpc_all`; then `sleep`, `notify`, `alarm`, `batcher`, `time`, `random` and `storage`.
 //! `node_core` drives them without I/O, using `executor`, `panics`, `timers`, `incoming`,
-//! `replies`, `origin` and `outputs`. `line_core` adds a line-based interface, and `driver` runs
+//! `replies`, `origin`, `outputs` and `shown_state`. `line_core` adds a line-based interface, and `driver` runs
 //! that on stdin and stdout.
 
 // `messages!` refers to this crate as `glomers_node`, which must resolve inside the crate too.
@@ -131,6 +132,7 @@ mod rpc;
 mod rpc_all;
 pub mod sans_io;
 pub mod services;
+mod shown_state;
 mod sleep;
 mod storage;
 pub mod testing;
@@ -157,6 +159,8 @@ pub use retry::Retry;
 pub use router::Router;
 pub use rpc::Rpc;
 pub use rpc_all::{QuorumError, RpcAll};
+#[doc(no_inline)]
+pub use serde_json::json;
 pub use sleep::Elapsed;
 pub use storage::{Storage, StorageError};
 pub use time::Time;

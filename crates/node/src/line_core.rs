@@ -4,6 +4,7 @@ use glomers_protocol::{Envelope, text, write_envelope};
 use tracing::Level;
 
 use crate::assertions::Assertion;
+use crate::assertions::report::Report;
 use crate::{Input, NodeCore, Outputs, Time};
 
 /// A node's core with a text interface: it takes stdin lines and produces stdout lines. Does no I/O
@@ -64,6 +65,11 @@ impl LineCore {
     /// See [`NodeCore::deadline`].
     pub fn deadline(&self) -> Option<Time> {
         self.core.deadline()
+    }
+
+    /// See [`NodeCore::take_reports`].
+    pub fn take_reports(&mut self) -> Vec<Report> {
+        self.core.take_reports()
     }
 
     /// See [`NodeCore::take_assertions`].

@@ -5,11 +5,13 @@ use std::fmt;
 use std::rc::Rc;
 
 use glomers_protocol::{Body, NodeId, RawBody, RpcError, write_body};
+use serde::Serialize;
 
 use crate::executor::{Executor, Task};
 use crate::origin::RequestOrigin;
 use crate::outputs::Outputs;
 use crate::replies::Replies;
+use crate::shown_state::ShownState;
 use crate::timers::Timers;
 use crate::{CoreOptions, Random, SentBody, Storage, Time};
 
@@ -76,6 +78,22 @@ impl Node {
         &self.shared.storage
     }
 
+    /// Publishes the node's state for the report's cluster view. It replaces the previous state,
+    /// and must serialize as a JSON object of at most 1,024 bytes.
+    ///
+    /// The run is not affected. A call costs the serialization, and only changes are reported.
+    ///
+    /// ```
+    /// # fn elected(node: &glomers_node::Node, term: u64) {
+    /// node.show(&glomers_node::json!({"term": term, "role": "leader"}));
+    /// # }
+    /// ```
+    pub fn show(&self, state: &impl Serialize) {
+        if let Err(error) = self.shared.shown.borrow_mut().set(state) {
+            tracing::warn!("{}: cannot show a state that is not JSON: {error}", self.name());
+        }
+    }
+
     /// The number of replies that matched no pending request: late replies, duplicate replies, and
     /// replies with a wrong or unusable `in_reply_to`.
     pub fn unclaimed_replies(&self) -> u64 {
@@ -113,6 +131,7 @@ pub(crate) struct Shared {
     pub(crate) random: RefCell<Random>,
     pub(crate) storage: Storage,
     pub(crate) unclaimed_replies: Cell<u64>,
+    pub(crate) shown: RefCell<ShownState>,
 }
 
 /// The node's name and cluster, from the init message.
@@ -142,6 +161,7 @@ impl Node {
             random: RefCell::new(random),
             storage,
             unclaimed_replies: Cell::new(0),
+            shown: RefCell::default(),
         };
         Self { shared: Rc::new(shared) }
     }

@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, ErrorCode, Header, MsgId, NodeId, RawValue, RpcError, text};
 
+use crate::assertions::report::Report;
 use crate::assertions::{self, Assertion, Reports};
 use crate::executor::{Panicked, Task};
 use crate::incoming::Incoming;
@@ -211,10 +212,19 @@ impl NodeCore {
         self.assertions.swap();
     }
 
-    /// Takes the reports of the node's [assertions](mod@crate::assertions) since the last call.
-    /// Costs nothing if there are none.
+    /// Takes the node's reports since the last call: the results of its
+    /// [assertions](mod@crate::assertions), and its [state](Node::show) if that has changed. Costs
+    /// nothing if there are none.
+    pub fn take_reports(&mut self) -> Vec<Report> {
+        let mut reports = self.assertions.take();
+        reports.extend(self.node.shared().shown.borrow_mut().take_change());
+        reports
+    }
+
+    /// Like [`take_reports`](Self::take_reports), but discards all except the assertions about one
+    /// node.
     pub fn take_assertions(&mut self) -> Vec<Assertion> {
-        self.assertions.take()
+        self.take_reports().into_iter().filter_map(Report::into_assertion).collect()
     }
 
     /// When the earliest timer is due: step the core with [`Input::Tick`] no later than that.

@@ -1,13 +1,16 @@
 //! The node without I/O, for programs that run nodes, such as a simulator or your own driver.
 //!
 //! [`NodeCore`] takes messages and the time, and returns the messages that the node sends.
-//! [`run`](crate::run) drives it on stdin and stdout, and [`testing`](crate::testing) in memory. An
-//! [`Assertion`] is a report from the node's [assertions](mod@crate::assertions). [`CrashLoss`]
-//! selects how much of its [`Storage`](crate::Storage) a simulated crash loses.
+//! [`run`](crate::run) drives it on stdin and stdout, and [`testing`](crate::testing) in memory. A
+//! [`Report`] has the node's state, or a result of its [assertions](mod@crate::assertions).
+//! [`Agreements`] compares the reports of several nodes. [`CrashLoss`] selects how much of its
+//! [`Storage`](crate::Storage) a simulated crash loses.
 //!
 //! [`RawRpc`] and [`Attempts`] are for proxies: nodes that forward the requests of others.
 
+pub use crate::assertions::agreement::{Agreements, Comparison, Disagreement, KeyedValue};
 pub use crate::assertions::assertion::{AssertType, Assertion, Location};
+pub use crate::assertions::report::Report;
 pub use crate::attempts::Attempts;
 pub use crate::incoming::SentBody;
 pub use crate::logging::init_logging;

@@ -7,6 +7,7 @@
 
 mod cluster;
 mod harness;
+mod violations;
 
 pub use cluster::Cluster;
 pub use harness::Harness;

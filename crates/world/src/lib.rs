@@ -59,7 +59,8 @@
 //! - [`journal`]: every message's fate, on disk.
 //! - `records`: the journal and the other records of a run; `violation`: [`ProtocolViolation`], a
 //!   node's breach of the protocol; `note`: [`Note`], legal but unusual behavior; `properties`:
-//!   [`Properties`], the results of assertions; `message_event`: [`MessageEvent`], for a log of the
+//!   [`Properties`], the results of assertions; `states`, the limits on nodes' states;
+//!   `message_event`: [`MessageEvent`], for a log of the
 //!   network.
 //! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
 //!   `world::storm`: ends the storm.
@@ -90,6 +91,7 @@ mod records;
 mod released;
 mod schedule;
 pub mod services;
+mod states;
 mod traffic;
 mod violation;
 #[cfg(unix)]

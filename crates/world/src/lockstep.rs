@@ -6,6 +6,7 @@ use std::time::Duration;
 use std::{env, io};
 
 use glomers_lockstep::{Output, Process, Program, StartError, StepError};
+use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
 use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, VirtualLog};
@@ -205,14 +206,14 @@ impl SteppedProgram for Lockstep {
             unread_input_bytes: self.process.unread_input_bytes(),
             is_stdin_closed: self.process.is_stdin_closed(),
             is_stdout_closed: self.process.is_stdout_closed(),
-            assertions: if self.process.may_have_written() {
-                self.assertions.read_new()
-            } else {
-                Vec::new()
-            },
+            assertions: Vec::new(),
             violations: log_end.into_iter().collect(),
             notes: self.take_notes(now, !input.is_empty()),
         }
+    }
+
+    fn take_reports(&mut self) -> Vec<Report> {
+        if self.process.may_have_written() { self.assertions.read_new() } else { Vec::new() }
     }
 
     fn has_network_news(&self) -> Option<bool> {

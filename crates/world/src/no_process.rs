@@ -6,7 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use glomers_node::NodeId;
-use glomers_node::assertions::Assertion;
+use glomers_node::sans_io::Report;
 
 use crate::options::Limits;
 use crate::program::{ExitStatus, InputBuffer, ProcessSpec, SpawnError};
@@ -53,7 +53,7 @@ impl RealProcess {
         match self.0 {}
     }
 
-    pub(crate) fn take_assertions(&mut self) -> Vec<Assertion> {
+    pub(crate) fn take_reports(&mut self) -> Vec<Report> {
         match self.0 {}
     }
 }

@@ -39,6 +39,11 @@ pub enum NoteKind {
         /// Wake-ups per second of virtual time.
         per_s: u64,
     },
+    /// The node showed a state that is not in the journal.
+    IgnoredState {
+        /// Why, as a clause that calls the state "it".
+        reason: String,
+    },
 }
 
 impl NoteKind {
@@ -60,6 +65,9 @@ impl fmt::Display for Note {
                  the run. It is polling, or has a timer shorter than a millisecond.",
                 grouped(*per_s)
             ),
+            NoteKind::IgnoredState { reason } => {
+                write!(formatter, "Node {node} showed a state that was not recorded: {reason}.")
+            }
             NoteKind::ForeignSource { claimed } => write!(
                 formatter,
                 "Node {node} sent a message whose `src` is \"{claimed}\", not its own name. This \

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use glomers_node::NodeId;
-use glomers_node::assertions::Assertion;
+use glomers_node::sans_io::{Agreements, Assertion, Comparison, KeyedValue};
+use glomers_node::{NodeId, Time};
 use glomers_protocol::text::{escape, excerpt};
 
 /// The maximum number of distinct messages that are tracked.
@@ -21,6 +21,7 @@ pub struct Properties {
     by_message: BTreeMap<String, Property>,
     violations: Vec<PropertyViolation>,
     left_out: u64,
+    unchecked: Option<String>,
 }
 
 /// All assertions with the same message.
@@ -28,7 +29,7 @@ pub struct Properties {
 pub struct Property {
     /// The kind of assertion, as the SDK calls it: `Always`, `Sometimes`, `Reachable` and so on.
     pub kind: String,
-    /// The file and line of its first report.
+    /// The file and line of its first report. Empty for an assertion across nodes.
     pub place: String,
     /// Whether it must be satisfied in at least one of many runs.
     pub must_be_seen: bool,
@@ -63,6 +64,62 @@ impl Properties {
     /// The number of assertions ignored because there were too many distinct ones.
     pub fn left_out(&self) -> u64 {
         self.left_out
+    }
+
+    /// Why some assertions were not checked, in a sentence. `None` if all were.
+    pub fn unchecked(&self) -> Option<&str> {
+        self.unchecked.as_deref()
+    }
+
+    /// Records that some of a node's assertions are not checked. Returns a description, the first
+    /// time.
+    pub(crate) fn leave_unchecked(&mut self, node: &NodeId, reason: &str) -> Option<String> {
+        if self.unchecked.is_some() {
+            return None;
+        }
+        let node = escape(node.as_str());
+        self.unchecked =
+            Some(format!("Some assertions of node {node} were not checked: {}.", escape(reason)));
+        self.unchecked.clone()
+    }
+
+    /// Compares a value of `assert_same` with the earlier ones. Returns a description if it
+    /// violates its property for the first time.
+    pub(crate) fn observe_same(
+        &mut self,
+        agreements: &mut Agreements,
+        node: &NodeId,
+        time: Time,
+        report: KeyedValue,
+    ) -> Option<String> {
+        let message = excerpt(report.message.as_bytes(), NAME_CHARS);
+        if self.by_message.len() >= MAX_PROPERTIES && !self.by_message.contains_key(&message) {
+            self.left_out += 1;
+            let reason = format!("the nodes have more than {MAX_PROPERTIES} distinct messages");
+            return self.leave_unchecked(node, &reason);
+        }
+        let property = self.by_message.entry(message.clone()).or_insert_with(|| Property {
+            kind: "Same".to_owned(),
+            place: String::new(),
+            must_be_seen: true,
+            is_seen: true,
+            is_violated: false,
+        });
+        match agreements.compare(node, time, report) {
+            Comparison::Differs(disagreement) if !property.is_violated => {
+                property.is_violated = true;
+                let sentence = disagreement.to_string();
+                let node = node.clone();
+                self.violations.push(PropertyViolation {
+                    node,
+                    message,
+                    sentence: sentence.clone(),
+                });
+                Some(sentence)
+            }
+            Comparison::Untracked => self.leave_unchecked(node, "`assert_same` has too many keys"),
+            _ => None,
+        }
     }
 
     /// Records an assertion. Returns a description if it satisfies or violates its property for the

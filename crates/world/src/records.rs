@@ -1,16 +1,17 @@
-//! The records of a run: the journal, protocol violations, notes and assertions, and the watchers
-//! of messages.
+//! The records of a run: the journal, protocol violations, notes, assertions and states, and the
+//! watchers of messages.
 
 use std::borrow::Cow;
 
 use glomers_node::Time;
-use glomers_node::assertions::Assertion;
+use glomers_node::sans_io::{Agreements, Report};
 
-use crate::journal::{JournalWriter, Name, WireEntry};
+use crate::journal::{Extension, JournalWriter, Name, WireEntry};
 use crate::message_event::{MessageEnd, MessageEvent, Watcher};
 use crate::network::{Addressee, DropReason, Endpoint, Message, Trace};
 use crate::note::{Note, NoteKind};
 use crate::properties::Properties;
+use crate::states::States;
 use crate::traffic::TrafficMeter;
 use crate::violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 
@@ -19,10 +20,20 @@ pub(crate) struct Records {
     pub(crate) violations: ProtocolViolations,
     pub(crate) notes: Vec<Note>,
     pub(crate) properties: Properties,
+    pub(crate) comparisons: Comparisons,
+    pub(crate) states: States,
     pub(crate) traffic: TrafficMeter,
     pub(crate) watchers: Vec<Watcher>,
     /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
+}
+
+/// The state of the assertions across nodes.
+#[derive(Default)]
+pub(crate) struct Comparisons {
+    agreements: Agreements,
+    /// The moment from which their times count, once it has come.
+    pub(crate) origin: Option<Time>,
 }
 
 impl Records {
@@ -77,10 +88,37 @@ impl Records {
         self.host_entry(now, host, |host| WireEntry::Note { host, text: &text });
     }
 
-    /// Records a node's assertion, and journals it if it adds anything new.
-    pub(crate) fn assertion(&mut self, now: Time, host: &Endpoint, assertion: &Assertion) {
-        if let Some(text) = self.properties.observe(&host.id, assertion) {
-            self.host_entry(now, host, |host| WireEntry::Assertion { host, text: &text });
+    /// Records a node's reports, and journals those that add anything new. Of several states, only
+    /// the last counts.
+    pub(crate) fn reports(&mut self, now: Time, host: &Endpoint, reports: Vec<Report>) {
+        let mut state = None;
+        for report in reports {
+            let news = match report {
+                Report::Assertion(assertion) => self.properties.observe(&host.id, &assertion),
+                Report::Same(report) => {
+                    let Comparisons { agreements, origin } = &mut self.comparisons;
+                    let time = Time::ZERO + now.since(origin.unwrap_or(now));
+                    self.properties.observe_same(agreements, &host.id, time, report)
+                }
+                Report::Unreadable(reason) => self.properties.leave_unchecked(&host.id, &reason),
+                Report::State(json) => {
+                    state = Some(json);
+                    None
+                }
+                _ => None,
+            };
+            if let Some(text) = news {
+                self.host_entry(now, host, |host| WireEntry::Assertion { host, text: &text });
+            }
+        }
+        let Some(state) = state else { return };
+        let (changed, note) = self.states.update(host.host, state.get());
+        if let Some(state) = changed {
+            let record = Extension::State(host.id.clone(), state.to_owned()).encode();
+            self.journal.append(now, WireEntry::UserRecord(&record));
+        }
+        if let Some(note) = note {
+            self.note(now, host, note);
         }
     }
 

@@ -5,13 +5,13 @@ mod output;
 mod programs;
 #[cfg_attr(not(unix), path = "world/no_real_time.rs")]
 mod real_time;
+mod reports;
 mod storm;
 mod turn;
 
 use std::fmt;
 use std::time::Duration;
 
-use glomers_node::assertions::Assertion;
 use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Outputs, Random, Router, Time};
 use glomers_protocol::text;
 
@@ -33,8 +33,9 @@ use crate::options::WorldOptions;
 use crate::process::RealProcess;
 use crate::program::{ExitReport, LoggedError};
 use crate::properties::Properties;
-use crate::records::Records;
+use crate::records::{Comparisons, Records};
 use crate::schedule::{PlanningOrder, Schedule};
+use crate::states::States;
 use crate::traffic::{MessageStorm, TrafficMeter};
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
 
@@ -118,6 +119,8 @@ impl World {
                 violations: ProtocolViolations::default(),
                 notes: Vec::new(),
                 properties: Properties::default(),
+                comparisons: Comparisons::default(),
+                states: States::default(),
                 traffic: TrafficMeter::new(options.limits.messages_per_s),
                 watchers: Vec::new(),
                 in_flight_limit_bytes: options.limits.input_bytes,
@@ -424,28 +427,12 @@ impl World {
             return;
         }
         self.end_program(host);
-        self.collect_assertions(host);
+        self.collect_reports(host);
         let now = self.clock.now();
         self.records.host_entry(now, self.network.endpoint(host), entry);
         self.abandon_input(host, &DropReason::Unread);
         self.hosts[host.slot()] = Host::Gone;
         self.network.end(now, host, presence, &mut self.records);
-    }
-
-    /// Records the assertions that a core or process has reported. A stepped program returns its
-    /// own with each step.
-    pub(crate) fn collect_assertions(&mut self, host: HostIndex) {
-        let assertions = match &mut self.hosts[host.slot()] {
-            Host::Local(core) => core.take_assertions(),
-            host => host.process_mut().map(RealProcess::take_assertions).unwrap_or_default(),
-        };
-        self.record_assertions(host, assertions);
-    }
-
-    pub(crate) fn record_assertions(&mut self, host: HostIndex, assertions: Vec<Assertion>) {
-        for assertion in assertions {
-            self.records.assertion(self.clock.now(), self.network.endpoint(host), &assertion);
-        }
     }
 }
 

@@ -8,6 +8,7 @@ use glomers_node::protocol::members::{AddMember, AddMemberOk, RemoveMember, Remo
 use glomers_node::{
     Alarm, Batcher, ErrorCode, Node, NodeId, Notify, Router, RpcError, StorageError,
 };
+use serde::Serialize;
 
 use crate::messages::{
     Adopt, AdoptOk, Broadcast, BroadcastOk, Gossip, Read, ReadOk, Sync, SyncOk, Topology,
@@ -41,6 +42,12 @@ struct Shared {
     changed: Notify,
     /// Fires at the replica's next deadline.
     alarm: Alarm,
+}
+
+/// The state that a node shows.
+#[derive(Serialize)]
+struct Shown {
+    values: usize,
 }
 
 impl BroadcastServer {
@@ -246,7 +253,7 @@ impl BroadcastServer {
         self.shared.changed.notify();
     }
 
-    /// Sends what is due, and sets the alarm for what is due next.
+    /// Sends what is due, sets the alarm for what is due next, and shows the state.
     fn send_due(&self) {
         let Shared { node, replica, alarm, .. } = &*self.shared;
         for (dest, gossip) in replica.borrow_mut().poll(node.now()) {
@@ -255,6 +262,7 @@ impl BroadcastServer {
         if let Some(deadline) = replica.borrow().deadline() {
             alarm.set_no_later_than(deadline);
         }
+        node.show(&Shown { values: replica.borrow().messages().len() });
     }
 }
 

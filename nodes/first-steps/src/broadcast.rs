@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_node::{Node, NodeId, RawValue, Router, RpcError, messages};
+use glomers_node::{Node, NodeId, RawValue, Router, RpcError, json, messages};
 
 messages! {
     "broadcast" struct BroadcastRequest { message: u64 }
@@ -17,8 +17,9 @@ messages! {
 }
 
 /// A broadcast node.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Broadcast {
+    node: Node,
     /// The values from this node's own clients, in order.
     own: Rc<RefCell<Vec<u64>>>,
     all: Rc<RefCell<BTreeSet<u64>>>,
@@ -27,11 +28,10 @@ pub struct Broadcast {
 impl Broadcast {
     /// Creates the node and registers its handlers. Values are sent in batches, once per
     /// `interval`.
-    #[expect(clippy::needless_pass_by_value, reason = "every router takes its node by value")]
     pub fn router(node: Node, interval: Duration) -> Router<Self> {
-        let server = Self::default();
-        for peer in node.peers() {
-            node.spawn(server.clone().gossip_loop(node.clone(), peer.clone(), interval));
+        let server = Self { node, own: Rc::default(), all: Rc::default() };
+        for peer in server.node.peers() {
+            server.node.spawn(server.clone().gossip_loop(peer.clone(), interval));
         }
         Router::new(server)
             .on(Self::broadcast)
@@ -41,26 +41,31 @@ impl Broadcast {
     }
 
     /// Sends a peer its unacknowledged values. If a request fails, the next round retries them.
-    async fn gossip_loop(self, node: Node, peer: NodeId, interval: Duration) {
+    async fn gossip_loop(self, peer: NodeId, interval: Duration) {
         let mut acknowledged = 0;
         loop {
-            node.sleep(interval).await;
+            self.node.sleep(interval).await;
             let values = self.own.borrow()[acknowledged..].to_vec();
             let end = acknowledged + values.len();
-            if end > acknowledged && node.rpc(&peer, Gossip { values }).await.is_ok() {
+            if end > acknowledged && self.node.rpc(&peer, Gossip { values }).await.is_ok() {
                 acknowledged = end;
             }
         }
     }
 
+    fn add(&self, values: impl IntoIterator<Item = u64>) {
+        self.all.borrow_mut().extend(values);
+        self.node.show(&json!({"values": self.all.borrow().len()}));
+    }
+
     async fn broadcast(&self, request: BroadcastRequest) -> Result<BroadcastOk, RpcError> {
         self.own.borrow_mut().push(request.message);
-        self.all.borrow_mut().insert(request.message);
+        self.add([request.message]);
         Ok(BroadcastOk {})
     }
 
     async fn on_gossip(&self, request: Gossip) -> Result<GossipOk, RpcError> {
-        self.all.borrow_mut().extend(request.values);
+        self.add(request.values);
         Ok(GossipOk {})
     }
 

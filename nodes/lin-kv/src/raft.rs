@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use glomers_node::{Json, NodeId, Random, Storage, Time};
+use serde::Serialize;
 
 use self::members::MemberRequest;
 use crate::log::{Command, DiskError, Entry, PersistentState, Promise, Snapshot};
@@ -139,6 +140,13 @@ struct Read {
     answer: oneshot::Sender<Outcome>,
 }
 
+/// The state that a server shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub(crate) struct Status {
+    term: u64,
+    role: &'static str,
+}
+
 /// An RPC to send.
 #[derive(Debug, Clone)]
 pub(crate) enum Request {
@@ -192,6 +200,15 @@ impl Raft {
             raft.reset_election_timer();
         }
         Ok(raft)
+    }
+
+    pub(crate) fn status(&self) -> Status {
+        let role = match self.role {
+            Role::Follower { .. } => "follower",
+            Role::Candidate { .. } => "candidate",
+            Role::Leader(_) => "leader",
+        };
+        Status { term: self.state.current_term, role }
     }
 
     // Client operations.

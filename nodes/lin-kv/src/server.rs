@@ -17,7 +17,7 @@ use glomers_node::{
 use serde::{Deserialize, Serialize};
 
 use crate::log::DiskError;
-use crate::raft::{Raft, Request, Tuning};
+use crate::raft::{Raft, Request, Status, Tuning};
 use crate::rpcs::{
     AppendEntries, AppendEntriesResult, InstallSnapshot, InstallSnapshotResult, RequestVote,
     RequestVoteResult,
@@ -96,6 +96,7 @@ struct State {
     received: RefCell<BTreeMap<u64, Received>>,
     /// Whether this node has left the cluster.
     has_left: Cell<bool>,
+    shown: Cell<Option<Status>>,
 }
 
 /// The operations received from one sender.
@@ -146,6 +147,7 @@ impl LinKvServer {
             forwarded_count: Cell::new(0),
             received: RefCell::default(),
             has_left: Cell::new(false),
+            shown: Cell::new(None),
         };
         let server = Self { node, state: Rc::new(state) };
         let (waking, flushing) = (server.clone(), server.clone());
@@ -341,6 +343,9 @@ impl LinKvServer {
             self.state.end_of_burst.set_no_later_than(self.node.now() + END_OF_BURST);
         }
         self.state.timeout.set_no_later_than(raft.due());
+        if self.state.shown.replace(Some(raft.status())) != Some(raft.status()) {
+            self.node.show(&raft.status());
+        }
         if raft.leader() != former_leader {
             self.state.leader_changed.notify();
         }

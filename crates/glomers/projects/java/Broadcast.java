@@ -23,6 +23,7 @@ final class Broadcast {
     private synchronized Map<String, ?> broadcast(Object message) {
         own.add(message);
         known.add(message);
+        node.show(Map.of("values", known.size()));
         return Map.of();
     }
 
@@ -32,6 +33,7 @@ final class Broadcast {
 
     private synchronized Map<String, ?> onGossip(List<Object> values) {
         known.addAll(values);
+        node.show(Map.of("values", known.size()));
         return Map.of();
     }
 

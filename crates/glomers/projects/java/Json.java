@@ -116,6 +116,8 @@ final class Json {
                 else json.append(next);
             }
             json.append('"');
+        } else if (value instanceof Enum<?> constant) {
+            write(constant.name(), json);
         } else {
             json.append(value);
         }

@@ -1,12 +1,15 @@
 import java.io.BufferedReader;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -18,7 +21,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** A small library for the protocol: JSON lines on stdin and stdout, handlers, and requests to nodes and services. */
 final class Node {
-    static final int TIMEOUT = 0, NOT_SUPPORTED = 10, CRASH = 13, KEY_DOES_NOT_EXIST = 20, PRECONDITION_FAILED = 22;
+    static final int TIMEOUT = 0, NOT_SUPPORTED = 10, TEMPORARILY_UNAVAILABLE = 11, CRASH = 13;
+    static final int KEY_DOES_NOT_EXIST = 20, PRECONDITION_FAILED = 22;
 
     /** An error reply. https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md lists the codes. */
     @SuppressWarnings("serial")
@@ -41,6 +45,9 @@ final class Node {
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final AtomicLong lastId = new AtomicLong();
     private final PrintStream stdout = new PrintStream(System.out, false, StandardCharsets.UTF_8);
+    private final String reportPath = System.getenv("ANTITHESIS_SDK_LOCAL_OUTPUT");
+    private final Map<String, String> reported = new HashMap<>();
+    private FileOutputStream reportFile;
     private volatile String id;
     private volatile List<String> nodeIds;
 
@@ -83,6 +90,19 @@ final class Node {
         } finally {
             replies.remove(msgId);
         }
+    }
+
+    /** Publishes the node's state, such as Map.of("term", 3), for the report's cluster view. Replaces the previous state. */
+    void show(Map<String, ?> state) {
+        report("glomers_state", new TreeMap<>(state));
+    }
+
+    /** Makes the run invalid if any node, in any of its starts, reports another value for this key and message. */
+    void assertSame(Object key, Object value, String message) {
+        Map<String, Object> content = new HashMap<>(Map.of("message", message));
+        content.put("key", key);
+        content.put("value", value);
+        report("glomers_same", content);
     }
 
     /** Handles messages until stdin closes. Calls `start` once the node knows its ID and its peers. */
@@ -138,6 +158,21 @@ final class Node {
         synchronized (stdout) {
             stdout.print(line + "\n");
             stdout.flush();
+        }
+    }
+
+    /** Appends a line to the file that Glomers reads, unless it repeats the last one. Maelstrom has no such file. */
+    private void report(String kind, Object content) {
+        if (reportPath == null || reportPath.isEmpty()) return;
+        String line = Json.write(Map.of(kind, content)).concat("\n");
+        synchronized (reported) {
+            if (line.equals(reported.put(kind, line))) return;
+            try {
+                if (reportFile == null) reportFile = new FileOutputStream(reportPath, true);
+                reportFile.write(line.getBytes(StandardCharsets.UTF_8));
+            } catch (IOException error) {
+                throw new UncheckedIOException(error);
+            }
         }
     }
 

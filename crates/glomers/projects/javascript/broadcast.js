@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Broadcast: each node sends its own clients' values to every peer, and retries until they are acknowledged.
-import { node, on, rpc, run, sleep } from './node.js';
+import { node, on, rpc, run, show, sleep } from './node.js';
 
 // The batching interval. A longer interval means fewer messages and higher latency.
 const intervalMs = Number(process.argv[2] ?? 50);
@@ -13,6 +13,7 @@ const unacknowledged = new Map();
 
 on('broadcast', ({ message }) => {
   known.add(message);
+  show({ values: known.size });
   batch.push(message);
   if (batch.length === 1) setTimeout(gossipToAll, intervalMs);
 });
@@ -23,6 +24,7 @@ on('topology', () => {});
 
 on('gossip', ({ values }) => {
   for (const value of values) known.add(value);
+  show({ values: known.size });
 });
 
 function gossipToAll() {

@@ -18,6 +18,7 @@ known: set[int] = set()
 async def broadcast(request):
     own.append(request["message"])
     known.add(request["message"])
+    node.show({"values": len(known)})
 
 
 @node.on("read")
@@ -33,6 +34,7 @@ async def topology(_request):
 @node.on("gossip")
 async def gossip(request):
     known.update(request["values"])
+    node.show({"values": len(known)})
 
 
 async def gossip_loop(peer):

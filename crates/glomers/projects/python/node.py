@@ -2,10 +2,12 @@
 
 import asyncio
 import json
+import os
 import sys
 import traceback
 
-TIMEOUT, NOT_SUPPORTED, CRASH, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 0, 10, 13, 20, 22
+TIMEOUT, NOT_SUPPORTED, TEMPORARILY_UNAVAILABLE, CRASH = 0, 10, 11, 13
+KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 20, 22
 
 
 class RpcError(Exception):
@@ -20,6 +22,7 @@ class Node:
     def __init__(self):
         self.id, self.node_ids, self.peers = None, [], []
         self._handlers, self._replies, self._tasks, self._last_id = {}, {}, set(), 0
+        self._report_path, self._report_file, self._reported = os.environ.get("ANTITHESIS_SDK_LOCAL_OUTPUT"), None, {}
 
     def on(self, request_type):
         """Registers the handler for a message type. Its return value becomes the body of the reply."""
@@ -51,6 +54,14 @@ class Node:
         task = asyncio.ensure_future(coroutine)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
+
+    def show(self, state):
+        """Publishes the node's state, such as {"term": 3}, for the report's cluster view. Replaces the previous state."""
+        self._report("glomers_state", state)
+
+    def assert_same(self, key, value, message):
+        """Makes the run invalid if any node, in any of its starts, reports another value for this key and message."""
+        self._report("glomers_same", {"message": message, "key": key, "value": value})
 
     def run(self, start=lambda: None):
         """Handles messages until stdin closes. Calls `start` once the node knows its ID and its peers."""
@@ -94,6 +105,16 @@ class Node:
             code, text = CRASH, repr(error)
         if "msg_id" in body:
             self._send(src, {"type": "error", "code": code, "text": text, "in_reply_to": body["msg_id"]})
+
+    def _report(self, kind, content):
+        """Appends a line to the file that Glomers reads, unless it repeats the last one. Maelstrom has no such file."""
+        if not self._report_path:
+            return
+        line = json.dumps({kind: content}, separators=(",", ":")) + "\n"
+        if line != self._reported.get(kind):
+            self._reported[kind] = line
+            self._report_file = self._report_file or open(self._report_path, "ab", buffering=0)
+            self._report_file.write(line.encode())
 
     def _send(self, dest, body):
         print(json.dumps({"src": self.id, "dest": dest, "body": body}), flush=True)

@@ -253,6 +253,7 @@ fn go(name: &str, main: File) -> (Vec<File>, Recipes) {
     let module = include_str!("../../projects/go/go.mod").replace("glomers-project", name);
     let files = vec![
         main,
+        File::new("glomers.go", include_str!("../../projects/go/broadcast/glomers.go")),
         File::new("go.mod", module),
         File::new("go.sum", include_str!("../../projects/go/go.sum")),
     ];

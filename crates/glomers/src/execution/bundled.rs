@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
+use glomers_node::sans_io::Report;
 use glomers_node::{CoreOptions, LineCore, Node, NodeCore, Router, Time, log_to};
 use glomers_protocol::NodeId;
 use glomers_workbench::run::cluster::StartStepped;
@@ -123,10 +124,13 @@ impl SteppedProgram for InProcess {
         stdout.append(core.printed());
         Rest {
             deadline: core.deadline().map(|deadline| started_at + deadline.since(Time::ZERO)),
-            assertions: core.take_assertions(),
             violations: self.log.write(now, &logged).into_iter().collect(),
             ..Rest::default()
         }
+    }
+
+    fn take_reports(&mut self) -> Vec<Report> {
+        self.core.as_mut().map(LineCore::take_reports).unwrap_or_default()
     }
 
     fn kill(&mut self) -> std::io::Result<()> {

@@ -79,6 +79,7 @@ fn node_of(event: &Event) -> Option<String> {
         EventKind::Connection(connection, ConnectionEvent::Sent { from, .. }) => {
             connection.host(*from)
         }
+        EventKind::State(node, _) => node,
         _ => return None,
     };
     (!host.is_client()).then(|| escape(host.as_str()).to_string())
@@ -98,6 +99,9 @@ fn describe(event: Event) -> Option<String> {
             format!("{} {status}", escape(host.as_str()))
         }
         EventKind::Host(_, event) => event.text()?.to_owned(),
+        EventKind::State(node, state) => {
+            format!("{} showed {}", escape(node.as_str()), excerpt(state.as_bytes(), BODY_CHARS))
+        }
         EventKind::Operation(operation) => excerpt(operation.to_string().as_bytes(), BODY_CHARS),
         EventKind::Undecodable(error) => error.to_string(),
         EventKind::Connection(connection, event) => escape(&connection.describe(event)).to_string(),

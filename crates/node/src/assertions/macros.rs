@@ -58,6 +58,28 @@ macro_rules! assert_unreachable {
     };
 }
 
+/// Asserts that all nodes report the same value for a key, across their restarts.
+///
+/// Takes the key, the value, and a message that describes the property. The key and the value can
+/// be of any serializable type, and are compared as JSON. Each message has its own keys. Every
+/// evaluation is serialized and reported, so assert where the value is decided, not where it is
+/// used.
+///
+/// ```
+/// let (term, leader) = (3, "n1");
+/// glomers_node::assert_same!(term, leader, "a term has one leader");
+/// ```
+///
+/// # Panics
+/// If the key or the value can't be serialized as JSON, which is a bug in its type.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! assert_same {
+    ($key:expr, $value:expr, $message:expr $(,)?) => {
+        $crate::assertions::report_same(&$key, &$value, $message)
+    };
+}
+
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __assertion {

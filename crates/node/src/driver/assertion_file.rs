@@ -1,13 +1,11 @@
-//! Writes assertion reports to a file, one per line, if an environment variable names one.
+//! Writes the node's reports to a file, one per line, if an environment variable names one.
 
 use std::cell::OnceCell;
 use std::env;
 use std::fs::File;
 use std::io::{self, Write};
 
-use serde::Serialize;
-
-use crate::assertions::Assertion;
+use crate::assertions::report::Report;
 
 /// The variable that names the file. Antithesis's SDKs use the same one.
 const VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
@@ -17,15 +15,15 @@ const VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 pub(super) struct AssertionFile(OnceCell<Option<File>>);
 
 impl AssertionFile {
-    pub(super) fn write(&self, assertions: &[Assertion]) {
-        if assertions.is_empty() {
+    pub(super) fn write(&self, reports: &[Report]) {
+        if reports.is_empty() {
             return;
         }
         let Some(mut file) = self.0.get_or_init(open).as_ref() else { return };
-        let written = lines(assertions).and_then(|lines| file.write_all(&lines));
+        let written = lines(reports).and_then(|lines| file.write_all(&lines));
         if let Err(error) = written {
             tracing::warn!(
-                "cannot write to the file in {VARIABLE}, so some assertion reports are lost: \
+                "cannot write to the file in {VARIABLE}, so some reports are lost: \
                  {error}"
             );
         }
@@ -42,14 +40,10 @@ fn open() -> Option<File> {
         .ok()
 }
 
-fn lines(assertions: &[Assertion]) -> io::Result<Vec<u8>> {
-    #[derive(Serialize)]
-    struct Line<'a> {
-        antithesis_assert: &'a Assertion,
-    }
+fn lines(reports: &[Report]) -> io::Result<Vec<u8>> {
     let mut lines = Vec::new();
-    for assertion in assertions {
-        serde_json::to_writer(&mut lines, &Line { antithesis_assert: assertion })?;
+    for report in reports {
+        serde_json::to_writer(&mut lines, report)?;
         lines.push(b'\n');
     }
     Ok(lines)

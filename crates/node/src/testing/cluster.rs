@@ -9,7 +9,8 @@ use std::time::Duration;
 use glomers_protocol::init::Init;
 use glomers_protocol::{NodeId, RawValue, Request, RpcError};
 
-use crate::assertions::expect_no_violation;
+use super::violations::expect_no_violation;
+use crate::assertions::agreement::Agreements;
 use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time};
 
 /// Several nodes on an in-memory network, under virtual time. A test that waits an hour takes no
@@ -64,6 +65,7 @@ pub struct Cluster {
     /// Both directions of every link that is cut.
     cut: BTreeSet<(NodeId, NodeId)>,
     outputs: Outputs,
+    agreements: Agreements,
 }
 
 struct InFlight {
@@ -103,6 +105,7 @@ impl Cluster {
             latency: Duration::from_millis(1),
             cut: BTreeSet::new(),
             outputs: Outputs::new(),
+            agreements: Agreements::default(),
         };
         cluster.add(CLIENT, |_node| Router::new(()));
         cluster
@@ -320,7 +323,7 @@ impl Cluster {
         };
         let mut outputs = std::mem::take(&mut self.outputs);
         core.step(self.now, input, &mut outputs);
-        expect_no_violation(id.as_str(), &core.take_assertions());
+        expect_no_violation(&mut self.agreements, id, self.now, core.take_reports());
         for output in outputs.iter() {
             self.send(id, output.dest, output.body);
         }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use glomers_protocol::{Envelope, Header, NodeId, Request, RpcError, write_body, write_envelope};
 
-use crate::assertions::expect_no_violation;
+use super::violations::expect_no_violation;
+use crate::assertions::agreement::Agreements;
 use crate::incoming::{Incoming, Reply};
 use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time, rpc};
 
@@ -47,6 +48,7 @@ pub struct Harness {
     /// The lines that the node sent at startup. The next call returns them.
     unseen: Vec<String>,
     last_msg_id: u64,
+    agreements: Agreements,
 }
 
 impl Harness {
@@ -89,6 +91,7 @@ impl Harness {
             outputs: Outputs::new(),
             unseen: Vec::new(),
             last_msg_id: 0,
+            agreements: Agreements::default(),
         }
     }
 
@@ -157,7 +160,7 @@ impl Harness {
 
     #[track_caller]
     fn take_lines(&mut self) -> Vec<String> {
-        expect_no_violation(self.name.as_str(), &self.core.take_assertions());
+        expect_no_violation(&mut self.agreements, &self.name, self.now, self.core.take_reports());
         let mut lines = std::mem::take(&mut self.unseen);
         for output in self.outputs.iter() {
             let mut line = Vec::new();

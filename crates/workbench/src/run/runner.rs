@@ -206,6 +206,7 @@ impl<'a> Runner<'a> {
             self.await_answers()?;
         }
         self.origin = self.world.now();
+        self.world.set_origin(self.origin);
         if let Some(order) = self.order.take() {
             self.world.set_delivery_order(order);
         }

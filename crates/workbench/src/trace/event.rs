@@ -57,6 +57,9 @@ pub enum EventKind {
     Undecodable(RecordError),
     /// Something happened to a host.
     Host(NodeId, HostEvent),
+    /// A node [showed](glomers_node::Node::show) a new state: a JSON object of at most 1,024 bytes,
+    /// as the node wrote it. A node that starts has the state `{}`.
+    State(NodeId, String),
     /// A network fault began: the number of its rule, and a description.
     RuleInstalled(u64, String),
     /// The network fault with this rule ended.
@@ -90,7 +93,8 @@ pub enum HostEvent {
 }
 
 impl Event {
-    /// The host at which the event happened. Drops, connections and network faults have none.
+    /// The host at which the event happened. Drops, connections, states and network faults have
+    /// none.
     pub fn host(&self) -> Option<&NodeId> {
         match &self.kind {
             EventKind::Sent(message) => Some(&message.src),

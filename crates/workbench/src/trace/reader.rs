@@ -96,6 +96,7 @@ impl Reader {
                     Extension::Connection(connection, event) => {
                         EventKind::Connection(Arc::new(connection), event)
                     }
+                    Extension::State(node, state) => EventKind::State(node, state),
                     _ => return None,
                 }
             }

@@ -5,7 +5,7 @@ use glomers_world::{Properties, Property, PropertyViolation};
 
 /// `:assertions` of the results. `None` if the nodes have no assertions.
 pub(super) fn judge(properties: &Properties) -> Option<Verdict> {
-    if properties.by_message().is_empty() {
+    if properties.by_message().is_empty() && properties.unchecked().is_none() {
         return None;
     }
     let violations = properties.violations();
@@ -21,6 +21,11 @@ pub(super) fn judge(properties: &Properties) -> Option<Verdict> {
     ];
     if properties.left_out() > 0 {
         entries.push(("left-out", Value::from(properties.left_out())));
+    }
+    if let Some(reason) = properties.unchecked().filter(|_| violations.is_empty()) {
+        entries.push(("error", Value::from(reason)));
+        let verdict = Verdict::new(Validity::Unknown, entries);
+        return Some(verdict.with_finding(Finding::new(reason, [])));
     }
     let mut verdict = Verdict::new(Validity::from(violations.is_empty()), entries);
     let finding = |PropertyViolation { node, message, sentence }: &PropertyViolation| {

@@ -1,6 +1,7 @@
 //! The records that format 2 added. [`Entry`](super::Entry) is closed to new variants, so each of
 //! them is a user record that begins with a tag.
 
+use glomers_node::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::append_encoded;
@@ -16,6 +17,8 @@ const TAG: [u8; 2] = [0x80, 0x00];
 pub enum Extension {
     /// Something happened to a TCP connection.
     Connection(Connection, ConnectionEvent),
+    /// A node [showed](glomers_node::Node::show) a new state, which is a JSON object.
+    State(NodeId, String),
 }
 
 impl Extension {
@@ -41,6 +44,13 @@ impl Extension {
 mod tests {
     use super::*;
     use crate::connection::Side;
+
+    #[test]
+    fn a_state_keeps_its_stored_form() {
+        let extension = Extension::State("n1".into(), r#"{"a":1}"#.to_owned());
+        assert_eq!(extension.encode(), b"\x80\x00\x01\x02n1\x07{\"a\":1}");
+        assert_eq!(Extension::decode(&extension.encode()), Some(extension));
+    }
 
     #[test]
     fn a_connection_event_keeps_its_stored_form() {

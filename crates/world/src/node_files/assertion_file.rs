@@ -1,12 +1,13 @@
-//! The file to which a program reports its assertions, through the node library or an Antithesis
-//! SDK for another language.
+//! The file to which a program reports its assertions and its state, through a starter library or
+//! an Antithesis SDK.
 
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use glomers_node::assertions::Assertion;
-use serde::Deserialize;
+use glomers_node::RawValue;
+use glomers_node::sans_io::Report;
+use glomers_protocol::text::{EXCERPT_CHARS, excerpt};
 
 use super::node_log::open_node_log;
 
@@ -18,7 +19,9 @@ pub(crate) const ASSERTION_FILE: &str = ".antithesis-sdk.jsonl";
 /// concerns their platform, not the node.
 const ABOUT_THE_SDK: &str = "Go application under test compiled with CGO enabled";
 /// The most bytes read per start of a node. An SDK writes at most two lines for each assertion.
-const MAX_BYTES: u64 = 4 << 20;
+/// States and values of `assert_same` arrive throughout a run, so they count only until they are
+/// parsed.
+const MAX_BYTES: u64 = 16 << 20;
 
 /// Reads the assertion file incrementally. The program need not create the file at all.
 #[derive(Debug)]
@@ -40,30 +43,58 @@ impl AssertionFile {
         Self { path, file: None, left_bytes: MAX_BYTES, unfinished: Vec::new() }
     }
 
-    /// The assertions written since the last call. Skips the other lines that the SDKs write.
-    pub(crate) fn read_new(&mut self) -> Vec<Assertion> {
+    /// The reports written since the last call. Skips the other lines that the SDKs write.
+    pub(crate) fn read_new(&mut self) -> Vec<Report> {
         if self.file.is_none() {
             self.file = open_node_log(&self.path).ok();
         }
-        let Some(file) = &mut self.file else { return Vec::new() };
+        let Some(file) = self.file.as_mut().filter(|_| self.left_bytes > 0) else {
+            return Vec::new();
+        };
         let before = self.unfinished.len();
         // Read errors are ignored: a node may do what it likes with its file.
         let _ = file.take(self.left_bytes).read_to_end(&mut self.unfinished);
         self.left_bytes -= (self.unfinished.len() - before) as u64;
-        let Some(end) = memchr::memrchr(b'\n', &self.unfinished) else { return Vec::new() };
-        let rest = self.unfinished.split_off(end + 1);
-        let lines = std::mem::replace(&mut self.unfinished, rest);
-        lines.split(|byte| *byte == b'\n').filter_map(parse).collect()
+        let is_exhausted = self.left_bytes == 0;
+        let new_end = memchr::memrchr(b'\n', &self.unfinished[before..]);
+        let end = new_end.map_or(0, |end| before + end + 1);
+        let mut reports = Vec::new();
+        for line in self.unfinished[..end].split_inclusive(|byte| *byte == b'\n') {
+            let Some(report) = parse(line) else { continue };
+            if !is_exhausted && matches!(report, Report::State(_) | Report::Same(_)) {
+                self.left_bytes += line.len() as u64;
+            }
+            reports.push(report);
+        }
+        self.unfinished.drain(..end);
+        if is_exhausted {
+            let reason = format!("it wrote more than {} MiB of reports", MAX_BYTES >> 20);
+            reports.push(Report::Unreadable(reason));
+        }
+        reports
+    }
+
+    /// Whether the program has created the file.
+    #[cfg(unix)]
+    pub(crate) fn exists(&self) -> bool {
+        self.file.is_some()
     }
 }
 
-fn parse(line: &[u8]) -> Option<Assertion> {
-    #[derive(Deserialize)]
-    struct Line {
-        antithesis_assert: Assertion,
+fn parse(line: &[u8]) -> Option<Report> {
+    let has = |key: &[u8]| memchr::memmem::find(line, key).is_some();
+    match serde_json::from_slice(line) {
+        Ok(Report::Assertion(assertion)) if assertion.message == ABOUT_THE_SDK => None,
+        Ok(report) => Some(report),
+        // The world notes that `null` is not an object.
+        Err(_) if has(b"\"glomers_state\"") => Some(Report::State(Box::<RawValue>::default())),
+        Err(error) if has(b"\"glomers_same\"") => {
+            let line = excerpt(line.trim_ascii(), EXCERPT_CHARS);
+            let error = excerpt(error.to_string().as_bytes(), EXCERPT_CHARS);
+            Some(Report::Unreadable(format!("the line {line} is malformed ({error})")))
+        }
+        Err(_) => None,
     }
-    let line = serde_json::from_slice::<Line>(line).ok()?;
-    Some(line.antithesis_assert).filter(|assertion| assertion.message != ABOUT_THE_SDK)
 }
 
 #[cfg(test)]
@@ -79,7 +110,11 @@ mod tests {
         fs::write(&path, "of an earlier life\n").expect("the file can be written");
         let mut reader = AssertionFile::new(directory.path());
         let mut messages = || -> Vec<String> {
-            reader.read_new().into_iter().map(|found| found.message).collect()
+            let message = |report| match report {
+                Report::Assertion(assertion) => assertion.message,
+                other => panic!("unexpected {other:?}"),
+            };
+            reader.read_new().into_iter().map(message).collect()
         };
         assert_eq!(messages(), [""; 0]);
         let mut file = File::create_new(&path).expect("the old file is gone");
@@ -100,13 +135,33 @@ mod tests {
     }
 
     #[test]
+    fn states_and_values_do_not_use_up_the_limit_and_malformed_ones_are_reported() {
+        let directory = tempfile::tempdir().expect("a temporary directory can be made");
+        let mut reader = AssertionFile::new(directory.path());
+        let path = directory.path().join(ASSERTION_FILE);
+        let mut file = File::create(path).expect("the file can be written");
+        let mut read = |line: &str| {
+            writeln!(file, "{line}").expect("the file can be written");
+            (reader.read_new().pop(), reader.left_bytes == MAX_BYTES)
+        };
+        assert!(matches!(read(r#"{"glomers_state": {"a": 1}}"#), (Some(Report::State(_)), true)));
+        let same = r#"{"glomers_same":{"message":"a","key":1,"value":null}}"#;
+        assert!(matches!(read(same), (Some(Report::Same(_)), true)));
+        let not_json = read(r#"{"glomers_state":{"a":NaN}}"#).0;
+        assert!(matches!(not_json, Some(Report::State(state)) if state.get() == "null"));
+        let no_value = read(r#"{"glomers_same":{"message":"a","key":1}}"#).0;
+        assert!(matches!(no_value, Some(Report::Unreadable(_))));
+    }
+
+    #[test]
     fn a_flood_is_read_up_to_a_limit() {
         let directory = tempfile::tempdir().expect("a temporary directory can be made");
         let mut reader = AssertionFile::new(directory.path());
         let file =
             File::create(directory.path().join(ASSERTION_FILE)).expect("the file can be written");
         file.set_len(1 << 40).expect("sparse files are free");
-        assert!(reader.read_new().is_empty() && reader.read_new().is_empty());
+        assert!(matches!(reader.read_new()[..], [Report::Unreadable(_)]));
+        assert!(reader.read_new().is_empty());
         assert_eq!((reader.unfinished.len() as u64, reader.left_bytes), (MAX_BYTES, 0));
     }
 }

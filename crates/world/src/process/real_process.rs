@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 
 use glomers_node::NodeId;
-use glomers_node::assertions::Assertion;
+use glomers_node::sans_io::Report;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::Signal;
 
@@ -138,9 +138,14 @@ impl RealProcess {
         last_error_of_log(&self.log_file)
     }
 
-    /// What its assertions have reported since the last call.
-    pub(crate) fn take_assertions(&mut self) -> Vec<Assertion> {
+    /// What it has reported since the last call.
+    pub(crate) fn take_reports(&mut self) -> Vec<Report> {
         self.assertions.read_new()
+    }
+
+    /// Whether it has reported anything.
+    pub(crate) fn has_reported(&self) -> bool {
+        self.assertions.exists()
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{fmt, io};
 
 use glomers_node::Time;
-use glomers_node::assertions::Assertion;
+use glomers_node::sans_io::{Assertion, Report};
 
 use super::exit::ExitStatus;
 use crate::note::NoteKind;
@@ -18,6 +18,12 @@ pub trait SteppedProgram: fmt::Debug {
     /// Gives the program more input, runs it until it blocks, and appends its output to `stdout`.
     /// Virtual time does not advance meanwhile.
     fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome;
+
+    /// Takes what the program has reported in its last step, apart from
+    /// [`StepOutcome::assertions`]. The world calls this after each step.
+    fn take_reports(&mut self) -> Vec<Report> {
+        Vec::new()
+    }
 
     /// Whether data has arrived for the program over the machine's own network since its last step.
     /// `None` if it does not use that network.

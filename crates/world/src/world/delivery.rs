@@ -185,7 +185,7 @@ impl World {
 
     /// Sends the outputs of a local host's step.
     fn send_outputs(&mut self, host: HostIndex) {
-        self.collect_assertions(host);
+        self.collect_reports(host);
         self.arm(host);
         if self.outputs.is_empty() {
             return;

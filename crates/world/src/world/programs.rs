@@ -3,6 +3,7 @@
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
 use crate::clock::ClockKind;
@@ -251,6 +252,7 @@ impl World {
         });
         debug_assert!(written.is_ok(), "memory takes whatever is written");
         let outcome = stepped.step(now, &input, &mut output);
+        let mut reports = stepped.take_reports();
         self.programs.has_used_network |= stepped.has_network_news().is_some();
         program.input.forget_read(outcome.unread_input_bytes);
         (program.deadline, program.unread_input_bytes) =
@@ -262,7 +264,8 @@ impl World {
             // Report this before routing its output, which may cause more violations than are kept.
             self.violation(host, kind);
         }
-        self.record_assertions(host, outcome.assertions);
+        reports.extend(outcome.assertions.into_iter().map(Box::new).map(Report::Assertion));
+        self.record_reports(host, reports);
         if !output.is_empty() {
             self.route_chunk(host, &output);
         }
@@ -349,7 +352,7 @@ impl World {
 
     /// Removes a program that has exited on its own, and reports its exit.
     pub(crate) fn record_exit(&mut self, host: HostIndex, status: ExitStatus) {
-        self.collect_assertions(host);
+        self.collect_reports(host);
         let now = self.clock.now();
         let status_words = status.to_string();
         self.records.host_entry(now, self.network.endpoint(host), |host| {

@@ -30,6 +30,8 @@ const READ_BYTES: usize = 256 << 10;
 /// After writing to a process, the world polls this many times before it sleeps. A lightly loaded
 /// node replies within microseconds, and a wake-up costs more than that.
 const SPIN_POLLS: usize = 32;
+/// How often the processes' report files are read, which is the precision of their times.
+const REPORT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The state that only a world in real time needs.
 #[derive(Debug, Default)]
@@ -37,6 +39,10 @@ pub(crate) struct RealTime {
     /// The running processes, in the order in which they were started.
     processes: Vec<HostIndex>,
     wake_pipe: Option<WakePipe>,
+    /// When the report files are next read.
+    reports_due: Time,
+    /// Whether any process has a report file. If none has, the world does not wake up to read.
+    has_reports: bool,
 }
 
 /// What became readable or writable while the world waited.
@@ -78,12 +84,23 @@ impl World {
         Some(text.split(' ').next()?.parse::<f64>().ok()? / cpus as f64)
     }
 
-    /// Reads what the assertions of processes have reported so far. Otherwise that is done when a
+    /// Reads what processes have reported so far. Otherwise that is done every 10 ms, and when a
     /// process ends.
     pub fn read_assertions(&mut self) {
         for host in self.real_time.processes.clone() {
-            self.collect_assertions(host);
+            self.collect_reports(host);
         }
+    }
+
+    fn read_due_reports(&mut self) {
+        if self.clock.now() < self.real_time.reports_due {
+            return;
+        }
+        self.read_assertions();
+        self.real_time.reports_due = self.clock.now() + REPORT_INTERVAL;
+        self.real_time.has_reports = self.real_time.processes.iter().any(|host| {
+            self.hosts[host.slot()].process_mut().is_some_and(|process| process.has_reported())
+        });
     }
 
     pub(crate) fn turn_real(&mut self, until: Time) -> TurnOutcome {
@@ -96,7 +113,8 @@ impl World {
         let wait_until = if planned_count > 0 {
             self.clock.now()
         } else {
-            self.next_due().map_or(until, |due| due.min(until))
+            let reading = self.real_time.has_reports.then_some(self.real_time.reports_due);
+            self.next_due().into_iter().chain(reading).fold(until, Time::min)
         };
         let ready = match self.wait(wait_until, has_delivered) {
             Ok(ready) => ready,
@@ -108,6 +126,7 @@ impl World {
         };
         self.clock.refresh();
         self.records.journal.flush_if_old(self.clock.now());
+        self.read_due_reports();
         let mut was_woken = false;
         for readiness in &ready {
             match *readiness {
@@ -291,7 +310,7 @@ impl World {
             if let Some(process) = self.hosts[host.slot()].process_mut() {
                 process.await_end(&deadline);
             }
-            self.collect_assertions(host);
+            self.collect_reports(host);
             self.hosts[host.slot()] = Host::Gone;
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_node::{NodeId, assert_sometimes};
+use glomers_node::{NodeId, assert_same, assert_sometimes};
 
 use super::{Leadership, Raft, Request, Role};
 use crate::log::{Command, DiskError, Promise};
@@ -110,6 +110,7 @@ impl Raft {
         if !has_won {
             return Ok(());
         }
+        assert_same!(self.state.current_term, self.id, "a term has one leader");
         assert_sometimes!(self.state.log.last_term() > 0, "a leader was replaced");
         self.role = Role::Leader(Leadership {
             followers: BTreeMap::new(),

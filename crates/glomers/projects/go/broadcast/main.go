@@ -64,6 +64,7 @@ func main() {
 		mutex.Lock()
 		own = append(own, body.Message)
 		known[body.Message] = true
+		show(map[string]any{"values": len(known)})
 		mutex.Unlock()
 		return node.Reply(request, map[string]any{"type": "broadcast_ok"})
 	})
@@ -91,6 +92,7 @@ func main() {
 		for _, value := range body.Values {
 			known[value] = true
 		}
+		show(map[string]any{"values": len(known)})
 		mutex.Unlock()
 		return node.Reply(request, map[string]any{"type": "gossip_ok"})
 	})

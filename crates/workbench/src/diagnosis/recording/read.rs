@@ -107,7 +107,7 @@ impl Builder {
                     self.run.faults[index].ended = Some(at);
                 }
             }
-            EventKind::Undecodable(_) | EventKind::Connection(..) => {}
+            EventKind::Undecodable(_) | EventKind::Connection(..) | EventKind::State(..) => {}
         }
     }
 
