@@ -3,12 +3,16 @@
 
 use std::fmt;
 
+use glomers_lockstep::Process;
 use glomers_node::{NodeCore, Time};
 
 use crate::network::Arrival;
 use crate::options::Limits;
 use crate::process::RealProcess;
-use crate::program::{InputBuffer, Printed, SteppedProgram};
+use crate::program::{InputBuffer, LineSplitter, Printed, SteppedProgram};
+
+/// Watchers of a log see only the beginning of a longer line.
+const LOG_LINE_BYTES: usize = 64 << 10;
 
 /// The implementation of a host.
 pub(crate) enum Host {
@@ -26,6 +30,8 @@ pub(crate) struct Program {
     pub(crate) engine: Engine,
     pub(crate) input: InputBuffer,
     pub(crate) printed: Printed,
+    /// Splits its log into lines, for the watchers of logs.
+    pub(crate) log_lines: LineSplitter,
     /// It is not stepped before this time.
     pub(crate) starts_at: Time,
     /// When to step it next. `None` for a process.
@@ -74,6 +80,14 @@ impl Host {
         self.program_mut().map(|program| &mut program.printed)
     }
 
+    /// Its supervised process, if it is a real program under virtual time.
+    pub(crate) fn lockstep_mut(&mut self) -> Option<&mut Process> {
+        match &mut self.program_mut()?.engine {
+            Engine::Process(_) => None,
+            Engine::Stepped(stepped) => stepped.process_mut(),
+        }
+    }
+
     pub(crate) fn process_mut(&mut self) -> Option<&mut RealProcess> {
         match &mut self.program_mut()?.engine {
             Engine::Process(process) => Some(process),
@@ -92,6 +106,7 @@ impl Program {
             engine,
             input,
             printed: Printed::new(limits.line_bytes),
+            log_lines: LineSplitter::new(LOG_LINE_BYTES),
             starts_at: Time::ZERO,
             deadline: None,
             unread_input_bytes: 0,

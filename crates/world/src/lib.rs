@@ -54,6 +54,9 @@
 //!   `world::programs`: feeds, steps and ends such a node; `world::output`: handles its output.
 //! - `lockstep`: such a node under virtual time; `process`: such a node in real time, and the guard
 //!   that keeps it from outliving the world; `preparation` and `node_files`: shared by both.
+//! - `tcp`: connections between such nodes, under the network's latency and rules;
+//!   `world::machines`: nodes that consist of ordinary servers, and their clients; `connection`:
+//!   [`Connection`] and its events; `log_line`: [`LogLine`], for watchers of logs.
 //! - [`services`]: `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso`, for the nodes to use.
 //! - `clock`, `schedule`: the time, and the events that are due.
 //! - [`journal`]: every message's fate, on disk.
@@ -77,6 +80,7 @@ mod host;
 mod ids;
 pub mod journal;
 mod lockstep;
+mod log_line;
 mod message_event;
 mod network;
 mod node_files;
@@ -92,6 +96,7 @@ mod released;
 mod schedule;
 pub mod services;
 mod states;
+mod tcp;
 mod traffic;
 mod violation;
 #[cfg(unix)]
@@ -103,23 +108,26 @@ pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
 pub use glomers_lockstep::bind_worker_thread;
 pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
+pub use log_line::LogLine;
 pub use message_event::{MessageEnd, MessageEvent};
 pub use network::{
-    DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold, Latency,
-    LatencyDistribution, LinkDelay, LinkOrder, Links, Loss, MessageCounts, NetworkStatistics,
-    Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Startup, Verdict, Waiting,
+    ConnectionStatistics, DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold,
+    Latency, LatencyDistribution, LinkDelay, LinkOrder, Links, Loss, MessageCounts,
+    NetworkStatistics, Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Startup,
+    Verdict, Waiting,
 };
 pub use node_files::{VirtualLog, open_node_log};
 pub use note::{Note, NoteKind};
 pub use options::{Limits, WorldOptions};
 pub use process::{LoneEvent, LoneProcess};
 pub use program::{
-    ExitReport, ExitStatus, LoggedError, ProcessSpec, SpawnError, StepOutcome, SteppedProgram,
-    node_seed,
+    ExitReport, ExitStatus, HostSpec, LoggedError, ProcessSpec, SpawnError, StepOutcome,
+    SteppedProgram, node_seed,
 };
 pub use properties::{Properties, Property, PropertyViolation};
 #[doc(hidden)]
 pub use released::*;
+pub use tcp::{MAX_TCP_NODES, TcpOptions, client_name, machine_of_client, node_address};
 pub use traffic::{MessageStorm, Traffic};
 pub use violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 #[cfg(unix)]

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io};
 
+use glomers_lockstep::net::Network;
 use glomers_lockstep::{Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
@@ -13,7 +14,7 @@ use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, Virtu
 use crate::note::NoteKind;
 use crate::options::Limits;
 use crate::preparation::{DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, prepare};
-use crate::program::{ExitStatus, ProcessSpec, SpawnError, StepOutcome, SteppedProgram};
+use crate::program::{ExitStatus, HostSpec, SpawnError, StepOutcome, SteppedProgram};
 use crate::violation::ViolationKind;
 
 /// Variables that nodes don't inherit. They describe where and how this program was started, and
@@ -45,10 +46,13 @@ struct Lockstep {
     start_ns: u64,
     cpu_limit: Duration,
     log: VirtualLog,
+    stdout: Stdout,
+    /// After a step, `stderr` holds everything that the program logged in it.
     output: Output,
     /// How many of its notices have been taken.
     taken_notices: usize,
-    idle: IdleMeter,
+    /// `None` for a program on the simulated network, whose input does not all come from stdin.
+    idle: Option<IdleMeter>,
 }
 
 /// Counts how often a program wakes up while idle.
@@ -83,6 +87,14 @@ impl IdleMeter {
     }
 }
 
+/// What a program's standard output carries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stdout {
+    Messages,
+    /// Its log, as standard error does. Such a program may close its standard streams.
+    Log,
+}
+
 /// How a program is started.
 pub(crate) struct Launch {
     /// Determines its thread schedule and its random numbers.
@@ -97,16 +109,20 @@ pub(crate) struct Launch {
     pub(crate) clock_offset_ns: Option<u64>,
     pub(crate) limits: Limits,
     pub(crate) interrupt: Option<&'static AtomicUsize>,
+    pub(crate) stdout: Stdout,
+    /// The simulated network. Without one, it uses the real machine's.
+    pub(crate) network: Option<Network>,
 }
 
 /// Loads a program. It starts running with its first step.
 pub(crate) fn start_in_lockstep(
     node: &NodeId,
-    spec: &ProcessSpec,
+    HostSpec { process: spec, variables }: &HostSpec,
     launch: &Launch,
 ) -> Result<Box<dyn SteppedProgram>, SpawnError> {
-    let Launch { seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt } =
-        *launch;
+    let Launch {
+        seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
+    } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
     let defaults = Program::new(&path);
     let (unix_time_ns, start_ns) = match clock_offset_ns {
@@ -134,7 +150,14 @@ pub(crate) fn start_in_lockstep(
     for (name, value) in env::vars_os().filter(|(name, _)| is_kept(name)) {
         program = program.variable(name, value);
     }
-    if matches!(kill_loss, CrashLoss::Unsynced | CrashLoss::Torn) {
+    for (name, value) in variables {
+        program = program.variable(name, value);
+    }
+    if let Some(network) = &launch.network {
+        // Servers that were built with Go 1.19 or older read the time-stamp counter.
+        program = program.network(network.clone()).virtual_counter(true);
+    }
+    if is_power_failure(kill_loss) {
         let mut copies = spec.directory.clone().into_os_string();
         copies.push(".synced");
         program = program.keep_synced(copies);
@@ -154,10 +177,20 @@ pub(crate) fn start_in_lockstep(
         start_ns,
         cpu_limit: limits.cpu_time,
         log: VirtualLog::of(log, spec.log_file.clone()),
+        stdout: launch.stdout,
         output: Output::default(),
         taken_notices: 0,
-        idle: IdleMeter { last_input: starts_at, stepped: starts_at, ..IdleMeter::default() },
+        idle: launch.network.is_none().then(|| IdleMeter {
+            last_input: starts_at,
+            stepped: starts_at,
+            ..IdleMeter::default()
+        }),
     }))
+}
+
+/// Whether a kill with this loss stands for a power failure of the whole machine.
+pub(crate) fn is_power_failure(kill_loss: CrashLoss) -> bool {
+    matches!(kill_loss, CrashLoss::Unsynced | CrashLoss::Torn)
 }
 
 impl Lockstep {
@@ -169,7 +202,8 @@ impl Lockstep {
         let mut notes: Vec<NoteKind> =
             new.map(|notice| NoteKind::Lockstep { notice: notice.to_string() }).collect();
         self.taken_notices = notices.len();
-        let per_s = self.idle.observe(now, has_input, self.process.counters().wakeups);
+        let wakeups = self.process.counters().wakeups;
+        let per_s = self.idle.as_mut().and_then(|idle| idle.observe(now, has_input, wakeups));
         notes.extend(per_s.map(|per_s| NoteKind::BusyTimer { per_s }));
         notes
     }
@@ -177,6 +211,7 @@ impl Lockstep {
 
 impl SteppedProgram for Lockstep {
     fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
+        self.output.clear();
         std::mem::swap(&mut self.output.stdout, stdout);
         let result = self.process.step(
             self.start_ns + now.since(self.started_at).as_nanos() as u64,
@@ -184,8 +219,11 @@ impl SteppedProgram for Lockstep {
             &mut self.output,
         );
         std::mem::swap(&mut self.output.stdout, stdout);
+        let has_messages = self.stdout == Stdout::Messages;
+        if !has_messages {
+            self.output.stderr.splice(..0, stdout.drain(..));
+        }
         let log_end = self.log.write(now, &self.output.stderr);
-        self.output.clear();
         let (restless, exceeded) = match result {
             // An interrupted program continues at the next step, if there is one.
             Ok(()) | Err(StepError::Interrupted) => (None, None),
@@ -204,8 +242,8 @@ impl SteppedProgram for Lockstep {
             restless,
             exceeded,
             unread_input_bytes: self.process.unread_input_bytes(),
-            is_stdin_closed: self.process.is_stdin_closed(),
-            is_stdout_closed: self.process.is_stdout_closed(),
+            is_stdin_closed: has_messages && self.process.is_stdin_closed(),
+            is_stdout_closed: has_messages && self.process.is_stdout_closed(),
             assertions: Vec::new(),
             violations: log_end.into_iter().collect(),
             notes: self.take_notes(now, !input.is_empty()),
@@ -222,6 +260,14 @@ impl SteppedProgram for Lockstep {
 
     fn has_synced(&self) -> bool {
         self.process.has_synced()
+    }
+
+    fn logged(&self) -> &[u8] {
+        &self.output.stderr
+    }
+
+    fn process_mut(&mut self) -> Option<&mut Process> {
+        Some(&mut self.process)
     }
 
     fn kill(&mut self) -> io::Result<()> {

@@ -16,7 +16,8 @@
 //!   keep it.
 //! - `order`: the policy that decides how long a message takes, and so the order of arrivals.
 //! - `latency`, `rules`: whether and when a message arrives; `drop_reason`: why it was dropped.
-//! - `statistics`: message counts.
+//! - `segments`: applies latency and rules to TCP connections.
+//! - `statistics`: counts of messages and connections.
 
 mod connections;
 mod drop_reason;
@@ -31,6 +32,7 @@ mod parked;
 mod readiness;
 mod restart;
 mod rules;
+mod segments;
 mod statistics;
 
 #[cfg(test)]
@@ -49,6 +51,7 @@ pub use latency::{Latency, LatencyDistribution};
 pub use link_order::LinkOrder;
 pub(crate) use message::{Addressee, Arrival, Message, Outgoing, Sent, Trace};
 use order::ActiveOrder;
+pub(crate) use order::MIN_SEGMENT_LATENCY;
 pub use order::{DelayBounds, DeliveryOrder, LinkDelay, Scheduler, Waiting};
 use parked::Parked;
 pub use restart::Startup;
@@ -57,7 +60,8 @@ pub use rules::{
     Duplication, Flakiness, Hold, Links, Loss, Packet, Partition, Reordering, Rule, RuleId,
     Slowness, Verdict,
 };
-pub use statistics::{MessageCounts, NetworkStatistics};
+pub(crate) use segments::{Passage, Route};
+pub use statistics::{ConnectionStatistics, MessageCounts, NetworkStatistics};
 
 use crate::ids::{HostIndex, HostRole};
 use crate::schedule::{Due, PlanningOrder, Schedule};
@@ -78,6 +82,8 @@ pub(crate) struct Network {
     next_message: u64,
     latency_random: Random,
     scheduling_random: Random,
+    /// The latencies on the connections of clients, which a [`DeliveryOrder`] never replaces.
+    client_random: Random,
 }
 
 /// The options of a network.
@@ -111,6 +117,7 @@ impl Network {
             next_message: 0,
             latency_random: Random::derive(options.seed, "network"),
             scheduling_random: Random::derive(options.seed, "scheduling"),
+            client_random: Random::derive(options.seed, "connections of clients"),
             options,
         }
     }
@@ -133,12 +140,17 @@ impl Network {
 
     /// The sender that a message's receiver sees.
     pub(crate) fn src_name<'a>(&'a self, arrival: &'a Arrival) -> &'a str {
-        arrival.claimed_src.as_deref().unwrap_or_else(|| self.endpoint(arrival.src).id.as_str())
+        arrival.claimed_src.as_deref().unwrap_or_else(|| self.endpoint(arrival.src).name().as_str())
     }
 
     /// The newest host of that name, dead or alive.
     pub(crate) fn find(&self, name: &str) -> Option<HostIndex> {
         self.endpoints.find(name)
+    }
+
+    /// Makes a host receive the messages for `alias`, and send its own under that name.
+    pub(crate) fn set_alias(&mut self, host: HostIndex, alias: NodeId) {
+        self.endpoints.set_alias(host, alias);
     }
 
     /// How many hosts of that name there were.
@@ -165,6 +177,7 @@ impl Network {
         self.options.seed = seed;
         self.latency_random = Random::derive(seed, "network");
         self.scheduling_random = Random::derive(seed, "scheduling");
+        self.client_random = Random::derive(seed, "connections of clients");
         self.rules.reseed(seed);
     }
 
@@ -187,7 +200,8 @@ impl Network {
         let Outgoing { src, claimed_src, dest: dest_name, requester, body, sent } = outgoing;
         let number = self.next_message;
         self.next_message += 1;
-        let found = self.endpoints.find(dest_name).map(|dest| self.reply_target(dest, requester));
+        let found =
+            self.endpoints.find_receiver(dest_name).map(|dest| self.reply_target(dest, requester));
         let src_endpoint = self.endpoints.get(src);
         let addressee = match found {
             Some(dest) => Addressee::Host(self.endpoints.get(dest)),

@@ -22,5 +22,5 @@ pub(crate) use line_queue::LineQueue;
 pub(crate) use lines::{Line, LineSplitter};
 pub use logged_error::LoggedError;
 pub(crate) use printed::Printed;
-pub use spec::{ProcessSpec, SpawnError, node_seed};
+pub use spec::{HostSpec, ProcessSpec, SpawnError, node_seed};
 pub use stepped::{StepOutcome, SteppedProgram};

@@ -1,19 +1,25 @@
 //! The records of a run: the journal, protocol violations, notes, assertions and states, and the
-//! watchers of messages.
+//! watchers of messages, logs and connections.
 
 use std::borrow::Cow;
 
 use glomers_node::Time;
 use glomers_node::sans_io::{Agreements, Report};
 
+use crate::connection::{Connection, ConnectionEvent};
 use crate::journal::{Extension, JournalWriter, Name, WireEntry};
+use crate::log_line::LogLine;
 use crate::message_event::{MessageEnd, MessageEvent, Watcher};
-use crate::network::{Addressee, DropReason, Endpoint, Message, Trace};
+use crate::network::{Addressee, ConnectionStatistics, DropReason, Endpoint, Message, Trace};
 use crate::note::{Note, NoteKind};
+use crate::program::{Line, LineSplitter};
 use crate::properties::Properties;
 use crate::states::States;
 use crate::traffic::TrafficMeter;
 use crate::violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
+
+type LogWatcher = Box<dyn FnMut(&LogLine<'_>)>;
+type ConnectionWatcher = Box<dyn FnMut(Time, &Connection, &ConnectionEvent)>;
 
 pub(crate) struct Records {
     pub(crate) journal: JournalWriter,
@@ -24,6 +30,9 @@ pub(crate) struct Records {
     pub(crate) states: States,
     pub(crate) traffic: TrafficMeter,
     pub(crate) watchers: Vec<Watcher>,
+    pub(crate) log_watchers: Vec<LogWatcher>,
+    pub(crate) connection_watchers: Vec<ConnectionWatcher>,
+    pub(crate) connection_statistics: ConnectionStatistics,
     /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
 }
@@ -114,11 +123,54 @@ impl Records {
         let Some(state) = state else { return };
         let (changed, note) = self.states.update(host.host, state.get());
         if let Some(state) = changed {
-            let record = Extension::State(host.id.clone(), state.to_owned()).encode();
-            self.journal.append(now, WireEntry::UserRecord(&record));
+            self.extension(now, &Extension::State(host.id.clone(), state.to_owned()));
         }
         if let Some(note) = note {
             self.note(now, host, note);
+        }
+    }
+
+    fn extension(&mut self, now: Time, extension: &Extension) {
+        self.journal.append(now, WireEntry::UserRecord(&extension.encode()));
+    }
+
+    pub(crate) fn connection(
+        &mut self,
+        now: Time,
+        connection: &Connection,
+        event: ConnectionEvent,
+    ) {
+        self.extension(now, &Extension::Connection(connection.clone(), event));
+        self.connection_statistics.count(event);
+        for watcher in &mut self.connection_watchers {
+            watcher(now, connection, &event);
+        }
+    }
+
+    /// Passes the lines that `chunk` completes to the watchers of logs.
+    pub(crate) fn log(
+        &mut self,
+        time: Time,
+        host: &Endpoint,
+        lines: &mut LineSplitter,
+        chunk: &[u8],
+    ) {
+        lines.split(
+            chunk,
+            |_, (Line::Whole(line) | Line::Unfinished(line) | Line::TooLong(line))| {
+                for watcher in &mut self.log_watchers {
+                    let text = &String::from_utf8_lossy(line);
+                    watcher(&LogLine { time, host: host.host, node: &host.id, text });
+                }
+            },
+        );
+    }
+
+    /// The name under which a host's messages are journaled.
+    fn message_name<'a>(&mut self, host: &'a Endpoint) -> Name<'a> {
+        match &host.alias {
+            Some(alias) => self.journal.foreign_name(alias.as_str()),
+            None => self.journal.host_name(host.host.0, host.id.as_str()),
         }
     }
 
@@ -129,7 +181,7 @@ impl Records {
         let Message { number, src, claimed_src, dest, body } = *message;
         // Watchers do not see messages to unknown hosts, which are reported as violations.
         let Addressee::Host(dest) = dest else { return };
-        let (src, dest) = (&src.id, &dest.id);
+        let (src, dest) = (src.name(), dest.name());
         for Watcher(watcher) in &mut self.watchers {
             watcher(&MessageEvent { end, time, message: number, src, claimed_src, dest, body });
         }
@@ -139,9 +191,9 @@ impl Records {
 impl Trace for Records {
     fn sent(&mut self, now: Time, message: &Message<'_>) {
         let Message { number, src, claimed_src, dest, body } = *message;
-        let src_name = self.journal.host_name(src.host.0, src.id.as_str());
+        let src_name = self.message_name(src);
         let dest_name = match dest {
-            Addressee::Host(dest) => self.journal.host_name(dest.host.0, dest.id.as_str()),
+            Addressee::Host(dest) => self.message_name(dest),
             Addressee::Unknown(name) => self.journal.foreign_name(name),
         };
         let entry = match claimed_src {

@@ -1,6 +1,7 @@
 //! The world: its hosts, and the operations on them.
 
 mod delivery;
+mod machines;
 mod output;
 mod programs;
 #[cfg_attr(not(unix), path = "world/no_real_time.rs")]
@@ -23,10 +24,11 @@ use crate::clock::{Clock, ClockKind};
 use crate::host::{Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::{Journal, JournalError, JournalWriter, Name, WireEntry};
+use crate::log_line::LogLine;
 use crate::message_event::{MessageEvent, Watcher};
 use crate::network::{
-    DeliveryOrder, DropReason, EndpointKind, LinkDelay, LinkOrder, Network, NetworkOptions,
-    NetworkStatistics, Presence, Rule, RuleId,
+    ConnectionStatistics, DeliveryOrder, DropReason, EndpointKind, LinkDelay, LinkOrder, Network,
+    NetworkOptions, NetworkStatistics, Presence, Rule, RuleId,
 };
 use crate::note::Note;
 use crate::options::WorldOptions;
@@ -36,6 +38,7 @@ use crate::properties::Properties;
 use crate::records::{Comparisons, Records};
 use crate::schedule::{PlanningOrder, Schedule};
 use crate::states::States;
+use crate::tcp::Tcp;
 use crate::traffic::{MessageStorm, TrafficMeter};
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
 
@@ -53,6 +56,8 @@ pub struct World {
     /// The host behind each of the network's endpoints, by [`HostIndex`].
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: Network,
+    /// The connections between programs, if TCP is enabled.
+    pub(crate) tcp: Option<Box<Tcp>>,
     pub(crate) timers: Schedule<Timer>,
     /// For each host that the world steps, the time of its current wake-up. Its other wake-ups in
     /// `timers` are stale.
@@ -110,6 +115,7 @@ impl World {
             clock: Clock::new(options.clock),
             hosts: Vec::new(),
             network: Network::new(network, order.clone()),
+            tcp: None,
             timers: Schedule::new(order),
             armed: Vec::new(),
             programs: Programs::default(),
@@ -123,6 +129,9 @@ impl World {
                 states: States::default(),
                 traffic: TrafficMeter::new(options.limits.messages_per_s),
                 watchers: Vec::new(),
+                log_watchers: Vec::new(),
+                connection_watchers: Vec::new(),
+                connection_statistics: ConnectionStatistics::default(),
                 in_flight_limit_bytes: options.limits.input_bytes,
             },
             storm: None,
@@ -332,6 +341,7 @@ impl World {
         if self.network.remove_rule(rule) {
             self.network.unpark(self.clock.now(), rule);
             self.records.journal.append(self.clock.now(), WireEntry::RuleRemoved { rule: rule.0 });
+            self.with_tcp(|stack| stack.retry_all(Some(rule)));
         }
     }
 
@@ -344,6 +354,11 @@ impl World {
     /// Adds a watcher, which is called when any message is sent and when it is delivered.
     pub fn watch(&mut self, watcher: impl FnMut(&MessageEvent<'_>) + 'static) {
         self.records.watchers.push(Watcher(Box::new(watcher)));
+    }
+
+    /// Adds a watcher, which is called for each line that a real program under virtual time logs.
+    pub fn watch_logs(&mut self, watcher: impl FnMut(&LogLine<'_>) + 'static) {
+        self.records.log_watchers.push(Box::new(watcher));
     }
 
     /// The nodes' protocol violations.
@@ -433,6 +448,7 @@ impl World {
         self.abandon_input(host, &DropReason::Unread);
         self.hosts[host.slot()] = Host::Gone;
         self.network.end(now, host, presence, &mut self.records);
+        self.with_tcp(|stack| stack.detach(host, presence == Presence::Dead));
     }
 }
 

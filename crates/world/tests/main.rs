@@ -10,6 +10,7 @@
 //! - `services`: what nodes may ask of the services.
 //! - `start_times`: the clocks that programs read when they start.
 //! - `stepped`: programs inside this process.
+//! - `tcp`: connections through the simulated network, and the machines that use them.
 //! - `unread`: messages that a process never read.
 
 mod cluster;
@@ -21,6 +22,7 @@ mod lifetime;
 mod services;
 mod start_times;
 mod stepped;
+mod tcp;
 mod unread;
 
 #[expect(dead_code, reason = "each crate uses a part of it")]

@@ -76,7 +76,7 @@ impl JournalWriter {
         Name::Spelled(spelling)
     }
 
-    /// A name that no host has. Call this only for a record that is then appended.
+    /// A name that is not a host's own. Call this only for a record that is then appended.
     pub(crate) fn foreign_name<'a>(&mut self, spelling: &'a str) -> Name<'a> {
         self.names.count += 1;
         Name::Spelled(spelling)

@@ -13,6 +13,8 @@ use crate::ids::{HostIndex, HostRole};
 pub(crate) struct Endpoint {
     pub(crate) host: HostIndex,
     pub(crate) id: NodeId,
+    /// The name that it uses in messages, if it is the client of the machine with that name.
+    pub(crate) alias: Option<NodeId>,
     /// The first host with this name. It identifies a node across restarts.
     pub(crate) first: HostIndex,
     pub(crate) role: HostRole,
@@ -51,6 +53,11 @@ pub(crate) enum Presence {
 }
 
 impl Endpoint {
+    /// Its name in messages.
+    pub(crate) fn name(&self) -> &NodeId {
+        self.alias.as_ref().unwrap_or(&self.id)
+    }
+
     pub(crate) fn is_alive(&self) -> bool {
         self.presence == Presence::Alive
     }
@@ -77,6 +84,8 @@ pub(super) struct Endpoints {
     list: Vec<Endpoint>,
     /// The newest host of each name. Only looked up, never iterated.
     by_name: FxHashMap<NodeId, HostIndex>,
+    /// The newest host with each alias. Only looked up, never iterated.
+    by_alias: FxHashMap<NodeId, HostIndex>,
 }
 
 impl Endpoints {
@@ -95,6 +104,7 @@ impl Endpoints {
         self.list.push(Endpoint {
             host,
             id,
+            alias: None,
             first,
             role,
             kind,
@@ -120,6 +130,16 @@ impl Endpoints {
     /// The newest host of that name, dead or alive.
     pub(super) fn find(&self, name: &str) -> Option<HostIndex> {
         self.by_name.get(name).copied()
+    }
+
+    /// The host that receives the messages for a name.
+    pub(super) fn find_receiver(&self, name: &str) -> Option<HostIndex> {
+        self.by_alias.get(name).copied().or_else(|| self.find(name))
+    }
+
+    pub(super) fn set_alias(&mut self, host: HostIndex, alias: NodeId) {
+        self.by_alias.insert(alias.clone(), host);
+        self.get_mut(host).alias = Some(alias);
     }
 
     /// How many hosts of that name there were.

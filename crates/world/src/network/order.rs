@@ -12,20 +12,23 @@ mod pos;
 
 use std::time::Duration;
 
-use glomers_node::{Random, Time};
+use glomers_node::{NodeId, Random, Time};
 
 use self::given::GivenDelays;
 pub use self::given::LinkDelay;
 use self::open::{Open, OpenOrder};
 use self::pct::Pct;
 use self::pos::Pos;
-use super::{Arrival, Latency, Network, Trace};
+use super::{Arrival, Latency, Network, Route, Trace};
 use crate::ids::{HostIndex, HostRole};
 use crate::schedule::Due;
 
 /// The delay of a message that nothing holds back. Not zero, so that two nodes that answer each
 /// other forever don't stop the clock.
 const STEP: Duration = Duration::from_micros(10);
+
+/// The time that a TCP segment takes even without latency. It takes up to twice as long, at random.
+pub(crate) const MIN_SEGMENT_LATENCY: Duration = Duration::from_micros(100);
 
 /// The delay recorded for a message that is still in flight when the run ends.
 const UNTIL_THE_END: Duration = Duration::from_secs(3600);
@@ -144,6 +147,18 @@ pub(super) enum Transit {
     Open,
 }
 
+impl ActiveOrder {
+    /// Records a delay, and returns the index of the record.
+    fn record(&mut self, now: Time, src: &NodeId, dest: &NodeId, delay: Duration) -> usize {
+        if self.count < MAX_RECORDED {
+            let (src, dest) = (src.clone(), dest.clone());
+            self.delays.push(LinkDelay { at: now.since(self.began), src, dest, delay });
+        }
+        self.count += 1;
+        self.count - 1
+    }
+}
+
 impl Transit {
     pub(super) fn latency(self) -> Duration {
         match self {
@@ -223,6 +238,26 @@ impl Network {
         }
     }
 
+    /// The latency of a TCP segment sent now. A scheduler does not control segments.
+    pub(super) fn segment_latency(&mut self, now: Time, route: Route<'_>) -> Duration {
+        let sample = |random: &mut Random| {
+            let base = MIN_SEGMENT_LATENCY.mul_f64(1.0 + random.f64());
+            base.saturating_add(self.options.latency.sample(random))
+        };
+        if !route.is_between_nodes {
+            return sample(&mut self.client_random);
+        }
+        let latency = match &mut self.order.kind {
+            Kind::Given(delays) => {
+                let given = delays.next(now.since(self.order.began), route.src, route.dest);
+                given.unwrap_or_default().max(MIN_SEGMENT_LATENCY)
+            }
+            Kind::Drawn | Kind::Open(_) => sample(&mut self.latency_random),
+        };
+        self.order.record(now, route.src, route.dest, latency);
+        latency
+    }
+
     /// Puts a message in flight. `held_up` is the delay that rules add.
     pub(super) fn start(
         &mut self,
@@ -272,13 +307,7 @@ impl Network {
 
     /// Records a message's delay, and returns the index of the record.
     fn record(&mut self, now: Time, src: HostIndex, dest: HostIndex, delay: Duration) -> usize {
-        let order = &mut self.order;
-        if order.count < MAX_RECORDED {
-            let [src, dest] = [src, dest].map(|host| self.endpoints.get(host).id.clone());
-            order.delays.push(LinkDelay { at: now.since(order.began), src, dest, delay });
-        }
-        order.count += 1;
-        order.count - 1
+        self.order.record(now, &self.endpoints.get(src).id, &self.endpoints.get(dest).id, delay)
     }
 
     fn is_between_servers(&self, src: HostIndex, dest: HostIndex) -> bool {

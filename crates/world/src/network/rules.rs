@@ -75,6 +75,16 @@ pub struct Packet<'a> {
 }
 
 impl Packet<'_> {
+    /// The `message` of every segment.
+    pub(crate) const SEGMENT: u64 = u64::MAX;
+
+    /// Whether it is a segment of a TCP connection instead of a message. A segment has no number,
+    /// and its body is `{}`. One that a partition drops waits until the partition heals; one that
+    /// is dropped for another reason is retransmitted.
+    pub fn is_segment(&self) -> bool {
+        self.message == Self::SEGMENT
+    }
+
     /// Whether both ends are nodes. Faults affect only these links: a client runs next to its node,
     /// and a service never fails.
     pub fn is_between_nodes(&self) -> bool {

@@ -1,5 +1,6 @@
 //! Message counters.
 
+use crate::connection::ConnectionEvent;
 use crate::ids::HostRole;
 
 /// The message counts, grouped as in Maelstrom's results.
@@ -57,5 +58,31 @@ impl MessageCounts {
     fn count_sent(&mut self) {
         self.send_count += 1;
         self.msg_count += 1;
+    }
+}
+
+/// The totals over all connections between hosts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConnectionStatistics {
+    /// The calls to `connect`.
+    pub opened: u64,
+    /// The connections that were refused.
+    pub refused: u64,
+    /// The connections that were reset.
+    pub reset: u64,
+    /// The bytes that were delivered.
+    pub bytes: u64,
+}
+
+impl ConnectionStatistics {
+    pub(crate) fn count(&mut self, event: ConnectionEvent) {
+        match event {
+            ConnectionEvent::Opened => self.opened += 1,
+            ConnectionEvent::Refused => self.refused += 1,
+            ConnectionEvent::Reset { .. } => self.reset += 1,
+            ConnectionEvent::Delivered { bytes, .. } => self.bytes += u64::from(bytes),
+            _ => {}
+        }
     }
 }

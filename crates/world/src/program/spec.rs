@@ -30,6 +30,23 @@ pub struct ProcessSpec {
     pub log_file: PathBuf,
 }
 
+/// How a [machine](crate::World::add_machine) or its client is started.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HostSpec {
+    /// The first process. All others end with it.
+    pub process: ProcessSpec,
+    /// Environment variables, which override the inherited ones.
+    pub variables: Vec<(String, String)>,
+}
+
+impl HostSpec {
+    /// A host that runs this process, with no additional variables.
+    pub fn new(process: ProcessSpec) -> Self {
+        Self { process, variables: Vec::new() }
+    }
+}
+
 /// A node's process cannot be started.
 #[derive(Debug, Error)]
 pub enum SpawnError {

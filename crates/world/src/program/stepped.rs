@@ -2,6 +2,7 @@
 
 use std::{fmt, io};
 
+use glomers_lockstep::Process;
 use glomers_node::Time;
 use glomers_node::sans_io::{Assertion, Report};
 
@@ -36,6 +37,17 @@ pub trait SteppedProgram: fmt::Debug {
     /// Whether the program is known to have synced a file.
     fn has_synced(&self) -> bool {
         false
+    }
+
+    /// What the program logged in its last step.
+    fn logged(&self) -> &[u8] {
+        &[]
+    }
+
+    /// The supervised process, if the program is one. The world uses it for the program's sockets.
+    #[doc(hidden)]
+    fn process_mut(&mut self) -> Option<&mut Process> {
+        None
     }
 
     /// Ends the program, and applies the kill's data loss to its files. It is not stepped again.

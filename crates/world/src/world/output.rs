@@ -99,7 +99,7 @@ impl World {
         let text = std::str::from_utf8(line).map_err(|_| ViolationKind::NotUtf8)?;
         let envelope = Envelope::parse(text)?;
         let claimed_src =
-            (self.network.endpoint(host).id != *envelope.src).then_some(&*envelope.src);
+            (*self.network.endpoint(host).name() != *envelope.src).then_some(&*envelope.src);
         if let Some(claimed_src) = claimed_src.filter(|name| name.len() > MAX_NAME_BYTES) {
             return Err(ViolationKind::name_too_long(claimed_src.len(), MAX_NAME_BYTES));
         }

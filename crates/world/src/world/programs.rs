@@ -10,12 +10,12 @@ use crate::clock::ClockKind;
 use crate::host::{Engine, Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::WireEntry;
-use crate::lockstep::{Launch, start_in_lockstep};
+use crate::lockstep::{Launch, Stdout, is_power_failure, start_in_lockstep};
 use crate::network::{Arrival, DropReason, EndpointKind, Presence, Startup, Trace};
 use crate::note::NoteKind;
 use crate::process::RealProcess;
 use crate::program::{
-    ExitReport, ExitStatus, Overflow, ProcessSpec, SpawnError, SteppedProgram, node_seed,
+    ExitReport, ExitStatus, HostSpec, Overflow, ProcessSpec, SpawnError, SteppedProgram, node_seed,
 };
 use crate::violation::ViolationKind;
 use crate::world::World;
@@ -80,6 +80,16 @@ impl World {
         spec: &ProcessSpec,
         kill_loss: CrashLoss,
     ) -> Result<HostIndex, SpawnError> {
+        self.start_lockstep(id, &HostSpec::new(spec.clone()), kill_loss, Stdout::Messages)
+    }
+
+    pub(crate) fn start_lockstep(
+        &mut self,
+        id: NodeId,
+        spec: &HostSpec,
+        kill_loss: CrashLoss,
+        stdout: Stdout,
+    ) -> Result<HostIndex, SpawnError> {
         self.check_start(&id, ClockKind::Virtual)?;
         let starts = self.network.count_named(&id);
         let seed = self.random(&format!("lockstep {id}, start {starts}")).next_u64();
@@ -98,12 +108,15 @@ impl World {
             clock_offset_ns,
             limits: self.options.limits,
             interrupt: self.programs.interrupt,
+            stdout,
+            network: self.network_of(&id, stdout)?,
         };
         let program = start_in_lockstep(&id, spec, &launch)?;
         let host = self.add_stepped(id, program)?;
         if let Some(program) = self.hosts[host.slot()].program_mut() {
             program.starts_at = starts_at;
         }
+        self.with_tcp(|stack| stack.attach(host, is_power_failure(kill_loss)));
         Ok(host)
     }
 
@@ -170,9 +183,9 @@ impl World {
         if program.is_input_closed {
             return self.network.lose(now, arrival, &DropReason::InputClosed, &mut self.records);
         }
-        let (src, dest) = (self.network.src_name(arrival), self.network.endpoint(host));
+        let (src, dest) = (self.network.src_name(arrival), self.network.endpoint(host).name());
         let pushed =
-            program.input.push(arrival, program.unread_input_bytes, src, dest.id.as_str(), body);
+            program.input.push(arrival, program.unread_input_bytes, src, dest.as_str(), body);
         let was_overflowing = std::mem::replace(&mut program.is_overflowing, pushed.is_err());
         match pushed {
             Ok(()) => {
@@ -254,6 +267,12 @@ impl World {
         let outcome = stepped.step(now, &input, &mut output);
         let mut reports = stepped.take_reports();
         self.programs.has_used_network |= stepped.has_network_news().is_some();
+        self.records.log(
+            now,
+            self.network.endpoint(host),
+            &mut program.log_lines,
+            stepped.logged(),
+        );
         program.input.forget_read(outcome.unread_input_bytes);
         (program.deadline, program.unread_input_bytes) =
             (outcome.deadline, outcome.unread_input_bytes);
@@ -272,6 +291,7 @@ impl World {
         output.clear();
         output.shrink_to(KEPT_BYTES);
         self.programs.output = output;
+        self.with_tcp(|stack| stack.collect(host));
         outcome.violations.into_iter().for_each(|violation| self.violation(host, violation));
         outcome.notes.into_iter().for_each(|note| self.add_note(host, note));
         if must_kill {
@@ -361,6 +381,7 @@ impl World {
         self.abandon_input(host, &DropReason::Unread);
         let gone = std::mem::replace(&mut self.hosts[host.slot()], Host::Gone);
         self.network.end(now, host, Presence::Dead, &mut self.records);
+        self.with_tcp(|stack| stack.detach(host, false));
         let Host::Program(program) = gone else { return };
         self.programs.exits.push(ExitReport {
             node: self.network.endpoint(host).id.clone(),

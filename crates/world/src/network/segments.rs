@@ -1,0 +1,78 @@
+//! Applies the network's latency and rules to the segments of TCP connections. The caller keeps
+//! the segments, so they don't count as messages.
+
+use std::time::Duration;
+
+use glomers_node::{NodeId, Time};
+
+use super::{DropReason, Network, Packet, RuleId};
+use crate::ids::HostRole;
+
+/// One direction of a connection.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Route<'a> {
+    pub(crate) src: &'a NodeId,
+    pub(crate) dest: &'a NodeId,
+    /// Rules apply only between nodes.
+    pub(crate) is_between_nodes: bool,
+}
+
+/// What the rules do to a segment that is due.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Passage {
+    Open,
+    /// The rules must be asked again after this long.
+    Delayed(Duration),
+    /// This transmission is lost.
+    Lost,
+    /// Nothing passes until a rule is removed.
+    Cut,
+}
+
+impl<'a> Route<'a> {
+    pub(crate) fn reversed(self) -> Self {
+        Self { src: self.dest, dest: self.src, ..self }
+    }
+
+    fn packet(self, now: Time) -> Packet<'a> {
+        let Self { src, dest, .. } = self;
+        let (src_role, dest_role) = (HostRole::Node, HostRole::Node);
+        Packet { message: Packet::SEGMENT, src, src_role, dest, dest_role, body: "{}", now }
+    }
+}
+
+impl Network {
+    /// How long a segment that is sent now takes; `None` if it is lost. TCP discards duplicates,
+    /// so the copies that rules make have no effect.
+    pub(crate) fn transmit_segment(&mut self, now: Time, route: Route<'_>) -> Option<Duration> {
+        let latency = self.segment_latency(now, route);
+        if !self.has_rules_for(route) {
+            return Some(latency);
+        }
+        let decision = self.rules.on_send(&route.packet(now));
+        decision.dropped.is_none().then(|| latency.saturating_add(decision.delay))
+    }
+
+    /// Applies the rules to a segment that is due.
+    pub(crate) fn passage(&mut self, now: Time, route: Route<'_>) -> Passage {
+        if !self.has_rules_for(route) {
+            return Passage::Open;
+        }
+        let decision = self.rules.on_deliver(&route.packet(now));
+        match decision.dropped {
+            Some(DropReason::Partition) => Passage::Cut,
+            Some(_) => Passage::Lost,
+            None if decision.delay.is_zero() => Passage::Open,
+            None => Passage::Delayed(decision.delay),
+        }
+    }
+
+    /// The rule that holds a segment that is due.
+    pub(crate) fn segment_holder(&mut self, now: Time, route: Route<'_>) -> Option<RuleId> {
+        self.has_rules_for(route).then(|| self.rules.holder(&route.packet(now)))?
+    }
+
+    fn has_rules_for(&self, route: Route<'_>) -> bool {
+        route.is_between_nodes && !self.rules.is_empty()
+    }
+}

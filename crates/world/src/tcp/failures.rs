@@ -1,0 +1,66 @@
+//! What the start and the end of a host do to connections, and resets as a fault.
+
+use glomers_lockstep::net::ConnectionError;
+use glomers_node::NodeId;
+
+use super::Stack;
+use super::stream::EndState;
+use crate::connection::{ConnectionEvent, ResetCause, Side};
+use crate::ids::HostIndex;
+
+impl Stack<'_> {
+    /// Puts a new host on the machine of its name. `loses_power` says whether a kill of that host
+    /// is a power failure.
+    pub(crate) fn attach(&mut self, host: HostIndex, loses_power: bool) {
+        let Some(index) = self.tcp.machines.named(&self.network.endpoint(host).id) else { return };
+        let machine = &mut self.tcp.machines[index];
+        (machine.host, machine.loses_power) = (Some(host), loses_power);
+        if std::mem::take(&mut machine.is_off) {
+            self.retry_all(None);
+        }
+    }
+
+    /// Takes a host that has ended off its machine. Its connections are reset, unless it was killed
+    /// by a power failure, which its peers don't notice.
+    pub(crate) fn detach(&mut self, host: HostIndex, is_killed: bool) {
+        let Some(index) = self.tcp.machines.running(host) else { return };
+        let machine = &mut self.tcp.machines[index];
+        let is_off = is_killed && machine.loses_power;
+        (machine.host, machine.is_off) = (None, is_off);
+        self.update_all(|stack, stream| {
+            let is_here = |side: &Side| stream.end(*side).machine == index;
+            let Some(side) = Side::BOTH.into_iter().find(is_here) else { return };
+            let (end, cause) = (stream.end(side), ResetCause::HostEnded(side));
+            if is_off && end.state != EndState::Unopened {
+                stream.reset_cause.get_or_insert(cause);
+                stack.forget(stream, side);
+            } else if end.socket().is_some() {
+                stack.abort(stream, side, cause);
+            }
+        });
+    }
+
+    /// Resets the selected connections at both ends at once, and returns their number. Spares those
+    /// that are not yet established.
+    pub(crate) fn reset(&mut self, mut select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
+        let mut count = 0;
+        self.update_all(|stack, stream| {
+            let is_open = |side: &Side| matches!(stream.end(*side).state, EndState::Open(..));
+            let connection = &stream.connection;
+            if !Side::BOTH.iter().any(is_open)
+                || !select(&connection.initiator, &connection.acceptor)
+            {
+                return;
+            }
+            for side in Side::BOTH {
+                let error = ConnectionError::Reset;
+                stack.with_socket(stream, side, |process, id| process.fail_connection(id, error));
+                stack.set_state(stream, side, EndState::Forgotten);
+            }
+            stack.record(stream, ConnectionEvent::Reset { cause: ResetCause::Fault });
+            stream.has_recorded_failure = true;
+            count += 1;
+        });
+        count
+    }
+}

@@ -1,0 +1,92 @@
+//! Hands a segment that has arrived to its socket.
+
+use glomers_lockstep::Process;
+use glomers_lockstep::net::ConnectionError;
+
+use super::Stack;
+use super::stream::{EndState, Payload, Stream};
+use crate::connection::{ConnectionEvent, ResetCause, Side};
+
+impl Stack<'_> {
+    /// Handles a segment at the end `side`. Returns the segment if that end drops it, so that it
+    /// must be retransmitted.
+    pub(super) fn receive(
+        &mut self,
+        stream: &mut Stream,
+        side: Side,
+        payload: Payload,
+    ) -> Result<(), Payload> {
+        let from = side.peer();
+        stream.end_mut(side).hear(self.now);
+        match (payload, stream.end(side).state) {
+            (Payload::Syn, _) => return self.accept(stream),
+            (Payload::SynAck, EndState::Connecting(host, id)) => {
+                self.set_state(stream, side, EndState::Open(host, id));
+                self.record(stream, ConnectionEvent::Established);
+                self.with_socket(stream, side, Process::complete_connect);
+                self.restart_keep_alive(stream, side);
+            }
+            (Payload::Refusal, EndState::Connecting(..)) => {
+                self.fail(stream, side, ConnectionError::Refused, ConnectionEvent::Refused);
+            }
+            (Payload::Data(data), EndState::Open(..)) => {
+                if stream.queue(from).unanswered_since.is_none() {
+                    stream.end_mut(from).hear(self.now);
+                }
+                self.record(stream, ConnectionEvent::Delivered { from, bytes: data.len() as u32 });
+                self.with_socket(stream, side, |process, id| process.deliver(id, &data));
+            }
+            (Payload::WindowUpdate(bytes), EndState::Open(..)) => {
+                self.with_socket(stream, side, |process, id| process.acknowledge(id, bytes));
+            }
+            (Payload::Fin, EndState::Open(..)) => {
+                self.with_socket(stream, side, Process::deliver_shutdown);
+            }
+            (Payload::Reset, state @ (EndState::Connecting(..) | EndState::Open(..))) => {
+                let is_open = matches!(state, EndState::Open(..));
+                let error = if is_open { ConnectionError::Reset } else { ConnectionError::Refused };
+                let cause = stream.reset_cause.unwrap_or(ResetCause::Aborted(from));
+                self.fail(stream, side, error, ConnectionEvent::Reset { cause });
+            }
+            (Payload::Data(_), EndState::Closed)
+            | (Payload::SynAck | Payload::Data(_) | Payload::Fin, EndState::Forgotten) => {
+                self.send_reset(stream, side);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Handles the SYN. A listener with a full backlog drops it.
+    fn accept(&mut self, stream: &mut Stream) -> Result<(), Payload> {
+        let (end, remote) = (stream.end(Side::Acceptor), stream.end(Side::Initiator).address);
+        let outcome = self.tcp.machines[end.machine].host.and_then(|host| {
+            let process = self.hosts[host.slot()].lockstep_mut()?;
+            Some((host, process.accept_connection(end.address, remote)))
+        });
+        match outcome {
+            Some((host, Ok(id))) => {
+                self.set_state(stream, Side::Acceptor, EndState::Open(host, id));
+                self.tcp.woken.push(host);
+                self.send(stream, Side::Acceptor, Payload::SynAck);
+            }
+            Some((_, Err(ConnectionError::TimedOut))) => return Err(Payload::Syn),
+            Some((_, Err(_))) | None => self.send(stream, Side::Acceptor, Payload::Refusal),
+        }
+        Ok(())
+    }
+
+    /// Ends one end's socket with an error, and records `event`.
+    pub(super) fn fail(
+        &mut self,
+        stream: &mut Stream,
+        side: Side,
+        error: ConnectionError,
+        event: ConnectionEvent,
+    ) {
+        self.with_socket(stream, side, |process, id| process.fail_connection(id, error));
+        self.forget(stream, side);
+        self.record(stream, event);
+        stream.has_recorded_failure = true;
+    }
+}

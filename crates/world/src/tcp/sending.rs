@@ -1,0 +1,136 @@
+//! Turns what a program does with its sockets into segments.
+
+use std::net::SocketAddrV4;
+use std::time::Duration;
+
+use glomers_lockstep::net::{ConnectionError, ConnectionId, SocketEvent, WINDOW_BYTES};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::stream::{End, EndState, Payload, Stream};
+use super::timeouts::CONNECT_TIMEOUT;
+use super::{Stack, TimerKind};
+use crate::connection::{Connection, ConnectionEvent, ResetCause, Side};
+use crate::ids::HostIndex;
+
+/// A receiver reopens the window in steps of this size, since each update costs the sender a step.
+const WINDOW_UPDATE_BYTES: usize = WINDOW_BYTES / 4;
+/// Half of all splits fall within this many bytes of the start, where a message has its header.
+const HEADER_BYTES: usize = 16;
+/// The probability that the rest of a split write is split again.
+const RESPLIT_PROBABILITY: f64 = 0.5;
+/// The pieces of a write arrive at least this far apart, so that the receiver runs in between.
+const PIECE_GAP: Duration = Duration::from_micros(10);
+
+impl Stack<'_> {
+    /// Handles everything that a host has done with its sockets since the last call.
+    pub(crate) fn collect(&mut self, host: HostIndex) {
+        let Some(process) = self.hosts[host.slot()].lockstep_mut() else { return };
+        for event in process.take_socket_events() {
+            if let SocketEvent::Connect { connection, local, remote } = event {
+                self.connect(host, connection, local, remote);
+            } else if let Some(&(number, side)) = self.tcp.sockets.get(&(host, event.connection()))
+            {
+                self.update(number, |stack, stream| stack.handle_event(stream, side, event));
+            }
+        }
+    }
+
+    fn connect(
+        &mut self,
+        host: HostIndex,
+        id: ConnectionId,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+    ) {
+        let machines = &self.tcp.machines;
+        let Some((from, to)) = machines.running(host).zip(machines.at(*remote.ip())) else {
+            if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
+                process.fail_connection(id, ConnectionError::Refused);
+            }
+            return self.tcp.woken.push(host);
+        };
+        let number = self.tcp.next_number;
+        let connection = Connection::new(
+            number,
+            (machines[from].name.clone(), local.port()),
+            (machines[to].name.clone(), remote.port()),
+        );
+        let ends = [End::new(from, local, self.now), End::new(to, remote, self.now)];
+        let is_between_nodes = !machines[from].is_client && !machines[to].is_client;
+        let mut stream = Stream::new(connection, ends, is_between_nodes);
+        self.record(&stream, ConnectionEvent::Opened);
+        self.set_state(&mut stream, Side::Initiator, EndState::Connecting(host, id));
+        self.send(&mut stream, Side::Initiator, Payload::Syn);
+        let deadline = self.now + CONNECT_TIMEOUT;
+        self.set_timer(deadline, &stream, Side::Initiator, TimerKind::ConnectTimeout);
+        self.tcp.streams.insert(number, Box::new(stream));
+        self.tcp.next_number += 1;
+    }
+
+    fn handle_event(&mut self, stream: &mut Stream, side: Side, event: SocketEvent) {
+        match event {
+            SocketEvent::Data { bytes, .. } => self.send_data(stream, side, bytes),
+            SocketEvent::Shutdown { .. } => {
+                stream.end_mut(side).has_sent_fin = true;
+                self.record(stream, ConnectionEvent::Closed { from: side });
+                self.send(stream, side, Payload::Fin);
+            }
+            SocketEvent::Close { .. } => self.set_state(stream, side, EndState::Closed),
+            SocketEvent::Reset { .. } => self.abort(stream, side, ResetCause::Aborted(side)),
+            SocketEvent::Received { bytes, .. } => {
+                let pending = &mut stream.end_mut(side).unacknowledged_bytes;
+                *pending += bytes;
+                if *pending >= WINDOW_UPDATE_BYTES {
+                    let update = Payload::WindowUpdate(std::mem::take(pending));
+                    self.send(stream, side, update);
+                }
+            }
+            SocketEvent::KeepAlive { settings, .. } => {
+                stream.end_mut(side).keep_alive = settings;
+                self.restart_keep_alive(stream, side);
+            }
+            _ => {}
+        }
+    }
+
+    /// Sends a write, in one piece or in several.
+    fn send_data(&mut self, stream: &mut Stream, from: Side, mut data: Vec<u8>) {
+        let (bytes, hash) = (data.len() as u32, xxh3_64(&data) as u32);
+        self.record(stream, ConnectionEvent::Sent { from, bytes, hash });
+        let Some(mut rest) = self.split(&mut data, self.tcp.split_probability) else {
+            return self.send(stream, from, Payload::Data(data));
+        };
+        self.send(stream, from, Payload::Data(data));
+        loop {
+            let next = self.split(&mut rest, RESPLIT_PROBABILITY);
+            self.send_after_gap(stream, from, Payload::Data(rest), PIECE_GAP);
+            let Some(next) = next else { return };
+            rest = next;
+        }
+    }
+
+    /// With this probability, cuts `data` at a random position and returns the second part.
+    fn split(&mut self, data: &mut Vec<u8>, probability: f64) -> Option<Vec<u8>> {
+        let random = &mut self.tcp.split_random;
+        if data.len() < 2 || !random.chance(probability) {
+            return None;
+        }
+        let limit = if random.chance(0.5) { data.len().min(HEADER_BYTES) } else { data.len() };
+        Some(data.split_off(1 + random.below(limit as u64 - 1) as usize))
+    }
+
+    /// Discards one end's socket, and sends a reset after the segments that it has in flight.
+    pub(super) fn abort(&mut self, stream: &mut Stream, side: Side, cause: ResetCause) {
+        stream.reset_cause.get_or_insert(cause);
+        self.forget(stream, side);
+        self.send_reset(stream, side);
+    }
+
+    /// Sends a reset, unless one is in flight.
+    pub(super) fn send_reset(&mut self, stream: &mut Stream, from: Side) {
+        stream.reset_cause.get_or_insert(ResetCause::Aborted(from));
+        if stream.queue(from).segments.back().is_none_or(|last| last.payload != Payload::Reset) {
+            self.send(stream, from, Payload::Reset);
+        }
+    }
+}

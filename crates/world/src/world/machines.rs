@@ -1,0 +1,140 @@
+//! Programs whose TCP goes through the world: ordinary nodes, machines with servers, and the
+//! clients of those machines.
+
+use std::io;
+
+use glomers_lockstep::net::Network;
+use glomers_node::{CrashLoss, NodeId, Time};
+
+use crate::connection::{Connection, ConnectionEvent};
+use crate::ids::HostIndex;
+use crate::lockstep::Stdout;
+use crate::network::ConnectionStatistics;
+use crate::program::{HostSpec, SpawnError};
+use crate::tcp::{MAX_TCP_NODES, Stack, Tcp, TcpOptions, client_name};
+use crate::world::World;
+use crate::world::turn::Timer;
+
+impl World {
+    /// Gives each program that starts from now on under virtual time an address and a host name.
+    /// Its TCP connections then go through this world's latency, rules and journal, and it can
+    /// reach nothing outside the world. Only the first call has an effect.
+    ///
+    /// - A cut link holds data until it heals, and makes `connect` hang. A lost segment is
+    ///   retransmitted. Timeouts and keep-alive work as on Linux.
+    /// - A kill resets the host's connections. If it also discards unsynced data, it is a power
+    ///   failure: the machine answers nothing until its restart.
+    /// - A sender blocks when 256 KiB are in flight.
+    pub fn enable_tcp(&mut self, options: TcpOptions) {
+        let TcpOptions { nodes, splits_data } = options;
+        let random = self.random("tcp splits");
+        self.tcp.get_or_insert_with(|| Box::new(Tcp::new(&nodes, splits_data, random)));
+    }
+
+    /// Like [`add_lockstep`](Self::add_lockstep), for a node that consists of ordinary servers
+    /// and knows nothing about messages. Both its stdout and its stderr go to its log.
+    ///
+    /// # Errors
+    /// If the program can't be started, or [`enable_tcp`](Self::enable_tcp) was given no node of
+    /// that name.
+    pub fn add_machine(
+        &mut self,
+        id: NodeId,
+        spec: &HostSpec,
+        kill_loss: CrashLoss,
+    ) -> Result<HostIndex, SpawnError> {
+        self.start_lockstep(id, spec, kill_loss, Stdout::Log)
+    }
+
+    /// Starts the client of the machine `node`: an ordinary program, which receives all messages
+    /// for `node` and sends its own under that name.
+    ///
+    /// It runs on a host of its own, named by [`client_name`], so it outlives the machine's kills.
+    /// Its connections have latency, but no rule applies to them.
+    ///
+    /// # Errors
+    /// If the program can't be started, or [`enable_tcp`](Self::enable_tcp) was given no node of
+    /// that name.
+    pub fn add_machine_client(
+        &mut self,
+        node: &NodeId,
+        spec: &HostSpec,
+    ) -> Result<HostIndex, SpawnError> {
+        let host =
+            self.start_lockstep(client_name(node), spec, CrashLoss::Nothing, Stdout::Messages)?;
+        self.network.set_alias(host, node.clone());
+        Ok(host)
+    }
+
+    /// Resets each open connection for which `select(initiator, acceptor)` is true, at both ends
+    /// at once. Returns the number of connections.
+    pub fn reset_connections(&mut self, select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
+        self.with_tcp(|stack| stack.reset(select)).unwrap_or(0)
+    }
+
+    /// Adds a watcher, which is called for each event of each connection between two hosts.
+    pub fn watch_connections(
+        &mut self,
+        watcher: impl FnMut(Time, &Connection, &ConnectionEvent) + 'static,
+    ) {
+        self.records.connection_watchers.push(Box::new(watcher));
+    }
+
+    /// The totals over all connections. They don't count as messages.
+    pub fn connection_statistics(&self) -> ConnectionStatistics {
+        self.records.connection_statistics
+    }
+
+    /// Whether [`enable_tcp`](Self::enable_tcp) was called.
+    pub fn has_tcp(&self) -> bool {
+        self.tcp.is_some()
+    }
+
+    /// The network of a program that is about to start; `None` if it uses the real machine's.
+    pub(crate) fn network_of(
+        &self,
+        id: &NodeId,
+        stdout: Stdout,
+    ) -> Result<Option<Network>, SpawnError> {
+        let reason = match &self.tcp {
+            None if stdout == Stdout::Messages => return Ok(None),
+            None => "a machine needs a world with TCP enabled".to_owned(),
+            Some(tcp) => match tcp.machines.network_of(id) {
+                Some(network) => return Ok(Some(network)),
+                None => format!(
+                    "it has no address on the simulated network, which is limited to the first \
+                     {MAX_TCP_NODES} nodes that were declared at the start"
+                ),
+            },
+        };
+        Err(SpawnError::System { node: id.clone(), source: io::Error::other(reason) })
+    }
+
+    /// Acts on the connections, if TCP is enabled. Then schedules their timers, and wakes the
+    /// programs whose sockets have changed.
+    pub(crate) fn with_tcp<T>(&mut self, act: impl FnOnce(&mut Stack<'_>) -> T) -> Option<T> {
+        let mut stack = Stack {
+            now: self.clock.now(),
+            tcp: self.tcp.as_deref_mut()?,
+            network: &mut self.network,
+            records: &mut self.records,
+            hosts: &mut self.hosts,
+        };
+        let result = act(&mut stack);
+        let mut woken = Vec::new();
+        while let Some(host) = stack.tcp.woken.pop() {
+            // A paused program takes no step, but its machine still buffers and acknowledges data.
+            if stack.network.endpoint(host).is_paused {
+                stack.collect(host);
+            }
+            woken.push(host);
+        }
+        for (at, timer) in stack.tcp.new_timers.drain(..) {
+            self.timers.plan(at, Timer::Tcp(timer));
+        }
+        for host in woken {
+            self.mark_ready(host);
+        }
+        Some(result)
+    }
+}
