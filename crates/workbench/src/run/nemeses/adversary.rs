@@ -3,7 +3,8 @@
 //! Random faults rarely produce the interleavings that break consensus, and several at once mostly
 //! keep the cluster down. The adversary instead attacks one leader after another, each just as the
 //! previous one returns, so that a majority keeps committing while stale leaders keep reappearing.
-//! It knows nothing about the protocol: `traffic` infers rounds and replies from the messages.
+//! It knows nothing about the protocol: `traffic` infers rounds and replies from the messages, or
+//! from the times and sizes of writes to TCP connections.
 //!
 //! Each attack is an ordinary [`Fault`] (see `attack`), so the run is recorded as a script. The
 //! adversary issues at most one order per nanosecond, which leaves that script no ties to resolve.
@@ -139,12 +140,16 @@ enum Step {
 }
 
 impl Adversary {
-    /// Starts watching the messages of `world`.
+    /// Starts watching the messages and connections of `world`.
     pub(super) fn start(plan: &Plan, world: &mut World) -> Self {
         let mut random = Random::derive(plan.seed, "nemesis adversary");
         let traffic = Rc::new(RefCell::new(Traffic::new(&plan.nodes, DEFAULT_FAILOVER)));
         let watched = Rc::clone(&traffic);
         world.watch(move |event| watched.borrow_mut().observe(event));
+        let watched = Rc::clone(&traffic);
+        world.watch_connections(move |now, connection, event| {
+            watched.borrow_mut().observe_connection(now, connection, *event);
+        });
         let max_wait = MAX_WAIT.min(plan.time_limit.saturating_sub(plan.liveness) / 4).max(TICK);
         let first = Time::ZERO + plan.nemesis_delay;
         Self {

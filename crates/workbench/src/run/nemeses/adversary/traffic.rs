@@ -5,6 +5,8 @@
 //! - A message is *novel* if its sender has not sent its [`Kind`] for a while. Heartbeats are not
 //!   novel; a request for votes is, and so is each vote.
 //!
+//! Each write to a TCP connection counts as a message, of which only the size is known.
+//!
 //! A wrong inference only makes an attack less effective. It never affects a verdict.
 
 use std::hash::BuildHasher;
@@ -13,12 +15,14 @@ use std::{fmt, mem};
 
 use glomers_node::Time;
 use glomers_protocol::{NodeId, RawValue};
-use glomers_world::{MessageEnd, MessageEvent};
+use glomers_world::{Connection, ConnectionEvent, MessageEnd, MessageEvent, Side};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::de::{Deserializer, MapAccess, Visitor};
 
 /// Messages that are this close together count as simultaneous.
 const INSTANT: Duration = Duration::from_millis(2);
+/// How long a server may take to reply on a connection. It may have to sync a file first.
+const REPLY_TIME: Duration = Duration::from_millis(15);
 
 /// A hash of a message's type and its true flags, such as `granted`. If the types seen so far don't
 /// tell messages apart, it includes the approximate size.
@@ -38,9 +42,16 @@ pub(super) struct Traffic {
     memory: Duration,
     /// The first few distinct types, hashed.
     types: Vec<u64>,
-    /// The requests in flight, by message number.
-    requests: FxHashMap<u64, Kind>,
+    /// The requests in flight.
+    requests: FxHashMap<Carrier, Kind>,
     signals: Vec<Signal>,
+}
+
+/// What carries a request: the message with this number, or one direction of a connection.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Carrier {
+    Message(u64),
+    Connection(u64, Side),
 }
 
 struct Node {
@@ -96,25 +107,64 @@ impl Traffic {
     }
 
     pub(super) fn observe(&mut self, event: &MessageEvent<'_>) {
-        let index = |id: &NodeId| self.nodes.iter().position(|node| node.id == *id);
-        match (index(event.src).zip(index(event.dest)), event.end) {
-            (Some((src, dest)), MessageEnd::Sent) if src != dest => self.sent(src, dest, event),
-            (Some((src, dest)), MessageEnd::Delivered) => {
-                if let Some(kind) = self.requests.remove(&event.message) {
-                    self.nodes[dest].received[src] = Some((event.time, kind));
-                }
+        let Some(link) = self.link(event.src, event.dest) else { return };
+        let carrier = Carrier::Message(event.message);
+        match event.end {
+            MessageEnd::Sent => {
+                let shape = Shape::of(event.body);
+                let kind = self.kind(&shape, event.body.len());
+                let reply_time = if shape.is_reply { Duration::MAX } else { INSTANT };
+                self.sent(event.time, link, carrier, kind, reply_time);
             }
-            _ => {}
+            MessageEnd::Delivered => self.delivered(event.time, link, carrier),
         }
     }
 
-    fn sent(&mut self, src: usize, dest: usize, event: &MessageEvent<'_>) {
-        let now = event.time;
-        let shape = Shape::of(event.body);
-        let kind = self.kind(&shape, event.body.len());
+    pub(super) fn observe_connection(
+        &mut self,
+        now: Time,
+        connection: &Connection,
+        event: ConnectionEvent,
+    ) {
+        let (ConnectionEvent::Sent { from, .. } | ConnectionEvent::Delivered { from, .. }) = event
+        else {
+            return;
+        };
+        let Some(link) = self.link(connection.host(from), connection.host(from.peer())) else {
+            return;
+        };
+        let carrier = Carrier::Connection(connection.number, from);
+        if let ConnectionEvent::Sent { bytes, .. } = event {
+            self.sent(now, link, carrier, Kind(size_class(bytes as usize).into()), REPLY_TIME);
+        } else {
+            self.delivered(now, link, carrier);
+        }
+    }
+
+    /// The indexes of a sender and a receiver, if they are two different nodes.
+    fn link(&self, src: &NodeId, dest: &NodeId) -> Option<(usize, usize)> {
+        let index = |id: &NodeId| self.nodes.iter().position(|node| node.id == *id);
+        index(src).zip(index(dest)).filter(|(src, dest)| src != dest)
+    }
+
+    fn delivered(&mut self, now: Time, (src, dest): (usize, usize), carrier: Carrier) {
+        if let Some(kind) = self.requests.remove(&carrier) {
+            self.nodes[dest].received[src] = Some((now, kind));
+        }
+    }
+
+    /// Handles a message, which is a reply if a request from `dest` arrived within `reply_time`.
+    fn sent(
+        &mut self,
+        now: Time,
+        (src, dest): (usize, usize),
+        carrier: Carrier,
+        kind: Kind,
+        reply_time: Duration,
+    ) {
         let node = &mut self.nodes[src];
         let is_recent = |at: Time| now.since(at) <= INSTANT;
-        let request = node.received[dest].filter(|(at, _)| shape.is_reply || is_recent(*at));
+        let request = node.received[dest].filter(|(at, _)| now.since(*at) <= reply_time);
         if let Some((_, request)) = request {
             if self.is_novel(src, hash((kind, request)), now) {
                 self.signals.push(Signal::Reply { src, dest, request });
@@ -125,7 +175,7 @@ impl Traffic {
         let is_repeated =
             previous.is_some_and(|(at, same, to)| is_recent(at) && same == kind && to != dest);
         let is_round = is_repeated || self.nodes.len() == 2;
-        self.requests.insert(event.message, kind);
+        self.requests.insert(carrier, kind);
         self.nodes.iter_mut().for_each(|node| node.activity *= 0.9);
         self.nodes[src].activity += if is_round { 1.0 } else { 0.1 };
         if is_round && self.is_novel(src, kind.0, now) {
@@ -139,9 +189,7 @@ impl Traffic {
         if self.types.len() < READABLE && !self.types.contains(&shape.type_hash) {
             self.types.push(shape.type_hash);
         }
-        // Four classes for each doubling of the size.
-        let size_class = (size as u128 + 1).saturating_pow(4).ilog2();
-        let size_class = if self.types.len() < READABLE { size_class } else { 0 };
+        let size_class = if self.types.len() < READABLE { size_class(size) } else { 0 };
         Kind(hash((shape.type_hash, shape.flags_hash, size_class)))
     }
 
@@ -149,6 +197,11 @@ impl Traffic {
         let before = self.nodes[node].sent.insert(kind, now);
         before.is_none_or(|before| now.since(before) >= self.memory)
     }
+}
+
+/// Four classes for each doubling of the size.
+fn size_class(size: usize) -> u32 {
+    (size as u128 + 1).saturating_pow(4).ilog2()
 }
 
 /// Hashes are only compared with each other, so they may differ between platforms.
@@ -200,9 +253,26 @@ mod tests {
     /// Three nodes, on which each message is delivered as it is sent.
     struct Cluster(Traffic, u64);
 
+    /// How a [`Cluster`] sends a body.
+    type Transport = fn(&mut Cluster, u64, usize, &[usize], &str) -> Vec<Signal>;
+
     impl Cluster {
         fn new() -> Self {
             Self(Traffic::new(&numbered_nodes(3), Duration::from_millis(500)), 0)
+        }
+
+        fn write(&mut self, ms: u64, src: usize, dests: &[usize], body: &str) -> Vec<Signal> {
+            let (ids, now) = (numbered_nodes(3), Time::ZERO + Duration::from_millis(ms));
+            let (from, bytes) = (Side::Initiator, body.len() as u32);
+            for dest in dests {
+                let (initiator, acceptor) = ((ids[src].clone(), 40_000), (ids[*dest].clone(), 80));
+                let connection = Connection::new((3 * src + dest) as u64, initiator, acceptor);
+                let sent = ConnectionEvent::Sent { from, bytes, hash: 0 };
+                for event in [sent, ConnectionEvent::Delivered { from, bytes }] {
+                    self.0.observe_connection(now, &connection, event);
+                }
+            }
+            self.0.take_signals()
         }
 
         fn send(&mut self, ms: u64, src: usize, dests: &[usize], body: &str) -> Vec<Signal> {
@@ -228,25 +298,30 @@ mod tests {
 
     /// Heartbeats of n0, then an election of n1.
     #[track_caller]
-    fn check_election(heartbeat: &str, ack: &str, request_vote: &str, vote: &str) {
+    fn check_election(send: Transport, heartbeat: &str, ack: &str, request_vote: &str, vote: &str) {
         let mut cluster = Cluster::new();
         for ms in (0..1000).step_by(100) {
-            let signals = [cluster.send(ms, 0, &[1, 2], heartbeat), cluster.send(ms, 2, &[0], ack)];
+            let signals = [
+                send(&mut cluster, ms, 0, &[1, 2], heartbeat),
+                send(&mut cluster, ms, 2, &[0], ack),
+            ];
             assert_eq!(signals.concat().len(), if ms == 0 { 2 } else { 0 }, "at {ms} ms");
         }
         assert_eq!(cluster.0.coordinator(|_| true).0, 0);
-        let [Signal::Round { node: 1, kind }] = cluster.send(1200, 1, &[0, 2], request_vote)[..]
+        let [Signal::Round { node: 1, kind }] =
+            send(&mut cluster, 1200, 1, &[0, 2], request_vote)[..]
         else {
             panic!("the election is not a novel round")
         };
         let reply = Signal::Reply { src: 2, dest: 1, request: kind };
-        assert_eq!(cluster.send(1201, 2, &[1], vote), [reply]);
+        assert_eq!(send(&mut cluster, 1201, 2, &[1], vote), [reply]);
         assert_eq!(cluster.0.coordinator(|node| node != 0).0, 1);
     }
 
     #[test]
     fn an_election_stands_out_from_heartbeats() {
         check_election(
+            Cluster::send,
             r#"{"type":"append","msg_id":1}"#,
             r#"{"type":"append_ok","in_reply_to":1}"#,
             r#"{"type":"vote","msg_id":1}"#,
@@ -257,6 +332,8 @@ mod tests {
     #[test]
     fn sizes_and_times_are_enough() {
         let opaque = |size| format!(r#"{{"type":"raft","data":"{}"}}"#, "x".repeat(size));
-        check_election(&opaque(90), &opaque(20), &opaque(50), &opaque(20));
+        for send in [Cluster::send, Cluster::write] {
+            check_election(send, &opaque(90), &opaque(20), &opaque(50), &opaque(20));
+        }
     }
 }
