@@ -40,10 +40,18 @@ export function decode(buffer) {
   operations.f = column(Uint16Array, bars);
   messages.fate = column(Uint8Array, count);
   operations.outcome = column(Uint8Array, bars);
+  if (head.sizes) separateData(messages, head.sizes);
   messages.blocks = latestEnds(messages.end);
   operations.blocks = latestEnds(operations.end);
   const bands = bandsOf(head);
   return { head, messages, operations, bands, periods: periodsOf(bands, head.hosts), gaps: gapsOf(head) };
+}
+
+/// Marks the rows that are data of a connection. Such a row has `bytes` and the index of a `connection`, and no number.
+function separateData(messages, sizes) {
+  messages.bytes = Uint32Array.from(sizes);
+  messages.connection = Uint32Array.from(messages.number);
+  messages.number = messages.number.map((number, row) => (sizes[row] > 0 ? NaN : number));
 }
 
 /// The latest end time in each block of rows; infinity if a row has not ended.
@@ -108,13 +116,15 @@ export function gapsOf({ kept = [], start_ns, end_ns }) {
   return gaps;
 }
 
-/// Faults as bands: from the event that begins one to the event that ends it, or to the end of the run.
+/// Faults as bands: from the event that begins one to the event that ends it, or to the end of the run. A partition has
+/// the links that it has `cut`, as pairs of sender and receiver.
 export function bandsOf(head) {
   const open = new Map();
   const bands = [];
   const begin = (key, event, name, host) => {
     if (open.has(key)) return;
     const band = { from: event.time_ns, to: head.end_ns, fromOrder: event.order, toOrder: NEVER, name, host };
+    if (event.cut) band.cut = event.cut;
     open.set(key, band);
     bands.push(band);
   };

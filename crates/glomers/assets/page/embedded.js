@@ -37,10 +37,8 @@ function jsonOf(name) {
 
 export const ask = (path) => answerOf(path, { bytesOf, textOf, jsonOf });
 
-/// Sends the selected time and message to the embedding page, if there is one.
-export function publish(chosen) {
-  if (parent !== window) parent.postMessage(chosen, "*");
-}
+/// The window that shows this page in a frame, or null.
+export const embedder = () => (parent === window ? null : parent);
 
 const missing = () => new Response("", { status: 404 });
 const json = (value) => new Response(JSON.stringify(value));

@@ -10,7 +10,7 @@ export function lanesOf({ head, messages }, splitsClients, hidden) {
   const { hosts } = head;
   const active = new Uint8Array(hosts.length);
   for (let row = 0; row < messages.src.length; row++) active[messages.src[row]] = active[messages.dest[row]] = 1;
-  const rank = { node: 0, service: 1, client: 2, unknown: 3 };
+  const rank = { node: 0, service: 1, "client-program": 2, client: 3, unknown: 4 };
   const isShown = (host) =>
     !hidden.has(host) && (splitsClients || hosts[host].role !== "client") && !(hosts[host].role === "client" && hidden.has("clients")) &&
     (hosts[host].role === "node" || active[host] === 1);

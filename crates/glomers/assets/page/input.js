@@ -4,7 +4,7 @@ import { LEFT } from "./lanes.js";
 
 /// `viewOf()` returns the time axis, and `actions` maps keys to functions. `click(name, x, y)` reports a click on a
 /// pane. `hover(name, x, y)` reports the pointer, or null when it leaves. `choose(range)` reports a time range while it
-/// is being selected, and null at the end.
+/// is being selected, and null at the end. Dragging along the axis counts as clicks, and dragging elsewhere pans.
 export function listen(root, canvases, { viewOf, actions, click, hover, choose }) {
   const panes = root.querySelector("[data-part=panes]");
   const pointers = new Map();
@@ -36,6 +36,7 @@ export function listen(root, canvases, { viewOf, actions, click, hover, choose }
       pointers.set(event.pointerId, event.offsetX);
       if (other !== undefined) viewOf().zoom(Math.max(10, Math.abs(before - other)) / Math.max(10, Math.abs(event.offsetX - other)), share(event));
       else if (brush !== null) choose(range(event));
+      else if (name === "axis") click(name, event.offsetX, event.offsetY);
       else if (moved > 3) viewOf().pan((before - event.offsetX) / (canvas.clientWidth - LEFT));
     });
     canvas.addEventListener("pointerleave", () => hover(null));

@@ -1,6 +1,7 @@
 // The space-time diagram: one lane per host and one arrow per message, or densities if there are too many messages.
 
 import { DELIVERED, FIRST_REASON, IN_FLIGHT } from "./data.js";
+import { typeOf } from "./describe.js";
 import { largest, strength } from "./detail.js";
 
 export const LEFT = 92;
@@ -118,7 +119,7 @@ function drawArrows({ context, width, colors }, { run, view, lanes, marks }, row
     else if (rows.length < 800) drawHead(context, fromX, fromY, toX, toY);
     if (rows.length <= MAX_LABELS && !(marks && !mark)) {
       const reason = fate >= FIRST_REASON ? ` ✕ ${head.reasons[fate - FIRST_REASON]}` : "";
-      drawLabel(context, width, taken, head.kinds[messages.kind[row]] + reason, (fromX + toX) / 2, (fromY + toY) / 2);
+      drawLabel(context, width, taken, typeOf(run, row) + reason, (fromX + toX) / 2, (fromY + toY) / 2);
     }
   }
   context.globalAlpha = 1;

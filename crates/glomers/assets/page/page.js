@@ -1,47 +1,73 @@
-// The run page: loads the run's data, draws its panes on one time axis, and handles pointer, keyboard and filter.
+// The run page: loads the run's data, draws its panes on one time axis, and keeps one time and one selection for the
+// panes and the cluster view.
 
-import { eventsOf, lastIndex, relatives, stateAt } from "./causality.js";
+import { eventsOf, relatives, stateAt } from "./causality.js";
 import { showChecker } from "./checker.js";
-import { FIRST_REASON, DELIVERED, OUTCOMES, decode, eachBetween, labelOf, lowerBound, plain } from "./data.js";
+import { Cluster } from "./cluster.js";
+import { drawConnections, factsOf, heightOfRoutes, listConnections, routeOf, routesOf } from "./connections.js";
+import { decode, eachBetween, plain } from "./data.js";
+import { operationOf, timesOf, titleOf } from "./describe.js";
 import { Selection } from "./detail.js";
+import { colorsOf, definitions, make, prepare } from "./elements.js";
+import { find } from "./faults.js";
 import { fill, hiddenHosts, lanesOf, passing, searchBodies } from "./filter.js";
+import { listenToParent, send } from "./frame.js";
 import { listen } from "./input.js";
-import { LEFT, drawLanes, heightOf, rowAt } from "./lanes.js";
+import { LEFT, drawLanes, heightOf } from "./lanes.js";
 import { follow } from "./live.js";
+import { drawLogs, heightOfLogs, readLogs } from "./logs.js";
+import { hintOf, under } from "./pointing.js";
 import { drawMoment, showHistory, showLogs } from "./records.js";
-import { drawAxis, drawLatency, drawOperations, drawRate, rowHeight } from "./series.js";
-import { ask, publish } from "./source.js";
+import { drawAxis, drawLatency, drawOperations, drawRate } from "./series.js";
+import { ask } from "./source.js";
 import { View, timeText } from "./view.js";
+
+/// During playback, the panes follow at this interval, in milliseconds.
+const FOLLOW_MS = 250;
+const NO_SELECTION = { selected: null, operation: null, connection: null, marks: null, related: null };
 
 const root = document.getElementById("explorer");
 const part = (name) => root.querySelector(`[data-part="${name}"]`);
 const address = root.dataset.run;
 /// The numbers of the trail's messages.
 const trailMessages = new Set(root.dataset.trail.split(" ").filter((number) => number !== "").map(Number));
-const pane = { marks: null, related: null, selected: null, operation: null, cursor: 0, rows: null, range: null, isTrail: false };
+const pane = { ...NO_SELECTION, cursor: 0, rows: null, range: null, isTrail: false, logs: new Map() };
 const canvases = {};
 let events = null;
 let [records, logs, bodies] = [null, null, { numbers: null, sentence: "" }];
-let isDrawing = false;
+let [isDrawing, drawnAt] = [false, 0];
+const cluster = new Cluster(part("cluster"), part, { moved, chooseMessage: selectMessage, clear: clearSelection });
+const showConnections = listConnections(part, selectConnection);
 
 async function read() {
   const answer = await ask(`/data/${address}`);
   if (!answer.ok) throw new Error(`the server returned status ${answer.status}`);
   const run = decode(await answer.arrayBuffer());
   const before = pane.view;
-  Object.assign(pane, { run, view: new View(run.head.end_ns, draw, run.head.start_ns), shade, marks: null, related: null, selected: null, operation: null });
+  Object.assign(pane, { run, view: new View(run.head.end_ns, draw, run.head.start_ns), shade, routes: routesOf(run.head), ...NO_SELECTION });
   pane.trail = trailMessages.size ? rowsOf(trailMessages) : [];
   // A full view follows a live run; a zoomed view stays put.
   if (before && before.to - before.from < before.length) pane.view.show(before.from, before.to);
   Object.assign(pane, rowsOfClients(run.operations));
-  events = null;
+  events = eventsOf(run.messages);
   fill(part, run.head);
   applyFilter();
+  part("body").hidden = part("cluster").hidden = false;
+  cluster.load(run, events, pane.trail);
+  showConnections(run);
+  // The list of logs reports a log that can't be read.
+  readLogs(part("log").options, run.head).then(showTimedLogs, () => {});
   const { messages, operations, events: others } = run.head.omitted;
   const omitted = messages + operations + others;
   const note = omitted ? `This run is too large to draw in full. Omitted: ${messages} messages, ${operations} operations, ${others} events. ` : "";
   const isRunning = root.dataset.state === "running";
   setStatus(`${note}${run.head.trouble && !isRunning ? `The drawing is incomplete: ${plain(run.head.trouble)}` : ""}`);
+}
+
+function showTimedLogs(timed) {
+  pane.logs = timed;
+  cluster.showLogs(timed);
+  draw();
 }
 
 /// The rows of messages, by their numbers.
@@ -58,12 +84,12 @@ function setStatus(sentence) {
 }
 
 async function start() {
+  for (const canvas of part("panes").querySelectorAll("canvas")) canvases[canvas.dataset.part] = canvas;
   await read();
-  for (const name of ["axis", "latency", "rate", "operations", "lanes"]) canvases[name] = part(name);
   const actions = {
     "+": () => pane.view.zoom(0.7), "=": () => pane.view.zoom(0.7), "-": () => pane.view.zoom(1 / 0.7),
     ArrowLeft: () => pane.view.pan(-0.15), ArrowRight: () => pane.view.pan(0.15), Home: showAll, t: showTrail,
-    ",": () => step(false), ".": () => step(true), Escape: clearSelection,
+    ",": () => cluster.step(false, pane.isVisible), ".": () => cluster.step(true, pane.isVisible), Escape: clearSelection,
   };
   const choose = (range) => {
     pane.range = range;
@@ -79,12 +105,12 @@ async function start() {
   });
   new ResizeObserver(draw).observe(root);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", draw);
-  part("body").hidden = false;
   logs = showLogs(part, () => pane.run.head.start_ns, setCursor);
+  moved(cluster.time, false);
   followHash();
-  draw();
-  showState();
   performance.mark("drawn");
+  const { start_ns, end_ns, hosts } = pane.run.head;
+  send("ready", { start: start_ns, end: end_ns, nodes: hosts.filter(({ role }) => role === "node").map(({ name }) => name) });
   const failed = (error) => (part("history-count").textContent = `The history can't be read: ${error.message}.`);
   records = await showHistory(part, address, chooseEntry).catch(failed);
   records?.reveal?.(pane.cursor);
@@ -106,7 +132,7 @@ function chooseEntry({ index, time }) {
 /// Highlights the operation with a history index, without moving the view.
 function highlight(index) {
   const bar = index === null ? null : barOf(index);
-  Object.assign(pane, { operation: bar, selected: null, marks: null, related: null });
+  select({ operation: bar });
   draw();
 }
 
@@ -184,16 +210,12 @@ function draw() {
   isDrawing = true;
   requestAnimationFrame(() => {
     isDrawing = false;
-    const begun = performance.now();
-    const styles = getComputedStyle(root);
-    const colors = {};
-    for (const name of ["text", "muted", "grid", "paper", "ok", "info", "fail", "fault", "cause", "consequence"]) {
-      colors[name] = styles.getPropertyValue(`--${name}`).trim();
-    }
-    colors.open = colors.info;
-    pane.colors = colors;
+    const begun = (drawnAt = performance.now());
+    const colors = (pane.colors = colorsOf(root));
     const paint = (name, height, drawPane) => {
-      const canvas = prepare(canvases[name], height, colors);
+      canvases[name].hidden = height === 0;
+      if (height === 0) return null;
+      const canvas = prepare(canvases[name], canvases[name].parentElement.clientWidth, height, colors);
       const result = drawPane(canvas, { ...pane, selected: pane.operation });
       const x = LEFT + pane.view.x(pane.cursor, canvas.width - LEFT);
       if (x >= LEFT) {
@@ -215,25 +237,11 @@ function draw() {
     paint("latency", 110, drawLatency);
     paint("rate", 64, drawRate);
     paint("operations", Math.min(Math.max(24, 18 * pane.rowCount + 4), 160), drawOperations);
+    paint("connections", heightOfRoutes(pane.routes), drawConnections);
+    paint("logged", heightOfLogs(pane.logs), drawLogs);
     pane.rows = paint("lanes", heightOf(pane.laneNames.length), drawLanes);
     performance.measure("frame", { start: begun, end: performance.now() });
   });
-}
-
-/// Clears a canvas, and sizes it for the screen's resolution.
-function prepare(element, height, colors) {
-  const width = element.parentElement.clientWidth;
-  const scale = window.devicePixelRatio || 1;
-  const [wide, tall] = [Math.round(width * scale), Math.round(height * scale)];
-  if (element.width !== wide || element.height !== tall) {
-    [element.width, element.height] = [wide, tall];
-    element.style.height = `${height}px`;
-  }
-  const context = element.getContext("2d");
-  context.setTransform(scale, 0, 0, scale, 0, 0);
-  context.clearRect(0, 0, width, height);
-  const rgb = (color) => [1, 3, 5].map((at) => parseInt(color.slice(at, at + 2), 16));
-  return { context, width, height, colors, rgb };
 }
 
 /// Faults as bands behind a pane.
@@ -250,20 +258,17 @@ function shade(context, height) {
 }
 
 function setCursor(time) {
-  pane.cursor = Math.min(Math.max(time, pane.view.start), pane.view.end);
-  pane.view.reveal(pane.cursor);
-  draw();
-  showState();
+  cluster.seek(time);
+  moved(time, false);
 }
 
-/// Moves the cursor to the next or previous send or delivery.
-function step(forward) {
-  events ??= eventsOf(pane.run.messages);
-  const { messages } = pane.run;
-  const time = (event) => (event % 2 === 1 ? messages.end : messages.sent)[Math.floor(event / 2)];
-  const at = lastIndex(events, (event) => (forward ? time(event) <= pane.cursor : time(event) < pane.cursor));
-  const event = events[forward ? at + 1 : at];
-  if (event !== undefined) setCursor(time(event));
+/// Follows the time of the cluster view. During playback, only panes that are on the screen follow.
+function moved(time, isPlaying) {
+  pane.cursor = Math.min(Math.max(time, pane.view.start), pane.view.end);
+  if (isPlaying && (performance.now() - drawnAt < FOLLOW_MS || part("panes").getBoundingClientRect().top > innerHeight)) return;
+  pane.view.reveal(pane.cursor);
+  draw();
+  if (!isPlaying) showState();
 }
 
 function showState() {
@@ -271,57 +276,42 @@ function showState() {
   drawMoment(part("state"), pane.run, pane.cursor, inFlight, faults);
   records?.reveal?.(pane.cursor);
   logs?.reveal(pane.cursor);
-  publish({ time: pane.cursor, message: pane.selected === null ? null : linkOf(pane.selected) });
 }
 
-/// Identifies a message for the embedding page.
-function linkOf(row) {
-  const { messages, head } = pane.run;
-  const name = (host) => head.hosts[host].name;
-  return { type: head.kinds[messages.kind[row]], from: name(messages.src[row]), to: name(messages.dest[row]), sent: messages.sent[row] };
+/// Replaces the selection.
+function select(selection) {
+  Object.assign(pane, NO_SELECTION, selection);
+  relate();
+  cluster.showMessage(pane.selected);
 }
 
-/// Shows name-value pairs in the inspector, as text and never as markup.
 function inspect(title, pairs) {
-  const heading = Object.assign(document.createElement("h3"), { textContent: title });
-  const list = document.createElement("dl");
-  for (const [name, text] of pairs.filter(([, text]) => text !== null && text !== undefined)) {
-    list.append(Object.assign(document.createElement("dt"), { textContent: name }), Object.assign(document.createElement("dd"), { textContent: plain(String(text)) }));
-  }
-  part("inspector").replaceChildren(heading, list);
+  part("inspector").replaceChildren(make("h3", "", title), definitions(pairs.map(([name, value]) => [name, typeof value === "string" ? plain(value) : value])));
 }
 
 async function selectMessage(row) {
-  const { messages, head } = pane.run;
-  events ??= eventsOf(messages);
-  Object.assign(pane, { selected: row, operation: null, marks: relatives(messages, events, row) });
-  relate();
-  history.replaceState(null, "", `#m${messages.number[row]}`);
-  setCursor(messages.sent[row]);
-  const fate = messages.fate[row];
-  const ended = fate === DELIVERED ? "delivered" : fate >= FIRST_REASON ? `dropped: ${head.reasons[fate - FIRST_REASON]}` : "in flight at the end";
+  const { run, run: { messages, head } } = pane;
+  select({ selected: row, marks: relatives(messages, events, row) });
   const counts = [0, 0, 0, 0];
   for (const mark of pane.marks) counts[mark]++;
-  const pairs = [["fate", ended], ["sent", timeText(messages.sent[row], 6)], ["ended", fate ? timeText(messages.end[row], 6) : null], ["took", fate ? timeText(messages.end[row] - messages.sent[row]) : null], ["causes", counts[1]], ["effects", counts[2]]];
-  const title = `${head.kinds[messages.kind[row]]} from ${labelOf(head.hosts[messages.src[row]])} to ${labelOf(head.hosts[messages.dest[row]])}`;
+  const [title, pairs] = [titleOf(run, row), [...timesOf(run, row), ["causes", counts[1]], ["effects", counts[2]]]];
+  if (messages.bytes?.[row]) return inspect(title, [...pairs, ["connection", routeOf(head, head.connections[messages.connection[row]])]]);
+  history.replaceState(null, "", `#m${messages.number[row]}`);
   inspect(title, pairs);
   const answer = await ask(`/detail/${address}?message=${messages.number[row]}`);
-  if (!answer.ok || pane.selected !== row) return;
-  const { body, claimed_src: claimed } = await answer.json();
+  const { body, claimed_src: claimed } = answer.ok ? await answer.json() : {};
+  if (body === undefined || pane.selected !== row) return;
   inspect(title, [...pairs, ["claimed sender", claimed], ["body", body]]);
+  cluster.showBody(plain(body));
 }
 
 async function selectOperation(bar, time = pane.run.operations.start[bar]) {
-  const { operations, head } = pane.run;
-  Object.assign(pane, { selected: null, marks: null, related: null, operation: bar });
+  const { operations } = pane.run;
+  select({ operation: bar });
   history.replaceState(null, "", `#op${operations.index[bar]}`);
-  const isOpen = Number.isNaN(operations.end[bar]);
   setCursor(time);
-  const pairs = [["outcome", OUTCOMES[operations.outcome[bar]]], ["invoked", timeText(operations.start[bar], 6)], ["took", isOpen ? null : timeText(operations.end[bar] - operations.start[bar])]];
-  const process = operations.process[bar] < 0 ? "the nemesis" : `client ${operations.process[bar]}`;
-  // Findings refer to an operation by the index of its invocation or of its completion.
-  const entries = isOpen ? `operation ${operations.index[bar]}` : `history entries ${operations.index[bar]} and ${operations.endIndex[bar]}`;
-  const title = `${head.functions[operations.f[bar]]} by ${process} (${entries})`;
+  const { name, entries, outcome, took } = operationOf(pane.run, bar);
+  const [title, pairs] = [`${name} (${entries})`, [["outcome", outcome], ["invoked", timeText(operations.start[bar], 6)], ["took", took]]];
   inspect(title, pairs);
   const answer = await ask(`/detail/${address}?operation=${operations.index[bar]}`);
   if (!answer.ok || pane.operation !== bar) return;
@@ -329,8 +319,14 @@ async function selectOperation(bar, time = pane.run.operations.start[bar]) {
   inspect(title, [...pairs, ["value", value], ["result", result], ["error", error]]);
 }
 
+function selectConnection(connection, time = connection.holds[0]?.[0] ?? connection.opened_ns) {
+  select({ connection });
+  setCursor(time);
+  inspect(`Connection ${routeOf(pane.run.head, connection)}`, factsOf(pane.run.head, connection));
+}
+
 function clearSelection() {
-  Object.assign(pane, { selected: null, operation: null, marks: null, related: null });
+  select({});
   part("inspector").replaceChildren();
   draw();
 }
@@ -361,13 +357,13 @@ function followHash() {
     pane.view.show(operations.start[bar] - 2 * length, operations.start[bar] + 3 * length);
     selectOperation(bar);
   }
-  root.scrollIntoView();
+  part(kind === "op" ? "timeline" : "cluster").scrollIntoView();
 }
 
 function missing(sentence) {
   const isCut = pane.run.head.trouble || Object.values(pane.run.head.omitted).some((count) => count > 0);
   setStatus(`${sentence}${isCut ? ", or it was omitted from the drawing" : ""}.`);
-  root.scrollIntoView();
+  part("timeline").scrollIntoView();
 }
 
 /// Shows only the messages of one node, and its log.
@@ -385,42 +381,22 @@ function openHost(encoded) {
   logs.open(name);
   setStatus(`Only messages from and to ${name} are shown.`);
   draw();
-  root.scrollIntoView();
-}
-
-/// Hit-tests a point of a pane. Returns its time, and the message row or operation bar there, if any.
-function under(name, x, y) {
-  const { view, run: { operations } } = pane;
-  const width = canvases[name].parentElement.clientWidth;
-  const time = view.time(Math.max(0, x - LEFT), width - LEFT);
-  const row = name === "lanes" && pane.rows ? rowAt(pane, pane.rows, width, x, y) : null;
-  let bar = null;
-  if (name === "operations") {
-    const tall = rowHeight(canvases[name].clientHeight, pane.rowCount);
-    const near = (3 * (view.to - view.from)) / width;
-    eachBetween(operations.start, operations.end, operations.blocks, time - near, time + near, (other) => {
-      if (pane.rowsOf[other] === Math.floor((y - 2) / tall)) bar = other;
-    });
-  } else if (name === "latency") {
-    const next = lowerBound(operations.start, time);
-    const away = (other) => Math.abs(view.x(operations.start[other] - time + view.from, width - LEFT));
-    const near = [next - 1, next].filter((other) => other >= 0 && other < operations.count && away(other) < 5);
-    bar = near.sort((left, right) => away(left) - away(right))[0] ?? null;
-  }
-  return { time, row, bar };
+  part("timeline").scrollIntoView();
 }
 
 function click(name, x, y) {
-  const { time, row, bar } = under(name, x, y);
+  const { time, row, bar, connection, logged } = under(pane, canvases[name], x, y);
+  if (logged) logs.open(pane.run.head.hosts[logged.host].name);
   if (row !== null) selectMessage(row);
   else if (bar !== null) selectOperation(bar);
-  else setCursor(time);
+  else if (connection) selectConnection(connection, time);
+  else setCursor(logged?.time ?? time);
 }
 
 /// Shows a tooltip for the item under the pointer.
 function hover(name, x, y) {
   const hint = part("hint");
-  const text = name ? hintOf(name, x, y) : "";
+  const text = name ? hintOf(pane, canvases[name], x, y) : "";
   hint.hidden = text === "";
   if (hint.hidden) return;
   hint.textContent = plain(text);
@@ -429,24 +405,11 @@ function hover(name, x, y) {
   hint.style.transform = `translate(${Math.max(0, left)}px, ${canvases[name].offsetTop + y + 16}px)`;
 }
 
-function hintOf(name, x, y) {
-  if (x < LEFT) return "";
-  const { run: { head, messages, operations, periods } } = pane;
-  const { time, row, bar } = under(name, x, y);
-  if (row !== null) {
-    const fate = messages.fate[row];
-    const took = timeText(messages.end[row] - messages.sent[row]);
-    const ended = fate === DELIVERED ? `arrived after ${took}` : fate >= FIRST_REASON ? `dropped: ${head.reasons[fate - FIRST_REASON]}` : "in flight at the end";
-    return `${head.kinds[messages.kind[row]]}\n${labelOf(head.hosts[messages.src[row]])} → ${labelOf(head.hosts[messages.dest[row]])}, ${ended}`;
-  }
-  if (bar !== null) {
-    const took = Number.isNaN(operations.end[bar]) ? "" : ` after ${timeText(operations.end[bar] - operations.start[bar])}`;
-    return `${head.functions[operations.f[bar]]} by ${operations.process[bar] < 0 ? "the nemesis" : `client ${operations.process[bar]}`}\n${OUTCOMES[operations.outcome[bar]]}${took}`;
-  }
-  const period = name === "axis" ? periods.find(({ from, to }) => from <= time && time <= to) : null;
-  return period ? `${period.text}\n${timeText(period.from)} to ${timeText(period.to)}` : "";
-}
-
+listenToParent({
+  host: ({ faults }) => cluster.offerFaults(Boolean(faults)),
+  open: ({ time, play, message }) => pane.run && cluster.open(message ? find(pane.run, message) : null, time ?? undefined, Boolean(play)),
+});
 start().catch((error) => {
   part("status").textContent = `The run can't be drawn: ${error.message}. Its files are listed below.`;
+  send("ready", { start: 0, end: 0, nodes: [] });
 });

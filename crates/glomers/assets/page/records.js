@@ -2,6 +2,8 @@
 
 import { lastPassing } from "./causality.js";
 import { labelOf } from "./data.js";
+import { typeOf } from "./describe.js";
+import { definitions, make } from "./elements.js";
 import { Lines, endOf } from "./lines.js";
 import { List } from "./list.js";
 import { ask } from "./source.js";
@@ -127,9 +129,9 @@ export function showLogs(part, startOf, choose) {
 
 /// The state at a moment, as name-value pairs: dead and paused nodes, network faults, and messages in flight.
 export function momentOf(run, inFlight, faults) {
-  const { hosts, kinds } = run.head;
+  const { hosts } = run.head;
   const { messages } = run;
-  const list = inFlight.slice(0, 12).map((row) => `${kinds[messages.kind[row]]} ${labelOf(hosts[messages.src[row]])}→${labelOf(hosts[messages.dest[row]])}`);
+  const list = inFlight.slice(0, 12).map((row) => `${typeOf(run, row)} ${labelOf(hosts[messages.src[row]])}→${labelOf(hosts[messages.dest[row]])}`);
   if (inFlight.length > list.length) list.push(`${inFlight.length - list.length} more`);
   const of = (name) => faults.filter((fault) => fault.host !== undefined && fault.name === name).map(({ host }) => hosts[host].name);
   const rules = faults.filter(({ host }) => host === undefined).map(({ name }) => name);
@@ -138,10 +140,6 @@ export function momentOf(run, inFlight, faults) {
 }
 
 export function drawMoment(element, run, time, inFlight, faults) {
-  const heading = Object.assign(document.createElement("strong"), { textContent: `At ${timeText(time, 6)}` });
-  const pairs = document.createElement("dl");
-  for (const [name, text] of momentOf(run, inFlight, faults)) {
-    pairs.append(Object.assign(document.createElement("dt"), { textContent: name }), Object.assign(document.createElement("dd"), { textContent: text }));
-  }
-  element.replaceChildren(heading, pairs.childElementCount ? pairs : Object.assign(document.createElement("p"), { textContent: "No message is in flight, and no fault is active." }));
+  const pairs = momentOf(run, inFlight, faults);
+  element.replaceChildren(make("strong", "", `At ${timeText(time, 6)}`), pairs.length > 0 ? definitions(pairs) : make("p", "", "No message is in flight, and no fault is active."));
 }

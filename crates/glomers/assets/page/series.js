@@ -8,16 +8,17 @@ import { ticks, timeText } from "./view.js";
 
 const NAMES = ["open", "ok", "fail", "info"];
 
-export function drawAxis({ context, width, height, colors }, { run, view, trail }) {
-  const plot = width - LEFT;
+/// The time labels, the faults, and marks for the trail's messages. `margin` is the room for a heading.
+export function drawAxis({ context, width, height, colors }, { run, view, trail }, margin = LEFT) {
+  const plot = width - margin;
   context.font = "12px system-ui, sans-serif";
   context.textBaseline = "top";
   let last = -Infinity;
   for (const band of run.periods) {
-    const left = LEFT + view.x(band.from, plot);
-    const right = LEFT + view.x(band.to, plot);
-    if (right < LEFT || left > width) continue;
-    const start = Math.max(left, LEFT);
+    const left = margin + view.x(band.from, plot);
+    const right = margin + view.x(band.to, plot);
+    if (right < margin || left > width) continue;
+    const start = Math.max(left, margin);
     context.fillStyle = colors.fault;
     context.globalAlpha = 0.35;
     context.fillRect(start, 22, Math.max(2, Math.min(right, width) - start), height - 22);
@@ -34,23 +35,23 @@ export function drawAxis({ context, width, height, colors }, { run, view, trail 
   }
   context.fillStyle = colors.muted;
   for (const { time, label } of ticks(view.from, view.to, Math.max(2, Math.floor(plot / 110)))) {
-    const x = LEFT + view.x(time, plot);
+    const x = margin + view.x(time, plot);
     context.fillRect(Math.round(x), 16, 1, 6);
-    context.textAlign = x > width - 30 ? "right" : "center";
+    context.textAlign = x > width - 30 ? "right" : x < 20 ? "left" : "center";
     context.fillText(label, x, 1);
   }
   // Mark the trail's messages.
   context.fillStyle = colors.fail;
   for (const row of trail) {
-    const x = Math.round(LEFT + view.x(run.messages.sent[row], plot));
-    if (x < LEFT || x > width) continue;
+    const x = Math.round(margin + view.x(run.messages.sent[row], plot));
+    if (x < margin || x > width) continue;
     context.beginPath();
     context.moveTo(x - 4, 15);
     context.lineTo(x + 4, 15);
     context.lineTo(x, 22);
     context.fill();
   }
-  heading(context, colors, "Faults", 26);
+  if (margin > 0) heading(context, colors, "Faults", 26);
 }
 
 export function drawLatency(canvas, { run, view, shade }) {

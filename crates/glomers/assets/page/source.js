@@ -3,5 +3,5 @@
 /// Fetches a path from the server.
 export const ask = (path) => fetch(path);
 
-/// Only a single-file page publishes its selection, so that a site that embeds a served page learns nothing.
-export function publish() {}
+/// Only a single-file page talks to the page around it, so that a site that embeds a served page learns nothing.
+export const embedder = () => null;

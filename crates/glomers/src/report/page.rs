@@ -34,6 +34,7 @@ use super::pictures::cycles;
 use super::pictures::ink::Ink;
 use super::pictures::plots::PLOTS;
 use super::why;
+use crate::store::run_directory::manifest::RunFile;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::{RunSummary, State};
 use crate::text::{shell, size};
@@ -59,6 +60,8 @@ pub(crate) struct RunPage {
     command: Option<String>,
     /// Whether the command reproduces the run exactly.
     is_deterministic: bool,
+    /// When clients stop and all faults end, in nanoseconds.
+    time_limit_ns: Option<u128>,
     metrics: Vec<(&'static str, String)>,
     functions: Vec<(String, [String; 4])>,
     /// The transactions that the sentence is about.
@@ -167,6 +170,7 @@ impl RunPage {
             hint: hint.map(|hint| linked(&hint, nodes)),
             command: summary.command(),
             is_deterministic: summary.clock.as_deref() == Some("virtual"),
+            time_limit_ns: RunFile::read(directory).ok().map(|run| run.plan.time_limit.as_nanos()),
             state,
             workload: summary.workload.unwrap_or_default(),
             trouble: summary.trouble,
@@ -228,6 +232,11 @@ impl RunPage {
         }
         self.inlined = Some(inlined);
         self
+    }
+
+    /// The cause of the failure, if the diagnosis found one.
+    fn cause(&self) -> Option<&[Span]> {
+        self.trail.as_ref()?.cause.as_deref()
     }
 
     /// The numbers of the trail's messages, for the script.

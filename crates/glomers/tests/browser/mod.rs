@@ -209,7 +209,7 @@ fn the_page_answers_its_address_the_pointer_and_the_keys() {
             pointer('pointerdown', x, y);
             pointer('pointerup', x, y);
         }
-        found.hint = /→ (n\\d|client)/.test(part('hint').textContent);
+        found.hint = / to (n\\d|client)\\n/.test(part('hint').textContent);
         found.body = await until(() => part('inspector').textContent.includes('\"type\"'));
         return found;
     })()";

@@ -5,7 +5,7 @@
 mod layout;
 pub(crate) mod nearest;
 
-use glomers_check::{Operation, OperationKind, Process};
+use glomers_check::{Operation, OperationKind, Process, Value};
 use glomers_node::Time;
 use glomers_workbench::trace::{self, EventKind, HostEvent};
 use glomers_world::{DropReason, HostRole};
@@ -21,6 +21,8 @@ pub(crate) const MAX_MESSAGES: usize = 2_000_000;
 const MAX_OPERATIONS: usize = 500_000;
 /// The maximum number of other events in a page. The rest are counted.
 const MAX_EVENTS: usize = 20_000;
+/// The maximum number of cut links in a page, over all partitions. Later ones have no walls.
+const MAX_CUT_LINKS: usize = 100_000;
 /// The maximum number of distinct names of one kind, since nodes choose the types and receivers of
 /// their messages. Any further names share the last entry.
 const MAX_NAMES: usize = 4096;
@@ -50,6 +52,7 @@ pub(crate) struct Columns {
     reasons: Names,
     roles: FxHashMap<u16, &'static str>,
     events: Vec<Event>,
+    cut_link_count: usize,
     omitted: Omitted,
     end_ns: u64,
     /// When the first operation could start, in the journal's time. Times in the history and in
@@ -98,6 +101,9 @@ struct Event {
     rule: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<String>,
+    /// The sender and the receiver of each link that the rule cuts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    cut: Vec<[u16; 2]>,
 }
 
 /// Counts of the items that exceeded the limits.
@@ -165,6 +171,7 @@ impl Columns {
                 return self.revoked(message.number, fate, time_ns, order);
             }
             EventKind::Operation(operation) => {
+                self.add_cut_links(operation);
                 let origin_ns = self.origin_ns.unwrap_or_default();
                 return self.operation(operation, operation.time_ns + origin_ns);
             }
@@ -187,10 +194,26 @@ impl Columns {
         };
         let text = text.map(|text| shortened(text, MAX_SENTENCE));
         if self.events.len() < MAX_EVENTS {
-            self.events.push(Event { time_ns, order, what, host, rule, text });
+            self.events.push(Event { time_ns, order, what, host, rule, text, cut: Vec::new() });
         } else {
             self.omitted.events += 1;
         }
+    }
+
+    /// Adds the links of a partition to its rule. The journal has only the rule's description, but
+    /// the nemesis's next entry in the history lists the senders that each node can't hear.
+    fn add_cut_links(&mut self, operation: &Operation) -> Option<()> {
+        let [word, Value::Map(links)] = operation.value.as_sequence()? else { return None };
+        let is_cut = operation.process == Process::Nemesis && *word == Value::keyword("isolated");
+        let is_wanted = is_cut && self.cut_link_count < MAX_CUT_LINKS && self.omitted.events == 0;
+        let rule = self.events.last_mut().filter(|event| is_wanted && event.what == "rule")?;
+        let number = |name: &Value| self.hosts.numbers.get(name.as_str()?).copied();
+        for (dest, sources) in links {
+            let sources = sources.as_elements()?.iter();
+            rule.cut.extend(sources.filter_map(|src| Some([number(src)?, number(dest)?])));
+        }
+        self.cut_link_count += rule.cut.len();
+        Some(())
     }
 
     fn fate(&mut self, reason: &DropReason) -> u8 {

@@ -4,7 +4,13 @@
 //! - `data.js` decodes the columns, and `causality.js` derives happens-before from them.
 //! - `view.js` is the time axis, and `detail.js` selects what one frame shows of a million
 //!   messages.
-//! - `lanes.js` and `series.js` draw; `filter.js` hides messages and hosts.
+//! - `lanes.js`, `series.js`, `connections.js` and `logs.js` draw the panes of the time axis;
+//!   `pointing.js` hit-tests them, and `filter.js` hides messages and hosts.
+//! - `cluster.js` is the cluster view. `playback.js` is its clock and `scene.js` its state at a
+//!   moment; `walls.js` and `layout.js` place the nodes; `ring.js`, `nodes.js`, `player.js` and
+//!   `chosen.js` show them. `faults.js` writes a fault for a selection as a script statement.
+//! - `frame.js` talks to the playground, `describe.js` has shared phrases, and `elements.js` helps
+//!   with the DOM.
 //! - `records.js` lists the history and the logs, which `lines.js` keeps as bytes.
 //! - `checker.js` shows what the workload's checker saw, which `verdicts.js` finds.
 //! - `live.js` follows a running test, `input.js` handles pointer and keys, and `page.js` connects
@@ -20,22 +26,38 @@ macro_rules! modules {
 pub(crate) const MODULES: &[(&str, &str)] = &modules![
     "causality.js",
     "checker.js",
+    "chosen.js",
+    "cluster.js",
+    "connections.js",
     "data.js",
+    "describe.js",
     "detail.js",
+    "elements.js",
     "embedded.js",
+    "faults.js",
     "filter.js",
+    "frame.js",
     "input.js",
     "lanes.js",
     "layer.js",
+    "layout.js",
     "lines.js",
     "list.js",
     "live.js",
+    "logs.js",
+    "nodes.js",
     "packed.js",
     "page.js",
+    "playback.js",
+    "player.js",
+    "pointing.js",
     "records.js",
     "report.js",
+    "ring.js",
+    "scene.js",
     "series.js",
     "source.js",
     "verdicts.js",
     "view.js",
+    "walls.js",
 ];

@@ -38,8 +38,12 @@ pub(super) struct TrailView {
 /// A row of the diagram.
 pub(super) struct Row {
     pub(super) time: String,
+    /// The step's time in nanoseconds, and the number of its entry in the journal.
+    pub(super) position: (u64, u64),
     pub(super) message: Option<u64>,
     pub(super) text: Vec<Span>,
+    /// The step in a few words, for the cluster view.
+    pub(super) summary: String,
     pub(super) arrows: Vec<Arrow>,
     /// The x coordinate of an event that has no arrow, such as a crash.
     pub(super) spot: Option<usize>,
@@ -144,8 +148,13 @@ fn rows(step: &Step, is_key: bool, lanes: &Lanes<'_>, nodes: Option<&[String]>) 
     };
     let row = |text: &Text, arrows: Vec<Arrow>, is_dropped: bool| Row {
         time: format!("{:.3} s", step.time.as_ns() as f64 / 1e9),
+        position: (step.time.as_ns(), step.sequence),
         message: step.messages.first().copied().filter(|_| nodes.is_some()),
         text: linked(text, nodes),
+        summary: match step.route() {
+            Some(route) => format!("{route}: {}", step.summary()),
+            None => text.to_string(),
+        },
         spot: from.filter(|_| arrows.is_empty()),
         arrows,
         is_key,
