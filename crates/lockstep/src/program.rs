@@ -101,7 +101,8 @@ impl Program {
     }
 
     /// Makes the program a machine on a [simulated network](crate::net), in place of this machine's
-    /// network. Every write is then a trapped call.
+    /// network. Every write is then a trapped call. Starting it raises this process's soft limit
+    /// on descriptors to the hard limit.
     #[must_use]
     pub fn network(mut self, network: Network) -> Program {
         self.network = Some(network);

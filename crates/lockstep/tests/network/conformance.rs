@@ -10,7 +10,7 @@ use glomers_lockstep::net::{ConnectionError, ConnectionId, SocketEvent};
 use glomers_lockstep::{Output, Process, Program};
 
 use super::{OTHER, OWN, network};
-use crate::support::{SECOND_NS, compile, run, within_limit};
+use crate::support::{SECOND_NS, compile, enter_container, run, within_limit};
 
 const LATENCY_NS: u64 = 100_000;
 
@@ -114,6 +114,15 @@ fn connections_within_a_machine_behave_as_on_the_kernel() {
         let simulated = run(&Program::new(&*SUITE).arguments(["127.0.0.1"; 2]).network(network()));
         assert_conforms(&simulated.stdout);
         assert_eq!(simulated.notices, []);
+    });
+}
+
+#[test]
+fn connections_behave_as_on_the_kernel_in_a_container() {
+    within_limit(|| {
+        enter_container(false);
+        let simulated = run(&Program::new(&*SUITE).arguments(["127.0.0.1"; 2]).network(network()));
+        assert_conforms(&simulated.stdout);
     });
 }
 

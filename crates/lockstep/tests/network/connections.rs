@@ -4,9 +4,11 @@ use std::net::SocketAddrV4;
 use std::time::Duration;
 
 use glomers_lockstep::net::{ConnectionError, ConnectionId, SocketEvent, WINDOW_BYTES};
-use glomers_lockstep::{Output, Process, StepError};
+use glomers_lockstep::{Notice, Output, Process, StepError};
+use nix::sys::resource::{Resource, setrlimit};
 
 use super::{OTHER, OWN, host};
+use crate::requirements::ran_in_own_process;
 use crate::support::{run, try_run, within_limit};
 
 const PORT_80: SocketAddrV4 = SocketAddrV4::new(OWN, 80);
@@ -128,6 +130,27 @@ fn a_listener_on_localhost_refuses_other_machines() {
 #[test]
 fn forgetting_closed_sockets_spares_the_open_ones() {
     within_limit(|| assert_eq!(run(&host(&["churn"])).stdout, "0 failures\n"));
+}
+
+#[test]
+fn connections_are_refused_near_the_hard_limit_on_descriptors() {
+    if ran_in_own_process() {
+        return;
+    }
+    within_limit(|| {
+        let program = host(&["server", "0.0.0.0"]);
+        setrlimit(Resource::RLIMIT_NOFILE, 40, 100).unwrap();
+        let mut process = Process::start(&program).unwrap();
+        step(&mut process);
+        let mut count = 0;
+        while let Ok(connection) = process.accept_connection(PORT_80, CLIENT) {
+            process.deliver_shutdown(connection);
+            step(&mut process);
+            count += 1;
+        }
+        assert!((50..75).contains(&count), "{count}");
+        assert_eq!(process.notices(), [Notice::TooManyConnections]);
+    });
 }
 
 #[test]

@@ -26,6 +26,7 @@ use std::{env, fs, ptr};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::pipe2;
 use seccompiler::BpfProgram;
 
@@ -37,6 +38,10 @@ use crate::program::Program;
 
 /// The capacity of the stdout and stderr pipes.
 const OUTPUT_PIPE_BYTES: i32 = 256 << 10;
+
+/// The soft limit on descriptors of a program with a simulated network. It must not inherit this
+/// process's limit, which has been raised: some programs loop over all possible descriptors.
+const NETWORKED_DESCRIPTORS: u64 = 4096;
 
 /// A lock held while a child has copies of this process's descriptors: from fork until exec.
 ///
@@ -101,6 +106,7 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
         // A CPU mask has no bit for a higher number.
         cpu: program.cpu.filter(|&cpu| cpu < libc::CPU_SETSIZE as usize),
         has_virtual_counter: program.has_virtual_counter,
+        descriptor_limit: program.network.as_ref().map(|_| NETWORKED_DESCRIPTORS),
     };
     let _guard = forking();
     // SAFETY: the child calls only `become_program`, which is async-signal-safe (see there) and
@@ -200,6 +206,7 @@ struct Prepared {
     theirs: RawFd,
     cpu: Option<usize>,
     has_virtual_counter: bool,
+    descriptor_limit: Option<u64>,
 }
 
 /// Runs in the child between fork and exec.
@@ -253,6 +260,11 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
             libc::CPU_SET(cpu, &mut set);
             // A failure only makes the program slower.
             libc::sched_setaffinity(0, size_of::<libc::cpu_set_t>(), &raw const set);
+        }
+        if let Some(limit) = prepared.descriptor_limit
+            && let Ok((_, hard_limit)) = getrlimit(Resource::RLIMIT_NOFILE)
+        {
+            let _result = setrlimit(Resource::RLIMIT_NOFILE, limit.min(hard_limit), hard_limit);
         }
         // From here on the supervisor must emulate the time-stamp counter.
         if prepared.has_virtual_counter && arch::trap_counter_reads().is_err() {

@@ -15,6 +15,7 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::stat::fstat;
 
 use crate::linux::kernel::sys;
@@ -46,7 +47,7 @@ impl Wire {
 
     /// Connects to a listener of the program. The near end exists once the program accepts it.
     pub(super) fn to_listener(listener: Inode) -> nix::Result<Wire> {
-        let far = sockets::stream()?;
+        let far = spare_socket()?;
         sockets::connect(&far, &name(listener))?;
         Ok(Wire::new(far))
     }
@@ -109,6 +110,9 @@ pub(super) struct Wiring {
 
 impl Wiring {
     pub(super) fn new() -> nix::Result<Wiring> {
+        // Each connection takes a descriptor, and parallel runs soon exceed the usual 1024.
+        let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE)?;
+        let _result = setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit);
         let listener = sockets::stream()?;
         let inode = fstat(&listener)?.st_ino;
         listen(&listener, inode)?;
@@ -137,10 +141,8 @@ impl Wiring {
     /// Gives an unconnected socket of the program a far end.
     pub(super) fn attach(&self, near: &OwnedFd) -> nix::Result<Wire> {
         let (listener, inode) = &self.listener;
-        // Reserve a descriptor, so that a failure leaves no connection in the listener's backlog.
-        let reserved = sockets::stream()?;
+        drop(spare_socket()?);
         sockets::connect(near, &name(*inode))?;
-        drop(reserved);
         loop {
             let far = sockets::accept(listener)?;
             // Any process may connect to an abstract name.
@@ -152,6 +154,15 @@ impl Wiring {
     }
 }
 
+/// Creates a socket, unless the supervisor is short of descriptors. It keeps a quarter of them for
+/// other uses, such as the copies that it makes to handle a call.
+fn spare_socket() -> nix::Result<OwnedFd> {
+    let socket = sockets::stream()?;
+    let (limit, _) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    // The kernel assigns the lowest free number.
+    if (socket.as_raw_fd() as u64) < limit / 4 * 3 { Ok(socket) } else { Err(Errno::ENOBUFS) }
+}
+
 /// Makes a socket listen, under a name that no other socket of this machine has.
 pub(super) fn listen(socket: &OwnedFd, inode: Inode) -> nix::Result<()> {
     sockets::listen(socket, &name(inode))
@@ -161,8 +172,8 @@ fn name(listener: Inode) -> String {
     format!("glomers-tcp-{}-{listener}", std::process::id())
 }
 
-/// Waits for any program that another thread is starting. Until its exec it may hold a copy of a
-/// near end, which would hide that the socket has been closed.
+/// Waits for any program that another thread is starting. Until its exec it may hold a copy of one
+/// of this program's descriptors, which would hide that a socket or pipe has been closed.
 pub(super) fn await_forks() {
     drop(forking());
 }

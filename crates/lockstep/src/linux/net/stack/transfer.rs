@@ -183,6 +183,7 @@ impl Stack {
     /// Catches up with the program's untrapped calls: it may have closed sockets, or made room in
     /// their receive buffers.
     pub(crate) fn poll(&mut self) {
+        wire::await_forks();
         if self.connections.is_empty() {
             return;
         }
@@ -199,7 +200,6 @@ impl Stack {
 
     /// The connections whose sockets have been closed, and whether each had unread data.
     fn closed_connections(&self) -> Vec<(ConnectionId, bool)> {
-        wire::await_forks();
         let wires = self.connections.values().map(|connection| connection.wire.as_fd());
         let mut polled = wires.map(|far| PollFd::new(far, PollFlags::empty())).collect::<Vec<_>>();
         if poll_now(&mut polled).unwrap_or(0) == 0 {
