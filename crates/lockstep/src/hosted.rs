@@ -12,6 +12,7 @@ use std::net::SocketAddrV4;
 use std::path::Path;
 
 use crate::error::{StartError, StepError};
+use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
@@ -204,6 +205,27 @@ impl Tree {
 
     pub(crate) fn unread_input_bytes(&self) -> usize {
         self.unread.len()
+    }
+
+    /// Always 0: a hosted program's syncs are not observed.
+    pub(crate) fn pending_syncs(&self) -> usize {
+        0
+    }
+
+    /// Does nothing: a hosted program's syncs are not observed.
+    pub(crate) fn set_sync_mode(&mut self, _mode: SyncMode) {}
+
+    /// Does nothing: the host sets a program's time of day only at its start.
+    pub(crate) fn set_clock_offset_ns(&mut self, _offset_ns: i64) {}
+
+    /// Always `None`: a hosted program makes no system calls.
+    pub(crate) fn uncontrolled_call(&self) -> Option<String> {
+        None
+    }
+
+    /// Always `None`: a hosted program has one thread.
+    pub(crate) fn preempt_spinning_thread(&mut self) -> Option<String> {
+        None
     }
 
     pub(crate) fn kill(&mut self) {

@@ -60,11 +60,14 @@
 //! - **Children.** Everything that the program forks and executes is supervised too: wrapper
 //!   scripts, shells, `vfork`, static binaries. When its first process ends, or the [`Process`] is
 //!   dropped, or this process dies, all of them are killed.
-//! - **Disks.** A sync returns at once, without waiting for a real disk. With
+//! - **Disks.** A sync never waits for a real disk. It takes [virtual
+//!   time](Program::sync_latency), and can [stall or fail](SyncMode). With
 //!   [`Program::keep_synced`], the supervisor remembers the synced data, and
 //!   [`Process::lose_power`] preserves it.
 //! - **Sockets.** With [`Program::network`], the caller carries the program's TCP connections, and
 //!   nothing else is reachable; see [`net`].
+//! - **The machine.** With a [`Machine`], the program's paths, file times and statistics are the
+//!   same in every run, and its shared memory is private.
 //!
 //! If a program spins on the clock, time advances in small increments. If it exceeds its
 //! [budget](Program::budget) of CPU time per virtual second, the step fails with an error that
@@ -101,9 +104,11 @@
 //!   runs, use the same path, arguments and environment, including `PWD`.
 //! - **CPU time.** CPU-time clocks return virtual time, and CPU-time timers never fire.
 //! - **The contents of `/proc` and `/sys`**, file times, memory sizes, and `/proc` paths built from
-//!   an id, since the program's ids are not the kernel's.
-//! - **Rare ways to sync.** `sync_file_range`, `io_submit`, `openat2` with `O_SYNC`, and per-write
-//!   flags (`RWF_DSYNC`) make nothing durable here.
+//!   an id, since the program's ids are not the kernel's. A [`Machine`] covers the common ones, but
+//!   not inode numbers, `/proc/self/maps`, or the listings of `/proc` and `/proc/self/task`.
+//! - **Rare ways to sync.** `io_submit`, `openat2` with `O_SYNC`, and per-write flags (`RWF_DSYNC`)
+//!   make nothing durable here. Writes to a file opened with `O_SYNC` or `O_DSYNC` are durable, but
+//!   take no time, and neither stall nor fail.
 //! - **Rare calls.** Opening a named pipe, writing to a full pipe or socket, and `connect` wait in
 //!   real time. Priority-inheriting mutexes, `futex_waitv` and `io_uring` fail with `ENOSYS`.
 //!   Robust mutexes do not detect that their owner died, and file locks do not detect deadlocks.
@@ -127,13 +132,15 @@
 //!
 //! # Modules, in reading order
 //!
-//! `program` describes what to run, `process` is the caller's handle, and `outcome` and `error`
-//! hold the results. `net` has the types of a simulated network.
-//! `linux` is the supervisor, and lists its own modules. `hosted` replaces the
-//! supervisor on WebAssembly, where the host page runs the programs through imported functions
-//! (which are `unsafe`). `unsupported` covers all other systems.
+//! `program` and `machine` describe what to run, `process` is the caller's handle, and `outcome`
+//! and `error` hold the results. `net` has the types of a simulated network.
+//!
+//! `linux` is the supervisor, and lists its own modules. `hosted` replaces the supervisor on
+//! WebAssembly, where the host page runs the programs through imported functions (which are
+//! `unsafe`). `unsupported` covers all other systems.
 
 mod error;
+mod machine;
 pub mod net;
 mod outcome;
 mod process;
@@ -151,6 +158,7 @@ use hosted as imp;
 mod unsupported;
 pub use error::{StartError, StepError};
 pub use imp::ExitStatus;
+pub use machine::{Machine, SyncMode};
 pub use outcome::{Counters, Notice, Output};
 pub use process::{Process, bind_this_thread, bind_worker_thread};
 pub use program::Program;

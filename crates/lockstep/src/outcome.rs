@@ -49,6 +49,8 @@ pub struct Counters {
     pub kernel_waits: u64,
     /// Threads and processes that were created.
     pub threads: u64,
+    /// Syncs that have begun, whether or not they have returned.
+    pub syncs: u64,
     /// Bytes printed to standard output.
     pub stdout_bytes: u64,
     /// Bytes printed to standard error.
@@ -112,8 +114,9 @@ impl fmt::Display for Notice {
         match self {
             Notice::WaitedInKernel { call_number } => write!(
                 formatter,
-                "it blocked in system call {call_number}, which virtual time does not support, so \
-                 the run may not be reproducible"
+                "it blocked in {}, which virtual time does not control, so the run may not be \
+                 reproducible",
+                call_name(*call_number)
             ),
             Notice::OpenedNetworkSocket => formatter.write_str(
                 "it opened a network or Unix socket; nodes can reach each other through it, but \
@@ -157,4 +160,43 @@ impl fmt::Display for Notice {
             }
         }
     }
+}
+
+/// Describes a system call of x86-64 Linux that may block, for a sentence.
+pub(crate) fn call_name(number: i64) -> String {
+    let name = match number {
+        0 => "read",
+        1 => "write",
+        2 => "open",
+        16 => "ioctl",
+        18 => "pwrite64",
+        19 => "readv",
+        20 => "writev",
+        40 => "sendfile",
+        42 => "connect",
+        43 => "accept",
+        44 => "sendto",
+        45 => "recvfrom",
+        46 => "sendmsg",
+        47 => "recvmsg",
+        65 => "semop",
+        85 => "creat",
+        202 => "futex",
+        208 => "io_getevents",
+        220 => "semtimedop",
+        247 => "waitid",
+        257 => "openat",
+        275 => "splice",
+        276 => "tee",
+        278 => "vmsplice",
+        288 => "accept4",
+        299 => "recvmmsg",
+        307 => "sendmmsg",
+        327 => "preadv2",
+        328 => "pwritev2",
+        333 => "io_pgetevents",
+        437 => "openat2",
+        _ => return format!("system call {number}"),
+    };
+    format!("the system call `{name}`")
 }

@@ -7,6 +7,7 @@ use std::marker::PhantomData;
 
 use crate::error::{StartError, StepError};
 use crate::imp::{self, ExitStatus, Tree};
+use crate::machine::SyncMode;
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
 
@@ -122,6 +123,40 @@ impl Process {
     /// Whether the program has called `fsync` or `fdatasync` on a file of its own.
     pub fn has_synced(&self) -> bool {
         self.tree.has_synced
+    }
+
+    /// The number of syncs that have begun and not returned.
+    pub fn pending_syncs(&self) -> usize {
+        self.tree.pending_syncs()
+    }
+
+    /// Sets how the disk handles syncs. The next step may be due immediately.
+    pub fn set_sync_mode(&mut self, mode: SyncMode) {
+        self.tree.set_sync_mode(mode);
+    }
+
+    /// Sets how far the time of day is ahead of the [true one](Program::unix_time_ns), or behind it
+    /// if negative. As on Linux, the monotonic clocks are unaffected, and a wait until a time of
+    /// day follows the jump. The next step may be due immediately.
+    pub fn set_clock_offset_ns(&mut self, offset_ns: i64) {
+        self.tree.set_clock_offset_ns(offset_ns);
+    }
+
+    /// Describes the call in which a thread is blocked outside the supervisor's control, if there
+    /// is one: ``the system call `openat` ``. See [`Notice::WaitedInKernel`].
+    pub fn uncontrolled_call(&self) -> Option<String> {
+        self.tree.uncontrolled_call()
+    }
+
+    /// Tests whether the last step exceeded the [budget](Program::budget) only because threads are
+    /// never preempted: a thread spun without a system call, and the program becomes idle once the
+    /// other threads run and time passes. If so, returns the thread's name and id.
+    ///
+    /// The test is not deterministic, so it kills the program. It takes up to a second of CPU time.
+    pub fn kill_and_explain_spin(&mut self) -> Option<String> {
+        let thread = self.tree.preempt_spinning_thread();
+        self.tree.kill();
+        thread
     }
 
     /// Kills every process of the program, as SIGKILL does, and waits until they are gone. Does

@@ -1,10 +1,12 @@
 //! The program to run, and the machine that it should see.
 
 use std::ffi::OsString;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use crate::machine::Machine;
 use crate::net::Network;
 
 /// A program to run, with everything that determines its view of time and randomness.
@@ -34,6 +36,8 @@ pub struct Program {
     pub(crate) interrupt: Option<&'static AtomicUsize>,
     pub(crate) output_limit: usize,
     pub(crate) synced_copies: Option<PathBuf>,
+    pub(crate) sync_latency: RangeInclusive<Duration>,
+    pub(crate) machine: Option<Machine>,
 }
 
 impl Program {
@@ -59,6 +63,8 @@ impl Program {
             interrupt: None,
             output_limit: 64 << 20,
             synced_copies: None,
+            sync_latency: Duration::ZERO..=Duration::ZERO,
+            machine: None,
         }
     }
 
@@ -216,10 +222,27 @@ impl Program {
     /// Keeps copies of what the program syncs below its [directory](Program::directory), so that
     /// [`Process::lose_power`](crate::Process::lose_power) can restore the durable state. `copies`
     /// is a directory used only for them, outside the program's directory and on the same file
-    /// system; its previous contents are removed. Each sync costs a copy of the file.
+    /// system; its previous contents are removed. Each sync compares the file with its copy.
     #[must_use]
     pub fn keep_synced(mut self, copies: impl Into<PathBuf>) -> Program {
         self.synced_copies = Some(copies.into());
+        self
+    }
+
+    /// Sets how much virtual time `fsync`, `fdatasync`, `msync` and `sync` take; none by default.
+    /// Each sync's latency is derived from the seed, and short ones are the most frequent.
+    ///
+    /// A sync makes the data that was written before it began durable, but only when it returns.
+    #[must_use]
+    pub fn sync_latency(mut self, latency: RangeInclusive<Duration>) -> Program {
+        self.sync_latency = latency;
+        self
+    }
+
+    /// Gives the program a private machine. By default it sees the real one.
+    #[must_use]
+    pub fn machine(mut self, machine: Machine) -> Program {
+        self.machine = Some(machine);
         self
     }
 }

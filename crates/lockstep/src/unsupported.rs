@@ -5,6 +5,7 @@ use std::net::SocketAddrV4;
 pub use std::process::ExitStatus;
 
 use crate::error::{StartError, StepError};
+use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
 use crate::outcome::{Counters, Notice, Output};
 use crate::program::Program;
@@ -78,6 +79,26 @@ impl Tree {
     }
 
     pub(crate) fn unread_input_bytes(&self) -> usize {
+        match self.never {}
+    }
+
+    pub(crate) fn pending_syncs(&self) -> usize {
+        match self.never {}
+    }
+
+    pub(crate) fn set_sync_mode(&mut self, _mode: SyncMode) {
+        match self.never {}
+    }
+
+    pub(crate) fn set_clock_offset_ns(&mut self, _offset_ns: i64) {
+        match self.never {}
+    }
+
+    pub(crate) fn uncontrolled_call(&self) -> Option<String> {
+        match self.never {}
+    }
+
+    pub(crate) fn preempt_spinning_thread(&mut self) -> Option<String> {
         match self.never {}
     }
 

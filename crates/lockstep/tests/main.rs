@@ -9,6 +9,8 @@ mod containers;
 mod death;
 mod disks;
 mod leaks;
+#[cfg(test)]
+mod machines;
 mod network;
 mod sanitizers;
 mod sockets;

@@ -22,7 +22,9 @@ use std::time::Duration;
 use glomers_check::AvailabilityGoal;
 use glomers_node::CrashLoss;
 use glomers_protocol::NodeId;
-use glomers_world::{ClockKind, DeliveryOrder, Latency, Limits, LinkOrder, Startup, WorldOptions};
+use glomers_world::{
+    ClockKind, DeliveryOrder, Latency, Limits, LinkOrder, MachineModel, Startup, WorldOptions,
+};
 use serde::{Deserialize, Serialize};
 
 use self::expectation::Expectation;
@@ -155,7 +157,8 @@ impl Plan {
     ///   until it is initialized, and the default message limit scales with the cluster. `g-set`
     ///   marks its final reads, so each of them is checked, and `kafka`'s clients poll once at the
     ///   end even if no offset is known.
-    pub const REVISION: u32 = 1;
+    /// - 2: each program has a [private machine](MachineModel::Private), on which syncs take time.
+    pub const REVISION: u32 = 2;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.
@@ -212,6 +215,11 @@ impl Plan {
                 && !self.seed.is_multiple_of(JSON_INTERVAL),
             ..WorldOptions::new(clock, self.seed)
         }
+    }
+
+    /// The machine on which each program runs under virtual time.
+    pub fn machine_model(&self) -> MachineModel {
+        if self.revision < 2 { MachineModel::Shared } else { MachineModel::Private }
     }
 
     /// How the delays of messages between nodes are chosen, from the first operation on.

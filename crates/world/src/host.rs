@@ -81,6 +81,13 @@ impl Host {
     }
 
     /// Its supervised process, if it is a real program under virtual time.
+    pub(crate) fn lockstep(&self) -> Option<&Process> {
+        match &self.program()?.engine {
+            Engine::Process(_) => None,
+            Engine::Stepped(stepped) => stepped.process(),
+        }
+    }
+
     pub(crate) fn lockstep_mut(&mut self) -> Option<&mut Process> {
         match &mut self.program_mut()?.engine {
             Engine::Process(_) => None,

@@ -81,6 +81,7 @@ mod ids;
 pub mod journal;
 mod lockstep;
 mod log_line;
+mod machine;
 mod message_event;
 mod network;
 mod node_files;
@@ -105,10 +106,11 @@ mod world;
 
 pub use clock::ClockKind;
 pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
-pub use glomers_lockstep::bind_worker_thread;
+pub use glomers_lockstep::{SyncMode, bind_worker_thread};
 pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
 pub use log_line::LogLine;
+pub use machine::{MachineModel, visible_directory};
 pub use message_event::{MessageEnd, MessageEvent};
 pub use network::{
     ConnectionStatistics, DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold,

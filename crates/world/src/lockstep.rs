@@ -10,6 +10,7 @@ use glomers_lockstep::{Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
+use crate::machine::{self, MachineModel};
 use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, VirtualLog};
 use crate::note::NoteKind;
 use crate::options::Limits;
@@ -102,6 +103,7 @@ pub(crate) struct Launch {
     /// The value of `GLOMERS_NODE_SEED`.
     pub(crate) node_seed: u64,
     pub(crate) kill_loss: CrashLoss,
+    pub(crate) machine: MachineModel,
     /// The time of its first step.
     pub(crate) starts_at: Time,
     /// How far all its clocks are ahead of the world's. With `None`, its time of day follows the
@@ -129,16 +131,15 @@ pub(crate) fn start_in_lockstep(
         Some(offset_ns) => (defaults.unix_start_ns(), offset_ns + starts_at.as_ns()),
         None => (defaults.unix_start_ns() + starts_at.as_ns(), 0),
     };
-    let mut program = defaults
+    let keeps_synced = is_power_failure(kill_loss);
+    let mut program = machine::configure(defaults, &spec.directory, launch.machine, keeps_synced)
         .arguments(&spec.arguments)
-        .directory(&spec.directory)
         .clear_environment()
         .share_cpu()
         .seed(seed)
         .unix_time_ns(unix_time_ns)
         .budget(limits.cpu_time)
         .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)
-        .variable("PWD", &spec.directory)
         // Not the absolute path, which may differ between runs.
         .variable(DATA_VARIABLE, ".")
         .variable(ASSERTION_VARIABLE, ASSERTION_FILE)
@@ -156,11 +157,6 @@ pub(crate) fn start_in_lockstep(
     if let Some(network) = &launch.network {
         // Servers that were built with Go 1.19 or older read the time-stamp counter.
         program = program.network(network.clone()).virtual_counter(true);
-    }
-    if is_power_failure(kill_loss) {
-        let mut copies = spec.directory.clone().into_os_string();
-        copies.push(".synced");
-        program = program.keep_synced(copies);
     }
     if let Some(interrupt) = interrupt {
         program = program.interrupt(interrupt);
@@ -228,7 +224,11 @@ impl SteppedProgram for Lockstep {
             // An interrupted program continues at the next step, if there is one.
             Ok(()) | Err(StepError::Interrupted) => (None, None),
             Err(StepError::OverBudget { .. }) => {
-                (None, Some(ViolationKind::CpuLimit { limit: self.cpu_limit }))
+                let kind = match self.process.kill_and_explain_spin() {
+                    Some(thread) => ViolationKind::NotPreempted { thread },
+                    None => ViolationKind::CpuLimit { limit: self.cpu_limit },
+                };
+                (None, Some(kind))
             }
             Err(StepError::Restless { .. }) => (None, Some(ViolationKind::Overloaded)),
             Err(error) => (Some(error.to_string()), None),
@@ -264,6 +264,10 @@ impl SteppedProgram for Lockstep {
 
     fn logged(&self) -> &[u8] {
         &self.output.stderr
+    }
+
+    fn process(&self) -> Option<&Process> {
+        Some(&self.process)
     }
 
     fn process_mut(&mut self) -> Option<&mut Process> {

@@ -103,6 +103,18 @@ pub enum ViolationKind {
     /// Under virtual time, the node got too little CPU time to finish a step, and was killed. The
     /// machine is at fault, not the node.
     Overloaded,
+    /// Under virtual time, a thread spun until the CPU limit only because threads are never
+    /// preempted, and the node was killed. Virtual time is at fault, not the node.
+    NotPreempted {
+        /// The thread, with its id and name.
+        thread: String,
+    },
+    /// At the end of a run under virtual time, the node was blocked in a system call that virtual
+    /// time does not control. If the node stalled, it is not at fault.
+    Blocked {
+        /// The call, as words for a sentence.
+        call: String,
+    },
     /// Under virtual time, the node was the busiest sender in a
     /// [`MessageStorm`](crate::MessageStorm).
     EndlessExchange {
@@ -159,8 +171,13 @@ impl ViolationKind {
             Self::LogFull { .. }
                 | Self::LogUnwritable { .. }
                 | Self::UnanswerableRequest { .. }
-                | Self::Overloaded
-        )
+                | Self::Blocked { .. }
+        ) || self.is_inconclusive_kill()
+    }
+
+    /// Whether the node was killed through no fault of its own, so that the run is inconclusive.
+    pub fn is_inconclusive_kill(&self) -> bool {
+        matches!(self, Self::Overloaded | Self::NotPreempted { .. })
     }
 
     /// Whether messages are dropped because too many wait for a host. This is reported once per

@@ -3,10 +3,13 @@
 //!
 //! - `rng`: seeded random numbers;
 //! - `cpu_files`: the files that describe the CPUs;
-//! - `disk`: which data survives a power loss;
+//! - `disk`: which data survives a power loss; `syncs`: how long syncs take;
+//! - `machine`: the paths, statistics and System V objects of a private machine;
 //! - `spin`: detects a thread that spins on the clock.
 
 pub(super) mod cpu_files;
 pub(super) mod disk;
+pub(super) mod machine;
 pub(super) mod rng;
 pub(super) mod spin;
+pub(super) mod syncs;

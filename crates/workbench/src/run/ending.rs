@@ -38,8 +38,8 @@ pub enum Ending {
         /// The limit per second of virtual time.
         limit: Duration,
     },
-    /// Under virtual time, a node got too little CPU time to finish a step. The machine is at
-    /// fault, not the node.
+    /// Under virtual time, a node could not finish a step: it got too little CPU time, or one of
+    /// its threads needed to be preempted. The node is not at fault.
     Overloaded {
         /// The node.
         node: NodeId,

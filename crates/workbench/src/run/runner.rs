@@ -165,6 +165,7 @@ impl<'a> Runner<'a> {
         }
         // Read them now, because the nodes' directories may be removed before the world ends.
         self.world.read_assertions();
+        self.world.report_blocked_programs();
         self.report_assertions();
         self.observer.event(&Event::TearingDown);
         Ok(Ended {
@@ -190,6 +191,7 @@ impl<'a> Runner<'a> {
     /// Starts every node, and waits until each has answered init.
     fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services();
+        self.world.set_machine_model(self.plan.machine_model());
         for (index, node) in self.plan.nodes.iter().enumerate() {
             self.observer.event(&Event::Launching { node });
             self.cluster.launch(&mut self.world, index)?;
@@ -400,7 +402,7 @@ impl<'a> Runner<'a> {
             let node = violation.node.clone();
             let ending = match violation.kind {
                 ViolationKind::CpuLimit { limit } => Some(Ending::CpuLimit { node, limit }),
-                ViolationKind::Overloaded => Some(Ending::Overloaded { node }),
+                ref kind if kind.is_inconclusive_kill() => Some(Ending::Overloaded { node }),
                 _ => None,
             };
             self.exceeded = self.exceeded.take().or(ending);

@@ -41,8 +41,12 @@ pub(super) fn warnings(facts: &RunFacts<'_>) -> Vec<Warning> {
             .with_hint("if the node's library replies to `init`, your handler must not.")
     });
     let mut warnings = Vec::from_iter(second_init_reply);
-    // An overloaded machine is the reason for the verdict, not a warning.
-    let is_warning = |kind: &ViolationKind| kind.is_warning() && *kind != ViolationKind::Overloaded;
+    // These are reasons for the verdict, and a blocked node already has a note.
+    let is_warning = |kind: &ViolationKind| {
+        kind.is_warning()
+            && !kind.is_inconclusive_kill()
+            && !matches!(kind, ViolationKind::Blocked { .. })
+    };
     for (first, others) in by_rule(facts.violations, &is_warning) {
         let sentence = match others.is_empty() {
             true => format!("{first:#}"),

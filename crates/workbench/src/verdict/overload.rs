@@ -2,7 +2,7 @@
 
 use glomers_check::{Finding, Validity, Verdict};
 use glomers_protocol::text::list;
-use glomers_world::{Traffic, ViolationKind};
+use glomers_world::{ProtocolViolation, Traffic, ViolationKind};
 
 use super::findings::with_hint;
 use super::run_facts::RunFacts;
@@ -53,19 +53,29 @@ pub(super) fn stopped(facts: &RunFacts<'_>, ending: &Ending) -> Option<Verdict> 
     let findings = match ending {
         Ending::MessageStorm(_) => flood(facts, ending, &Traffic::default())?,
         Ending::CpuLimit { node, .. } | Ending::Overloaded { node } => {
-            let violation = facts.violations.kept().iter().find(|violation| {
+            findings_of(facts.violations.kept().iter().find(|violation| {
                 let kind = &violation.kind;
                 violation.node == *node
-                    && matches!(kind, ViolationKind::CpuLimit { .. } | ViolationKind::Overloaded)
-            })?;
-            with_hint(
-                Finding::new(format!("{violation:#}"), []).of_node(node.as_str()),
-                violation.hint(),
-            )
+                    && (matches!(kind, ViolationKind::CpuLimit { .. })
+                        || kind.is_inconclusive_kill())
+            })?)
         }
         _ => return None,
     };
     Some(Verdict { findings, ..Verdict::bare(Validity::Unknown) })
+}
+
+/// An unknown verdict that names the call, if a node ended up blocked in a system call that virtual
+/// time does not control.
+pub(super) fn blocked(facts: &RunFacts<'_>) -> Option<Verdict> {
+    let mut violations = facts.violations.kept().iter();
+    let blocked = violations.find(|it| matches!(it.kind, ViolationKind::Blocked { .. }))?;
+    Some(Verdict { findings: findings_of(blocked), ..Verdict::bare(Validity::Unknown) })
+}
+
+fn findings_of(violation: &ProtocolViolation) -> Vec<Finding> {
+    let finding = Finding::new(format!("{violation:#}"), []).of_node(violation.node.as_str());
+    with_hint(finding, violation.hint())
 }
 
 /// A warning if the nodes sent an extreme number of messages per operation.

@@ -44,7 +44,14 @@ pub trait SteppedProgram: fmt::Debug {
         &[]
     }
 
-    /// The supervised process, if the program is one. The world uses it for the program's sockets.
+    /// The supervised process, if the program is one. The world uses it for the program's sockets,
+    /// clock and disk.
+    #[doc(hidden)]
+    fn process(&self) -> Option<&Process> {
+        None
+    }
+
+    /// Like [`process`](Self::process).
     #[doc(hidden)]
     fn process_mut(&mut self) -> Option<&mut Process> {
         None

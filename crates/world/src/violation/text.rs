@@ -32,6 +32,9 @@ impl ProtocolViolation {
                 "look for an endless loop or busy waiting. If this work is intended, raise \
                  --cpu-limit."
             }
+            ViolationKind::NotPreempted { .. } => {
+                "try another seed. If the loop is in your code, make it yield or sleep."
+            }
             _ => return None,
         })
     }
@@ -119,6 +122,16 @@ impl ProtocolViolation {
             ViolationKind::Overloaded => "was killed because it got almost no CPU time for \
                 minutes: the machine is overloaded, or a disk is not responding"
                 .to_owned(),
+            ViolationKind::NotPreempted { thread } => format!(
+                "was killed at the CPU limit: {} ran without a system call, and stopped only when \
+                 the other threads got a turn. Virtual time does not preempt threads",
+                escape(thread)
+            ),
+            ViolationKind::Blocked { call } => format!(
+                "was still blocked in {} at the end of the run. Virtual time does not control that \
+                 call",
+                escape(call)
+            ),
             ViolationKind::EndlessExchange { message_count } => format!(
                 "was the busiest sender in a message storm: the nodes sent {} messages within one \
                  virtual second",

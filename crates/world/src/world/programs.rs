@@ -11,6 +11,7 @@ use crate::host::{Engine, Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::WireEntry;
 use crate::lockstep::{Launch, Stdout, is_power_failure, start_in_lockstep};
+use crate::machine::MachineModel;
 use crate::network::{Arrival, DropReason, EndpointKind, Presence, Startup, Trace};
 use crate::note::NoteKind;
 use crate::process::RealProcess;
@@ -47,6 +48,8 @@ pub(crate) struct Programs {
     has_used_network: bool,
     /// The earliest time at which the next program may start.
     next_start: Time,
+    /// The machine of the programs that start next.
+    pub(crate) machine: MachineModel,
     /// When nonzero, ends the steps of programs early.
     interrupt: Option<&'static AtomicUsize>,
 }
@@ -104,6 +107,7 @@ impl World {
             seed,
             node_seed: self.seed_of_process(&id),
             kill_loss,
+            machine: self.programs.machine,
             starts_at,
             clock_offset_ns,
             limits: self.options.limits,

@@ -25,8 +25,9 @@ impl Tree {
         MONOTONIC_AT_START_NS + self.now_ns
     }
 
-    fn unix_time_ns(&self) -> u64 {
-        self.program.unix_time_ns.saturating_add(self.now_ns)
+    pub(crate) fn unix_time_ns(&self) -> u64 {
+        let true_ns = self.program.unix_time_ns.saturating_add(self.now_ns);
+        true_ns.saturating_add_signed(self.clock_offset_ns)
     }
 
     /// A clock's value. CPU-time clocks return the virtual time since the program started.

@@ -11,6 +11,10 @@ use crate::linux::supervisor::tree::Tree;
 impl Tree {
     /// Decides how to handle a trapped call that has not run yet.
     pub(crate) fn dispatch(&mut self, id: Id, registers: &mut Registers) -> CallResult {
+        self.on_private_machine(id, registers, Tree::dispatch_by_number)
+    }
+
+    fn dispatch_by_number(&mut self, id: Id, registers: &mut Registers) -> CallResult {
         let mut number = registers.call_number();
         let kept = self.thread_mut(id).kept.take();
         if arch::call(number) == Some(Call::RestartSyscall) {
@@ -67,7 +71,8 @@ impl Tree {
             Call::EpollPwait => self.epoll_wait(id, registers, registers.argument(4)),
             Call::EpollPwait2 => self.epoll_pwait2(id, registers),
             Call::SyncFile => self.sync_file(id, registers),
-            Call::SyncAll => self.sync_all(),
+            Call::SyncAll => self.sync_all(id),
+            Call::SyncRange => Ok(self.sync_range(id, registers)),
             Call::SyncMemory => self.sync_memory(id, registers),
             Call::Open { path } => self.open(id, registers, path),
             Call::LockFile => self.lock_file(id, registers),
@@ -97,10 +102,7 @@ impl Tree {
             Call::AddressSocket => Ok(self.address_socket(id, registers)),
             Call::SetSocketOption => Ok(self.set_socket_option(id, registers)),
             Call::GetSocketOption => self.get_socket_option(id, registers),
-            Call::SignalFile => {
-                self.reads_signals = true;
-                Ok(Action::Execute)
-            }
+            Call::SignalFile => self.signal_file(id, registers),
             Call::Unsupported => Ok(Action::Return(-i64::from(libc::ENOSYS))),
             Call::Clone => {
                 let flags = registers.clone_arguments().flags;

@@ -4,14 +4,12 @@
 //! stays stopped before its call, and the supervisor polls again after another thread has had a
 //! turn or new input has arrived. So these calls never block in the kernel.
 
-use std::fs;
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, OwnedFd};
 
 use nix::libc;
 use nix::poll::{PollFd, PollFlags};
 
 use super::clock::SHORTEST_WAIT_NS;
-use super::signals::Signals;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::memory::{read_timespec, read_timeval, read_u64};
@@ -168,7 +166,7 @@ impl Tree {
                 State::Parked(Park { wait: Wait::Files(files), .. }) => {
                     self.is_any_ready(id, files)
                 }
-                State::InKernel => {
+                State::InKernel { .. } => {
                     let (process, tid) = self.tids(id);
                     !is_asleep(process, tid)
                 }
@@ -189,38 +187,11 @@ impl Tree {
 
     /// Whether a file has one of these events for a thread.
     pub(super) fn has_event(&self, id: Id, file: &OwnedFd, events: i16) -> bool {
-        if self.reads_signals
-            && let Some(has_signal) = self.has_signal(id, file)
-        {
+        if let Some(has_signal) = self.has_signal(id, file) {
             return has_signal && events & libc::POLLIN != 0;
         }
         let mut polled = [PollFd::new(file.as_fd(), PollFlags::from_bits_retain(events))];
         poll_now(&mut polled).map_or(true, |count| count > 0)
-    }
-
-    /// Whether a signalfd, or an `epoll` that watches one, has a signal for a thread. `None` for
-    /// any other file, and for an `epoll` without one. Polling would not work: the kernel would
-    /// answer for the supervisor's own signals.
-    fn has_signal(&self, id: Id, file: &OwnedFd) -> Option<bool> {
-        let about = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).ok()?;
-        if let Some(mask) = about.lines().find_map(|line| line.strip_prefix("sigmask:")) {
-            let mask = u64::from_str_radix(mask.trim(), 16).ok()?;
-            let (process, tid) = self.tids(id);
-            return Some(
-                Signals::of(process, tid).is_some_and(|signals| signals.pending() & mask != 0),
-            );
-        }
-        let mut watched = about
-            .lines()
-            .filter_map(|line| line.strip_prefix("tfd:")?.split_ascii_whitespace().next());
-        let has_signal = watched.any(|descriptor| {
-            let copy = descriptor
-                .parse()
-                .ok()
-                .and_then(|descriptor| self.copy_descriptor(id, descriptor).ok());
-            copy.and_then(|file| self.has_signal(id, &file)) == Some(true)
-        });
-        has_signal.then_some(true)
     }
 
     /// The result of a wait for files that timed out. Writes to the program's memory what the

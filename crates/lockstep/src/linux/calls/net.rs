@@ -21,7 +21,6 @@ use nix::libc;
 use nix::sys::stat::{FileStat, stat};
 
 use super::reads::is_non_blocking;
-use super::signals::Signals;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::net_call::NetCall;
 use crate::linux::kernel::{CallError, Id, arch, sys};
@@ -221,9 +220,9 @@ impl Tree {
     }
 
     fn has_deliverable_signal(&self, id: Id) -> bool {
-        let (process, tid) = self.tids(id);
+        let tid = self.thread(id).tid;
         let blocked = sys::blocked_signals(tid).unwrap_or(u64::MAX);
-        Signals::of(process, tid).is_some_and(|signals| signals.pending() & !blocked != 0)
+        sys::pending_signals(tid).is_ok_and(|[own, of_process]| (own | of_process) & !blocked != 0)
     }
 
     /// Records that the program used something that is not simulated.

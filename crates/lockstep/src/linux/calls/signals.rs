@@ -1,6 +1,7 @@
 //! Signals: which parked thread a signal interrupts, and the calls that wait for one.
 
 use std::fs;
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::libc;
 
@@ -29,6 +30,40 @@ impl Tree {
         Ok(Action::park(Wait::Signal { set }, deadline_ns))
     }
 
+    /// `signalfd`.
+    pub(crate) fn signal_file(&mut self, id: Id, registers: &Registers) -> CallResult {
+        self.read_signals |= read_u64(self.thread(id).tid, registers.argument(1))?;
+        Ok(Action::Execute)
+    }
+
+    /// Whether a signalfd, or an `epoll` that watches one, has a signal for a stopped thread.
+    /// `None` if polling the file gives the right answer.
+    ///
+    /// While a signal is pending, such a file must not be polled here: the kernel would answer for
+    /// the supervisor's own signals, and an `epoll` would forget the event.
+    pub(super) fn has_signal(&self, id: Id, file: &OwnedFd) -> Option<bool> {
+        if self.read_signals == 0 {
+            return None;
+        }
+        let [of_thread, of_process] = sys::pending_signals(self.thread(id).tid).ok()?;
+        let pending = (of_thread | of_process) & self.read_signals;
+        if pending == 0 { None } else { self.reads_any_of(id, file, pending) }
+    }
+
+    /// Whether a file is a signalfd for one of these signals, or an `epoll` that watches one.
+    /// `None` for any other file that is not a signalfd.
+    fn reads_any_of(&self, id: Id, file: &OwnedFd, signals: u64) -> Option<bool> {
+        let about = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).ok()?;
+        if let Some(mask) = about.lines().find_map(|line| line.strip_prefix("sigmask:")) {
+            return Some(u64::from_str_radix(mask.trim(), 16).ok()? & signals != 0);
+        }
+        let watched = about.lines().filter_map(|line| {
+            let descriptor = line.strip_prefix("tfd:")?.split_ascii_whitespace().next()?;
+            self.copy_descriptor(id, descriptor.parse().ok()?).ok()
+        });
+        watched.filter_map(|file| self.reads_any_of(id, &file, signals)).find(|&is_read| is_read)
+    }
+
     /// Finds the parked threads that have a signal waiting for them. A signal sent to a process
     /// interrupts one thread of it, the first that does not block it, as in the kernel.
     pub(crate) fn check_signals(&mut self) {
@@ -38,19 +73,24 @@ impl Tree {
             let thread = self.thread(id);
             let State::Parked(park) = &thread.state else { continue };
             let process = thread.process;
-            let (leader, tid) = self.tids(id);
-            let Some(pending) = Signals::of(leader, tid) else { continue };
             let wanted = match &park.wait {
-                Wait::Vfork(_) => continue,
+                Wait::Vfork(_) | Wait::Sync => continue,
                 Wait::Signal { set } => *set,
                 _ => 0,
             };
-            let unblocked = !park.mask.unwrap_or(pending.blocked) | wanted;
-            let of_process = if taken.contains(&process) { 0 } else { pending.process };
-            if (pending.thread | of_process) & unblocked == 0 {
+            let Ok([of_thread, of_process]) = sys::pending_signals(thread.tid) else { continue };
+            let of_process = if taken.contains(&process) { 0 } else { of_process };
+            if of_thread | of_process == 0 {
                 continue;
             }
-            if pending.thread & unblocked == 0 {
+            let Ok(blocked) = park.mask.map_or_else(|| sys::blocked_signals(thread.tid), Ok) else {
+                continue;
+            };
+            let unblocked = !blocked | wanted;
+            if (of_thread | of_process) & unblocked == 0 {
+                continue;
+            }
+            if of_thread & unblocked == 0 {
                 taken.push(process);
             }
             let resume = match park.wait {
@@ -91,8 +131,10 @@ impl Tree {
     /// Whether a process is dying, although none of its threads has the turn.
     fn is_killed(&mut self, process: Id) -> bool {
         let tid = self.processes[&process].tid;
-        let is_in_kernel =
-            self.threads.get(&process).is_some_and(|first| matches!(first.state, State::InKernel));
+        let is_in_kernel = self
+            .threads
+            .get(&process)
+            .is_some_and(|first| matches!(first.state, State::InKernel { .. }));
         // It may move from one stage of dying to the next between two checks, so check for the
         // first stage twice.
         for _ in 0..2 {
@@ -109,7 +151,7 @@ impl Tree {
             }
         }
         let sigkill = 1 << (libc::SIGKILL - 1);
-        is_in_kernel && Signals::of(tid, tid).is_none_or(|signals| signals.pending() & sigkill != 0)
+        is_in_kernel && Signals::of(tid, tid).is_none_or(|signals| signals.pending & sigkill != 0)
     }
 
     /// Whether the program handles a signal.
@@ -136,32 +178,20 @@ impl Tree {
 }
 
 /// Signals of a thread, as sets in which bit 0 is signal 1.
-pub(crate) struct Signals {
-    /// Sent to the thread, and not delivered yet.
-    thread: u64,
-    /// Sent to the process, and not delivered yet.
-    process: u64,
-    blocked: u64,
+struct Signals {
+    /// Sent to the thread or its process, and not delivered yet.
+    pending: u64,
     caught: u64,
 }
 
 impl Signals {
-    /// The signals pending for a thread, blocked or not.
-    pub(crate) fn pending(&self) -> u64 {
-        self.thread | self.process
-    }
-
-    pub(crate) fn of(process: i32, thread: i32) -> Option<Signals> {
+    /// Reads them from `/proc`, which is slow, but works for a thread that is not stopped.
+    fn of(process: i32, thread: i32) -> Option<Signals> {
         let status = fs::read_to_string(format!("/proc/{process}/task/{thread}/status")).ok()?;
         let set = |name: &str| {
             let line = status.lines().find_map(|line| line.strip_prefix(name))?;
             u64::from_str_radix(line.trim(), 16).ok()
         };
-        Some(Signals {
-            thread: set("SigPnd:")?,
-            process: set("ShdPnd:")?,
-            blocked: set("SigBlk:")?,
-            caught: set("SigCgt:")?,
-        })
+        Some(Signals { pending: set("SigPnd:")? | set("ShdPnd:")?, caught: set("SigCgt:")? })
     }
 }

@@ -1,5 +1,9 @@
 //! The system calls that stop a thread, by meaning. Their numbers depend on the processor.
 
+use nix::libc;
+
+use super::sys::system_v::ObjectKind;
+
 /// A system call that the supervisor intercepts before the kernel executes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Call {
@@ -42,6 +46,8 @@ pub(crate) enum Call {
     /// Makes all files durable.
     SyncAll,
     SyncMemory,
+    /// Starts the write-back of a part of a file.
+    SyncRange,
     /// Opens the file whose path is in this argument; the flags follow. Trapped only for read-only
     /// opens and for those that make each write durable.
     Open {
@@ -114,4 +120,50 @@ pub(crate) enum Call {
     Kill {
         arguments: &'static [usize],
     },
+}
+
+/// A system call whose arguments or results a private machine changes. Numbers are indexes of
+/// arguments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MachineCall {
+    /// Takes paths, and returns nothing about the machine.
+    Paths(&'static [usize]),
+    Open {
+        path: usize,
+    },
+    /// `bind` and `connect`, whose address may be a path.
+    SocketAddress,
+    Getcwd,
+    /// The buffer and its size follow the path.
+    Readlink {
+        path: usize,
+    },
+    /// The first argument is a descriptor, unless it is the path.
+    Stat {
+        path: Option<usize>,
+        buffer: usize,
+    },
+    Statx,
+    Statfs {
+        paths: &'static [usize],
+    },
+    Sysinfo,
+    Getrusage,
+    Wait4,
+    /// Finds or creates a System V object by its key.
+    GetObject {
+        kind: ObjectKind,
+        flags: usize,
+    },
+    /// Takes the id of a System V object.
+    UseObject {
+        kind: ObjectKind,
+        command: Option<usize>,
+    },
+}
+
+/// Whether the clock and flags of a sleep or timer specify a time of day.
+pub(crate) fn is_until_time_of_day(clock: u64, flags: u64) -> bool {
+    matches!(clock as i32, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_ALARM | libc::CLOCK_TAI)
+        && flags as i32 & libc::TIMER_ABSTIME != 0
 }

@@ -80,9 +80,14 @@ pub(crate) fn write_below_stack(
     registers: &Registers,
     bytes: &[u8],
 ) -> Result<u64, Fault> {
-    let address = (registers.stack() - RED_ZONE_BYTES - bytes.len() as u64) & !15;
+    let address = below_stack(registers, bytes.len());
     sys::write_memory(tid, address, bytes)?;
     Ok(address)
+}
+
+/// The address of this many bytes below the thread's stack.
+pub(crate) fn below_stack(registers: &Registers, length: usize) -> u64 {
+    (registers.stack() - RED_ZONE_BYTES - length as u64) & !15
 }
 
 pub(crate) fn write_i32(tid: Tid, address: u64, value: i32) -> Result<(), Fault> {

@@ -12,6 +12,7 @@
 
 mod shared_page;
 pub(crate) mod sockets;
+pub(crate) mod system_v;
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
@@ -160,6 +161,38 @@ pub(crate) fn blocked_signals(tid: Tid) -> Result<u64, Gone> {
     // SAFETY: the kernel writes a set of the given size to the pointer, which has room for it.
     unsafe { ptrace(libc::PTRACE_GETSIGMASK, tid, size_of_val(&set), &raw mut set) }?;
     Ok(set)
+}
+
+/// The undelivered signals of a stopped thread and those of its process, as two sets.
+pub(crate) fn pending_signals(tid: Tid) -> Result<[u64; 2], Gone> {
+    /// `struct ptrace_peeksiginfo_args`.
+    #[repr(C)]
+    struct Window {
+        offset: u64,
+        is_of_process: u32,
+        count: i32,
+    }
+    const COUNT: usize = 4;
+    let mut sets = [0; 2];
+    for (is_of_process, set) in (0..).zip(&mut sets) {
+        for offset in (0..).step_by(COUNT) {
+            let window = Window { offset, is_of_process, count: COUNT as i32 };
+            // A siginfo_t has 128 bytes, and begins with the number of the signal.
+            let mut infos = [[0_i32; 32]; COUNT];
+            // SAFETY: the kernel reads the window, and writes at most `count` siginfo_t to the
+            // pointer, which has room for them.
+            unsafe {
+                ptrace(libc::PTRACE_PEEKSIGINFO, tid, (&raw const window) as usize, &raw mut infos)
+            }?;
+            for info in infos.iter().take_while(|info| info[0] != 0) {
+                *set |= 1 << (info[0] - 1);
+            }
+            if infos[COUNT - 1][0] == 0 {
+                break;
+            }
+        }
+    }
+    Ok(sets)
 }
 
 /// Sets the signal mask of a stopped thread.

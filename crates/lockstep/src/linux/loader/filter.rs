@@ -35,6 +35,9 @@ pub(crate) fn compile(program: &Program) -> BpfProgram {
             .and_then(|condition| SeccompRule::new(vec![condition]));
         rules.entry(number).or_default().push(rule.expect("a system call has six arguments"));
     }
+    if program.machine.is_some() {
+        rules.extend(arch::MACHINE_CALLS.iter().map(|&(number, _)| (number, Vec::new())));
+    }
     let filter = SeccompFilter::new(
         rules,
         SeccompAction::Allow,

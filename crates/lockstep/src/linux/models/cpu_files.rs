@@ -45,13 +45,28 @@ impl Files {
             file.write_all(text.as_bytes())?;
             Ok(file)
         };
-        // All counters are zero.
-        let times = " 0 0 0 0 0 0 0 0 0 0\n";
-        let mut all_times = format!("cpu {times}");
-        for cpu in 0..cpu_count {
-            let _infallible = write!(all_times, "cpu{cpu}{times}");
-        }
-        all_times.push_str("ctxt 0\nbtime 0\nprocesses 1\n");
-        Ok(Files { list: file(&format!("0-{}\n", cpu_count - 1))?, times: file(&all_times)? })
+        Ok(Files { list: file(&list(cpu_count))?, times: file(&times(cpu_count))? })
     }
+}
+
+/// The content that replaces a file, if it has a replacement.
+pub(crate) fn content(path: &[u8], cpu_count: usize) -> Option<String> {
+    match path {
+        TIMES => Some(times(cpu_count)),
+        _ => LISTS.contains(&path).then(|| list(cpu_count)),
+    }
+}
+
+fn list(cpu_count: usize) -> String {
+    format!("0-{}\n", cpu_count - 1)
+}
+
+/// All counters are zero.
+fn times(cpu_count: usize) -> String {
+    let times = " 0 0 0 0 0 0 0 0 0 0\n";
+    let mut all_times = format!("cpu {times}");
+    for cpu in 0..cpu_count {
+        let _infallible = write!(all_times, "cpu{cpu}{times}");
+    }
+    all_times + "ctxt 0\nbtime 0\nprocesses 1\n"
 }

@@ -3,19 +3,24 @@
 //! A file system stores a file's content and its name separately. Syncing a file makes both
 //! durable, as on ext4, XFS and Btrfs. Syncing a directory makes its entries durable: creations,
 //! renames and removals. So a file whose name was synced but whose content was not comes back
-//! empty. Each sync of a file takes a copy of it.
+//! empty.
+//!
+//! The durable content of each file is kept in a copy. A sync updates the copy when it begins,
+//! since it covers only earlier writes. If the power fails before the sync returns, the update is
+//! undone.
 
-use std::collections::BTreeMap;
+mod content;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
-use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
-use std::os::unix::fs::{FileExt, MetadataExt, symlink};
+use std::io::{self, ErrorKind};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use nix::errno::Errno;
-use nix::unistd::{Whence, lseek};
-
+use self::content::{Access, Undo, copy_file, update_copy, write_part};
 use super::rng::Rng;
 
 /// The files below one directory.
@@ -28,7 +33,17 @@ pub(crate) struct Disk {
     names: BTreeMap<FileId, BTreeMap<OsString, Entry>>,
     /// The files that were opened with `O_SYNC` or `O_DSYNC`.
     written_through: Vec<FileId>,
+    /// The owner and permissions of each file and directory that has a durable name.
+    access: BTreeMap<FileId, Access>,
+    /// The syncs of files that have begun and not returned, oldest first.
+    pending: Vec<(SyncNumber, FileId, Undo)>,
+    /// The most recently created files that were synced, all with the same creation time. That time
+    /// is coarse, so they are held open: otherwise a new file could get the same [`FileId`].
+    newest: Vec<(FileId, File)>,
 }
+
+/// Identifies a sync. Later syncs have higher numbers.
+pub(crate) type SyncNumber = u64;
 
 /// Identifies a file for its lifetime, whatever its name. Inodes are reused, hence the creation
 /// time.
@@ -55,48 +70,61 @@ impl Disk {
             copies: copies.to_owned(),
             names: BTreeMap::new(),
             written_through: Vec::new(),
+            access: BTreeMap::new(),
+            pending: Vec::new(),
+            newest: Vec::new(),
         };
         disk.sync_all()?;
         Ok(disk)
     }
 
-    /// Records the sync of an open file or directory. Ignores one that is outside the root, or no
-    /// longer has a name.
-    pub(crate) fn sync(&mut self, file: &File) -> io::Result<()> {
-        let Some(path) = self.path_of(file) else { return Ok(()) };
-        self.sync_path(&path)
+    /// Records the beginning of a sync of an open file or directory. Ignores one that is outside
+    /// the root, or no longer has a name.
+    pub(crate) fn begin_sync(&mut self, file: &File, number: SyncNumber) -> io::Result<()> {
+        let Some((path, metadata)) = self.find(file) else { return Ok(()) };
+        if metadata.is_file() {
+            let id = FileId::of(&metadata);
+            self.pending.push((number, id, update_copy(&path, &self.copy_of(id))?));
+            self.hold(id, &path)?;
+        }
+        Ok(())
+    }
+
+    /// Records that a sync has returned. It also covers the earlier syncs of the same file.
+    pub(crate) fn finish_sync(&mut self, file: &File, number: SyncNumber) -> io::Result<()> {
+        let id = FileId::of(&file.metadata()?);
+        self.pending.retain(|(other, file, _)| *file != id || *other > number);
+        let Some((path, metadata)) = self.find(file) else { return Ok(()) };
+        if metadata.is_dir() {
+            self.sync_names_in(&path, &metadata)?;
+            self.forget_copies()?;
+        }
+        self.sync_name(&path, &metadata)
+    }
+
+    /// Records a sync that takes no time.
+    fn sync(&mut self, file: &File) -> io::Result<()> {
+        self.begin_sync(file, SyncNumber::MAX)?;
+        self.finish_sync(file, SyncNumber::MAX)
     }
 
     /// Records a sync of all files.
     pub(crate) fn sync_all(&mut self) -> io::Result<()> {
         ignore_missing(fs::remove_dir_all(&self.copies))?;
         fs::create_dir(&self.copies)?;
-        self.names.clear();
+        self.pending.clear();
         for (path, metadata) in files_below(&self.root)? {
-            self.sync_content(&path, &metadata)?;
+            if metadata.is_file() {
+                copy_file(&path, &self.copy_of(FileId::of(&metadata)))?;
+            }
         }
         self.sync_all_names()
     }
 
-    /// Records a sync of the file at this path, if it exists and is below the root.
-    pub(crate) fn sync_path(&mut self, path: &Path) -> io::Result<()> {
-        let metadata = match fs::symlink_metadata(path) {
-            Ok(metadata) if path.starts_with(&self.root) => metadata,
-            _ => return Ok(()),
-        };
-        if metadata.is_dir() {
-            self.names.insert(FileId::of(&metadata), names_in(path)?);
-            self.forget_copies()?;
-        } else {
-            self.sync_content(path, &metadata)?;
-        }
-        self.sync_name(path, &metadata)
-    }
-
     /// From now on each write to this file is synced at once.
     pub(crate) fn write_through(&mut self, file: &File) -> io::Result<()> {
-        if self.path_of(file).is_some() {
-            self.written_through.push(FileId::of(&file.metadata()?));
+        if let Some((_, metadata)) = self.find(file) {
+            self.written_through.push(FileId::of(&metadata));
             self.sync(file)?;
         }
         Ok(())
@@ -105,12 +133,16 @@ impl Disk {
     /// Replaces the directory's contents with their durable state. With `rng`, a random part of the
     /// unsynced data survives too, and may end in the middle of a write.
     pub(crate) fn lose_power(&mut self, mut rng: Option<&mut Rng>) -> io::Result<()> {
+        for (_, id, undo) in std::mem::take(&mut self.pending).into_iter().rev() {
+            undo.apply(&self.copy_of(id))?;
+        }
         let mut present = BTreeMap::new();
         for (path, metadata) in files_below(&self.root)? {
             let id = FileId::of(&metadata);
             if self.written_through.contains(&id) {
-                self.sync_path(&path)?;
+                self.sync(&File::open(&path)?)?;
             }
+            self.access.insert(id, Access::of(&metadata));
             present.insert(id, path);
         }
         if rng.as_mut().is_some_and(|rng| rng.below(2) == 1) {
@@ -118,14 +150,12 @@ impl Disk {
         }
         let held = self.copies.join("held");
         let root = fs::metadata(&self.root)?;
-        present.insert(FileId::of(&root), self.root.clone());
+        self.access.insert(FileId::of(&root), Access::of(&root));
         let mut directories = vec![(FileId::of(&root), held.clone())];
-        let mut permissions = Vec::new();
+        let mut restored = Vec::new();
         while let Some((id, directory)) = directories.pop() {
             fs::create_dir(&directory)?;
-            if let Some(present) = present.get(&id) {
-                permissions.push((directory.clone(), fs::metadata(present)?.permissions()));
-            }
+            restored.push((id, directory.clone()));
             for (name, entry) in self.names.get(&id).into_iter().flatten() {
                 let path = directory.join(name);
                 match entry {
@@ -141,24 +171,34 @@ impl Disk {
                         if let (Some(rng), Some(present)) = (&mut rng, present.get(id)) {
                             write_part(present, &path, rng)?;
                         }
+                        restored.push((*id, path));
                     }
                 }
             }
         }
-        // Some programs refuse a directory that others may read. Permissions are set last, since a
-        // directory may not be writable.
-        for (directory, permissions) in permissions.into_iter().rev() {
-            fs::set_permissions(directory, permissions)?;
+        // Permissions are set last, since a directory may not be writable.
+        for (id, path) in restored.iter().rev() {
+            self.access.get(id).map_or(Ok(()), |access| access.apply(path))?;
         }
         fs::remove_dir_all(&self.root)?;
         fs::rename(held, &self.root)
     }
 
-    /// The path of an open file, if it is below the directory.
-    fn path_of(&self, file: &File) -> Option<PathBuf> {
-        use std::os::fd::AsRawFd;
+    /// The path and metadata of an open file, if it has a name below the root.
+    fn find(&self, file: &File) -> Option<(PathBuf, Metadata)> {
         let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()?;
-        path.starts_with(&self.root).then_some(path)
+        let metadata = fs::symlink_metadata(&path).ok()?;
+        path.starts_with(&self.root).then_some((path, metadata))
+    }
+
+    /// Holds a file open if no synced file is newer.
+    fn hold(&mut self, id: FileId, path: &Path) -> io::Result<()> {
+        self.newest.retain(|(held, _)| held.created >= id.created);
+        let is_newest = |(held, _): &(FileId, File)| held.created == id.created && *held != id;
+        if id.created.is_some() && self.newest.iter().all(is_newest) {
+            self.newest.push((id, File::open(path)?));
+        }
+        Ok(())
     }
 
     fn copy_of(&self, id: FileId) -> PathBuf {
@@ -166,12 +206,19 @@ impl Disk {
         self.copies.join(format!("{}-{}", id.inode, created.unwrap_or_default().as_nanos()))
     }
 
-    fn sync_content(&self, path: &Path, metadata: &Metadata) -> io::Result<()> {
-        if metadata.is_file() {
-            copy_file(path, &self.copy_of(FileId::of(metadata)))
-        } else {
-            Ok(())
+    /// Makes the entries of a directory durable.
+    fn sync_names_in(&mut self, directory: &Path, metadata: &Metadata) -> io::Result<()> {
+        let mut names = BTreeMap::new();
+        for entry in fs::read_dir(directory)? {
+            let entry = entry?;
+            let metadata = entry.metadata()?;
+            if let Some(found) = Entry::of(&entry.path(), &metadata)? {
+                self.access.insert(FileId::of(&metadata), Access::of(&metadata));
+                names.insert(entry.file_name(), found);
+            }
         }
+        self.names.insert(FileId::of(metadata), names);
+        Ok(())
     }
 
     /// Makes a name durable, with those of the directories that lead to it. A renamed file loses
@@ -181,6 +228,7 @@ impl Disk {
         while path != self.root {
             let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { break };
             let Some(entry) = Entry::of(path, &metadata)? else { break };
+            self.access.insert(FileId::of(&metadata), Access::of(&metadata));
             metadata = fs::metadata(parent)?;
             let parent_id = FileId::of(&metadata);
             if self.names.get(&parent_id).and_then(|names| names.get(name)) != Some(&entry) {
@@ -200,11 +248,11 @@ impl Disk {
 
     /// Makes all current names durable.
     fn sync_all_names(&mut self) -> io::Result<()> {
-        self.names =
-            BTreeMap::from([(FileId::of(&fs::metadata(&self.root)?), names_in(&self.root)?)]);
-        for (path, metadata) in files_below(&self.root)? {
+        self.names.clear();
+        let root = (self.root.clone(), fs::metadata(&self.root)?);
+        for (path, metadata) in files_below(&self.root)?.into_iter().chain([root]) {
             if metadata.is_dir() {
-                self.names.insert(FileId::of(&metadata), names_in(&path)?);
+                self.sync_names_in(&path, &metadata)?;
             }
         }
         Ok(())
@@ -217,19 +265,16 @@ impl Disk {
                 Entry::File(id) => Some(*id),
                 _ => None,
             });
-        let mut kept: Vec<PathBuf> = durable.map(|id| self.copy_of(id)).collect();
-        let count = fs::read_dir(&self.copies)?.count();
-        if count > kept.len() {
-            kept.extend(
-                files_below(&self.root)?
-                    .iter()
-                    .map(|(_, metadata)| self.copy_of(FileId::of(metadata))),
-            );
-            for entry in fs::read_dir(&self.copies)? {
-                let path = entry?.path();
-                if !kept.contains(&path) {
-                    fs::remove_file(path)?;
-                }
+        if fs::read_dir(&self.copies)?.count() <= durable.clone().count() {
+            return Ok(());
+        }
+        let present = files_below(&self.root)?;
+        let present = present.iter().map(|(_, metadata)| FileId::of(metadata));
+        let kept: BTreeSet<PathBuf> = durable.chain(present).map(|id| self.copy_of(id)).collect();
+        for entry in fs::read_dir(&self.copies)? {
+            let path = entry?.path();
+            if !kept.contains(&path) {
+                fs::remove_file(path)?;
             }
         }
         Ok(())
@@ -257,17 +302,6 @@ impl Entry {
     }
 }
 
-fn names_in(directory: &Path) -> io::Result<BTreeMap<OsString, Entry>> {
-    let mut names = BTreeMap::new();
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        if let Some(found) = Entry::of(&entry.path(), &entry.metadata()?)? {
-            names.insert(entry.file_name(), found);
-        }
-    }
-    Ok(names)
-}
-
 /// Everything below a directory.
 fn files_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
     let mut files = Vec::new();
@@ -285,72 +319,6 @@ fn files_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
     // The order must be the same on every machine, because it determines the random choices.
     files.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(files)
-}
-
-/// Copies a file without its holes: databases reserve much more than they write.
-fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
-    let mut source = File::open(from)?;
-    ignore_missing(fs::remove_file(to))?;
-    let mut copy = File::create_new(to)?;
-    let metadata = source.metadata()?;
-    copy.set_len(metadata.len())?;
-    let mut end = 0;
-    loop {
-        let start = match lseek(&source, end, Whence::SeekData) {
-            Ok(start) => start,
-            // The rest of the file is a hole, or empty.
-            Err(Errno::ENXIO) => break,
-            Err(error) => return Err(error.into()),
-        };
-        end = lseek(&source, start, Whence::SeekHole)?;
-        source.seek(SeekFrom::Start(start as u64))?;
-        copy.seek(SeekFrom::Start(start as u64))?;
-        io::copy(&mut (&source).take((end - start) as u64), &mut copy)?;
-    }
-    copy.set_permissions(metadata.permissions())
-}
-
-/// Copies a part of the difference between two files, up to a random byte.
-fn write_part(from: &Path, to: &Path, rng: &mut Rng) -> io::Result<()> {
-    let (source, target) = (File::open(from)?, File::options().read(true).write(true).open(to)?);
-    let lengths = [source.metadata()?.len(), target.metadata()?.len()];
-    let Some((first, last)) = difference(&source, &target, lengths)? else { return Ok(()) };
-    let end = first + rng.below((last - first + 2) as usize) as u64;
-    let mut bytes = vec![0; 64 << 10];
-    let mut at = first;
-    while at < end.min(lengths[0]) {
-        let count = bytes.len().min((end.min(lengths[0]) - at) as usize);
-        source.read_exact_at(&mut bytes[..count], at)?;
-        target.write_all_at(&bytes[..count], at)?;
-        at += count as u64;
-    }
-    if end > last { target.set_len(lengths[0]) } else { Ok(()) }
-}
-
-/// The first and the last byte in which two files of these lengths differ.
-fn difference(one: &File, other: &File, lengths: [u64; 2]) -> io::Result<Option<(u64, u64)>> {
-    let common = lengths[0].min(lengths[1]);
-    let mut buffers = [vec![0; 64 << 10], vec![0; 64 << 10]];
-    let (mut first, mut last) = (None, None);
-    let mut at = 0;
-    while at < common {
-        let count = buffers[0].len().min((common - at) as usize);
-        for (file, buffer) in [one, other].into_iter().zip(&mut buffers) {
-            file.read_exact_at(&mut buffer[..count], at)?;
-        }
-        let [one, other] = &buffers;
-        if one[..count] != other[..count] {
-            let differs = |index: &usize| one[*index] != other[*index];
-            first = first.or((0..count).find(differs).map(|index| at + index as u64));
-            last = (0..count).rfind(differs).map(|index| at + index as u64);
-        }
-        at += count as u64;
-    }
-    if lengths[0] != lengths[1] {
-        first = first.or(Some(common));
-        last = Some(lengths[0].max(lengths[1]) - 1);
-    }
-    Ok(first.zip(last))
 }
 
 fn ignore_missing(result: io::Result<()>) -> io::Result<()> {

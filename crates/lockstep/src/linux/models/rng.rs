@@ -22,6 +22,8 @@ pub(crate) enum Stream {
     Disk,
     /// The first ephemeral port.
     Ports = 16,
+    /// The latencies of syncs.
+    Syncs,
 }
 
 impl Rng {

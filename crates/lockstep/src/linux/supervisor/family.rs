@@ -440,6 +440,8 @@ impl Tree {
         // Those that had a parent are this process's children now that their parents are gone.
         self.forget_collected();
         self.ended.clear();
+        self.syncs.pending.clear();
+        self.machine = None;
     }
 }
 

@@ -1,9 +1,11 @@
 //! The supervisor's state of each thread and process.
 
 use std::os::fd::OwnedFd;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::linux::kernel::arch::Registers;
+use crate::linux::kernel::call::MachineCall;
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{CallError, Id};
 use crate::linux::models::spin::SpinDetector;
@@ -20,6 +22,8 @@ pub(crate) struct Thread {
     pub(crate) clear_tid: u64,
     /// What to do when its current call returns.
     pub(crate) after: Option<After>,
+    /// Its current call, if that was translated for a private machine.
+    pub(crate) changed_call: Option<Box<ChangedCall>>,
     /// The deadline of the wait that the thread has just left, in case the wait is restarted.
     pub(crate) kept: Option<KeptDeadline>,
     /// The emulated call that it waits in.
@@ -49,6 +53,7 @@ impl Thread {
             registers: None,
             clear_tid,
             after: None,
+            changed_call: None,
             kept: None,
             held: None,
             clock_spin: SpinDetector::default(),
@@ -106,7 +111,7 @@ pub(crate) enum State {
     /// Stopped inside a call that waits for something.
     Parked(Park),
     /// Blocked in the kernel, in a call that the supervisor does not intercept.
-    InKernel,
+    InKernel { call_number: i64 },
     /// A first thread that ended before the others of its process: the kernel keeps it until they
     /// have.
     Ended,
@@ -172,6 +177,8 @@ pub(crate) enum Wait {
     Vfork(Id),
     /// A change that may let its call succeed. The call was made without blocking, and refused.
     Refusal,
+    /// Its sync to return. No signal interrupts that.
+    Sync,
 }
 
 /// A file that a thread waits for.
@@ -292,8 +299,21 @@ pub(crate) struct Written {
     pub(crate) count: u64,
 }
 
+/// A call that was translated for a private machine.
+#[derive(Debug)]
+pub(crate) struct ChangedCall {
+    pub(crate) call: MachineCall,
+    pub(crate) original: Saved,
+    /// The address and the old content of the memory that holds the new arguments.
+    pub(crate) overwritten: Option<(u64, Vec<u8>)>,
+    /// The temporary file that it opens in place of the one that it named.
+    pub(crate) substitute: Option<PathBuf>,
+    /// The virtual time of the file that it asks about, since 1970.
+    pub(crate) file_time: Option<Duration>,
+}
+
 /// The arguments of a call before they were changed.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Saved {
     arguments: [u64; 6],
 }

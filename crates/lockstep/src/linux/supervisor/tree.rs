@@ -5,6 +5,7 @@
 
 mod budget;
 mod network;
+mod preemption;
 mod streams;
 mod timers;
 
@@ -31,9 +32,11 @@ use crate::linux::loader::inbox::Inbox;
 use crate::linux::loader::launch::{Launched, launch};
 use crate::linux::models::cpu_files::CpuFiles;
 use crate::linux::models::disk::Disk;
+use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::models::syncs::Syncs;
 use crate::linux::net::stack::Stack;
-use crate::outcome::{Counters, Notice, Output};
+use crate::outcome::{Counters, Notice, Output, call_name};
 use crate::program::Program;
 
 /// No kernel gives out ids this high (the limit is 2^22), so an id that the program sees cannot be
@@ -64,6 +67,11 @@ pub(crate) struct Tree {
     pub(crate) clock_page: Option<ClockPage>,
     /// The durable state of its files, if the caller asked to track it.
     pub(crate) disk: Option<Disk>,
+    pub(crate) syncs: Syncs,
+    /// `None` if the program sees the real machine.
+    pub(crate) machine: Option<PrivateMachine>,
+    /// How far the time of day is ahead of the true one.
+    pub(crate) clock_offset_ns: i64,
     pub(crate) cpu_files: CpuFiles,
     /// `None` if the program's descriptors may be copied directly.
     pub(crate) inbox: Option<Inbox>,
@@ -71,8 +79,10 @@ pub(crate) struct Tree {
     pub(crate) has_new_signals: bool,
     /// The thread that had the last turn has woken another one, or created it.
     pub(crate) has_woken: bool,
-    /// Whether the program has created a signalfd.
-    pub(crate) reads_signals: bool,
+    /// The thread that exceeded the budget in the last step, if it spun without a trapped call.
+    pub(crate) spinner: Option<Id>,
+    /// The signals for which the program has created a signalfd, as a set.
+    pub(crate) read_signals: u64,
     /// The receive timeouts of sockets, by inode, for those that the kernel would round.
     pub(crate) receive_timeouts: BTreeMap<u64, u64>,
     /// Its sockets, if it has a simulated network.
@@ -103,6 +113,11 @@ impl Tree {
             .transpose()?;
         let new_stack = |network| Stack::new(network, &mut Rng::new(program.seed, Stream::Ports));
         let net = program.network.clone().map(new_stack).transpose().map_err(io::Error::from)?;
+        let machine = program
+            .machine
+            .as_ref()
+            .map(|machine| PrivateMachine::new(machine, directory))
+            .transpose()?;
         let Launched { tid, pidfd, is_open, stdin, stdout, stderr } = launch(&program)?;
         let root = FIRST_ID + Rng::new(program.seed, Stream::Ids).below(1_000_000) as Id;
         let mut tree = Tree {
@@ -121,11 +136,15 @@ impl Tree {
             timers: Timers::default(),
             clock_page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
             disk,
+            syncs: Syncs::new(program.seed, program.sync_latency.clone()),
+            machine,
+            clock_offset_ns: 0,
             cpu_files: CpuFiles::default(),
             inbox: None,
             has_new_signals: false,
             has_woken: false,
-            reads_signals: false,
+            spinner: None,
+            read_signals: 0,
             receive_timeouts: BTreeMap::new(),
             net,
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
@@ -208,7 +227,7 @@ impl Tree {
             State::Parked(park) => park.deadline_ns,
             _ => None,
         });
-        parked.chain(self.timers.deadline_ns()).min()
+        parked.chain(self.timers.deadline_ns()).chain(self.syncs.deadline_ns(self.now_ns)).min()
     }
 
     fn run_until_idle(&mut self) -> Result<(), StepError> {
@@ -335,12 +354,14 @@ impl Tree {
                     self.thread_mut(id).expired_at_ns = Some(now_ns);
                     Resume::TimedOut
                 }
-                Wait::Child | Wait::Vfork(_) => unreachable!("these waits have no deadline"),
+                Wait::Child | Wait::Vfork(_) | Wait::Sync => {
+                    unreachable!("these waits have no deadline")
+                }
             };
             self.make_ready(id, resume);
         }
         self.counters.wakeups += due.len() as u64;
-        let has_fired = self.fire_timers();
+        let has_fired = self.fire_timers() | self.finish_syncs();
         !due.is_empty() || has_fired
     }
 
@@ -358,11 +379,21 @@ impl Tree {
         }
     }
 
+    /// The name of a call in which a thread is blocked in the kernel.
+    pub(crate) fn uncontrolled_call(&self) -> Option<String> {
+        self.threads.values().find_map(|thread| match thread.state {
+            State::InKernel { call_number } => Some(call_name(call_number)),
+            _ => None,
+        })
+    }
+
     /// Whether a thread that was blocked in the kernel has returned. Waits while one may be about
     /// to.
     fn check_blocked_threads(&mut self) -> Result<bool, StepError> {
-        let in_kernel =
-            self.threads.iter().filter(|(_, thread)| matches!(thread.state, State::InKernel));
+        let in_kernel = self
+            .threads
+            .iter()
+            .filter(|(_, thread)| matches!(thread.state, State::InKernel { .. }));
         let in_kernel = in_kernel.map(|(&id, _)| id).collect::<Vec<_>>();
         if in_kernel.is_empty() {
             return Ok(false);

@@ -222,7 +222,7 @@ impl Tree {
             let thread = self.thread_mut(id);
             thread.after = written.map(After::Written);
             if is_waiting {
-                thread.state = State::InKernel;
+                thread.state = State::InKernel { call_number: Registers::of(tid)?.call_number() };
             }
             sys::resume(tid, Until::CallBoundary, 0)?;
             return Ok(if is_waiting { Flow::Stopped } else { Flow::Runs(id) });
@@ -237,6 +237,7 @@ impl Tree {
             return Ok(Flow::Runs(id));
         }
         let wait = self.finish_call(id, after, &mut registers);
+        self.finish_machine_call(id, &mut registers);
         registers.store(tid)?;
         if let Some((wait, deadline_ns)) = wait {
             self.park(id, wait, deadline_ns, None);
@@ -401,6 +402,7 @@ impl Tree {
         let was_in_call =
             number >= 0 && (RESTART_RESULTS.contains(&result) || result == -i64::from(libc::EINTR));
         if let Err(error) = self.check_budget(Some(id)) {
+            self.spinner = (number < 0).then_some(id);
             self.make_ready(id, Resume::Go);
             return Err(error);
         }

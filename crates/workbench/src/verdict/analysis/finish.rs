@@ -131,9 +131,9 @@ impl Parts {
         if parts.nodes.validity == Validity::Valid {
             parts.stopped = overload::stopped(facts, ending);
         }
+        let is_certain = checked.has_violation || !needs_the_end;
         if is_early {
-            parts.workload =
-                verdict_so_far(parts.workload, checked.has_violation || !needs_the_end);
+            parts.workload = verdict_so_far(parts.workload, is_certain);
             parts.stats = metrics_so_far(parts.stats);
             if !checked.is_unavailable {
                 parts.availability = metrics_so_far(parts.availability);
@@ -157,7 +157,27 @@ impl Parts {
                 parts.recovery = recovery.judge(plan, phase, facts.replies);
             }
         }
-        (parts, observers)
+        (parts.excuse_stall(facts, is_certain), observers)
+    }
+
+    /// If a node is blocked in a call that virtual time does not control, whatever a stall explains
+    /// is unknown. `is_certain` says whether a violation of the workload is definite regardless.
+    fn excuse_stall(mut self, facts: &RunFacts<'_>, is_certain: bool) -> Self {
+        let Some(blocked) = overload::blocked(facts) else { return self };
+        let has_misbehaved =
+            !facts.exits.is_empty() || !facts.violations.count_by_node().is_empty();
+        let suspects = [
+            (!has_misbehaved).then_some(&mut self.nodes),
+            (!is_certain).then_some(&mut self.workload),
+            self.recovery.as_mut(),
+            Some(&mut self.availability),
+            Some(&mut self.stats),
+        ];
+        for part in suspects.into_iter().flatten().filter(|it| it.validity != Validity::Valid) {
+            *part = metrics_so_far(std::mem::replace(part, Verdict::bare(Validity::Unknown)));
+            self.stopped.get_or_insert_with(|| blocked.clone());
+        }
+        self
     }
 
     /// The entries of the results map, in Maelstrom's order.

@@ -4,6 +4,7 @@
 //! To add a processor, write another file with the same public items.
 
 mod clock_code;
+mod machine_calls;
 mod net_calls;
 
 use std::io;
@@ -11,6 +12,7 @@ use std::io;
 pub(crate) use clock_code::{
     CALL_SITES, CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, TURN,
 };
+pub(crate) use machine_calls::{MACHINE_CALLS, machine_call};
 pub(crate) use net_calls::{IOCTL, NETWORK_REQUESTS, TRAPPED_WITH_NETWORK, net_call};
 use nix::libc;
 use seccompiler::TargetArch;
@@ -69,6 +71,7 @@ pub(crate) const TRAPPED: &[(libc::c_long, Call)] = &[
     (libc::SYS_sync, Call::SyncAll),
     (libc::SYS_syncfs, Call::SyncAll),
     (libc::SYS_msync, Call::SyncMemory),
+    (libc::SYS_sync_file_range, Call::SyncRange),
     // Waiting for a lock or for room, in calls that have a non-blocking form.
     (libc::SYS_flock, Call::LockFile),
     (libc::SYS_semop, Call::UseSemaphores { has_timeout: false }),

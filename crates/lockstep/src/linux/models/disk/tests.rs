@@ -1,5 +1,4 @@
-use std::collections::BTreeSet;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 
 use super::super::rng::Stream;
 use super::*;
@@ -154,5 +153,65 @@ fn holes_stay_holes() {
     left.read_exact_at(&mut end, 1 << 29).unwrap();
     let metadata = left.metadata().unwrap();
     assert_eq!((&end, metadata.len()), (b"end", 1 << 30));
+    assert!(metadata.blocks() < 100, "{} blocks", metadata.blocks());
+}
+
+#[test]
+fn a_sync_covers_earlier_writes_once_it_returns() {
+    for (returned, left) in
+        [(&[][..], "one "), (&[1], "two"), (&[2], "three four"), (&[2, 1], "three four")]
+    {
+        let mut test = Test::new();
+        let file = File::open(test.directory.join("log")).unwrap();
+        for (number, text) in [(1, "two"), (2, "three four")] {
+            test.write("log", text);
+            test.disk.begin_sync(&file, number).unwrap();
+        }
+        test.write("log", "five");
+        for &number in returned {
+            test.disk.finish_sync(&file, number).unwrap();
+        }
+        assert_eq!(test.left(), format!("log: {left}"), "{returned:?} returned");
+    }
+}
+
+#[test]
+fn random_changes_are_synced_or_undone_exactly() {
+    const SPAN: usize = 400_000;
+    let mut rng = Rng::new(2, Stream::Disk);
+    for _ in 0..30 {
+        let mut test = Test::new();
+        let path = test.directory.join("log");
+        let file = File::options().write(true).open(&path).unwrap();
+        let mut durable = fs::read(&path).unwrap();
+        for number in 0..8 {
+            match rng.below(3) {
+                0 => file.set_len(rng.below(SPAN) as u64).unwrap(),
+                byte => {
+                    let bytes = vec![(byte as u8 - 1) * (number + 1); rng.below(SPAN / 2)];
+                    file.write_all_at(&bytes, rng.below(SPAN) as u64).unwrap();
+                }
+            }
+            let written = fs::read(&path).unwrap();
+            test.disk.begin_sync(&file, number.into()).unwrap();
+            assert!(fs::read(&path).unwrap() == written, "the sync changed the file");
+            if rng.below(2) == 0 {
+                test.disk.finish_sync(&file, number.into()).unwrap();
+                durable = written;
+            }
+        }
+        test.disk.lose_power(None).unwrap();
+        assert!(fs::read(&path).unwrap() == durable);
+    }
+}
+
+#[test]
+fn a_log_that_is_reserved_with_zeros_is_read_only_once() {
+    let mut test = Test::new();
+    let path = test.directory.join("log");
+    fs::write(&path, vec![0; 4 << 20]).unwrap();
+    test.sync("log");
+    let metadata = fs::metadata(&path).unwrap();
+    assert_eq!(metadata.len(), 4 << 20);
     assert!(metadata.blocks() < 100, "{} blocks", metadata.blocks());
 }

@@ -7,6 +7,7 @@ use nix::{libc, unistd};
 
 use super::Tree;
 use crate::linux::kernel::arch::Registers;
+use crate::linux::kernel::call::is_until_time_of_day;
 use crate::linux::kernel::memory::{
     read_timespec, read_timeval, read_u64, read_words, write_i32, write_timespec, write_timeval,
 };
@@ -35,6 +36,8 @@ struct Timer {
     interval_ns: u64,
     /// The number of extra expirations since the last signal.
     overrun: u64,
+    /// Whether it was set to a time of day, and so follows the jumps of that clock.
+    is_time_of_day: bool,
 }
 
 #[derive(Debug)]
@@ -59,6 +62,13 @@ enum Kind {
 impl Timers {
     pub(crate) fn deadline_ns(&self) -> Option<u64> {
         self.timers.iter().filter_map(|timer| timer.next_ns).min()
+    }
+
+    /// Moves the timers that are set to a time of day.
+    pub(crate) fn shift_times_of_day(&mut self, shift: impl Fn(u64) -> u64) {
+        for timer in self.timers.iter_mut().filter(|timer| timer.is_time_of_day) {
+            timer.next_ns = timer.next_ns.map(&shift);
+        }
     }
 
     /// The process ended.
@@ -102,7 +112,14 @@ impl Timers {
     }
 
     fn add(&mut self, owner: Id, kind: Kind) -> usize {
-        self.timers.push(Timer { owner, kind, next_ns: None, interval_ns: 0, overrun: 0 });
+        self.timers.push(Timer {
+            owner,
+            kind,
+            next_ns: None,
+            interval_ns: 0,
+            overrun: 0,
+            is_time_of_day: false,
+        });
         self.timers.len() - 1
     }
 }
@@ -281,6 +298,7 @@ impl Tree {
         let timer = self.timers.posix(owner, registers.argument(0))?;
         let before = timer.remaining_ns(now_ns);
         (timer.next_ns, timer.interval_ns, timer.overrun) = (next_ns, interval_ns, 0);
+        timer.is_time_of_day = is_until_time_of_day(clock, registers.argument(1));
         self.write_setting(id, registers.argument(3), before)
     }
 
@@ -353,6 +371,7 @@ impl Tree {
             self.timers.descriptor(owner, descriptor).ok_or(CallError::Errno(libc::EINVAL))?;
         let before = timer.remaining_ns(now_ns);
         (timer.next_ns, timer.interval_ns) = (next_ns, interval_ns);
+        timer.is_time_of_day = is_until_time_of_day(clock, registers.argument(1));
         if let Kind::Descriptor { file, .. } = &mut timer.kind {
             *file = next_ns.is_some().then_some(copy);
         }

@@ -1,0 +1,54 @@
+//! A machine of the program's own, and the faults of its disk.
+
+use std::path::PathBuf;
+
+/// A private machine for a program: the same in every run, and shared with no other program.
+///
+/// - Statistics are constants: memory and process statistics in `/proc`, `sysinfo`, `statfs` and
+///   `getrusage`. Control groups are hidden, and `/proc` accepts the program's own process ids.
+/// - System V objects and the files in `/dev/shm` are visible only to this program, and are removed
+///   when it ends.
+/// - The files in the program's [directory](crate::Program::directory) have virtual times: that of
+///   a change is the time at which the program first observes the change with `stat`.
+/// - With an [alias](Machine::alias), those files have the same paths in every run.
+///
+/// This needs no privileges and no namespaces, and it is not a sandbox. It costs a trap for each
+/// system call that takes a path.
+#[derive(Debug, Clone)]
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    expect(dead_code, reason = "only the supervisor reads the fields")
+)]
+pub struct Machine {
+    pub(crate) scratch: PathBuf,
+    pub(crate) alias: Option<(PathBuf, PathBuf)>,
+}
+
+impl Machine {
+    /// A machine that keeps its temporary files in the directory `scratch`, which is used for
+    /// nothing else. It is emptied when the program starts, and removed when the program ends.
+    pub fn new(scratch: impl Into<PathBuf>) -> Machine {
+        Machine { scratch: scratch.into(), alias: None }
+    }
+
+    /// Makes the directory `real` appear at the path `visible`, as a bind mount would. `visible`
+    /// should be an unused name in the root directory.
+    #[must_use]
+    pub fn alias(mut self, real: impl Into<PathBuf>, visible: impl Into<PathBuf>) -> Machine {
+        self.alias = Some((real.into(), visible.into()));
+        self
+    }
+}
+
+/// How a program's disk handles syncs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum SyncMode {
+    /// A sync returns after its [latency](crate::Program::sync_latency).
+    #[default]
+    Working,
+    /// No sync returns until the mode changes, including those in progress.
+    Stalled,
+    /// A sync that begins makes nothing durable, and fails with `EIO` after its latency.
+    Failing,
+}

@@ -1,0 +1,65 @@
+//! The machine that a program sees under virtual time.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use glomers_lockstep::{Machine, Program};
+
+/// Where a node sees the directory that contains its own.
+const VISIBLE_PARENT: &str = "/glomers-nodes";
+/// The latency of a sync ranges from that of a fast SSD to that of a hard disk.
+const FASTEST_SYNC: Duration = Duration::from_micros(100);
+const SLOWEST_SYNC: Duration = Duration::from_millis(10);
+
+/// The machine on which each program runs under virtual time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum MachineModel {
+    /// The real machine, which all nodes share. Syncs take no time.
+    #[default]
+    Shared,
+    /// A [machine of its own](glomers_lockstep::Machine), on which its directory has a
+    /// [fixed path](visible_directory). A sync takes 0.1 to 10 ms.
+    Private,
+}
+
+/// The path at which a node on a [private machine](MachineModel::Private) sees its directory:
+/// `/glomers-nodes/` and the directory's name.
+pub fn visible_directory(directory: &Path) -> PathBuf {
+    aliased(directory).map_or_else(|| directory.to_owned(), |(_, name)| name)
+}
+
+/// The real parent of a node's directory, and the visible path of the directory.
+fn aliased(directory: &Path) -> Option<(PathBuf, PathBuf)> {
+    let directory = std::path::absolute(directory).ok()?;
+    let parent = directory.parent().filter(|parent| parent.parent().is_some())?;
+    Some((parent.to_owned(), Path::new(VISIBLE_PARENT).join(directory.file_name()?)))
+}
+
+/// Gives a program its directory and its machine. `keeps_synced` prepares for a power failure.
+pub(crate) fn configure(
+    mut program: Program,
+    directory: &Path,
+    model: MachineModel,
+    keeps_synced: bool,
+) -> Program {
+    let beside =
+        |suffix: &str| [directory.as_os_str(), suffix.as_ref()].into_iter().collect::<OsString>();
+    program = program.directory(directory);
+    if keeps_synced {
+        program = program.keep_synced(beside(".synced"));
+    }
+    // A program in a web page has no system calls to translate.
+    if model == MachineModel::Shared || cfg!(target_os = "wasi") {
+        return program.variable("PWD", directory);
+    }
+    let mut machine = Machine::new(beside(".machine"));
+    if let Some((parent, _)) = aliased(directory) {
+        machine = machine.alias(parent, VISIBLE_PARENT);
+    }
+    program
+        .machine(machine)
+        .sync_latency(FASTEST_SYNC..=SLOWEST_SYNC)
+        .variable("PWD", visible_directory(directory))
+}
