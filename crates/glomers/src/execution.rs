@@ -37,7 +37,7 @@ use self::history::HistoryFollower;
 use self::publish::PublishError;
 use self::recorder::Recorder;
 use self::status::{Progress, Status};
-use crate::platform::{clock, signals};
+use crate::platform::{clock, signals, system};
 use crate::report::page::one_file;
 use crate::report::why::{self, Call};
 use crate::store::run_directory::journal::Journal as ReadJournal;
@@ -102,7 +102,8 @@ impl<'a> Request<'a> {
             log_sent: false,
             log_received: false,
             show_operations: false,
-            always_report: false,
+            // A web page shows every run, and has no server that could generate its report.
+            always_report: !system::HAS_PROCESSES,
             history_limit: history::DEFAULT_LIMIT,
             argv,
         }
