@@ -112,3 +112,14 @@ test("an unsupported API throws an error that names it", () => {
   const done = runProgram({ "main.js": "const { createServer } = require('node:net');\n\ncreateServer();" });
   assert.match(done.stderr, /main\.js:3[\s\S]*net\.createServer is not available in the playground/);
 });
+
+test("fs writes to stdout and stderr in order with the streams", () => {
+  const done = runProgram({
+    "main.js": `const fs = require('fs');
+console.log(1);
+console.log(fs.writeSync(1, 'é\\n'));
+fs.writeSync(process.stdout.fd, Buffer.from('-4\\n'), 1);
+fs.writeFileSync('/dev/stderr', 'log');`,
+  });
+  assert.deepEqual([done.stdout, done.stderr], ["1\né\n3\n4\n", "log"]);
+});

@@ -7,7 +7,7 @@ import { readQuickjs } from "../../build/quickjs.ts";
 import type { Files } from "../../src/contract.ts";
 import { JavaScript } from "../../src/worker/javascript/interpreter.ts";
 import { Directory, makeDirectories, open, RegularFile } from "../../src/worker/memory.ts";
-import type { Program, StepResult } from "../../src/worker/program.ts";
+import type { Interpreter, Program, StepResult } from "../../src/worker/program.ts";
 import { PYTHON_ENVIRONMENT, Python } from "../../src/worker/python/interpreter.ts";
 
 const quickjs = new WebAssembly.Module(readQuickjs());
@@ -24,7 +24,7 @@ export async function pythonOn(files: Directory): Promise<Python> {
   return new Python(pyodide, pythonTexts(), files);
 }
 
-const root = new Directory();
+export const root = new Directory();
 const javascript = interpreterOn(root);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
@@ -43,7 +43,7 @@ export class Stepped {
   result: StepResult | undefined;
   nowNs = 0;
 
-  constructor(files: Files, seed = 1n) {
+  constructor(files: Files, seed = 1n, interpreter: Interpreter = javascript) {
     const directory = "/nodes/n0";
     makeDirectories(root, directory);
     makeDirectories(root, "/project").entries.clear();
@@ -53,7 +53,7 @@ export class Stepped {
       if (file instanceof RegularFile) file.write(new TextEncoder().encode(content), 0);
     }
     const path = `/project/${Object.keys(files)[0]}`;
-    this.#program = javascript.start({
+    this.#program = interpreter.start({
       directory,
       path,
       words: ["one", "two"],

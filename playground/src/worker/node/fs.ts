@@ -3,6 +3,7 @@
 import { asBuffer, type Buffer } from "./buffer.ts";
 import { host } from "./host.ts";
 import { complete } from "./loop.ts";
+import { print } from "./printed.ts";
 import { stdin } from "./streams.ts";
 
 const REASONS: Record<string, [number, string]> = {
@@ -87,6 +88,8 @@ const LONGEST = 2 ** 31;
 
 function withFile<T>(path: Path | number, flags: string, use: (descriptor: number) => T): T {
   if (typeof path === "number") return use(path);
+  const stream = ["/dev/stdin", "/dev/stdout", "/dev/stderr"].indexOf(nameOf(path));
+  if (stream >= 0) return use(stream);
   const descriptor = call("open", nameOf(path), flags) as number;
   try {
     return use(descriptor);
@@ -111,9 +114,9 @@ const operations = {
     return bytes.length;
   },
   write(descriptor: number, data: Data, offset?: number | null, length?: number, position?: number | null): number {
-    if (typeof data === "string") return call("write", descriptor, data, offset ?? undefined) as number;
+    if (typeof data === "string") return writeBytes(descriptor, data, offset);
     const part = data.subarray(offset ?? 0, length === undefined ? undefined : (offset ?? 0) + length);
-    return call("write", descriptor, part, position ?? undefined) as number;
+    return writeBytes(descriptor, part, position);
   },
   fsync: (descriptor: number) => void call("stat", descriptor),
   fdatasync: (descriptor: number) => void call("stat", descriptor),
@@ -126,9 +129,9 @@ const operations = {
       options,
     ),
   writeFile: (path: Path | number, data: Data, options?: unknown) =>
-    withFile(path, flagOf(options, "w"), (file) => void call("write", file, data)),
+    withFile(path, flagOf(options, "w"), (file) => void writeBytes(file, data)),
   appendFile: (path: Path | number, data: Data, options?: unknown) =>
-    withFile(path, flagOf(options, "a"), (file) => void call("write", file, data)),
+    withFile(path, flagOf(options, "a"), (file) => void writeBytes(file, data)),
   copyFile: (from: Path, to: Path) => operations.writeFile(to, operations.readFile(from)),
   stat: (path: Path, options?: { throwIfNoEntry?: boolean }) => statOf(path, true, options),
   lstat: (path: Path, options?: { throwIfNoEntry?: boolean }) => statOf(path, false, options),
@@ -160,6 +163,13 @@ function readBytes(descriptor: number, length: number, position?: number | null)
   throw new Error(
     "waiting for standard input in fs.readSync is not available in the playground: use readline or process.stdin.on",
   );
+}
+
+/** Writes to a file, to stdout or to stderr. Returns the number of bytes. */
+function writeBytes(descriptor: number, data: Data, position?: number | null): number {
+  if (descriptor !== 1 && descriptor !== 2) return call("write", descriptor, data, position ?? undefined) as number;
+  print(descriptor, typeof data === "string" ? data : host.decode(data));
+  return (typeof data === "string" ? host.encode(data) : data).length;
 }
 
 function statOf(path: Path, follows: boolean, options?: { throwIfNoEntry?: boolean }): Stats | undefined {

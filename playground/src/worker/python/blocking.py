@@ -17,8 +17,23 @@ FUNCTIONS = (ast.FunctionDef, ast.Lambda)
 def path_of(node: ast.AST) -> str:
     """A name with dots, such as `sys.stdin`."""
     if isinstance(node, ast.Name):
-        return node.id
+        return getattr(node, "imported", node.id)
     return f"{path_of(node.value)}.{node.attr}" if isinstance(node, ast.Attribute) else "?"
+
+
+def parse(source: bytes, path: str) -> ast.Module:
+    """The syntax tree of a module. After `from sys import stdin`, the name `stdin` has the path `sys.stdin`."""
+    tree = ast.parse(source, path)
+    imported: dict[str, str] = {}
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            imported |= {name.asname: name.name for name in node.names if name.asname}
+        elif isinstance(node, ast.ImportFrom):
+            imported |= {name.asname or name.name: f"{node.module}.{name.name}" for name in node.names}
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Name) and node.id in imported:
+            vars(node)["imported"] = imported[node.id]
+    return tree
 
 
 def without_buffer(path: str) -> str:

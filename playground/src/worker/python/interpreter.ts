@@ -3,8 +3,9 @@
 import type { loadPyodide } from "pyodide";
 import type { Files } from "../../contract.ts";
 import type { Directory } from "../memory.ts";
-import { findDirectory, RegularFile } from "../memory.ts";
+import { findDirectory } from "../memory.ts";
 import type { Interpreter, Program, Start, StepResult } from "../program.ts";
+import { type Emscripten, mount } from "./mount.ts";
 
 export type Pyodide = Awaited<ReturnType<typeof loadPyodide>>;
 
@@ -41,6 +42,8 @@ export class Python implements Interpreter {
   readonly #pyodide: Pyodide;
   readonly #files: Directory;
   readonly #nodes: Nodes;
+  /** The functions that unmount directories, by path. */
+  readonly #mounts = new Map<string, () => void>();
   #interruptChecks = 0;
 
   /** `texts` are the Python files beside this one. */
@@ -65,7 +68,8 @@ export class Python implements Interpreter {
   }
 
   start({ directory, path, words, variables, seed, unixStartNs }: Start): Program {
-    this.#copyProject();
+    this.#mount(PROJECT);
+    const unmount = this.#mount(directory);
     const environment = Object.entries(variables);
     const program = at(0, unixStartNs, () => this.#nodes.start(directory, path, words, environment, seed));
     return {
@@ -78,20 +82,18 @@ export class Python implements Interpreter {
       },
       end: () => {
         this.#nodes.end(program);
+        unmount();
         program.destroy();
       },
     };
   }
 
-  /** Python has a file system of its own. */
-  #copyProject(): void {
-    const { FS } = this.#pyodide;
-    FS.mkdirTree(PROJECT);
-    const { entries } = findDirectory(this.#files, PROJECT);
-    for (const name of FS.readdir(PROJECT))
-      if (/\.py$/.test(name) && !entries.has(name)) FS.unlink(`${PROJECT}/${name}`);
-    for (const [name, entry] of entries)
-      if (entry instanceof RegularFile) FS.writeFile(`${PROJECT}/${name}`, entry.bytes);
+  /** Mounts a directory afresh, since Glomers may have changed it. Returns the function that unmounts it. */
+  #mount(path: string): () => void {
+    this.#mounts.get(path)?.();
+    const unmount = mount(this.#pyodide.FS as unknown as Emscripten, path, findDirectory(this.#files, path));
+    this.#mounts.set(path, unmount);
+    return unmount;
   }
 }
 

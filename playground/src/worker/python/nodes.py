@@ -6,15 +6,16 @@ is frozen.
 
 from __future__ import annotations
 
-import ast
 import asyncio
 import importlib.machinery
 import linecache
+import logging
 import os
 import sys
-from typing import Any
+from typing import Any, NoReturn
 
-from .blocking import WAITING, compile_waiting
+from . import threads
+from .blocking import WAITING, compile_waiting, parse
 from .program import PROJECT, Program
 from .waiting import Waiting
 
@@ -24,7 +25,7 @@ class Loader(importlib.machinery.SourceFileLoader):
 
     def source_to_code(self, data: Any, path: Any, *, _optimize: int = -1) -> Any:  # type: ignore[override]
         if current and current.names:
-            return compile_waiting(ast.parse(data, path), path, current.names)
+            return compile_waiting(parse(data, path), path, current.names)
         return super().source_to_code(data, path)
 
     def exec_module(self, module: Any) -> None:
@@ -38,12 +39,17 @@ class Finder(importlib.machinery.PathFinder):
 
     @classmethod
     def find_spec(cls, fullname: str, path: Any = None, target: Any = None) -> Any:
-        spec = importlib.machinery.PathFinder.find_spec(fullname, path or [PROJECT])
-        if not spec or not spec.origin or not spec.origin.startswith(PROJECT):
+        spec = current and importlib.machinery.PathFinder.find_spec(fullname, path or current.roots)
+        if not current or not spec:
             return None
-        if current:
-            current.modules[fullname] = None
+        if spec.origin and spec.origin.startswith(PROJECT):
             spec.loader = Loader(fullname, spec.origin)
+        elif spec.origin or fullname.split(".")[0] in sys.stdlib_module_names:
+            return None
+        else:
+            # A directory without `__init__.py`. Its locations would otherwise be recomputed from `sys.path`.
+            spec.submodule_search_locations = list(spec.submodule_search_locations or [])
+        current.modules[fullname] = None
         return spec
 
 
@@ -60,6 +66,8 @@ def enter(program: Program) -> None:
     sys.modules.update(program.modules)
     sys.argv, variables_of._data = program.argv, program.environment
     sys.stdin, sys.stdout, sys.stderr = program.stdin, program.stdout, program.stderr
+    logging.root = logging.Logger.root = program.logger
+    logging.Logger.manager = program.loggers
     # Save Pyodide's own event loop.
     program.outer_loop = asyncio._get_running_loop()
     asyncio._set_running_loop(None)
@@ -77,8 +85,7 @@ def leave(program: Program) -> None:
 
 
 def start(directory: str, path: str, words: list[str], variables: list[tuple[str, str]], seed: int) -> Program:
-    os.makedirs(directory, exist_ok=True)
-    linecache.checkcache()
+    linecache.clearcache()
     importlib.invalidate_caches()
     program = Program(directory, path, list(words), seed)
     program.environment = own_environment | {os.fsencode(name): os.fsencode(value) for name, value in variables}
@@ -102,10 +109,10 @@ def step(program: Program, now_ns: int, data: Any) -> tuple[int, int, bytes, byt
         is_stopped = True
     finally:
         leave(program)
-    deadline_ns = -1 if program.deadline_ns is None else program.deadline_ns
+    deadline_ns = program.next_ns()
     status = -1 if program.exit is None else program.exit
     stdout, stderr = (output.take() for output in program.outputs)
-    return deadline_ns, status, stdout, stderr, is_stopped
+    return -1 if deadline_ns is None else deadline_ns, status, stdout, stderr, is_stopped
 
 
 def run(main: Any, *, debug: bool | None = None, loop_factory: Any = None) -> None:
@@ -113,18 +120,26 @@ def run(main: Any, *, debug: bool | None = None, loop_factory: Any = None) -> No
     asyncio.get_event_loop().run_until_complete(main)
 
 
-def own_loop() -> asyncio.AbstractEventLoop:
+def own_program() -> Program:
     assert current, "no program runs"
-    return current.loop
+    return current
+
+
+def exit_now(status: int) -> NoReturn:
+    """`os._exit`, which would end the interpreter of all nodes."""
+    own_program().end(status)
+    raise SystemExit(status)
 
 
 def install() -> None:
     """Replaces functions that would not work here, or would not be deterministic."""
     replaced: Any = asyncio
     replaced.run = run
-    replaced.get_event_loop = replaced.new_event_loop = own_loop
+    replaced.get_event_loop = replaced.new_event_loop = lambda: own_program().loop
     replaced.set_event_loop = lambda _loop: None
     sys.dont_write_bytecode = True
     urandom = os.urandom
     os.urandom = lambda count: current.random.randbytes(count) if current else urandom(count)
+    os._exit = exit_now
+    threads.install(lambda: own_program().timers)
     sys.meta_path.insert(0, Finder)

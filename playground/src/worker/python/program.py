@@ -6,20 +6,20 @@ import ast
 import importlib.machinery
 import importlib.util
 import io
+import logging
 import os
 import sys
 import traceback
 from typing import Any
 
-from .blocking import WAITING, Names, compile_waiting
+from .blocking import WAITING, Names, compile_waiting, parse
 from .loop import Loop, Waits
 from .state import POLL_NS, State
 from .streams import Output
+from .threads import Timers
 from .waiting import Wait, Waiting
 
 PROJECT = "/project"
-# Programs that import one of these modules do their own waiting.
-ASYNCHRONOUS = {"asyncio", "threading"}
 # The runtime's files, which are hidden from tracebacks.
 OWN_FILES = os.path.dirname(__file__)
 # Replaces the KeyboardInterrupt with which the playground ends a step that takes too long.
@@ -34,6 +34,8 @@ class Program(State):
     def __init__(self, directory: str, path: str, words: list[str], seed: int) -> None:
         super().__init__()
         self.directory, self.path, self.argv = directory, path, [path, *words]
+        # Where its modules are: beside the program, or in the project's directory, as with `PYTHONPATH=.`.
+        self.roots = list(dict.fromkeys([os.path.dirname(path), PROJECT]))
         self.outputs = Output(1), Output(2)
         self.stdout = io.TextIOWrapper(io.BufferedWriter(self.outputs[0]), encoding="utf-8", write_through=False)
         self.stderr = io.TextIOWrapper(
@@ -50,6 +52,9 @@ class Program(State):
         self.coroutine: Any = None
         self.wait: Wait | None = None
         self.loop = Loop(self)
+        self.timers = Timers(self, self.report)
+        self.logger = logging.RootLogger(logging.WARNING)
+        self.loggers = logging.Manager(self.logger)
         # The functions of `random` share one generator, so each node gets its own copy of the module.
         self.modules["random"] = self.random = copy_of("random")
         self.random.seed(seed)
@@ -64,8 +69,11 @@ class Program(State):
             if not self.has_started:
                 self.has_started = True
                 self.run_main()
-            elif not self.wakes():
-                return
+            else:
+                # A timer may have given the event loop work.
+                has_work = self.timers.run_due() and not self.coroutine
+                if not (self.wakes() or has_work):
+                    return
             while self.coroutine and self.exit is None:
                 wait = self.coroutine.send(None)
                 if not wait.is_over(self):
@@ -89,6 +97,10 @@ class Program(State):
             self.report(error)
             self.end(1)
 
+    def next_ns(self) -> int | None:
+        """When the program next wakes without input."""
+        return min((due for due in (self.deadline_ns, self.timers.next_ns()) if due is not None), default=None)
+
     def run_main(self) -> None:
         module = importlib.util.module_from_spec(importlib.machinery.ModuleSpec("__main__", None, origin=self.path))
         module.__file__ = self.path
@@ -110,18 +122,16 @@ class Program(State):
         self.coroutine = coroutine
 
     def trees_of(self, path: str, trees: dict[str, ast.Module]) -> dict[str, ast.Module]:
-        """The syntax trees of a file and its imports; empty if they do their own waiting."""
-        trees[path] = ast.parse(read(path), path)
-        for node in ast.walk(trees[path]):
-            names = [name.name for name in node.names] if isinstance(node, ast.Import) else []
-            if isinstance(node, ast.ImportFrom):
-                names = [node.module or ""]
-            if ASYNCHRONOUS.intersection(name.split(".")[0] for name in names):
+        """The syntax trees of a file and its imports; empty if they use asyncio, which does its own waiting."""
+        trees[path] = parse(read(path), path)
+        for name in imports_of(trees[path]):
+            if name.split(".")[0] == "asyncio":
                 return {}
-            for name in names:
-                imported = f"{PROJECT}/{name.replace('.', '/')}.py"
-                if os.path.exists(imported) and imported not in trees and not self.trees_of(imported, trees):
-                    return {}
+            for root in [*self.roots, os.path.dirname(path)]:
+                for ending in (".py", "/__init__.py"):
+                    imported = f"{root}/{name.replace('.', '/')}{ending}"
+                    if imported not in trees and os.path.isfile(imported) and not self.trees_of(imported, trees):
+                        return {}
         return trees
 
     def wakes(self) -> bool:
@@ -169,6 +179,18 @@ class Program(State):
         if isinstance(error, KeyboardInterrupt):
             lines[-1] = INTERRUPTED
         print(*lines, sep="", end="", file=self.stderr)
+
+
+def imports_of(tree: ast.Module) -> list[str]:
+    """The names of the modules that a module may import."""
+    names = []
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            names += [name.name for name in node.names]
+        elif isinstance(node, ast.ImportFrom):
+            prefix = f"{node.module}." if node.module else ""
+            names += [node.module or "__init__", *(prefix + name.name for name in node.names)]
+    return names
 
 
 def read(path: str) -> bytes:
