@@ -16,15 +16,13 @@ import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type BuildOptions, build } from "esbuild";
+import { readBook } from "./book.ts";
 import { readCourse } from "./course.ts";
 import { glomersOf } from "./glomers.ts";
 import { buildLibrary, pythonTexts } from "./library.ts";
 import { licenses } from "./licenses.ts";
+import { isOnDemand } from "./on-demand.ts";
 import { readQuickjs } from "./quickjs.ts";
-
-/** Files with these prefixes are loaded on demand: Python, and the program with the bundled nodes. */
-const PYTHON = "python";
-const NODES = "nodes";
 
 const here = resolve(import.meta.dirname, "..");
 const [core, module, directory = join(here, "../target/playground")] = process.argv.slice(2);
@@ -72,6 +70,9 @@ function pack(name: string, input: string | Uint8Array): { name: string; bytes: 
   return put(`${name}.bin`, packed);
 }
 
+/** Packs an ES module for `importPacked`, and returns its name. */
+const packScript = (name: string, script: string): string => put(`${name}.bin`, gzipSync(script, { level: 9 })).name;
+
 /** Writes a page of `src/site` with other texts in place of some. */
 function page(name: string, values: Record<string, string>): void {
   let text = readFileSync(join(here, "src/site", name), "utf8");
@@ -82,7 +83,7 @@ function page(name: string, values: Record<string, string>): void {
   writeFileSync(join(directory, name), text);
 }
 
-const course = await readCourse(glomersOf(resolve(module)));
+const { challenges: course, solutions } = await readCourse(glomersOf(resolve(module)));
 const frame = course[0]?.skeletons.javascript?.["node.js"] ?? "";
 const start = { "broadcast.js": readFileSync(join(here, "src/start/broadcast.js"), "utf8"), "node.js": frame };
 
@@ -94,13 +95,13 @@ page("cell.html", { '<script src="cell.ts"></script>': `<script>${cell}</script>
 const library = JSON.stringify(await buildLibrary());
 const pyodide = (name: string) => readFileSync(createRequire(import.meta.url).resolve(`pyodide/${name}`));
 const python = {
-  script: pack(`${PYTHON}-script`, pyodide("pyodide.asm.mjs")).name,
-  module: pack(PYTHON, pyodide("pyodide.asm.wasm")).name,
-  library: put(`${PYTHON}-library.zip`, pyodide("python_stdlib.zip")).name,
+  script: pack("python-script", pyodide("pyodide.asm.mjs")).name,
+  module: pack("python", pyodide("pyodide.asm.wasm")).name,
+  library: put("python-library.zip", pyodide("python_stdlib.zip")).name,
   lock: JSON.stringify({ ...JSON.parse(pyodide("pyodide-lock.json").toString()), packages: {} }),
   texts: pythonTexts(),
 };
-const nodes = pack(NODES, readFileSync(module)).name;
+const nodes = pack("nodes", readFileSync(module)).name;
 const known = { LIBRARY: library, PYTHON: JSON.stringify(python), NODES: JSON.stringify(nodes) };
 const parts = {
   worker: pack(
@@ -110,11 +111,17 @@ const parts = {
   glomers: pack("glomers", readFileSync(core)),
   quickjs: pack("quickjs", readQuickjs()),
 };
-const define = { PARTS: JSON.stringify(parts), COURSE: JSON.stringify(course), START: JSON.stringify(start) };
-const script = put("page.bin", gzipSync(await bundle("src/page/main.ts", { format: "esm", define }), { level: 9 }));
+const define = {
+  PARTS: JSON.stringify(parts),
+  COURSE: JSON.stringify(course),
+  START: JSON.stringify(start),
+  SOLUTIONS: JSON.stringify(packScript("solutions", `export default ${JSON.stringify(solutions)}`)),
+  TYPESCRIPT: JSON.stringify(packScript("typescript", await bundle("src/typescript/strip.ts", { format: "esm" }))),
+};
+const script = packScript("page", await bundle("src/page/main.ts", { format: "esm", define }));
 const loader = await bundle("src/loader/loader.ts", {
   format: "esm",
-  define: { SCRIPT: JSON.stringify(script.name) },
+  define: { SCRIPT: JSON.stringify(script) },
 });
 const style = put("page.css", await bundle("src/page/style.css", {}));
 const icon = put("icon.svg", readFileSync(join(here, "../crates/glomers/assets/icon.svg")));
@@ -128,15 +135,22 @@ page("index.html", {
 
 // After all that a visit needs, since it has their hashes.
 const files = readdirSync(directory)
-  .filter((name) => !name.startsWith(PYTHON) && !name.startsWith(NODES))
+  .filter((name) => !isOnDemand(name))
   .map((name) => [name, integrityOf(readFileSync(join(directory, name)))]);
 const version = integrityOf(JSON.stringify(files));
-const offline = { FILES: JSON.stringify(Object.fromEntries(files)), VERSION: JSON.stringify(version) };
+const offline = {
+  FILES: JSON.stringify(Object.fromEntries(files)),
+  VERSION: JSON.stringify(version),
+  ON_DEMAND: JSON.stringify(readdirSync(directory).filter(isOnDemand)),
+};
 writeFileSync(
   join(directory, "offline.js"),
   await bundle("src/offline/offline.ts", { format: "iife", define: offline }),
 );
 
-writeFileSync(join(directory, "licences.txt"), licenses());
+// These have no hash in their names, so they are not kept offline.
+for (const [name, content] of Object.entries({ ...readBook(style.name, icon.name), "licences.txt": licenses() })) {
+  writeFileSync(join(directory, name), content);
+}
 
 for (const name of readdirSync(directory).sort()) console.log(`${statSync(join(directory, name)).size} ${name}`);

@@ -9,12 +9,18 @@
 /** Text files by path below the project's directory. */
 export type Files = Record<string, string>;
 
+/** Binary files by path below a directory. */
+export type Directory = Record<string, Uint8Array<ArrayBuffer>>;
+
+/** How far a command has come: the number of its current run, from 1, and the virtual time of that run. */
+export type Progress = { run: number; seconds: number };
+
 export type Request =
   /** The first message: the compiled workbench and the compiled interpreter of JavaScript. */
   | { kind: "start"; glomers: WebAssembly.Module; quickjs: WebAssembly.Module }
   /** Runs `glomers` with these arguments. `files` first replace the project's files, except for the store. */
   | { kind: "run"; id: number; words: string[]; files: Files }
-  /** Asks for a file, such as `store/latest/report.html`. */
+  /** Asks for all files below a directory, such as `store/latest`. */
   | { kind: "read"; id: number; path: string }
   /** A file that the Worker requested, unpacked; `null` if it is unavailable, for example offline. */
   | { kind: "asset"; name: string; bytes: ArrayBuffer | null };
@@ -24,8 +30,9 @@ export type Reply =
   | { kind: "ready" }
   | { kind: "printed"; id: number; stream: "stdout" | "stderr"; text: string }
   | { kind: "ended"; id: number; status: number; milliseconds: number }
-  /** `null` if there is no such file. */
-  | { kind: "file"; id: number; bytes: Uint8Array<ArrayBuffer> | null }
+  | { kind: "progress"; id: number; progress: Progress }
+  /** Empty if there is no such directory. */
+  | { kind: "files"; id: number; files: Directory }
   /** Asks for a file of the site, by its name in the site's directory, such as a part of Pyodide. */
   | { kind: "wanted"; name: string }
   /** The Worker can't continue. */

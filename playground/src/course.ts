@@ -4,19 +4,33 @@ import type { Files } from "./contract.ts";
 
 export type Language = "javascript" | "python";
 
+/** A limit, in the syntax of `--expect` and in words. */
+export type Target = { expect: string; text: string };
+
+/** The reference solutions by challenge, each with the arguments that its program needs. */
+export type Solutions = Record<string, Partial<Record<Language, { files: Files; arguments: string[] }>>>;
+
 export type Challenge = {
   /** Such as `3c`. */
   number: string;
   title: string;
-  /** HTML, like `hints` and `further`. */
+  /** HTML, like `hints`, `idea` and `further`. */
   task: string;
   hints: string[];
+  /** The technique that solves it. */
+  idea: string;
   further: string;
   /** The official commands, without the program. The challenge is solved when each has passed. */
   commands: string[];
+  /** The texts of the built-in fault scripts that the commands name. */
+  scripts: Record<string, string>;
+  /** The limits that the commands check. */
+  targets: Target[];
+  /** Optional limits. */
+  goals: Target[];
   /** The files of the skeleton. The first one is the entry point. */
   skeletons: Partial<Record<Language, Files>>;
 };
 
-/** The languages that the Worker runs, with their display names. Every challenge has the first one. */
+/** The languages that the Worker runs, with their display names. */
 export const LANGUAGES: Partial<Record<Language, string>> = { javascript: "JavaScript", python: "Python" };

@@ -6,6 +6,8 @@
 /** The site's files with their hashes, and the name of this version. The build script fills them in. */
 declare const FILES: Record<string, string>;
 declare const VERSION: string;
+/** The files that are loaded on demand, and then work offline too. Their names change with their content. */
+declare const ON_DEMAND: string[];
 
 const scope = self as unknown as ServiceWorkerGlobalScope;
 /** Pages that must have an origin of their own: see `page/confined.ts`. */
@@ -21,7 +23,11 @@ async function install(): Promise<void> {
     if (!answer.ok) throw new Error(`${name}: ${answer.status}`);
     await cache.put(name, answer);
   };
-  await Promise.all(Object.entries(FILES).map(load));
+  const inherit = async (name: string) => {
+    const found = await caches.match(name);
+    if (found) await cache.put(name, found);
+  };
+  await Promise.all([...Object.entries(FILES).map(load), ...ON_DEMAND.map(inherit)]);
 }
 
 async function removeOthers(): Promise<void> {
@@ -33,8 +39,7 @@ async function answer(request: Request): Promise<Response> {
   const name = new URL(request.url).pathname.replace(/.*\//, "") || "index.html";
   const cache = await caches.open(CACHE);
   const found = (await cache.match(name)) ?? (await fetch(request));
-  // Python and the bundled nodes are loaded on demand, and then work offline too.
-  if (found.ok && /^(python|nodes)/.test(name)) await cache.put(name, found.clone());
+  if (found.ok && ON_DEMAND.includes(name)) await cache.put(name, found.clone());
   if (!CONFINED.includes(name)) return found;
   const headers = new Headers(found.headers);
   headers.set("content-security-policy", "sandbox allow-scripts");

@@ -10,7 +10,7 @@ import { wrapping } from "./wrapping.ts";
 const look = EditorView.theme({
   "&.cm-focused": { outline: "none" },
   ".cm-scroller": { font: "inherit" },
-  ".cm-content": { padding: "6px 0", caretColor: "var(--text)" },
+  ".cm-content": { padding: "4px 0", caretColor: "var(--text)" },
 });
 
 export class CommandField {

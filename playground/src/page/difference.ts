@@ -15,19 +15,23 @@ const ENTRY = /^\{:index \d+, :time (\d+), :type :(\w+), :process (\d+), :f :([\
 function operationsOf(history: string): Map<string, Operation> {
   const operations = new Map<string, Operation>();
   const open = new Map<string, Operation>();
+  const occurrences = new Map<string, number>();
   for (const line of history.split("\n")) {
     const [, time, type, process, f, value] = line.match(ENTRY) ?? [];
     if (!time || !process || !f || value === undefined) continue;
     if (type === "invoke") {
       const operation = { time: Number(time), process, f, value, outcome: "no reply" };
       open.set(process, operation);
-      // The same seed generates the same operations at the same times.
-      operations.set(`${time} ${f} ${value}`, operation);
+      // The same seed generates the same operations at the same times, but a fault can postpone the final ones.
+      const key = `${value.includes(":final? true") ? "final" : time} ${f} ${value}`;
+      occurrences.set(key, (occurrences.get(key) ?? 0) + 1);
+      operations.set(`${key} ${occurrences.get(key)}`, operation);
     } else {
       const operation = open.get(process);
       const error = value.match(/:error \[?:?([\w-]+)/)?.[1];
       if (operation)
-        operation.outcome = type === "ok" ? value : `${OUTCOMES[type ?? ""]} (${error ?? "no error code"})`;
+        operation.outcome =
+          type === "ok" ? value.replace(", :final? true", "") : `${OUTCOMES[type ?? ""]} (${error ?? "no error code"})`;
     }
   }
   return operations;
@@ -41,6 +45,9 @@ export function differences(before: string, after: string): string[] {
     return was && was.outcome !== operation.outcome ? [{ ...operation, was: was.outcome }] : [];
   });
   const first = changed[0];
+  const moved = [...now.keys()].filter((key) => !old.has(key)).length;
+  const rest = moved > 0 ? ` The other ${moved} are new, or started at other times.` : "";
+  if (!first && moved > 0) return [`${now.size - moved} of ${now.size} operations ended as before.${rest}`];
   if (!first) return [`The clients saw no difference: all ${now.size} operations ended as before.`];
   const count = changed.length === 1 ? "1 operation" : `${changed.length} operations`;
   return [

@@ -29,7 +29,7 @@ const colors = HighlightStyle.define([
 const look = EditorView.theme({
   "&": { height: "100%", fontSize: "13px", backgroundColor: "var(--paper)", color: "var(--text)" },
   "&.cm-focused": { outline: "none" },
-  ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.55" },
+  ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "19px" },
   ".cm-content": { caretColor: "var(--text)" },
   ".cm-cursor": { borderLeftColor: "var(--text)" },
   ".cm-gutters": { backgroundColor: "var(--paper)", color: "var(--muted)", border: "none" },
@@ -117,11 +117,10 @@ export class Editor {
   /** Replaces all files. Changes to a file that already exists can be undone. */
   replace(files: Files): void {
     this.#keep();
-    const states = [...this.#states].filter(([name]) => Object.hasOwn(files, name));
+    const states = new Map(this.#states);
     this.#states.clear();
-    for (const [name, state] of states) this.#states.set(name, state);
     for (const [name, insert] of Object.entries(files)) {
-      const state = this.#states.get(name) ?? this.#create(name, "");
+      const state = states.get(name) ?? this.#create(name, insert);
       const isSame = state.doc.toString() === insert;
       const changes = { from: 0, to: state.doc.length, insert };
       this.#states.set(name, isSame ? state : state.update({ changes }).state);
@@ -154,6 +153,10 @@ export class Editor {
     this.#view.focus();
   }
 
+  focus(): void {
+    this.#view.focus();
+  }
+
   undo(): void {
     undo(this.#view);
   }
@@ -174,6 +177,6 @@ export class Editor {
 }
 
 function languageOf(name: string): Extension {
-  if (name.endsWith(".js")) return javascript();
+  if (/\.[cm]?[jt]s$/.test(name)) return javascript({ typescript: name.endsWith("ts") });
   return name.endsWith(".py") ? [python(), indentUnit.of("    ")] : [];
 }

@@ -2,7 +2,10 @@
 
 import type { Files } from "../contract.ts";
 import type { Challenge, Language } from "../course.ts";
+import { isLinkName, type Linked } from "./drafts.ts";
+import { type Builtins, isOwnScript } from "./faults.ts";
 import { keep, recall } from "./notebook.ts";
+import { type Draft, isSame, programsOf, withFile } from "./project.ts";
 import { join, split } from "./words.ts";
 
 /** The build script fills these in. */
@@ -10,11 +13,9 @@ declare const COURSE: Challenge[];
 declare const START: Files;
 
 export const course = COURSE;
+export const builtins: Builtins = Object.assign({}, ...course.map(({ scripts }) => scripts));
 /** The sample program of a first visit, which has a bug. */
 export const firstProgram = START;
-
-/** A program and the commands that run it, one per line. */
-export type Draft = { files: Files; commands: string };
 
 export type Exercise = {
   /** The storage key of its draft. */
@@ -24,43 +25,51 @@ export type Exercise = {
   /** The number of the earlier challenge whose program is the first draft here. */
   from?: string;
   /** The draft that "Start over" restores. */
-  original: Draft;
+  original: Linked;
   draft: Draft;
 };
 
-const LINK = "link";
-
-/** The exercise for a URL fragment: empty, `3c`, or `link` for the last program that was opened from a link. */
+/** The exercise for a URL fragment: empty, `3c`, or the name of a program that was opened from a link. */
 export function exerciseAt(fragment: string): Exercise {
   const challenge = course.find(({ number }) => number === fragment);
   if (challenge) return ofChallenge(challenge, recall<Language>("language") ?? "javascript");
-  const linked = fragment === LINK ? recall<Draft>(`original.${LINK}`) : null;
-  if (linked) return opened(LINK, linked);
+  const linked = isLinkName(fragment) ? recall<Linked>(`original.${fragment}`) : null;
+  if (linked) return opened(fragment, linked);
   const commands =
     "test -w broadcast --bin ./broadcast.js --node-count 5 --time-limit 10 --rate 10 --nemesis partition --seed 1";
   return opened("start", { files: firstProgram, commands });
 }
 
 export function ofChallenge(challenge: Challenge, wanted: Language): Exercise {
-  const language = challenge.skeletons[wanted] ? wanted : "javascript";
+  const language = challenge.skeletons[wanted] ? wanted : (Object.keys(challenge.skeletons)[0] as Language);
   const files = challenge.skeletons[language] ?? {};
-  const program = Object.keys(files)[0];
-  const commands = challenge.commands.map((command) => `${command} --bin ./${program} --seed 1`).join("\n");
+  const commands = commandsFor(challenge, Object.keys(files)[0] ?? "");
   const exercise = { ...opened(`${challenge.number}.${language}`, { files, commands }), challenge, language };
   const isNew = exercise.draft === exercise.original;
   return isNew ? { ...exercise, ...continued(challenge, language, exercise.original) } : exercise;
 }
 
-/** Starts from the user's program for an earlier challenge of the same workload, since each builds on the last. */
+/** The official commands of a challenge for a program. A sweep has its own seeds. */
+export function commandsFor({ commands }: Challenge, program: string, words: string[] = []): string {
+  const rest = words.length > 0 ? ` -- ${join(words)}` : "";
+  const lineOf = (command: string) => `${command} --bin ./${program}${command.startsWith("test") ? " --seed 1" : ""}`;
+  return commands.map((command) => lineOf(command) + rest).join("\n");
+}
+
+/** Starts from the user's files for an earlier challenge of the same workload, since each builds on the last. */
 function continued(challenge: Challenge, language: Language, original: Draft): Partial<Exercise> {
   const [name = "", skeleton = ""] = Object.entries(original.files)[0] ?? [];
   for (const { number, skeletons } of course.slice(0, course.indexOf(challenge)).reverse()) {
-    const earlier = skeletons[language]?.[name];
-    const text = recall<Draft>(`draft.${number}.${language}`)?.files[name];
-    if (earlier === undefined || text === undefined || text === earlier) continue;
+    const earlier = skeletons[language] ?? {};
+    const draft = recall<Draft>(`draft.${number}.${language}`);
+    if (earlier[name] === undefined || !draft) continue;
+    // Manual faults belong to the earlier challenge's runs.
+    const files = Object.fromEntries(Object.entries(draft.files).filter(([name]) => !isOwnScript(name)));
+    if (isSame({ files, commands: "" }, { files: earlier, commands: "" })) continue;
     // Replace the header comment, which describes the earlier challenge.
-    const program = text.replace(headOf(earlier), () => headOf(skeleton));
-    return { from: number, draft: { ...original, files: { ...original.files, [name]: program } } };
+    if (files[name] !== undefined) files[name] = files[name].replace(headOf(earlier[name]), () => headOf(skeleton));
+    const [entry = name] = programsOf(draft.commands);
+    return { from: number, draft: { files, commands: withFile(original.commands, name, entry) } };
   }
   return {};
 }
@@ -68,23 +77,11 @@ function continued(challenge: Challenge, language: Language, original: Draft): P
 /** The comments before a program's first import. */
 const headOf = (program: string): string => program.slice(0, Math.max(0, program.search(/^(import|from) /m)));
 
-/** Saves a program from a link as a separate exercise, so that it overwrites no challenge. */
-export function keepLinked(draft: Draft): string {
-  keep(`original.${LINK}`, draft);
-  keep(`draft.${LINK}`, draft);
-  return LINK;
-}
-
 export function keepDraft({ name, draft }: Exercise): void {
   keep(`draft.${name}`, draft);
 }
 
-/** The stored draft, if `name` is this exercise's key. Linked programs are not synchronized between tabs. */
-export function draftKept(exercise: Exercise, name: string): Draft | null {
-  return name === `draft.${exercise.name}` && exercise.name !== LINK ? recall<Draft>(name) : null;
-}
-
-function opened(name: string, original: Draft): Exercise {
+function opened(name: string, original: Linked): Exercise {
   const language = Object.keys(original.files)[0]?.endsWith(".py") ? "python" : "javascript";
   return { name, language, original, draft: recall<Draft>(`draft.${name}`) ?? original };
 }
@@ -101,13 +98,15 @@ export function isOfficial({ commands }: Pick<Challenge, "commands">, lines: str
   const essence = (line: string) => {
     const kept: string[] = [];
     const words = split(line);
-    for (let at = 0; at < words.length; at += FREE[words[at] ?? ""] ?? 1) {
+    // The words after `--` are the program's own arguments.
+    for (let at = 0; at < words.length && words[at] !== "--"; at += FREE[words[at] ?? ""] ?? 1) {
       const word = words[at] ?? "";
-      if (!(word in FREE)) kept.push(word);
+      if (!Object.hasOwn(FREE, word)) kept.push(word);
     }
     return join(kept);
   };
-  const given = lines.map(essence);
+  // A bundled node is not the user's solution.
+  const given = lines.filter((line) => programsOf(line).length > 0).map(essence);
   return commands.every((command) => given.includes(essence(command)));
 }
 

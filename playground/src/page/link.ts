@@ -1,7 +1,7 @@
 /** Encodes a program and its commands in a URL fragment, which browsers never send to a server. */
 
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
-import type { Draft } from "./exercise.ts";
+import { type Draft, isDraft } from "./project.ts";
 import { commandsIn } from "./words.ts";
 
 /** The prefix of a fragment that holds a program. */
@@ -13,8 +13,8 @@ export const MAX_CHARACTERS = 16_000;
 /** The maximum size of the unpacked text. */
 const MAX_BYTES = 1 << 20;
 
-/** The revision of the simulator's behavior. Links without one are from revision 0. */
-const REVISION = 1;
+/** The revision of the simulator's behavior, `Plan::REVISION`. Links without one are from revision 0. */
+export const REVISION = 2;
 
 /** The fragment for a program, or null if it would be too long. */
 export function encode({ files, commands }: Draft): string | null {
@@ -33,23 +33,18 @@ export function decode(fragment: string): Draft | null {
 /** Like `decode`, but the commands of an old link select the revision that reproduces their runs. */
 export function decodeForReplay(fragment: string): Draft | null {
   const draft = decode(fragment);
-  if (!draft || "revision" in unpack(fragment)) return draft;
-  const pinned = commandsIn(draft.commands).map((line) => line.replace(/^(test|sweep)\b/, "$1 --revision 0"));
+  const revision = draft ? Number(unpack(fragment).revision ?? 0) : REVISION;
+  if (!draft || !(revision < REVISION)) return draft;
+  const pinned = commandsIn(draft.commands).map((line) =>
+    line.replace(/^(test|sweep)\b(?!.* --revision\b)/, `$1 --revision ${revision}`),
+  );
   return { ...draft, commands: pinned.join("\n") };
 }
 
-function unpack(fragment: string): Draft {
+function unpack(fragment: string): Draft & { revision?: unknown } {
   const packed = atob(fragment.slice(MARK.length).replace(/-/g, "+").replace(/_/g, "/"));
   const bytes = inflateSync(strToU8(packed, true), { out: new Uint8Array(MAX_BYTES) });
   const value: unknown = JSON.parse(strFromU8(bytes));
   if (!isDraft(value)) throw new Error("it contains no program");
   return value;
-}
-
-function isDraft(value: unknown): value is Draft {
-  if (typeof value !== "object" || value === null) return false;
-  const { files, commands } = value as Partial<Draft>;
-  if (typeof commands !== "string" || typeof files !== "object" || files === null) return false;
-  const entries = Object.entries(files);
-  return entries.length > 0 && entries.every(([name, text]) => /^[\w-][\w.-]*$/.test(name) && typeof text === "string");
 }

@@ -45,7 +45,7 @@ function* stacksOfJavaScript(text: string, files: Files): Generator<Mistake> {
   for (const [at, line] of lines.entries()) {
     const error = line.match(/\b(?:\w*Error|Uncaught|Unhandled\w*)\b.*/)?.[0];
     if (error && !/^\s+at /.test(line)) message = error;
-    const location = locationIn(line, /([\w.-]+\.[cm]?js):(\d+)/, files);
+    const location = locationIn(line, /([\w./-]+\.[cm]?[jt]s):(\d+)/, files);
     if (!location) continue;
     if (/^\s+at /.test(line)) {
       if (message) yield { ...location, message };
@@ -66,9 +66,9 @@ function* tracebacksOfPython(text: string, files: Files): Generator<Mistake> {
   let location: Omit<Mistake, "message"> | undefined;
   for (const line of text.split("\n")) {
     const [, warning] = line.match(/\.py:\d+: (\w*Warning: .*)/) ?? [];
-    const warned = warning && locationIn(line, /([\w.-]+\.py):(\d+): /, files);
+    const warned = warning && locationIn(line, /([\w./-]+\.py):(\d+): /, files);
     if (warned) yield { ...warned, message: warning };
-    const next = locationIn(line, /File "(?:.*\/)?([\w.-]+\.py)", line (\d+)/, files);
+    const next = locationIn(line, /File "([\w./-]+\.py)", line (\d+)/, files);
     if (next) location = next;
     else if (location && /^(?:\w[\w.]*(?:Error|Exception|Interrupt|Exit)|Stopped)\b/.test(line)) {
       yield { ...location, message: line };
@@ -99,7 +99,8 @@ export function printsIn(files: Files): Mistake[] {
 }
 
 function locationIn(line: string, pattern: RegExp, files: Files): Omit<Mistake, "message"> | undefined {
-  const [, file, number] = line.match(pattern) ?? [];
+  const [, path, number] = line.match(pattern) ?? [];
+  const file = path?.replace(/^\/*project\//, "");
   return file && number && Object.hasOwn(files, file) ? { file, line: Number(number) } : undefined;
 }
 

@@ -1,144 +1,102 @@
-/** Runs command lines, and shows their results. */
+/** Runs command lines, one job at a time, and shows their progress and output. */
 
-import { differences } from "./difference.ts";
-import type { Editor, Mistake } from "./editor.ts";
-import { make, part } from "./elements.ts";
-import { mistakesIn, printsIn } from "./mistakes.ts";
-import * as outcome from "./outcome.ts";
-import { offerFaults } from "./play.ts";
+import type { Files, Progress } from "../contract.ts";
+import { part } from "./elements.ts";
+import { print, setProgress } from "./outcome.ts";
+import { Run } from "./run.ts";
+import { runnable } from "./typescript.ts";
 import { split } from "./words.ts";
-import { Stopped, type Workbench } from "./workbench.ts";
+import type { Workbench } from "./workbench.ts";
 
-/** The meanings of exit statuses: 0 to 2 for commands that give a verdict, and the others for all commands. */
-const VERDICTS = ["Valid", "Invalid", "Unknown"];
-const VERDICT_COMMANDS = ["test", "sweep", "shrink", "replay", "challenge", "diff"];
-const OTHER_STATUSES: Record<number, string> = { 0: "Done", 254: "Invalid arguments", 255: "Failed" };
-
-/** The parts of `run.json` that are used here. */
-type RunFile = {
-  plan: { nodes: string[] };
-  headline?: { kind: string; errors?: string[] };
+/** How a job ended. */
+export type Result = {
+  /** The last line that ran, its exit status, and the first line that it printed. */
+  line: string;
+  status: number;
+  answer: string;
+  milliseconds: number;
+  /** The new runs that have a report, at most one per line. */
+  runs: Run[];
 };
 
 export class Runner {
   readonly #workbench: Workbench;
-  readonly #editor: Editor;
-  readonly #button = part("run");
-  #isRunning = false;
-  /** The `run.json` whose report is shown. */
+  #job: { isBackground: boolean } | null = null;
+  /** The `run.json` of the newest run, which identifies it. */
   #latest = "";
 
-  constructor(workbench: Workbench, editor: Editor) {
+  constructor(workbench: Workbench) {
     this.#workbench = workbench;
-    this.#editor = editor;
   }
 
+  /** Whether the user is waiting for a job. A background job gives way to the next one instead. */
   get isRunning(): boolean {
-    return this.#isRunning;
+    return this.#job?.isBackground === false;
   }
 
   stop(): void {
-    this.#workbench.stop();
+    if (this.#job) this.#workbench.stop();
+    this.#setJob(null);
   }
 
-  /**
-   * Runs the lines in order until one fails. Returns the last exit status, or null if the user stopped it. With
-   * `compare`, also shows what changed since the previous run.
-   */
-  async run(lines: string[], compare = false): Promise<number | null> {
-    this.#setRunning(true);
-    part("next").hidden = true;
-    this.#show([]);
-    outcome.clear();
-    const clock = outcome.countSeconds("Running…");
+  /** Runs the lines in order until one fails. Returns null if the job was stopped, or replaced by another one. */
+  async run(lines: string[], sources: Files, isBackground = false): Promise<Result | null> {
+    this.stop();
+    const job = { isBackground };
+    this.#setJob(job);
+    const result: Result = { line: "", status: 0, answer: "", milliseconds: 0, runs: [] };
     try {
-      const before = compare ? await this.#read("history.edn") : null;
-      let [status, milliseconds, command, answer] = [0, 0, "", ""];
+      const files = await runnable(sources);
       for (const line of lines) {
-        const words = wordsOf(line);
-        [command, answer] = [words[0] ?? "", ""];
-        outcome.print(`$ glomers ${line}\n`, "typed");
-        const ended = await this.#workbench.run(words, this.#editor.files, (text, stream) => {
-          if (stream === "stdout") answer += text;
-          outcome.print(text, stream);
-        });
-        status = ended.status;
-        milliseconds += ended.milliseconds;
-        if (status !== 0) break;
+        if (this.#job !== job || result.status !== 0) break;
+        await this.#runLine(line, files, result);
       }
-      clearInterval(clock);
-      const verdict = VERDICT_COMMANDS.includes(command) ? VERDICTS[status] : undefined;
-      outcome.setStatus(
-        `${verdict ?? OTHER_STATUSES[status] ?? `Status ${status}`}, in ${(milliseconds / 1000).toFixed(2)} s`,
-      );
-      if (!(await this.#report(status))) outcome.showOutput();
-      else if (before !== null) await this.#compare(before);
-      // The report shows only one run. The first line of the output summarizes all of them.
-      else if (command !== "test") outcome.summarize([answer.trimStart().split("\n", 1)[0] ?? ""]);
-      // Manual faults can only be added to `test`.
-      if (command !== "test") offerFaults([]);
-      return status;
+      return this.#job === job ? result : null;
     } catch (error) {
-      if (error instanceof Stopped) outcome.setStatus("Stopped");
-      else {
-        outcome.setStatus("Internal error");
-        outcome.print(`\n${error}\n`, "stderr");
-        outcome.showOutput();
-      }
+      if (this.#job === job) throw error;
       return null;
     } finally {
-      clearInterval(clock);
-      this.#setRunning(false);
+      if (this.#job === job) this.#setJob(null);
     }
   }
 
-  /** Shows the page of the latest run. Returns whether there is a new one. */
-  async #report(status: number): Promise<boolean> {
-    const [page, run] = [await this.#read("report.html"), await this.#read("run.json")];
-    if (!page || !run || run === this.#latest) return false;
-    this.#latest = run;
-    outcome.frameReport(page);
-    const file = JSON.parse(run) as RunFile;
-    part("report").dataset.kind = file.headline?.kind ?? "";
-    offerFaults(file.plan.nodes);
-    if (status !== 0) this.#show(await this.#mistakes(file));
-    return true;
-  }
-
-  async #compare(before: string): Promise<void> {
-    outcome.summarize(differences(before, (await this.#read("history.edn")) ?? ""));
-  }
-
-  /** A file of the latest run. */
-  #read(name: string): Promise<string | null> {
-    return this.#workbench.readText(`store/latest/${name}`);
-  }
-
-  async #mistakes({ plan, headline }: RunFile): Promise<Mistake[]> {
-    const { files } = this.#editor;
-    if (headline?.kind === "not-a-message") return printsIn(files);
-    const logs = await Promise.all(plan.nodes.map((node) => this.#read(`node-logs/${node}.log`)));
-    const texts = logs.map((log) => log ?? "");
-    return mistakesIn(texts, headline?.errors ?? [], files);
-  }
-
-  /** Marks mistakes in the program, and lists them below it. */
-  #show(mistakes: Mistake[]): void {
-    this.#editor.mark(mistakes);
-    const list = part("mistakes");
-    list.hidden = mistakes.length === 0;
-    const items = mistakes.map((mistake) => {
-      const link = make("button", { type: "button" }, `${mistake.file}, line ${mistake.line}: ${mistake.message}`);
-      link.addEventListener("click", () => this.#editor.goTo(mistake));
-      return make("li", {}, link);
+  async #runLine(line: string, files: Files, result: Result): Promise<void> {
+    const words = wordsOf(line);
+    const activity = words[0] === "shrink" ? "Searching for a smaller run that fails" : "Running";
+    let [answer, position, warning] = ["", "", ""];
+    const show = () => setProgress(`${activity}${position}${warning}`);
+    show();
+    print(`$ glomers ${line}\n`, "typed");
+    const { status, milliseconds } = await this.#workbench.run(words, files, {
+      printed(text, stream) {
+        print(text, stream);
+        if (stream === "stdout" && answer.length < 10_000) answer += text;
+        // A warning during a long run often explains why it is long.
+        const found = stream === "stderr" && text.match(/\bwarning: (.*)/i)?.[1];
+        if (found) warning = `. Warning: ${found}`;
+        show();
+      },
+      progressed({ run, seconds }: Progress) {
+        position = run > 1 ? `: run ${run}` : `: ${seconds.toFixed(1)} s of virtual time`;
+        show();
+      },
+      loading: (bytes) => setProgress(`Loading the runtime: ${(bytes / 1e6).toFixed(1)} MB`),
     });
-    list.replaceChildren(...items);
+    Object.assign(result, { line, status, answer: answer.trimStart().split("\n", 1)[0] });
+    result.milliseconds += milliseconds;
+    const directory = await this.#workbench.read("store/latest");
+    if (!directory["run.json"] || !directory["report.html"]) return;
+    const run = new Run(line, directory);
+    if (run.text("run.json") !== this.#latest) result.runs.push(run);
+    this.#latest = run.text("run.json");
   }
 
-  #setRunning(isRunning: boolean): void {
-    this.#isRunning = isRunning;
-    this.#button.textContent = isRunning ? "Stop" : "Run";
-    this.#button.classList.toggle("stop", isRunning);
+  #setJob(job: { isBackground: boolean } | null): void {
+    this.#job = job;
+    part("run").textContent = this.isRunning ? "Stop" : "Run";
+    part("run").classList.toggle("stop", this.isRunning);
+    part("skip-shrinking").hidden = !job?.isBackground;
+    setProgress(job && "Starting");
   }
 }
 

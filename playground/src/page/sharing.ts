@@ -1,10 +1,11 @@
 /** Links to a program, and the program as a project. */
 
 import { archive } from "./archive.ts";
-import { make } from "./elements.ts";
+import { make, save } from "./elements.ts";
 import type { Exercise } from "./exercise.ts";
 import { encode, MAX_CHARACTERS } from "./link.ts";
 import { notify } from "./outcome.ts";
+import { runnable } from "./typescript.ts";
 
 /** Shows a link to the current program, and copies it if the browser allows that. */
 export async function share({ draft }: Exercise): Promise<void> {
@@ -25,12 +26,14 @@ export async function share({ draft }: Exercise): Promise<void> {
   field.select();
 }
 
-export function download({ challenge, name, draft }: Exercise): void {
+export async function download({ challenge, name, draft }: Exercise): Promise<void> {
   const title = challenge
     ? `Challenge ${challenge.number}: ${challenge.title}`
     : "A program from the Glomers playground";
-  const address = URL.createObjectURL(new Blob([archive(title, draft)], { type: "application/zip" }));
-  make("a", { href: address, download: `glomers-${name}.zip` }).click();
-  // The browser may not have read it yet.
-  setTimeout(() => URL.revokeObjectURL(address), 60_000);
+  try {
+    save(`glomers-${name}.zip`, archive(title, draft, await runnable(draft.files)));
+  } catch (error) {
+    save(`glomers-${name}.zip`, archive(title, draft));
+    notify(`The download won't run yet, because its types could not be stripped: ${(error as Error).message}`);
+  }
 }

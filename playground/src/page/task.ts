@@ -1,63 +1,67 @@
 /** The task beside the editor, with its hints, and the row of all challenges. */
 
-import { make, markup, part } from "./elements.ts";
+import { button, make, markup, part } from "./elements.ts";
 import { course, type Exercise, solved } from "./exercise.ts";
 import { keep, recall } from "./notebook.ts";
+import { isSame } from "./project.ts";
+import { solvedPanel } from "./solved.ts";
 
-const nextHint = part("hint");
 /** The static content of the task pane, which introduces the sample program. */
 const welcome = [...part("task").childNodes];
 
 export function showTask(exercise: Exercise): void {
-  const { challenge, name, from } = exercise;
+  const { challenge, name, from, original, draft } = exercise;
   const task = part("task");
   task.scrollTop = 0;
-  nextHint.hidden = true;
   if (challenge) {
     const title = make("h1", {}, make("small", {}, challenge.number), ` ${challenge.title}`);
     const hints = make("div");
     task.replaceChildren(title, markup(challenge.task), hints);
     if (from) title.after(make("p", { className: "from" }, `Continue with your program from ${from}, or start over.`));
     showHints(hints, challenge.number, challenge.hints);
-    if (solved().includes(challenge.number)) task.append(make("h2", {}, "Going further"), markup(challenge.further));
+    if (!solved().includes(challenge.number)) return;
+    title.after(solvedPanel(challenge, exercise));
+    task.append(make("h2", {}, "Going further"), markup(challenge.further));
   } else if (name === "start") {
-    task.replaceChildren(...welcome);
+    task.replaceChildren(...welcome, courseList());
   } else {
+    const state = isSame(original, draft)
+      ? "Read the program, then press Run."
+      : "You opened this program before, and these are your edits. Start over restores the original.";
     task.replaceChildren(
-      make("h1", {}, "A shared program"),
-      make(
-        "p",
-        {},
-        "This program has not run yet. Read it, then press Run. Your programs for the challenges are unchanged.",
-      ),
+      make("h1", {}, typeof original.title === "string" ? original.title : "A shared program"),
+      make("p", {}, state),
+      make("p", {}, "Your other programs are unchanged. My work lists this one with the other links that you opened."),
     );
   }
 }
 
-/** Reveals hints one at a time. The button is outside the scrolling task, so that it is always visible. */
+/** Reveals hints one at a time. */
 function showHints(container: HTMLElement, number: string, hints: string[]): void {
   const name = `hints.${number}`;
   const open = recall<number>(name) ?? 0;
-  container.replaceChildren(...hints.slice(0, open).map((hint) => make("div", { className: "hints" }, markup(hint))));
-  nextHint.hidden = open >= hints.length;
-  nextHint.textContent = `Hint ${open + 1} of ${hints.length}`;
-  nextHint.onclick = () => {
+  const shown = hints.slice(0, open).map((hint) => make("div", { className: "hints", tabIndex: -1 }, markup(hint)));
+  const next = button(`Hint ${open + 1} of ${hints.length}`, () => {
     keep(name, open + 1);
     showHints(container, number, hints);
-    const latest = container.lastElementChild as HTMLElement;
-    latest.tabIndex = -1;
-    latest.focus();
-  };
+    [...container.querySelectorAll<HTMLElement>(".hints")].at(-1)?.focus();
+  });
+  container.replaceChildren(...shown, ...(open < hints.length ? [make("p", {}, next)] : []));
 }
 
 /** The list of challenges, for a user who has not chosen one. */
-export function courseList(): HTMLElement {
+function courseList(): HTMLElement {
   const done = solved();
   const items = course.map(({ number, title }) => {
     const link = make("a", { href: `#${number}` }, title);
     return make("li", {}, make("span", {}, number), link, done.includes(number) ? " ✓" : "");
   });
-  return make("div", {}, make("h2", {}, "The challenges"), make("ul", { className: "challenges" }, ...items));
+  return make(
+    "div",
+    {},
+    make("h2", { className: "challenges-title" }, "The challenges"),
+    make("ul", { className: "challenges" }, ...items),
+  );
 }
 
 export function showCourse(current: Exercise): void {

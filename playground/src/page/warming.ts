@@ -10,5 +10,5 @@ const COMMAND =
 
 /** Runs the sample program without showing anything. */
 export async function warmUp(workbench: Workbench): Promise<void> {
-  await workbench.run(split(COMMAND), firstProgram, () => {});
+  await workbench.run(split(COMMAND), firstProgram);
 }

@@ -40,3 +40,6 @@ export function split(line: string): string[] {
 export function join(words: string[]): string {
   return words.map((word) => (/^[\w./:=,%+@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
 }
+
+/** A number with its noun: `1 file`, `2 files`. */
+export const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;

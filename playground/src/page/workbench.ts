@@ -1,25 +1,30 @@
 /** The page's interface to Glomers: running command lines and reading files. */
 
 import type { Order } from "../cell/cell.ts";
-import type { Files, Reply, Request } from "../contract.ts";
+import type { Directory, Files, Progress, Reply, Request } from "../contract.ts";
 import { confined } from "./confined.ts";
 
 /** The files that Glomers needs, each with its size in bytes. The build script fills them in. */
 declare const PARTS: Record<"worker" | "glomers" | "quickjs", { name: string; bytes: number }>;
 
-export type Print = (text: string, stream: "stdout" | "stderr") => void;
+/** What a caller learns while its command runs. */
+export type Observer = {
+  printed(text: string, stream: "stdout" | "stderr"): void;
+  progressed(progress: Progress): void;
+  /** The command waits for files that are loaded on demand, of which this many bytes have arrived. */
+  loading(bytes: number): void;
+};
 export type Ended = { status: number; milliseconds: number };
 
-/** The user stopped a command. */
-export class Stopped extends Error {}
-
-type Call = { print: Print; resolve: (reply: Reply) => void; reject: (error: Error) => void };
+type Call = { observer?: Observer; resolve: (reply: Reply) => void; reject: (error: Error) => void };
 
 export class Workbench {
   /** Resolves when commands can run, and rejects if loading fails. A stop replaces this promise. */
   ready: Promise<void>;
   readonly #frame = confined("cell.html", "Glomers");
   readonly #calls = new Map<number, Call>();
+  /** How many bytes of each on-demand file have arrived. */
+  readonly #assetBytes = new Map<string, number>();
   #lastId = 0;
   #isReady = false;
   #whenReady!: { resolve: () => void; reject: (error: Error) => void };
@@ -37,25 +42,20 @@ export class Workbench {
     return this.#isReady;
   }
 
-  async run(words: string[], files: Files, print: Print): Promise<Ended> {
-    const reply = await this.#call((id) => ({ kind: "run", id, words, files }), print);
+  async run(words: string[], files: Files, observer?: Observer): Promise<Ended> {
+    const reply = await this.#call((id) => ({ kind: "run", id, words, files }), observer);
     return reply.kind === "ended" ? reply : { status: 255, milliseconds: 0 };
   }
 
-  /** The bytes of a file in memory, or null if there is none. */
-  async read(path: string): Promise<Uint8Array<ArrayBuffer> | null> {
+  /** The files below a directory in memory. */
+  async read(path: string): Promise<Directory> {
     const reply = await this.#call((id) => ({ kind: "read", id, path }));
-    return reply.kind === "file" ? reply.bytes : null;
-  }
-
-  async readText(path: string): Promise<string | null> {
-    const bytes = await this.read(path);
-    return bytes && new TextDecoder().decode(bytes);
+    return reply.kind === "files" ? reply.files : {};
   }
 
   /** Stops the running command, and discards the files in memory. */
   stop(): void {
-    this.#abandon(new Stopped("stopped"));
+    this.#abandon(new Error("the command was stopped"));
     // Before it is ready, nothing runs.
     if (this.#isReady) this.#restart();
   }
@@ -102,10 +102,10 @@ export class Workbench {
   }
 
   /** Sends a request once the Worker is ready, unless it is stopped first. */
-  #call(request: (id: number) => Request, print: Print = () => {}): Promise<Reply> {
+  #call(request: (id: number) => Request, observer?: Observer): Promise<Reply> {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
-      this.#calls.set(id, { print, resolve, reject });
+      this.#calls.set(id, { observer, resolve, reject });
       const send = () => {
         if (this.#calls.has(id)) this.#send(request(id));
       };
@@ -120,7 +120,10 @@ export class Workbench {
         this.#whenReady.resolve();
         break;
       case "printed":
-        this.#calls.get(reply.id)?.print(reply.text, reply.stream);
+        this.#calls.get(reply.id)?.observer?.printed(reply.text, reply.stream);
+        break;
+      case "progress":
+        this.#calls.get(reply.id)?.observer?.progressed(reply.progress);
         break;
       case "wanted":
         void this.#sendAsset(reply.name);
@@ -134,7 +137,7 @@ export class Workbench {
         break;
       }
       case "ended":
-      case "file":
+      case "files":
         this.#calls.get(reply.id)?.resolve(reply);
         this.#calls.delete(reply.id);
     }
@@ -147,7 +150,11 @@ export class Workbench {
 
   /** Fetches a file for the Worker, which has no network. Only files of this site are allowed. */
   async #sendAsset(name: string): Promise<void> {
-    const bytes = /^[\w-][\w.-]*$/.test(name) ? await download(name, () => {}).catch(() => null) : null;
+    const received = (bytes: number) => {
+      const all = [...this.#assetBytes.set(name, bytes).values()].reduce((sum, part) => sum + part);
+      for (const { observer } of this.#calls.values()) observer?.loading(all);
+    };
+    const bytes = /^[\w-][\w.-]*$/.test(name) ? await download(name, received).catch(() => null) : null;
     this.#send({ kind: "asset", name, bytes }, bytes ? [bytes] : []);
   }
 }

@@ -54,7 +54,7 @@ async function answer(request: Request): Promise<void> {
   }
   if (!parts) throw new Error(`${request.kind} came before start`);
   if (request.kind === "run") return run(parts, request);
-  if (request.kind === "read") reply({ kind: "file", id: request.id, bytes: parts.workbench.read(request.path) });
+  if (request.kind === "read") reply({ kind: "files", id: request.id, files: parts.workbench.read(request.path) });
 }
 
 async function run(parts: Parts, { id, words, files }: Request & { kind: "run" }): Promise<void> {
@@ -71,7 +71,9 @@ async function run(parts: Parts, { id, words, files }: Request & { kind: "run" }
   const start = performance.now();
   workbench.replaceProject(files);
   const print = (stream: "stdout" | "stderr", text: string) => reply({ kind: "printed", id, stream, text });
-  const status = await workbench.run(words, interpreters, print);
+  const status = await workbench.run(words, interpreters, print, (progress) =>
+    reply({ kind: "progress", id, progress }),
+  );
   reply({ kind: "ended", id, status, milliseconds: performance.now() - start });
 }
 

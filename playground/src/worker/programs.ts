@@ -1,20 +1,27 @@
 /** Implements the module `glomers_programs`, which Glomers imports instead of starting processes. */
 
+import type { Progress } from "../contract.ts";
 import type { Interpreter, Program, StepResult } from "./program.ts";
 
 /** The size of a step's result: a time, then four integers. */
 const RESULT_BYTES = 24;
 const IS_INTERRUPTED = 1;
 const KEPT_FILES = 2;
+/** The minimum real time between two reports of progress. */
+const PROGRESS_MS = 100;
 
 export class Programs {
   memory: WebAssembly.Memory | undefined;
   readonly #interpreters: Interpreter[];
-  readonly #programs = new Map<number, { program: Program; result?: StepResult }>();
+  readonly #programs = new Map<number, { program: Program; unixStartNs: number; result?: StepResult }>();
+  readonly #progressed: (progress: Progress) => void;
   #started = 0;
+  #run = { number: 0, unixStartNs: Number.POSITIVE_INFINITY };
+  #reportedAtMs = performance.now();
 
-  constructor(interpreters: Interpreter[]) {
+  constructor(interpreters: Interpreter[], progressed: (progress: Progress) => void) {
     this.#interpreters = interpreters;
+    this.#progressed = progressed;
   }
 
   readonly imports = {
@@ -27,7 +34,11 @@ export class Programs {
       const interpreter = this.#interpreters.find((interpreter) => interpreter.runs(path));
       if (!interpreter) return -1;
       const program = interpreter.start({ directory, path, words, variables, seed, unixStartNs });
-      this.#programs.set(++this.#started, { program });
+      // All runs begin at the same virtual time, and a restarted node begins later.
+      if (this.#programs.size === 0 && unixStartNs <= this.#run.unixStartNs) {
+        this.#run = { number: this.#run.number + 1, unixStartNs };
+      }
+      this.#programs.set(++this.#started, { program, unixStartNs });
       return this.#started;
     },
 
@@ -35,6 +46,7 @@ export class Programs {
       const entry = this.#entry(number);
       const result = entry.program.step(nowNs, this.#bytes(input, length));
       entry.result = result;
+      this.#report(entry.unixStartNs + nowNs);
       const view = new DataView(this.#buffer, resultAt, RESULT_BYTES);
       view.setFloat64(0, result.deadlineNs, true);
       view.setInt32(8, result.exit, true);
@@ -60,6 +72,12 @@ export class Programs {
   endAll(): void {
     for (const { program } of this.#programs.values()) program.end();
     this.#programs.clear();
+  }
+
+  #report(unixNs: number): void {
+    if (performance.now() - this.#reportedAtMs < PROGRESS_MS) return;
+    this.#reportedAtMs = performance.now();
+    this.#progressed({ run: this.#run.number, seconds: (unixNs - this.#run.unixStartNs) / 1e9 });
   }
 
   #entry(number: number) {

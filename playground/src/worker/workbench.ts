@@ -1,7 +1,7 @@
 /** Runs command lines of `glomers` in a file system in memory. */
 
 import { WASI, wasi } from "@bjorn3/browser_wasi_shim";
-import type { Files } from "../contract.ts";
+import type { Directory as Contents, Files, Progress } from "../contract.ts";
 import { areDirectories, NoInput, Printer, Root } from "./descriptors.ts";
 import { Directory, lookFor, makeDirectories, open, RegularFile, removeDirectory } from "./memory.ts";
 import type { Interpreter } from "./program.ts";
@@ -26,7 +26,12 @@ export class Workbench {
   }
 
   /** Runs a command line, whose first word is the one after `glomers`, and returns its exit status. */
-  async run(words: string[], interpreters: Interpreter[], print: Print): Promise<number> {
+  async run(
+    words: string[],
+    interpreters: Interpreter[],
+    print: Print,
+    progressed: (progress: Progress) => void = () => {},
+  ): Promise<number> {
     const descriptors = [
       new NoInput(),
       new Printer((text) => print("stdout", text)),
@@ -34,7 +39,7 @@ export class Workbench {
       new Root(this.files),
     ];
     const system = new WASI(["glomers", ...words], [`PWD=${PROJECT}`, "HOME=/home"], descriptors, { debug: false });
-    const programs = new Programs(interpreters);
+    const programs = new Programs(interpreters, progressed);
     const instance = await WebAssembly.instantiate(this.module, {
       wasi_snapshot_preview1: { ...system.wasiImport, ...additions(system) },
       glomers_programs: programs.imports,
@@ -65,10 +70,17 @@ export class Workbench {
     makeDirectories(this.files, "/tmp");
   }
 
-  /** A file of the project, or nothing if there is none. */
-  read(path: string): Uint8Array<ArrayBuffer> | null {
-    const entry = lookFor(makeDirectories(this.files, PROJECT), path);
-    return entry instanceof RegularFile ? entry.bytes.slice() : null;
+  /** Copies of the files below a directory of the project. */
+  read(path: string): Contents {
+    const directory = lookFor(makeDirectories(this.files, PROJECT), path);
+    return Object.fromEntries(directory instanceof Directory ? filesBelow(directory, "") : []);
+  }
+}
+
+function* filesBelow({ entries }: Directory, prefix: string): Generator<[string, Uint8Array<ArrayBuffer>]> {
+  for (const [name, entry] of entries) {
+    if (entry instanceof RegularFile) yield [prefix + name, entry.bytes.slice()];
+    else if (entry instanceof Directory) yield* filesBelow(entry, `${prefix}${name}/`);
   }
 }
 

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
+import { isOnDemand } from "../../build/on-demand.ts";
 import { DIRECTORY, missing, run, Site } from "./site.ts";
 
 const skip = missing("Chromium");
@@ -38,11 +39,14 @@ for (const [colorScheme, width] of [
       async (page) => {
         await page.goto(`${site.address}#1`);
         assert.deepEqual(await violationsOn(page), []);
-        await run(page);
         await page.getByRole("button", { name: /^Hint 1/ }).click();
+        await run(page);
         assert.deepEqual(await violationsOn(page), []);
-        await page.getByRole("button", { name: "Output" }).click();
-        assert.deepEqual(await violationsOn(page), []);
+        for (const name of ["Log", "Output", "Files…", "My work"]) {
+          await page.getByRole("button", { name }).click();
+          assert.deepEqual(await violationsOn(page), [], name);
+          await page.keyboard.press("Escape");
+        }
         const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
         assert.ok(overflow <= 0, `it is ${overflow} pixels too wide`);
       },
@@ -51,9 +55,18 @@ for (const [colorScheme, width] of [
   );
 }
 
+test("every link between the site's pages leads to a file", { skip }, () => {
+  const names = readdirSync(DIRECTORY);
+  for (const name of names.filter((name) => /^(book|index).*html$/.test(name))) {
+    const targets = readFileSync(join(DIRECTORY, name), "utf8").matchAll(
+      /<\w+ [^>]*(?:href|src)="(?!https?:|#|\.\/")([^"#]+)/g,
+    );
+    for (const [, target = ""] of targets) assert.ok(names.includes(target), `${name}: ${target}`);
+  }
+});
+
 test("a first visit transfers less than 2.5 MB, also from a server that compresses nothing", { skip }, () => {
-  // Python, the bundled nodes and the licenses are loaded on demand.
-  const names = readdirSync(DIRECTORY).filter((name) => !/^(python|nodes|licences.txt)/.test(name));
+  const names = readdirSync(DIRECTORY).filter((name) => !isOnDemand(name));
   const bytes = names.reduce((sum, name) => sum + statSync(join(DIRECTORY, name)).size, 0);
   assert.ok(bytes < 2_500_000, `${bytes} bytes`);
 });

@@ -4,10 +4,20 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { encode } from "../../src/page/link.ts";
-import { BROWSERS, type BrowserName, commandField, missing, report, rewrite, run, Site, verdict } from "./site.ts";
-
-/** The editor renders only the lines near the viewport. */
-const tall = { viewport: { width: 1280, height: 1800 } };
+import {
+  BROWSERS,
+  type BrowserName,
+  commandField,
+  lineWith,
+  missing,
+  press,
+  report,
+  rewrite,
+  run,
+  Site,
+  tall,
+  verdict,
+} from "./site.ts";
 
 for (const browser of BROWSERS) describe(browser, { skip: missing(browser) }, () => visitorsOf(browser));
 
@@ -24,13 +34,17 @@ function visitorsOf(browser: BrowserName): void {
       await page.goto(site.address);
       assert.equal(await run(page), "Invalid");
       await report(page).locator(".cause").waitFor();
+      // The shrunk run comes first.
+      await report(page).locator(".facts", { hasText: "2 nodes" }).waitFor();
+      await press(page, "Full run");
+      await report(page).locator(".facts", { hasText: "5 nodes" }).waitFor();
       await rewrite(
         page,
         ".catch(() => {});",
         "rpc(peer, { type: 'share', message }).catch(() => pass(peer, message));",
       );
+      await page.getByText("has changed since this run").waitFor();
       await page.keyboard.press("Control+Enter");
-      await page.getByText("Running…").waitFor();
       assert.equal(await verdict(page), "Valid");
     }));
 
@@ -43,6 +57,7 @@ function visitorsOf(browser: BrowserName): void {
       // The mistake leads to its line.
       await page.getByRole("button", { name: /echo\.js, line \d+: write the handler/ }).click();
       assert.match((await page.locator(".cm-activeLine").textContent()) ?? "", /throw new RpcError/);
+      await press(page, "Task");
       await page.getByRole("button", { name: /^Hint 1 of/ }).click();
       await page.getByRole("button", { name: /^Hint 2 of/ }).waitFor();
       await rewrite(page, "throw new RpcError", "return { echo: request.echo };");
@@ -51,18 +66,78 @@ function visitorsOf(browser: BrowserName): void {
       await page.reload();
       await page.getByRole("link", { name: "1, Echo, solved" }).waitFor();
       await page.locator(".cm-line", { hasText: "return { echo: request.echo };" }).waitFor();
+      await press(page, "Open the reference solution");
+      await page.getByRole("heading", { name: "Reference solution to challenge 1" }).waitFor();
+      assert.equal(await run(page), "Valid");
+      await page.goBack();
+      await lineWith(page, "// My first node").waitFor();
+    }, tall));
+
+  test("no result of one challenge stays on the screen of the next", () =>
+    site.visit(async (page) => {
+      await page.goto(`${site.address}#1`);
+      await run(page);
+      await page.locator("#mistakes").waitFor();
+      await page.getByRole("link", { name: /^3d,/ }).click();
+      await page.locator("#mistakes").waitFor({ state: "hidden" });
+      assert.equal(await page.locator("#report iframe").count(), 0);
+      assert.equal(await page.locator("#output").textContent(), "");
+    }));
+
+  test("a laptop shows 24 rows of the program, even with an error below it", () =>
+    site.visit(
+      async (page) => {
+        await page.goto(`${site.address}#3d`);
+        await rewrite(page, "import {", "import {");
+        await run(page);
+        await page.locator("#mistakes").waitFor();
+        const row = await page.locator("#editor .cm-scroller").evaluate((it) => getComputedStyle(it).lineHeight);
+        const rows = ((await page.locator("#editor").boundingBox())?.height ?? 0) / Number.parseFloat(row);
+        assert.ok(rows >= 24, `${rows} rows`);
+      },
+      { viewport: { width: 1366, height: 650 } },
+    ));
+
+  test("the skip link focuses the editor, and stays in the challenge", () =>
+    site.visit(async (page) => {
+      await page.goto(`${site.address}#3c`);
+      await commandField(page);
+      await page.getByRole("link", { name: "Skip to the editor" }).press("Enter");
+      await page.locator("#editor .cm-focused").waitFor();
+      assert.equal(await page.evaluate(() => location.hash), "#3c");
+    }));
+
+  test("the Log tab has the lines of all nodes in time order", () =>
+    site.visit(async (page) => {
+      await page.goto(site.address);
+      await rewrite(page, "for (const peer", "console.error('<b>got</b>', message);");
+      await (await commandField(page)).fill("test -w broadcast --bin ./broadcast.js --time-limit 3 --seed 1");
+      await run(page);
+      await press(page, "Full run");
+      await page.getByRole("button", { name: /^Log/ }).click();
+      const lines = (await page.locator("#log-lines div").allTextContents()).map((line) => line.split(" "));
+      // Clients broadcast the values in ascending order.
+      assert.deepEqual(
+        lines.map((words) => words.slice(3).join(" ")),
+        lines.map((_, value) => `<b>got</b> ${value}`),
+      );
+      assert.ok(new Set(lines.map((words) => words[2])).size > 1);
     }, tall));
 
   test("the next challenge continues with the program of the last one", () =>
     site.visit(async (page) => {
       await page.goto(`${site.address}#3a`);
       await rewrite(page, "handler for `read`", "return { messages: [] };");
+      await press(page, "node.js");
+      await rewrite(page, "export const sleep", "export const mine = 1;");
       await page.goto(`${site.address}#3b`);
       await page.getByText("Continue with your program from 3a").waitFor();
       await page.locator(".cm-line", { hasText: "return { messages: [] };" }).waitFor();
       await page.locator(".cm-line", { hasText: "// Challenge 3b: " }).waitFor();
+      await press(page, "node.js");
+      await lineWith(page, "export const mine").waitFor();
       await page.getByRole("button", { name: "Start over" }).click();
-      await page.locator(".cm-line", { hasText: "handler for `read`" }).waitFor();
+      await lineWith(page, "export const sleep").waitFor();
     }, tall));
 
   test("a program in Python runs, and its mistake has a line", () =>
@@ -107,24 +182,15 @@ function visitorsOf(browser: BrowserName): void {
         const files = { "wrong.js": read(`../programs/${number}.js`), "node.js": library };
         await page.goto(`${site.address}#${encode({ files, commands: `${command} --bin ./wrong.js --seed 1` })}`);
         await page.locator("#output:empty").waitFor({ state: "attached" });
-        assert.equal(await run(page), "Invalid", number);
+        await press(page, "Run");
+        await page.locator("#status", { hasText: /^Invalid, in/ }).waitFor();
+        // The expected sentence is that of the full run, so stop any search for a smaller one.
+        await page.locator("#skip-shrinking").dispatchEvent("click");
+        await verdict(page);
+        if (await page.getByRole("button", { name: "Full run" }).isVisible()) await press(page, "Full run");
         assert.equal(await page.locator("#report").getAttribute("data-kind"), kind, number);
         assert.ok((await report(page).locator("main").textContent())?.includes(says), `${number}: ${says}`);
       }
-    }));
-
-  test("a manual fault changes the run from there on", () =>
-    site.visit(async (page) => {
-      await page.goto(site.address);
-      await run(page);
-      const step = report(page).locator(".trail tr", { hasText: "share" }).first();
-      await step.getByRole("link").first().click();
-      await page.getByRole("button", { name: /^Lose share, n\d → n\d$/ }).click();
-      await page.getByText("Running…").waitFor();
-      await verdict(page);
-      await page.locator("#summary", { hasText: /ended/ }).waitFor();
-      await page.getByRole("button", { name: "faults.txt" }).click();
-      await page.locator(".cm-line", { hasText: /^at \d+ns for 2ns cut n\d to n\d$/ }).waitFor();
     }));
 
   test("on a narrow screen a challenge begins with its task, and no option of its command is split", () =>

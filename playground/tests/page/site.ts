@@ -138,10 +138,12 @@ export async function run(page: Page): Promise<string> {
   return verdict(page);
 }
 
-/** Waits for the end of a run. */
+/** Waits for the end of a run, and of the search for a smaller one. */
 export async function verdict(page: Page): Promise<string> {
   const status = page.locator("#status", { hasText: / in [\d.]+ s$/ });
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();
+  await page.locator("#progress").waitFor({ state: "hidden" });
+  await page.locator("#report:not([inert])").waitFor({ state: "attached" });
   return ((await status.textContent()) ?? "").replace(/,.*/, "");
 }
 
@@ -151,6 +153,41 @@ export async function rewrite(page: Page, line: string, text: string): Promise<v
   await old.click();
   await old.evaluate((element) => getSelection()?.selectAllChildren(element));
   await page.keyboard.insertText(text);
+}
+
+export const press = (page: Page, name: string | RegExp): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).click();
+
+/** A line of the editor. */
+export const lineWith = (page: Page, text: string | RegExp): Locator => page.locator(".cm-line", { hasText: text });
+
+/** The editor renders only the lines near the viewport. */
+export const tall = { viewport: { width: 1280, height: 1800 } };
+
+/** Drops files on the editor. */
+export async function drop(page: Page, files: Record<string, string | Uint8Array>): Promise<void> {
+  const entries = Object.entries(files).map(([name, content]) => [name, [...Buffer.from(content)]] as const);
+  await page.locator("#editor .cm-content").evaluate((editor, entries) => {
+    const dataTransfer = new DataTransfer();
+    for (const [name, bytes] of entries) dataTransfer.items.add(new File([new Uint8Array(bytes)], name));
+    editor.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+  }, entries);
+}
+
+/** Returns the file that an action downloads. It is read in the page, since Firefox's driver can't save downloads. */
+export async function downloaded(page: Page, action: () => Promise<void>): Promise<Uint8Array> {
+  await page.evaluate(`{
+    const create = URL.createObjectURL;
+    URL.createObjectURL = (blob) => {
+      if (blob.type === "application/octet-stream") window.saved = blob;
+      return create(blob);
+    };
+    HTMLAnchorElement.prototype.click = () => {};
+    window.saved = undefined;
+  }`);
+  await action();
+  await page.waitForFunction(() => "saved" in window && window.saved !== undefined);
+  return new Uint8Array(await page.evaluate<number[]>("saved.arrayBuffer().then((all) => [...new Uint8Array(all)])"));
 }
 
 export const report = (page: Page) => page.frameLocator("#report iframe");

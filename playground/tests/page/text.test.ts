@@ -4,13 +4,15 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { deflateSync, strToU8, unzipSync } from "fflate";
-import { archive } from "../../src/page/archive.ts";
+import { deflateSync, strToU8 } from "fflate";
 import { differences } from "../../src/page/difference.ts";
-import { delay, faultOf, loss, withFault, withScript } from "../../src/page/faults.ts";
-import { decode, decodeForReplay, encode, MAX_CHARACTERS } from "../../src/page/link.ts";
+import { faultsIn, lineOf, manualFaults, withFault, withLine, withoutFaults } from "../../src/page/faults.ts";
+import { decode, decodeForReplay, encode, MAX_CHARACTERS, REVISION } from "../../src/page/link.ts";
+import { merged } from "../../src/page/log.ts";
 import { mistakesIn, printsIn } from "../../src/page/mistakes.ts";
 import { suggestionAfter } from "../../src/page/next.ts";
+import type { Draft } from "../../src/page/project.ts";
+import { scoreOf } from "../../src/page/score.ts";
 import { commandsIn, join, split } from "../../src/page/words.ts";
 
 test("a command line is split as a shell does", () => {
@@ -59,6 +61,8 @@ test("a link of an earlier version runs with that version's behavior", () => {
   const old = `program=${Buffer.from(deflateSync(strToU8(JSON.stringify(draft)))).toString("base64url")}`;
   assert.equal(decodeForReplay(old)?.commands, "test --revision 0 3c --seed 1\nwhy");
   assert.deepEqual(decodeForReplay(encode(draft) ?? ""), draft);
+  const plan = readFileSync(new URL("../../../crates/workbench/src/plan.rs", import.meta.url), "utf8");
+  assert.equal(REVISION, Number(plan.match(/const REVISION: u32 = (\d+)/)?.[1]));
 });
 
 test("an error is marked at a line of the program", () => {
@@ -73,6 +77,8 @@ test("an error is marked at a line of the program", () => {
   const locate = (text: string) =>
     mistakesIn([text], [], files).map(({ file, line, message }) => `${file}:${line}: ${message}`);
   assert.deepEqual(locate(stack), ["echo.js:7: TypeError: request.echo is not a function"]);
+  const nested = mistakesIn(["Error: no\n    at f (file:///project/lib/a.ts:3:1)"], [], { "a.ts": "", "lib/a.ts": "" });
+  assert.deepEqual(nested, [{ file: "lib/a.ts", line: 3, message: "Error: no" }]);
   const syntax =
     "file:///project/echo.js:3\n  on('echo' async () => {\n            ^^^^^\n\nSyntaxError: missing ) after argument list\n    at node:internal:1";
   assert.deepEqual(locate(syntax), ["echo.js:3: SyntaxError: missing ) after argument list"]);
@@ -135,14 +141,74 @@ Stopped: it computed without waiting for input or a timer
 });
 
 test("manual faults form a script in time order", () => {
-  const message = { type: "share", from: "n4", to: "n1", sent: 455_533_115 };
-  let script = withFault("", faultOf("kill", "n2", 1_500_000_000.4, 2));
-  script = withFault(script, loss(message));
-  assert.equal(script, "at 455533114ns for 2ns cut n4 to n1\nat 1500000000ns for 2s kill n2\n");
-  assert.equal(withFault("at 2s heal\n", delay(message)), "at 2s heal\nat 455533114ns for 2ns delay n4 to n1 by 1s\n");
-  const line = "test -w echo --seed 1";
-  assert.equal(withScript(line), `${line} --nemesis-script faults.txt`);
-  assert.equal(withScript(withScript(line)), withScript(line));
+  const loss = lineOf({ line: "at 455533114ns for 2ns lose message 1 from n4 to n1", label: "Lose share" });
+  const script = withLine("# Mine\nat 20ms pause n1\nat 1.5s for 2s kill n2\n", loss);
+  assert.equal(script, `# Mine\nat 20ms pause n1\n${loss}\nat 1.5s for 2s kill n2\n`);
+  assert.equal(withLine(script, loss), script);
+  assert.deepEqual(
+    faultsIn(script).map(({ label }) => label),
+    ["at 20ms pause n1", "Lose share", "at 1.5s for 2s kill n2"],
+  );
+  // A message's type is the program's text, and must not add a statement.
+  assert.equal(faultsIn(lineOf({ line: "at 1s heal", label: "Lose a\nat 2s kill n0" })).length, 1);
+});
+
+test("a manual fault pins the run's seed, and keeps the node's arguments last", () => {
+  const [line, seed] = ["test --bin ./a.js -- --seed 5", "18446744073709551615"];
+  const [draft] = withFault({ files: {}, commands: line }, { line, seed }, { line: "at 1s heal", label: "Heal" }, {});
+  assert.deepEqual(draft, {
+    files: { "faults.txt": "at 1s heal  # Heal\n" },
+    commands: `test --bin ./a.js --seed ${seed} --nemesis-script faults.txt -- --seed 5`,
+  });
+});
+
+test("manual faults join a built-in script, and removing them restores the commands", () => {
+  const builtins = { "builtin:cut": "at 2s cut n0 from n1\n" };
+  const lines = ["test --seed 1", "test --nemesis-script builtin:cut --seed 1"];
+  const original = { files: { "a.js": "" }, commands: lines.join("\n") };
+  let draft: Draft = original;
+  for (const [at, line] of lines.entries()) {
+    [draft] = withFault(draft, { line, seed: "1" }, { line: `at 1s kill n${at}`, label: `Kill ${at}` }, builtins);
+  }
+  assert.equal(draft.files["faults-2.txt"], "# builtin:cut\nat 1s kill n1  # Kill 1\nat 2s cut n0 from n1\n");
+  const listed = manualFaults(draft, builtins);
+  assert.deepEqual(
+    listed.map(({ label }) => label),
+    ["Kill 0", "Kill 1"],
+  );
+  assert.deepEqual(
+    withoutFaults(
+      draft,
+      listed.map(({ line }) => line),
+      builtins,
+    ),
+    original,
+  );
+});
+
+test("the logs of all nodes are merged by time", () => {
+  const lines = merged([
+    ["n0", "[0.100000] one\n[2.000000] Error\n    at f\n"],
+    ["n1", "[1.500000] two\n"],
+    ["n2", ""],
+  ]);
+  assert.deepEqual(
+    lines.map(({ seconds, node, text }) => `${seconds} ${node} ${text}`),
+    ["0.1 n0 one", "1.5 n1 two", "2 n0 Error", "2 n0     at f"],
+  );
+});
+
+test("a score compares each target with its measurement", () => {
+  const [latency, traffic] = ["stable-latency.p50<1s", "net.servers.msgs-per-op<3.5"];
+  const results = {
+    expectations: [{ expected: latency, figure: 1250, "valid?": false }],
+    net: { servers: { "msgs-per-op": 1.75 } },
+  };
+  const limits = { targets: [{ expect: latency, text: "latency" }], goals: [{ expect: traffic, text: "traffic" }] };
+  assert.deepEqual(scoreOf(limits, [{ results }, { results: {} }]), [
+    { text: "latency", measured: "1250 ms", isMet: false, share: 1.25 },
+    { text: "traffic (optional)", measured: "1.75", isMet: true, share: 0.5 },
+  ]);
 });
 
 test("a valid run suggests a sweep, and an invalid one a shrink", () => {
@@ -170,15 +236,17 @@ test("two runs are compared by what the clients saw", () => {
     "1 operation of 2 ended differently, the first at 1.000 s.",
     "1.000 s, read by client 1: [1 2] became failed (net-timeout)",
   ]);
-});
-
-test("a downloaded project explains how to reproduce the run, and its program can be started", () => {
-  const files = { "echo.js": "// é", "node.js": "" };
-  const unpacked = unzipSync(archive("Echo", { files, commands: "test -w echo --bin ./echo.js --seed 7\n" }));
-  const text = (name: string) => new TextDecoder().decode(unpacked[name]);
-  assert.equal(text("echo.js"), files["echo.js"]);
-  assert.match(text("README.md"), /^ {4}glomers test --virtual -w echo --bin \.\/echo\.js --seed 7$/m);
-  assert.equal(JSON.parse(text("package.json")).type, "module");
+  const finalReads = (time: number, ...values: string[]) =>
+    values
+      .flatMap((value, at) => [
+        `{:index 0, :time ${time}, :type :invoke, :process ${at}, :f :read, :value nil, :final? true}`,
+        `{:index 1, :time ${time}, :type :ok, :process ${at}, :f :read, :value ${value}, :final? true}`,
+      ])
+      .join("\n");
+  assert.deepEqual(differences(finalReads(5e9, "[1]", "[1]"), finalReads(6e9, "[]", "[1]")), [
+    "1 operation of 2 ended differently, the first at 6.000 s.",
+    "6.000 s, read by client 0: [1] became []",
+  ]);
 });
 
 test("the page has the colors of the reports", () => {

@@ -26,5 +26,5 @@ for (let round = 0; round < Number(process.env.ROUNDS ?? 1); round++) {
   const status = await workbench.run(words, [interpreter], (stream, text) => process[stream].write(text));
   lap(`status ${status}`);
   const { SHOW } = process.env;
-  if (SHOW) process.stdout.write(workbench.read(SHOW) ?? "");
+  if (SHOW) process.stdout.write(workbench.read("store/latest")[SHOW] ?? "");
 }

@@ -25,8 +25,9 @@ export class JavaScript implements Interpreter {
     this.#idle.push(engine);
   }
 
+  /** The page has stripped the types from TypeScript files. */
   runs(path: string): boolean {
-    return /\.[cm]?js$/.test(path);
+    return /\.[cm]?[jt]s$/.test(path);
   }
 
   start(start: Start): NodeProgram {

@@ -403,8 +403,9 @@ export class NodeProgram implements Program, HostCallbacks {
   /** Which syntax a file has: a file without a type is CommonJS if that compiles, as in Node.js. */
   #formatOf(path: string): "commonjs" | "module" | "json" {
     if (path.endsWith(".json")) return "json";
-    if (path.endsWith(".mjs")) return "module";
-    const type = path.endsWith(".cjs") ? "commonjs" : this.#modules.typeOf(path);
+    if (/\.m[jt]s$/.test(path)) return "module";
+    // TypeScript projects use `import` whatever their package's type is.
+    const type = path.endsWith(".cjs") ? "commonjs" : /\.c?ts$/.test(path) ? undefined : this.#modules.typeOf(path);
     if (type === "module" || type === "commonjs") return type;
     const text = this.#modules.text(path);
     const hasModuleSyntax = /^\s*(import|export)\b(?!\s*\()/m.test(text) || /\bimport\.meta\b|\bawait\b/.test(text);
