@@ -6,8 +6,10 @@
 //! - [`settings`]: the options that belong to a workload or a fault;
 //! - [`expectation`]: limits for the metrics of a run;
 //! - [`span`]: durations as text;
-//! - [`document`]: TOML input files and their errors.
+//! - [`document`]: TOML input files and their errors;
+//! - [`ClusterFile`]: real servers and their client.
 
+pub(crate) mod cluster_file;
 pub mod document;
 pub mod expectation;
 mod fault_script;
@@ -27,6 +29,7 @@ use glomers_world::{
 };
 use serde::{Deserialize, Serialize};
 
+pub use self::cluster_file::ClusterFile;
 use self::expectation::Expectation;
 pub use self::fault_script::FaultScript;
 pub use self::operations::PlannedOperation;
@@ -48,6 +51,13 @@ pub struct Plan {
     pub workload_file: Option<WorkloadFile>,
     /// The nodes, in the order of their ids.
     pub nodes: Vec<NodeId>,
+    /// The real servers that the nodes run, instead of a program that speaks the protocol.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<ClusterFile>,
+    /// Whether the TCP connections of ordinary nodes go through the simulated network, under
+    /// virtual time. Those of a cluster's servers always do.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub simulates_tcp: bool,
     /// The number of concurrent clients. Client `i` talks to node `i` modulo the number of nodes.
     pub concurrency: usize,
     /// The mean rate over all clients, in operations per second. At zero, no operations are
@@ -167,6 +177,8 @@ impl Plan {
             workload: workload.to_owned(),
             workload_file: None,
             nodes: (1..=5).map(|number| NodeId::from(format!("n{number}"))).collect(),
+            cluster: None,
+            simulates_tcp: false,
             concurrency: 5,
             rate_hz: 5.0,
             time_limit: Duration::from_secs(60),
@@ -230,6 +242,11 @@ impl Plan {
             }
             None => self.schedule.order(self.seed, self.latency),
         }
+    }
+
+    /// Whether the nodes' TCP connections go through the simulated network.
+    pub fn has_tcp(&self) -> bool {
+        self.simulates_tcp || self.cluster.is_some()
     }
 
     /// Whether any fault is to be injected.

@@ -5,6 +5,7 @@
 //!
 //! - [`CheckedPlan`]: a validated plan. [`registry`] lists the settings that a plan may have;
 //! - [`cluster`]: starts, kills and pauses the nodes;
+//! - [`servers`]: runs the real servers of a cluster file;
 //! - [`nemeses`]: the faults that act on the cluster;
 //! - [`Runner`]: invokes the operations under real or virtual time, and reports each [`event`];
 //! - [`Ending`]: how the run ended;
@@ -24,6 +25,7 @@ mod preparation;
 pub mod registry;
 pub mod replay;
 mod runner;
+pub mod servers;
 
 pub use self::checked_plan::{CheckedPlan, MAX_CLIENTS, MAX_NODES, PlanError};
 pub use self::ending::{Ended, Ending, RunError};

@@ -22,6 +22,7 @@ pub(crate) mod recovery;
 mod results;
 mod run_facts;
 mod sentence;
+mod servers;
 mod successes;
 mod tally;
 mod visibility;

@@ -8,13 +8,14 @@ use std::ops::Deref;
 use std::time::Duration;
 
 use glomers_check::Mode;
+use glomers_world::{MAX_TCP_NODES, client_name};
 
 use super::nemeses;
 use super::nemeses::script::{self, ScriptError, Statement};
 use super::registry::find_setting;
 use crate::plan::settings::SettingError;
 use crate::plan::span::Span;
-use crate::plan::{Plan, PlannedDelay, PlannedOperation, name_problem};
+use crate::plan::{ClusterFile, Plan, PlannedDelay, PlannedOperation, name_problem};
 use crate::workloads::{self, Definition, Workload, WorkloadError};
 
 /// Why a plan is invalid.
@@ -101,7 +102,11 @@ impl CheckedPlan {
         if let Some(operations) = &plan.operations {
             check_operations(operations, definition, &plan)?;
         }
-        Ok(Self { definition, faults: faults.unwrap_or_default(), plan })
+        let faults = faults.unwrap_or_default();
+        if plan.has_tcp() {
+            check_addresses(&plan, &faults)?;
+        }
+        Ok(Self { definition, faults, plan })
     }
 
     /// Checks a plan on behalf of a function that accepts an unchecked one.
@@ -139,6 +144,15 @@ impl CheckedPlan {
     pub(crate) fn with_delays(mut self, delays: Option<Vec<PlannedDelay>>) -> Self {
         self.plan.delays = delays;
         self
+    }
+
+    /// The same test of another cluster.
+    ///
+    /// # Errors
+    /// If the plan's nodes can't have simulated TCP.
+    pub fn with_cluster(mut self, cluster: ClusterFile) -> Result<Self, PlanError> {
+        self.plan.cluster = Some(cluster);
+        check_addresses(&self.plan, &self.faults).map(|()| self)
     }
 
     /// The same test with another seed.
@@ -225,6 +239,28 @@ fn check_values(plan: &Plan) -> Result<(), PlanError> {
         &Span(plan.nemesis_interval),
         intervals,
     )
+}
+
+/// Checks that each host of a plan with simulated TCP can get an address and a name at the start.
+fn check_addresses(plan: &Plan, faults: &[Statement]) -> Result<(), PlanError> {
+    let expected = "must be at most 255 with simulated TCP";
+    check_range("the number of nodes", expected, &plan.nodes.len(), 1..=MAX_TCP_NODES)?;
+    let scripted = faults.iter().filter_map(|statement| Some(statement.fault.as_ref()?.name()));
+    let mut names = scripted.chain(plan.nemesis.iter().map(String::as_str));
+    if names.any(|name| name == "membership") {
+        return Err(PlanError::OutOfRange {
+            what: "the set of nodes",
+            expected: "must be fixed with simulated TCP",
+            value: "changed by membership faults".to_owned(),
+        });
+    }
+    match plan.nodes.iter().map(client_name).find(|name| plan.nodes.contains(name)) {
+        Some(name) => Err(PlanError::NodeName {
+            name: name.to_string(),
+            problem: "is the name of another node's client",
+        }),
+        None => Ok(()),
+    }
 }
 
 /// Checks that the workload's clients can invoke these operations, which may come from an edited

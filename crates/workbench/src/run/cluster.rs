@@ -1,6 +1,7 @@
 //! The hosts of a run: starts, kills and pauses nodes, and opens clients. `membership` handles
-//! joins and leaves.
+//! joins and leaves, and `machines` the nodes that run real servers.
 
+mod machines;
 mod membership;
 
 use std::cell::RefCell;
@@ -16,6 +17,7 @@ use glomers_world::{
 };
 
 use self::membership::{Changes, Membership};
+use super::servers::Servers;
 use crate::plan::Plan;
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
@@ -39,7 +41,8 @@ pub type StartStepped =
 pub enum Hosting {
     /// Each as its own process.
     Processes(Specification),
-    /// Each as a program in lock step with a virtual clock.
+    /// Each as a program in lock step with a virtual clock. If the plan has a cluster file, the
+    /// program is the launcher of its [servers](super::servers).
     Lockstep(Specification),
     /// Each as a program inside this process.
     Stepped(StartStepped),
@@ -77,6 +80,8 @@ pub(crate) struct Cluster {
     /// The data that a node's storage loses in a kill.
     kill_loss: CrashLoss,
     hosting: Hosting,
+    /// What the nodes run, if the plan has a cluster file.
+    real_servers: Option<Servers>,
     set_up: Option<SetUp>,
     /// Every node so far, including those that have left.
     ids: Vec<NodeId>,
@@ -133,6 +138,7 @@ impl Cluster {
             seed,
             kill_loss: plan.nemesis_kill_storage.loss(),
             hosting,
+            real_servers: None,
             set_up,
             changes: Changes::new(&ids),
             ids,
@@ -166,7 +172,11 @@ impl Cluster {
                 world.add_process(id.clone(), &specification(&id, disk))?
             }
             Hosting::Lockstep(specification) => {
-                world.add_lockstep(id.clone(), &specification(&id, disk), self.kill_loss)?
+                let spec = specification(&id, disk);
+                match &self.real_servers {
+                    Some(servers) => servers.start_node(world, node, spec, self.kill_loss)?,
+                    None => world.add_lockstep(id, &spec, self.kill_loss)?,
+                }
             }
             Hosting::Stepped(start) => {
                 let storage = self.servers[node].storage.clone();
@@ -298,6 +308,8 @@ impl Cluster {
         }
         self.forget(world, node);
         match self.launch(world, node) {
+            // The node's client has survived, and needs no init.
+            Ok(()) if self.real_servers.is_some() => self.servers[node].is_ready = true,
             Ok(()) => self.send_init(world, node),
             Err(error) => self.spawn_failure = Some(error),
         }

@@ -15,6 +15,7 @@ pub(super) fn why_not_ready(
     cluster: &Cluster,
     world: &mut World,
 ) -> Option<String> {
+    let node = &cluster.responder(node);
     match preparation {
         Preparation::Ready => None,
         Preparation::NoInit => Some(why_no_init(node, cluster, world)),

@@ -28,7 +28,7 @@ pub use story::story;
 
 use super::nemeses::script;
 use super::{CheckedPlan, PlanError, registry};
-use crate::plan::{FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
+use crate::plan::{ClusterFile, FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
 
 /// The format that is read and written. The line `format 1` may be left out.
 const FORMAT: &str = "1";
@@ -124,6 +124,14 @@ impl Replay {
     /// The same run with these delays between nodes, if they are known.
     pub(crate) fn with_delays(&self, delays: Option<Vec<PlannedDelay>>) -> Self {
         Self { plan: self.plan.clone().with_delays(delays) }
+    }
+
+    /// The same operations and faults on another cluster.
+    ///
+    /// # Errors
+    /// As [`CheckedPlan::with_cluster`].
+    pub fn with_cluster(&self, cluster: ClusterFile) -> Result<Self, PlanError> {
+        Ok(Self { plan: self.plan.clone().with_cluster(cluster)? })
     }
 
     /// The same run with another seed for its remaining random choices.

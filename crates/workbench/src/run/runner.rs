@@ -21,6 +21,8 @@ use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{Nemesis, Step};
 use super::preparation::why_not_ready;
+use super::servers::Progress;
+use super::servers::exit::Exit;
 use super::{CheckedPlan, operation_record};
 use crate::plan::Plan;
 use crate::workloads::Workload;
@@ -192,10 +194,13 @@ impl<'a> Runner<'a> {
     fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services();
         self.world.set_machine_model(self.plan.machine_model());
+        self.cluster.configure(&self.plan, &mut self.world)?;
         for (index, node) in self.plan.nodes.iter().enumerate() {
             self.observer.event(&Event::Launching { node });
             self.cluster.launch(&mut self.world, index)?;
         }
+        self.await_servers()?;
+        self.cluster.launch_clients(&mut self.world)?;
         for index in 0..self.plan.nodes.len() {
             self.cluster.send_init(&mut self.world, index);
         }
@@ -293,6 +298,35 @@ impl<'a> Runner<'a> {
         TimeLimit::new(self.plan.time_limit, spread)
     }
 
+    /// Waits until the servers of a cluster file are ready.
+    fn await_servers(&mut self) -> Result<(), Stop> {
+        let Some(servers) = self.cluster.real_servers() else { return Ok(()) };
+        let mut readiness = servers.readiness(self.world.now());
+        loop {
+            if let Some(ending) = self.early_ending().or_else(|| self.exit_at_start()) {
+                return Err(Stop::Early(ending));
+            }
+            match readiness.check(self.world.now()) {
+                Progress::Ready => return Ok(()),
+                Progress::Waiting(until) => self.turn(until)?,
+                Progress::TimedOut { node, reason } => {
+                    return Err(Stop::Early(Ending::NotStarted { node, reason }));
+                }
+            }
+            self.observer.turn(&self.world, Time::ZERO);
+        }
+    }
+
+    /// The ending, if a host has exited before the first operation.
+    fn exit_at_start(&self) -> Option<Ending> {
+        let exit = self.exits.first()?;
+        let reason = match self.plan.cluster {
+            Some(_) => Exit::of(exit).with_hint(),
+            None => exit.to_string(),
+        };
+        Some(Ending::NotStarted { node: exit.node.clone(), reason })
+    }
+
     /// Waits until every node has replied to init or to the setup request.
     fn await_answers(&mut self) -> Result<(), Stop> {
         let not_started = |node, reason| Stop::Early(Ending::NotStarted { node, reason });
@@ -307,8 +341,8 @@ impl<'a> Runner<'a> {
                     None => ready += 1,
                 }
             }
-            if let Some(exit) = self.exits.first() {
-                return Err(not_started(exit.node.clone(), exit.to_string()));
+            if let Some(ending) = self.exit_at_start() {
+                return Err(Stop::Early(ending));
             }
             if ready == self.plan.nodes.len() {
                 return Ok(());
@@ -379,7 +413,10 @@ impl<'a> Runner<'a> {
         if self.world.now() >= until {
             self.lateness.record(self.world.now().since(until));
         }
-        for exit in turn.exits {
+        for mut exit in turn.exits {
+            if let Some(servers) = self.cluster.real_servers() {
+                servers.attribute(&mut exit);
+            }
             self.observer.event(&Event::NodeExited { exit: &exit });
             self.exits.push(exit);
         }

@@ -78,11 +78,12 @@ impl Conclusion {
             Ending::NotStarted { node, reason } => (Some(node), Some(reason.as_str())),
             _ => (None, None),
         };
-        analysis.end_with(
-            &ending,
-            last_errors::find(&world, &plan.nodes, &replies, not_ready),
-            world.traffic(),
-        );
+        // Real servers log errors whenever a peer is unreachable, so theirs explain nothing.
+        let last_errors = match plan.cluster {
+            Some(_) => Vec::new(),
+            None => last_errors::find(&world, &plan.nodes, &replies, not_ready),
+        };
+        analysis.end_with(&ending, last_errors, world.traffic());
         let finished = world.finish()?;
         exits.extend(finished.exits);
         exits.iter_mut().for_each(|exit| exit.time = analysis.in_run(exit.time));

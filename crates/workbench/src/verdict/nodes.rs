@@ -84,7 +84,7 @@ fn exits(facts: &RunFacts<'_>) -> Vec<Finding> {
     facts.exits.iter().enumerate().flat_map(died).collect()
 }
 
-fn verdict(findings: Vec<Finding>) -> Verdict {
+pub(super) fn verdict(findings: Vec<Finding>) -> Verdict {
     let errors = findings.iter().filter(|finding| finding.remark != Some(RemarkKind::Hint));
     let errors = Value::List(errors.map(|error| Value::string(&error.sentence)).collect());
     let validity = Validity::from(findings.is_empty());

@@ -12,7 +12,7 @@ use crate::verdict::findings::{Combined, MAX_SENTENCE_BYTES, bounded};
 use crate::verdict::results::{Results, bound_errors, network};
 use crate::verdict::run_facts::{OperationCounts, RunFacts};
 use crate::verdict::warnings::{self, Warning, WarningKind};
-use crate::verdict::{last_errors, nodes, overload, properties};
+use crate::verdict::{last_errors, nodes, overload, properties, servers};
 
 /// The verdicts that make up the verdict on a run.
 struct Parts {
@@ -61,6 +61,9 @@ impl Analysis {
             warnings.extend(doubts.drain(..).map(Warning::of_finding));
         }
         warnings.extend(warnings::of_replies(facts.replies, plan.has_faults()));
+        if plan.cluster.is_some() {
+            servers::revise_warnings(&mut warnings, &plan, facts.replies, validity);
+        }
         warnings.extend(nodes::warnings(facts));
         let sent = facts.network.servers.send_count;
         if !failure.is_flood() {
@@ -116,6 +119,7 @@ impl Parts {
             (ending.is_early(), plan.definition().checker.needs_the_end);
         let mut parts = Self {
             nodes: match mode {
+                Mode::Strict if plan.cluster.is_some() => servers::judge(facts, ending, traffic),
                 Mode::Strict => nodes::judge(facts, ending, traffic),
                 Mode::Compat => nodes::judge_as_maelstrom(facts),
             },
@@ -152,6 +156,10 @@ impl Parts {
             }
             parts.has_broken_function = parts.stats.validity == Validity::Invalid
                 && (!plan.has_faults() || successes.has_broken_function());
+            if plan.cluster.is_some() {
+                // A function that never succeeds is more likely the client's fault.
+                parts.stats = servers::doubted(parts.stats);
+            }
             // A dead node or a broken handler already explains why requests fail.
             if parts.nodes.validity == Validity::Valid && !parts.has_broken_function {
                 parts.recovery = recovery.judge(plan, phase, facts.replies);
@@ -205,7 +213,7 @@ impl Parts {
     /// part reports.
     fn drop_consequences(&mut self, counts: &OperationCounts) {
         let nothing_succeeded = counts.ok == 0
-            && self.stats.validity == Validity::Invalid
+            && (self.stats.validity == Validity::Invalid || self.has_broken_function)
             && self.workload.validity == Validity::Unknown;
         if counts.invoked == 0 || nothing_succeeded {
             self.workload.findings.clear();

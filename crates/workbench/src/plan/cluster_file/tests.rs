@@ -1,0 +1,106 @@
+use std::time::Duration;
+
+use super::template::{Scope, Template};
+use super::*;
+use crate::plan::numbered_nodes;
+
+const CLIENT: &str = "[client]\nrun = 'client'\n";
+
+fn parse(servers: &str) -> Result<Definition, Mistake> {
+    parse::definition(&format!("version = 1\n{servers}\n{CLIENT}"))
+}
+
+/// Calls `expand` for the second of three nodes.
+fn on_second_node<T>(text: &str, expand: impl Fn(&Template, Scope<'_>) -> T) -> T {
+    let scope = Scope { nodes: &numbered_nodes(3), index: 1, here: Path::new("/my files") };
+    expand(&Template::parse(text).expect("the template is valid"), scope)
+}
+
+#[test]
+fn placeholders_are_replaced_and_other_braces_are_kept() {
+    let ip = |index| glomers_world::node_address(index).expect("there are three nodes");
+    let unchanged = r#"jetstream { dir: "a" } {"a":{"b":1}} ${node} {port: 1} {a,b} }{"#;
+    for (template, expected) in [
+        ("{node} {number}/{count} {majority} {first.node}", "n1 2/3 2 n0".to_owned()),
+        ("{ip} {first.ip} {here}", format!("{} {} /my files", ip(1), ip(0))),
+        ("{each:{node}=x}", "n0=x,n1=x,n2=x".to_owned()),
+        ("[{others:{ip}}]", format!("[{},{}]", ip(0), ip(2))),
+        ("{each:id.{number}\n}end", "id.1\nid.2\nid.3\nend".to_owned()),
+        (r#"{others:{"id":"{node}"}}"#, r#"{"id":"n0"},{"id":"n2"}"#.to_owned()),
+        ("{{node}} {{typo}}", "{node} {typo}".to_owned()),
+        (unchanged, unchanged.to_owned()),
+    ] {
+        assert_eq!(on_second_node(template, Template::text), expected);
+    }
+}
+
+#[test]
+fn commands_are_split_as_in_a_shell_but_values_are_not() {
+    for (line, expected) in [
+        ("a  b\n  c \\\n d", &["a", "b", "c", "d"][..]),
+        (r#"a 'b "c' "d \" \n" '' e\ f '&&'"#, &["a", "b \"c", "d \" \\n", "", "e f", "&&"]),
+        ("{here}/run {others:--join {node} }", &["/my files/run", "--join", "n0", "--join", "n2"]),
+    ] {
+        assert_eq!(on_second_node(line, Template::words).expect("the line is valid"), expected);
+    }
+}
+
+#[test]
+fn the_first_node_has_overrides_and_servers_of_its_own() {
+    let definition = parse(
+        "[server.db]\nfirst.files.standby = false\nfirst.env.ROLE = 'primary'\nrun = 'db'\n\
+         files = { standby = '', conf = '' }\nready = { port = 1, after = '2s' }\n\
+         [server.arbiter]\nfirst.run = 'arbiter'",
+    )
+    .expect("the file is valid");
+    let describe = |index| -> Vec<String> {
+        let servers = definition.servers_on(index).map(|(server, _, settings)| {
+            let names = settings.files.keys().chain(settings.variables.keys());
+            format!("{} {:?}", server.name, names.collect::<Vec<_>>())
+        });
+        servers.collect()
+    };
+    assert_eq!(describe(0), [r#"db ["conf", "ROLE"]"#, "arbiter []"]);
+    assert_eq!(describe(1), [r#"db ["conf", "standby"]"#]);
+    assert_eq!(definition.servers[0].first.ready.after, Duration::from_secs(2));
+}
+
+#[test]
+fn mistakes_have_a_line_and_a_column() {
+    for (lines, position, expected) in [
+        ("rnu = 'a'", (3, 1), "Did you mean `run`?"),
+        ("run = ['a']", (3, 7), "expected a string"),
+        ("run = '''a\n  --name {nod}'''", (4, 10), "Did you mean `node`?"),
+        ("run = 'a {each:{ip}'", (3, 10), "no closing"),
+        ("run = 'a {each:{others:x}}'", (3, 10), "another list"),
+        ("run = 'a && b'", (3, 7), "needs a shell"),
+        ("run = 'a \"b'", (3, 7), "unclosed \""),
+        ("run = ' '", (3, 7), "is empty"),
+        ("prepare = 'a {node}'", (3, 11), "only placeholder"),
+        ("files.a.conf = ''", (3, 7), "needs quotes"),
+        ("files.'../a' = ''", (3, 7), "in the node's directory"),
+        ("first.files.a = false", (3, 17), "expected a string"),
+        ("first.prepare = 'a'", (3, 7), "not a key"),
+        ("ready = 'ready'", (3, 9), "a table such as"),
+        ("ready.port = 65536", (3, 14), "from 1 to 65535"),
+        ("ready.after = 5", (3, 15), "with its unit"),
+        ("ready.timeout = '5s'", (3, 17), "no effect"),
+        ("env.A = 'b'", (2, 9), "needs a command"),
+        ("run = 'a'\nfiles.x = ''\n[server.b]\nfiles.x = ''", (6, 7), "`a` also has"),
+        ("run = 'a'\n[server.glomers]", (4, 9), "can't be `glomers`"),
+    ] {
+        let mistake = parse(&format!("[server.a]\n{lines}")).expect_err(lines);
+        assert!(mistake.problem.contains(expected), "{lines}: {mistake}");
+        assert_eq!((mistake.line, mistake.column), position, "{lines}: {mistake}");
+    }
+    for (text, expected) in [
+        (CLIENT, "`version = 1`"),
+        ("future = true\nversion = 2", "newer version of Glomers"),
+        ("version = 1\n[server]\nrun = 'a'", "under [server.NAME]"),
+        ("version = 1\n[server.a]\nrun = 'a'", "[client]"),
+        ("version = 1\n[client]\nrun = 'a'", "[server.NAME]"),
+    ] {
+        let mistake = parse::definition(text).expect_err(text);
+        assert!(mistake.problem.contains(expected), "{text}: {mistake}");
+    }
+}

@@ -1,0 +1,143 @@
+//! The commands of a cluster file, with their placeholders replaced and their programs found.
+
+use std::ffi::{OsStr, OsString};
+use std::net::SocketAddrV4;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use glomers_world::{HostSpec, ProcessSpec, node_address};
+use serde::{Deserialize, Serialize};
+
+use crate::plan::ClusterFile;
+use crate::plan::cluster_file::definition::{Command, Definition, Server, Templates};
+use crate::plan::cluster_file::template::Scope;
+use crate::plan::document::Mistake;
+
+/// How the launcher starts one server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ServerCommand {
+    /// The server's name in the cluster file.
+    pub name: String,
+    /// The absolute path of its executable.
+    pub program: PathBuf,
+    /// Its arguments.
+    pub arguments: Vec<String>,
+    /// Environment variables, in addition to the launcher's.
+    pub variables: Vec<(String, String)>,
+    /// Whether it must not run as root.
+    pub is_unprivileged: bool,
+    /// An address to connect to, until that succeeds and is [announced](super::Announcement).
+    pub probe: Option<SocketAddrV4>,
+}
+
+/// The commands of a node's servers.
+pub(super) fn servers(
+    file: &ClusterFile,
+    definition: &Definition,
+    scope: Scope<'_>,
+) -> Result<Vec<ServerCommand>, Mistake> {
+    let servers = definition.servers_on(scope.index).map(|(server, run, settings)| {
+        let command = resolve(file, run, &settings.variables, scope)?;
+        let address = node_address(scope.index).zip(settings.ready.port);
+        let probe = address.map(|(ip, port)| SocketAddrV4::new(ip, port));
+        Ok(ServerCommand { probe, ..command.of(server) })
+    });
+    servers.collect()
+}
+
+/// The command of a node's client.
+pub(super) fn client(
+    file: &ClusterFile,
+    definition: &Definition,
+    scope: Scope<'_>,
+) -> Result<ServerCommand, Mistake> {
+    let mut command = resolve(file, &definition.client, &definition.client_variables, scope)?;
+    command.arguments.extend_from_slice(&file.arguments);
+    Ok(command)
+}
+
+/// The `prepare` commands. Each has those variables of its server that don't depend on a node.
+pub(super) fn preparations(
+    file: &ClusterFile,
+    definition: &Definition,
+) -> Result<Vec<ServerCommand>, Mistake> {
+    let scope = Scope { nodes: &[], index: 0, here: file.directory() };
+    let commands = definition.servers.iter().filter_map(|server| {
+        let mut variables = server.others.variables.clone();
+        variables.retain(|_, value| value.is_constant());
+        let command = resolve(file, server.prepare.as_ref()?, &variables, scope);
+        Some(command.map(|command| command.of(server)))
+    });
+    commands.collect()
+}
+
+/// A host on which `launcher` runs these commands.
+pub(super) fn launch(mut launcher: ProcessSpec, commands: &[ServerCommand]) -> HostSpec {
+    let json = |command| serde_json::to_string(command).expect("the program's path is UTF-8");
+    launcher.arguments.extend(commands.iter().map(json));
+    HostSpec::new(launcher)
+}
+
+impl ServerCommand {
+    fn of(self, server: &Server) -> Self {
+        Self { name: server.name.clone(), is_unprivileged: server.is_unprivileged, ..self }
+    }
+}
+
+fn resolve(
+    file: &ClusterFile,
+    command: &Command,
+    variables: &Templates,
+    scope: Scope<'_>,
+) -> Result<ServerCommand, Mistake> {
+    let mistake = |problem| Mistake::new(&file.text, command.span.clone(), problem);
+    let mut arguments = command.line.words(scope).map_err(mistake)?;
+    let search_path = variables.get("PATH").map(|path| OsString::from(path.text(scope)));
+    let search_path = search_path.or_else(|| env::var_os("PATH")).unwrap_or_default();
+    let program = find(&arguments.remove(0), scope.here, &search_path).map_err(mistake)?;
+    let variables = variables.iter().map(|(name, value)| (name.clone(), value.text(scope)));
+    let variables = variables.collect();
+    Ok(ServerCommand {
+        name: String::new(),
+        program,
+        arguments,
+        variables,
+        is_unprivileged: false,
+        probe: None,
+    })
+}
+
+/// Finds a program. A name with a slash is relative to `here`. Links are not resolved, because some
+/// programs behave according to the name by which they are called.
+fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String> {
+    let beside = here.join(name.strip_prefix("./").unwrap_or(name));
+    let program = if name.contains('/') {
+        match fs::metadata(&beside) {
+            Ok(_) if is_executable(&beside) => beside,
+            Ok(_) => return Err(format!("{} is not an executable file", beside.display())),
+            Err(error) => return Err(format!("can't run {}: {error}", beside.display())),
+        }
+    } else {
+        let candidates = env::split_paths(search_path).map(|directory| directory.join(name));
+        let mut candidates = candidates.filter_map(|path| std::path::absolute(path).ok());
+        candidates.find(|path| is_executable(path)).ok_or_else(|| match beside.is_file() {
+            true => format!("`{name}` is not in the PATH. Did you mean `./{name}`?"),
+            false => format!("`{name}` is not in the PATH. Install it, or use its full path."),
+        })?
+    };
+    match program.to_str() {
+        Some(_) => Ok(program),
+        None => Err(format!("the path {} is not valid UTF-8", program.display())),
+    }
+}
+
+fn is_executable(path: &Path) -> bool {
+    fs::metadata(path).is_ok_and(|file| {
+        #[cfg(unix)]
+        if std::os::unix::fs::PermissionsExt::mode(&file.permissions()) & 0o111 == 0 {
+            return false;
+        }
+        file.is_file()
+    })
+}

@@ -1,0 +1,82 @@
+//! Describes a server or a client that has exited.
+
+use std::fmt;
+
+use glomers_world::ExitReport;
+
+use super::logs::{Announcement, Logs};
+
+/// How many of a server's last lines are searched for the cause of its exit.
+const SEARCHED_LINES: usize = 10;
+
+/// Replaces the log in a node's exit report with the lines of the server that has ended, followed
+/// by the launcher's line that names it.
+pub(super) fn attribute(exit: &mut ExitReport, logs: &Logs) {
+    if let Some(server) = logs.ended(&exit.node) {
+        exit.stderr_tail = logs.lines(&exit.node, &server);
+        exit.stderr_tail.push(Announcement::Ended(&server).to_string());
+    }
+}
+
+/// The exit of a host in a cluster. It displays as a sentence with the relevant lines of the log.
+pub(crate) struct Exit {
+    /// The server that has ended. `None` for a client, or if the launcher itself has failed.
+    pub(crate) server: Option<String>,
+    report: ExitReport,
+}
+
+impl Exit {
+    pub(crate) fn of(report: &ExitReport) -> Self {
+        let mut report = ExitReport { stdout_tail: Vec::new(), ..report.clone() };
+        let server = match report.stderr_tail.last().and_then(|line| Announcement::parse(line)) {
+            Some(Announcement::Ended(server)) => Some(server.to_owned()),
+            _ => None,
+        };
+        report.stderr_tail.pop_if(|_| server.is_some());
+        Self { server, report }
+    }
+
+    /// A likely cause, if the log or the status points to one.
+    pub(crate) fn hint(&self) -> Option<&'static str> {
+        let lines = self.report.stderr_tail.iter().rev().take(SEARCHED_LINES);
+        let lines: Vec<String> = lines.map(|line| line.to_lowercase()).collect();
+        let has =
+            |texts: &[&str]| lines.iter().any(|line| texts.iter().any(|text| line.contains(text)));
+        if self.server.is_some() && has(&["as root", "\"root\" execution", "as the root"]) {
+            Some(
+                "if the server refuses to run as root, add `unprivileged = true` to its table in \
+                 the cluster file.",
+            )
+        } else if self.server.is_some() && self.report.status.success() {
+            Some("a server must stay in the foreground. If it daemonizes, turn that off.")
+        } else if self.server.is_some() && has(&["permission denied"]) {
+            Some(
+                "if Glomers runs as root, an `unprivileged` server runs as `nobody`, who must be \
+                 able to read the server's program and files.",
+            )
+        } else if has(&["no such file or directory", "cannot find module"]) {
+            Some(
+                "each host runs in its own directory. Refer to a file beside the cluster file as \
+                 {here}/FILE.",
+            )
+        } else {
+            None
+        }
+    }
+
+    /// The description, followed by the hint.
+    pub(crate) fn with_hint(&self) -> String {
+        self.hint().map_or_else(|| format!("{self:#}"), |hint| format!("{self:#}\nhint: {hint}"))
+    }
+}
+
+/// Use the alternate form, `{:#}`, which omits the hints for ordinary nodes.
+impl fmt::Display for Exit {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let node = &self.report.node;
+        match &self.server {
+            Some(server) => self.report.write(formatter, &format!("{node}'s server `{server}`")),
+            None => self.report.write(formatter, node),
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! The recent lines of each server, separated by the prefixes that the launcher gives them.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::rc::Rc;
+
+use glomers_protocol::NodeId;
+use glomers_protocol::text::shorten;
+use glomers_world::World;
+
+use crate::text::excerpt;
+
+/// The start of the launcher's own lines. No server may have the name in it.
+const LAUNCHER_PREFIX: &str = "[glomers] ";
+/// How many lines of each server are kept. A crash may print the stacks of hundreds of threads.
+const MAX_LINES: usize = 2_000;
+/// How much of each line is kept, in characters.
+const LINE_CHARS: usize = 500;
+
+/// A line of the launcher about the server with this name. It displays as that line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Announcement<'a> {
+    /// A connection to its [probe](super::ServerCommand::probe) has succeeded.
+    Listening(&'a str),
+    /// Its process has ended.
+    Ended(&'a str),
+}
+
+impl<'a> Announcement<'a> {
+    pub(super) fn parse(line: &'a str) -> Option<Self> {
+        let (server, _) = line.strip_prefix(LAUNCHER_PREFIX)?.split_once(' ')?;
+        let candidates = [Self::Listening(server), Self::Ended(server)];
+        candidates.into_iter().find(|candidate| candidate.to_string() == line)
+    }
+}
+
+impl fmt::Display for Announcement<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Listening(server) => write!(formatter, "{LAUNCHER_PREFIX}{server} is listening"),
+            Self::Ended(server) => write!(formatter, "{LAUNCHER_PREFIX}{server} has ended"),
+        }
+    }
+}
+
+/// A handle to the logs of all nodes.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Logs(Rc<RefCell<BTreeMap<NodeId, NodeLog>>>);
+
+/// A node's log since its last start.
+#[derive(Debug, Default)]
+struct NodeLog {
+    servers: BTreeMap<String, ServerLog>,
+    /// The server that has ended, according to the launcher.
+    ended: Option<String>,
+}
+
+#[derive(Debug, Default)]
+struct ServerLog {
+    lines: VecDeque<String>,
+    /// A text that no line has contained yet.
+    awaited: Option<String>,
+    is_listening: bool,
+}
+
+impl Logs {
+    /// Starts to follow the logs of `world`.
+    pub(super) fn of(world: &mut World) -> Self {
+        let logs = Self::default();
+        let handle = logs.clone();
+        world.watch_logs(move |line| {
+            if let Some(log) = handle.0.borrow_mut().get_mut(line.node) {
+                log.observe(line.text);
+            }
+        });
+        logs
+    }
+
+    /// Begins a new log for a node. The lines of other hosts, such as clients, are ignored.
+    pub(super) fn clear(&self, node: &NodeId) {
+        self.0.borrow_mut().insert(node.clone(), NodeLog::default());
+    }
+
+    /// Whether the node has been started.
+    pub(super) fn has(&self, node: &NodeId) -> bool {
+        self.0.borrow().contains_key(node)
+    }
+
+    /// Starts to look for `text` in the lines of a server.
+    pub(super) fn await_text(&self, node: &NodeId, server: &str, text: String) {
+        if let Some(log) = self.0.borrow_mut().get_mut(node) {
+            log.server(server).awaited = Some(text);
+        }
+    }
+
+    /// The text that a server has yet to log.
+    pub(super) fn awaited(&self, node: &NodeId, server: &str) -> Option<String> {
+        self.0.borrow().get(node)?.servers.get(server)?.awaited.clone()
+    }
+
+    /// Whether a server's port has accepted a connection.
+    pub(super) fn is_listening(&self, node: &NodeId, server: &str) -> bool {
+        let logs = self.0.borrow();
+        logs.get(node).and_then(|log| log.servers.get(server)).is_some_and(|log| log.is_listening)
+    }
+
+    /// The server that has ended on a node.
+    pub(super) fn ended(&self, node: &NodeId) -> Option<String> {
+        self.0.borrow().get(node)?.ended.clone()
+    }
+
+    /// The recent lines of a server, escaped for a terminal.
+    pub(super) fn lines(&self, node: &NodeId, server: &str) -> Vec<String> {
+        let logs = self.0.borrow();
+        let log = logs.get(node).and_then(|log| log.servers.get(server));
+        let lines = log.into_iter().flat_map(|log| &log.lines);
+        lines.map(|line| excerpt(&line.replace('\t', "    "), 2 * LINE_CHARS)).collect()
+    }
+}
+
+impl NodeLog {
+    fn observe(&mut self, line: &str) {
+        let prefixed = line.strip_prefix('[').and_then(|line| line.split_once("] "));
+        match (Announcement::parse(line), prefixed) {
+            (Some(Announcement::Ended(server)), _) => self.ended = Some(server.to_owned()),
+            (Some(Announcement::Listening(server)), _) => self.server(server).is_listening = true,
+            (None, Some((server, text))) => {
+                let log = self.server(server);
+                log.awaited.take_if(|awaited| text.contains(awaited.as_str()));
+                if log.lines.len() == MAX_LINES {
+                    log.lines.pop_front();
+                }
+                log.lines.push_back(shorten(text, LINE_CHARS).into_owned());
+            }
+            (None, None) => {}
+        }
+    }
+
+    fn server(&mut self, name: &str) -> &mut ServerLog {
+        self.servers.entry(name.to_owned()).or_default()
+    }
+}
+
+/// The last lines of a log, as the end of a message.
+pub(super) fn quote_end(lines: &[String]) -> String {
+    const QUOTED_LINES: usize = 8;
+    const QUOTED_CHARS: usize = 240;
+    if lines.is_empty() {
+        return "\nIts log is empty.".to_owned();
+    }
+    let end = lines[lines.len().saturating_sub(QUOTED_LINES)..].iter();
+    let end: String = end.map(|line| format!("\n    {}", shorten(line, QUOTED_CHARS))).collect();
+    format!("\nThe end of its log:{end}")
+}

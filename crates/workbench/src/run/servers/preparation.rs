@@ -1,0 +1,117 @@
+//! Runs the `prepare` commands of a cluster file.
+//!
+//! They run under virtual time with a fixed seed. Otherwise their files would contain the time of
+//! day and random ids, and a run could not be replayed by a later command.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use glomers_node::{CrashLoss, Time};
+use glomers_protocol::NodeId;
+use glomers_world::{ClockKind, Journal, ProcessSpec, TcpOptions, World, WorldOptions};
+
+use super::command::{self, ServerCommand};
+use super::exit::{self, Exit};
+use super::logs::{Logs, quote_end};
+use crate::plan::ClusterFile;
+use crate::plan::cluster_file::image::Image;
+use crate::plan::document::Mistake;
+use crate::plan::span::Span;
+use crate::run::ending::RunError;
+
+/// How much virtual time a command may take.
+const TIMEOUT: Duration = Duration::from_secs(600);
+/// How much CPU time it may use per virtual second. Computing takes no virtual time, so this may be
+/// all that it gets.
+const CPU_LIMIT: Duration = Duration::from_secs(300);
+
+/// Why a cluster's files could not be prepared.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum PrepareError {
+    /// The cluster file is invalid.
+    #[error(transparent)]
+    File(#[from] Mistake),
+    /// A command failed. The text has the end of its log, escaped for a terminal.
+    #[error("{0}")]
+    Failed(String),
+    /// The signal arrived.
+    #[error("interrupted")]
+    Interrupted,
+    /// The launcher could not be run.
+    #[error(transparent)]
+    Run(#[from] RunError),
+}
+
+/// Runs the `prepare` commands of a file in the new directory of `launcher`, and attaches the
+/// result to `file`. Every node of every run starts with a copy of it. `on_start` is called with
+/// the name of each server whose command starts. A nonzero `signal` interrupts the command.
+///
+/// # Errors
+/// If a command fails, or does not end within ten virtual minutes.
+pub fn prepare(
+    file: &mut ClusterFile,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    on_start: &mut dyn FnMut(&str),
+) -> Result<(), PrepareError> {
+    let commands = command::preparations(file, &file.parse()?)?;
+    for command in &commands {
+        on_start(&command.name);
+        run(command, launcher, signal)?;
+    }
+    if !commands.is_empty() {
+        let image = Image::read(&launcher.directory).map_err(|error| {
+            PrepareError::Failed(format!("can't copy the files that `prepare` created: {error}"))
+        })?;
+        file.image = Some(Arc::new(image));
+    }
+    Ok(())
+}
+
+fn run(
+    command: &ServerCommand,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+) -> Result<(), PrepareError> {
+    let mut options = WorldOptions::new(ClockKind::Virtual, 0);
+    options.limits.cpu_time = CPU_LIMIT;
+    let mut world = World::new(options, Journal::hash_only());
+    let node = NodeId::from("prepare");
+    world.set_interrupt(signal);
+    world.enable_tcp(TcpOptions::new(vec![node.clone()]));
+    let logs = Logs::of(&mut world);
+    logs.clear(&node);
+    let spec = command::launch(launcher.clone(), std::slice::from_ref(command));
+    let host =
+        world.add_machine(node.clone(), &spec, CrashLoss::Nothing).map_err(RunError::from)?;
+    let deadline = Time::ZERO + TIMEOUT;
+    let (outcome, hint) = loop {
+        let exit = world.turn(deadline).map_err(RunError::from)?.exits.pop();
+        if signal.load(Ordering::Relaxed) != 0 {
+            return Err(PrepareError::Interrupted);
+        }
+        match exit {
+            Some(exit) if exit.status.success() => return Ok(()),
+            Some(mut exit) => {
+                exit::attribute(&mut exit, &logs);
+                break (exit.status.to_string(), Exit::of(&exit).hint());
+            }
+            None if !world.is_alive(host) => {
+                break ("was killed, because it kept running without waiting".to_owned(), None);
+            }
+            None if world.now() >= deadline => {
+                break (format!("did not end within {} of virtual time", Span(TIMEOUT)), None);
+            }
+            None => {}
+        }
+    };
+    let notes: String = world.notes().iter().map(|note| format!("\n{note}")).collect();
+    Err(PrepareError::Failed(format!(
+        "the `prepare` command of server `{}` {outcome}.{}{notes}{}",
+        command.name,
+        quote_end(&logs.lines(&node, &command.name)),
+        hint.map(|hint| format!("\nhint: {hint}")).unwrap_or_default()
+    )))
+}

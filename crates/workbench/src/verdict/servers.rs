@@ -1,0 +1,76 @@
+//! The parts of the verdict that differ for the real servers of a cluster file.
+//!
+//! The servers are under test, but their file and their client are not. A run that fails because of
+//! those has proven nothing about the servers, so it is unknown.
+
+use glomers_check::{Finding, Validity, Verdict};
+use glomers_protocol::ErrorCode;
+use glomers_world::{ExitReport, Traffic};
+
+use super::cut_short::metrics_so_far;
+use super::findings::with_hint;
+use super::nodes;
+use super::run_facts::RunFacts;
+use super::warnings::{Warning, WarningKind};
+use crate::plan::Plan;
+use crate::run::Ending;
+use crate::run::servers::exit::Exit;
+use crate::text::grouped;
+use crate::workloads::clients::{ReplyLog, RequestTally};
+
+/// `:nodes` of the results. Only a server that exits after the start makes it invalid.
+pub(super) fn judge(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Verdict {
+    let exits = if facts.not_started.is_some() { &[] } else { facts.exits };
+    let (crashes, others): (Vec<_>, Vec<_>) =
+        exits.iter().partition(|exit| Exit::of(exit).server.is_some());
+    let mut findings = [describe(&crashes), describe(&others)].concat();
+    findings.extend(nodes::judge(&RunFacts { exits: &[], ..*facts }, ending, traffic).findings);
+    let verdict = nodes::verdict(findings);
+    if crashes.is_empty() { doubted(verdict) } else { verdict }
+}
+
+/// The findings about these exits. If several have the same status, only the first quotes its log.
+fn describe(exits: &[&ExitReport]) -> Vec<Finding> {
+    let finding = |(index, report): (usize, &&ExitReport)| {
+        let exit = Exit::of(report);
+        let kind = if report.status.code().is_some() { "node-exited" } else { "node-killed" };
+        let text = format!("{exit:#}");
+        let is_repeated = exits[..index].iter().any(|earlier| earlier.status == report.status);
+        let text = if is_repeated { text.lines().next().unwrap_or_default() } else { &text };
+        let finding = Finding::of(kind, text, []).of_node(report.node.as_str());
+        with_hint(finding, exit.hint().filter(|_| !is_repeated))
+    };
+    exits.iter().enumerate().flat_map(finding).collect()
+}
+
+/// Turns `invalid` into `unknown`, and keeps the findings as the reason.
+pub(super) fn doubted(mut verdict: Verdict) -> Verdict {
+    let findings = std::mem::take(&mut verdict.findings);
+    Verdict { findings, ..metrics_so_far(verdict) }
+}
+
+/// Replaces the warnings about crashed handlers. A client reports an exception of its driver with
+/// the same error code, and under faults such exceptions are expected.
+pub(super) fn revise_warnings(
+    warnings: &mut Vec<Warning>,
+    plan: &Plan,
+    replies: &ReplyLog,
+    validity: Validity,
+) {
+    warnings.retain(|warning| warning.kind != WarningKind::Crash);
+    if plan.has_faults() && validity != Validity::Unknown {
+        return;
+    }
+    for RequestTally { kind, sent, errors, .. } in replies.requests() {
+        let Some(error) = errors.get(&ErrorCode::CRASH) else { continue };
+        let sentence = format!(
+            "The outcome of {} of {} `{kind}` requests is unknown. The client of {} reported: \
+             \"{}\".",
+            grouped(error.count),
+            grouped(*sent),
+            error.node,
+            error.text
+        );
+        warnings.push(Warning::new(WarningKind::ErrorReply, error.count, sentence));
+    }
+}
