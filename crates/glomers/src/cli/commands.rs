@@ -69,7 +69,7 @@ pub(super) enum Command {
     Check(Box<check::CheckArguments>),
     /// Run a Gossip Glomers challenge, or show your progress.
     Challenge(challenge::ChallengeArguments),
-    /// Create a project for a challenge.
+    /// Create a project for a challenge or a real server.
     New(new::NewArguments),
     /// Run every bundled node on its workload.
     Demo(challenge::DemoArguments),

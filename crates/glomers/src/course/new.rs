@@ -3,6 +3,7 @@
 //! The node is either a solution or a skeleton whose handlers the user writes. The sources are in
 //! `projects/`, where tests build and run them. The Rust solutions also appear in the book.
 
+pub(crate) mod cluster;
 mod makefile;
 mod nodes;
 mod rust;
@@ -113,6 +114,26 @@ impl File {
     }
 }
 
+/// Writes files into a new or empty directory.
+fn write_all(directory: &Path, files: impl IntoIterator<Item = File>) -> Result<(), ProjectError> {
+    let is_content =
+        |entry: io::Result<fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() != ".git");
+    if fs::read_dir(directory).is_ok_and(|mut entries| entries.any(is_content)) {
+        return Err(ProjectError::Exists(directory.to_owned()));
+    }
+    for file in files {
+        let path = directory.join(&file.path);
+        let written = fs::create_dir_all(path.parent().unwrap_or(directory))
+            .and_then(|()| atomic_file::write(&path, &file.text))
+            .and_then(|()| match file.is_program {
+                true => system::make_executable(&path),
+                false => Ok(()),
+            });
+        written.map_err(|source| ProjectError::Write { path, source })?;
+    }
+    Ok(())
+}
+
 impl Project<'_> {
     /// Writes the project, with a solution to the challenge, into a new or empty directory.
     ///
@@ -137,21 +158,7 @@ impl Project<'_> {
     }
 
     fn write_files(&self, directory: &Path, is_solved: bool) -> Result<(), ProjectError> {
-        let is_content =
-            |entry: io::Result<fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() != ".git");
-        if fs::read_dir(directory).is_ok_and(|mut entries| entries.any(is_content)) {
-            return Err(ProjectError::Exists(directory.to_owned()));
-        }
-        for file in self.files(is_solved) {
-            let path = directory.join(&file.path);
-            let written = fs::create_dir_all(path.parent().unwrap_or(directory))
-                .and_then(|()| atomic_file::write(&path, &file.text))
-                .and_then(|()| match file.is_program {
-                    true => system::make_executable(&path),
-                    false => Ok(()),
-                });
-            written.map_err(|source| ProjectError::Write { path, source })?;
-        }
+        write_all(directory, self.files(is_solved))?;
         if let (Language::Rust, Some(Source::Clone(clone))) = (self.language, self.source) {
             let link = directory.join(CLONE);
             system::link(clone, &link)

@@ -4,12 +4,14 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 
 use crate::cli::args::words;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::course::challenges::{self, Challenge};
+use crate::course::new::cluster::{EXAMPLES, Example};
 use crate::course::new::{Language, Project, Source, WORKFLOW, package_name};
 use crate::text::shell;
 
@@ -40,10 +42,24 @@ pub(crate) struct NewArguments {
     /// the source of this program].
     #[arg(long, value_name = "SOURCE")]
     clone: Option<String>,
+
+    /// Create a test of a real server from this example, instead of a node for a challenge.
+    #[arg(
+        long,
+        value_name = "EXAMPLE",
+        value_parser = PossibleValuesParser::new(EXAMPLES.map(|example| example.name)),
+        conflicts_with_all = ["words", "unsolved", "challenge", "language", "clone"]
+    )]
+    cluster: Option<String>,
 }
 
 impl NewArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
+        if let Some(example) = EXAMPLES.iter().find(|it| Some(it.name) == self.cluster.as_deref()) {
+            example.write(&self.directory)?;
+            output::print(&self.cluster_summary(example))?;
+            return Ok(ExitStatus::Valid);
+        }
         let absolute =
             std::path::absolute(&self.directory).unwrap_or_else(|_| self.directory.clone());
         let name = absolute.file_name().unwrap_or_default().to_string_lossy();
@@ -106,10 +122,7 @@ impl NewArguments {
     /// Describes the new project and the commands to type next.
     fn summary(&self, project: &Project<'_>, name: &str) -> String {
         let Challenge { number, title, .. } = project.challenge;
-        let enter = match self.directory == Path::new(".") {
-            true => String::new(),
-            false => format!("  cd {}\n", shell::quoted(&self.directory.display().to_string())),
-        };
+        let enter = self.enter();
         let file = project.node_file();
         let (kind, advice) = match self.unsolved {
             true => ("a skeleton for", format!("Write the handlers in {file}, and test them:")),
@@ -122,6 +135,27 @@ impl NewArguments {
             "Created {}, {kind} challenge {number} ({title}).\n{advice}\n{enter}  make test\n",
             shell::quoted(name)
         )
+    }
+
+    /// Like `summary`, for the copy of an example.
+    fn cluster_summary(&self, example: &Example) -> String {
+        format!(
+            "Created a test of {0}. Its servers are in {0}.toml, its client in client.py,\nand its \
+             options in glomers.toml.\n\n{1}\n\nTo test a safe and an unsafe configuration:\n{2}  \
+             {3}\n  {3} --profile unsafe\n",
+            example.name,
+            textwrap::fill(&example.requirements(), 80),
+            self.enter(),
+            shell::own("test")
+        )
+    }
+
+    /// The line that enters the project's directory, unless that is the working directory.
+    fn enter(&self) -> String {
+        match self.directory == Path::new(".") {
+            true => String::new(),
+            false => format!("  cd {}\n", shell::quoted(&self.directory.display().to_string())),
+        }
     }
 
     /// Where the project gets Glomers from. Only a Rust project requires a source.
