@@ -1,11 +1,12 @@
 //! The command line: parses the arguments, runs the command, and sets the exit status.
 //!
 //! `args` resolves all sources of options into typed arguments, `settings` holds the settings
-//! shared by a command's runs, `commands` has one file per command, `help` lays out the help pages,
-//! and `terminal` prints.
+//! shared by a command's runs, `cluster` loads cluster files, `commands` has one file per command,
+//! `help` lays out the help pages, and `terminal` prints.
 
 mod args;
 mod bundled;
+mod cluster;
 mod commands;
 mod error;
 mod exit;
@@ -35,6 +36,8 @@ use crate::text::shell;
 
 /// Runs the command line of this process, prints its output, and returns the exit status.
 pub fn main() -> ExitStatus {
+    #[cfg(target_os = "linux")]
+    crate::execution::launcher::run_if_requested();
     run().unwrap_or_else(|error| error.report())
 }
 

@@ -4,7 +4,8 @@
 //!   and [`history`] and [`publish`] write its files;
 //! - `virtual_run` executes plans without a run directory, for searches; `shard` splits a sweep;
 //! - `diff`, `determinism` and `node_replay` compare runs;
-//! - `bundled` hosts the bundled nodes; `leftovers` finds files that outlive a run.
+//! - `bundled` hosts the bundled nodes, and `launcher` real servers;
+//! - `leftovers` finds files that outlive a run.
 
 #[cfg_attr(not(feature = "nodes"), path = "execution/no_bundled.rs")]
 pub(crate) mod bundled;
@@ -12,6 +13,8 @@ pub(crate) mod determinism;
 pub(crate) mod diff;
 pub mod history;
 mod independent;
+#[cfg(target_os = "linux")]
+pub(crate) mod launcher;
 mod leftovers;
 pub(crate) mod node_replay;
 pub mod publish;
@@ -329,7 +332,7 @@ fn run_nodes(
         ClockKind::Real => {
             Hosting::Processes(virtual_run::specification(request.program, scratch.path(), &logs))
         }
-        ClockKind::Virtual => virtual_run::hosting(request.program, scratch.path(), &logs),
+        ClockKind::Virtual => virtual_run::hosting(request.program, plan, scratch.path(), &logs)?,
     };
     let history = HistoryFollower::start(directory, request.history_limit);
     let signal = signals::watch();

@@ -6,6 +6,7 @@ mod browser;
 mod check_command;
 mod check_databases;
 mod check_traces;
+mod cluster;
 mod command_line;
 mod conformance;
 mod exports;

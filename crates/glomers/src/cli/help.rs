@@ -18,7 +18,7 @@ const GROUPS: [(&str, &str); 4] = [
 /// The commands with too many options for one screen, and the options that their `-h` shows.
 const COMMON_OPTIONS: [(&str, &str); 5] = [
     ("challenge", "explain hint bin time-limit seed virtual format quiet verbose"),
-    ("test", "bin workload node-count time-limit rate latency nemesis virtual seed quiet"),
+    ("test", "bin cluster workload node-count time-limit rate latency nemesis virtual seed quiet"),
     ("sweep", "bin workload node-count time-limit nemesis seeds fixed jobs stop-at-first quiet"),
     ("diff", "workload node-count time-limit rate nemesis seeds jobs markdown format"),
     ("check analyze", "test workload checker time-limit initial compat format otlp"),

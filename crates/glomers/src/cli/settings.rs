@@ -12,6 +12,7 @@ use super::args::plan::PlanArguments;
 use super::args::program::ProgramArguments;
 use super::args::store::StoreArgument;
 use super::args::{ConfigArguments, ModeArgument, Sources};
+use super::cluster;
 use super::error::CliError;
 use super::terminal::progress::Terminal;
 use crate::execution::{self, Report, Request, virtual_run};
@@ -70,8 +71,14 @@ impl TestDescription {
         seed: u64,
         sources: &mut Sources,
     ) -> Result<(CheckedPlan, Settings), CliError> {
-        let program = self.program.resolve()?;
-        let plan = self.plan.resolve(seed, sources)?;
+        let (program, file) = self.program.resolve()?;
+        let mut plan = self.plan.resolve(seed, sources)?;
+        if let Some(file) = file {
+            // The plan is checked first, because preparing may take long.
+            plan = plan.with_cluster(file.clone())?;
+            let prepared = cluster::prepare(file, &plan, sources.has("quiet"))?;
+            plan = plan.with_cluster(prepared)?;
+        }
         let (mode, store) = (self.mode.or(Mode::Strict), self.store.path.clone());
         Ok((plan, Settings { program, mode, store, argv: sources.to_argv() }))
     }

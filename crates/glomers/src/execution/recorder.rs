@@ -24,6 +24,8 @@ pub(super) struct Recorder<'a> {
     screen: &'a mut dyn Screen,
     directory: &'a RunDirectory,
     follower: Option<Follower>,
+    /// Whether each node has a client with a log of its own.
+    has_client_logs: bool,
     /// The lines of `--log-net-send` and `--log-net-recv` since the last turn.
     message_lines: Rc<RefCell<Vec<String>>>,
     /// The first write error. It is returned after the run's teardown.
@@ -48,6 +50,7 @@ impl<'a> Recorder<'a> {
             screen,
             directory,
             follower: request.log_stderr.then(Follower::default),
+            has_client_logs: plan.cluster.is_some(),
             message_lines: Rc::default(),
             failure: None,
         })
@@ -91,6 +94,10 @@ impl<'a> Recorder<'a> {
         if let Some(follower) = &mut self.follower {
             for node in self.activity.members() {
                 follower.add(self.directory.node_log(node.as_str()));
+                if self.has_client_logs {
+                    follower
+                        .add(self.directory.node_log(glomers_world::client_name(node).as_str()));
+                }
             }
             follower.follow(&mut |line| self.screen.line(line));
         }

@@ -1,6 +1,7 @@
 //! Hosts a node's program in a run. Searches have thousands of runs, so theirs leave no directory.
 
 use std::any::Any;
+use std::io;
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
 
@@ -14,8 +15,11 @@ use glomers_world::ProcessSpec;
 
 use super::bundled;
 use crate::platform::scratch::Scratch;
-use crate::platform::signals;
+use crate::platform::{signals, system};
 use crate::store::run_directory::manifest::NodeProgram;
+
+/// The first argument with which this program becomes the launcher of a node's servers.
+pub(super) const LAUNCHER_COMMAND: &str = "__launch-servers";
 
 /// Runs plans on `program` until a signal arrives, up to `jobs` at a time (default: one per CPU).
 pub(crate) fn executor(
@@ -29,17 +33,31 @@ pub(crate) fn executor(
 impl Nodes for NodeProgram {
     fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
         let scratch = scratch_directory(plan)?;
-        Ok((hosting(self, scratch.path(), scratch.path()), Box::new(scratch)))
+        Ok((hosting(self, plan, scratch.path(), scratch.path())?, Box::new(scratch)))
     }
 }
 
 /// How to host the nodes of a virtual-time run, with their own directories below `scratch` and
-/// their logs in `logs`.
-pub(crate) fn hosting(program: &NodeProgram, scratch: &Path, logs: &Path) -> Hosting {
-    match bundled::start(program, logs) {
+/// their logs in `logs`. A plan with a cluster file names its own programs.
+pub(crate) fn hosting(
+    program: &NodeProgram,
+    plan: &Plan,
+    scratch: &Path,
+    logs: &Path,
+) -> Result<Hosting, RunError> {
+    if plan.cluster.is_some() {
+        return Ok(Hosting::Lockstep(specification(&launcher(plan)?, scratch, logs)));
+    }
+    Ok(match bundled::start(program, logs) {
         Some(start) => Hosting::Stepped(start),
         None => Hosting::Lockstep(specification(program, scratch, logs)),
-    }
+    })
+}
+
+/// The program that starts the servers of a plan's cluster.
+pub(crate) fn launcher(plan: &Plan) -> Result<NodeProgram, RunError> {
+    let program = system::this_program().map_err(|source| system_error(plan, source))?;
+    Ok(NodeProgram { program, arguments: vec![LAUNCHER_COMMAND.to_owned()], is_bundled: false })
 }
 
 /// How each node's process is started.
@@ -60,8 +78,10 @@ fn node_directory(scratch: &Path, node: &NodeId, disk: u64) -> PathBuf {
 
 /// A temporary directory for the nodes' files during one run.
 pub(crate) fn scratch_directory(plan: &Plan) -> Result<Scratch, RunError> {
-    Scratch::new().map_err(|source| {
-        let node = plan.nodes.first().cloned().unwrap_or_else(|| NodeId::from("n0"));
-        RunError::Spawn(glomers_world::SpawnError::System { node, source })
-    })
+    Scratch::new().map_err(|source| system_error(plan, source))
+}
+
+fn system_error(plan: &Plan, source: io::Error) -> RunError {
+    let node = plan.nodes.first().cloned().unwrap_or_else(|| NodeId::from("n0"));
+    RunError::Spawn(glomers_world::SpawnError::System { node, source })
 }

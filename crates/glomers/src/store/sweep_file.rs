@@ -63,7 +63,8 @@ impl Header {
             "arguments": program.arguments,
             "compat": mode == Mode::Compat,
             "drawn": swarm,
-            "plan": Plan { seed: 0, ..plan.clone() },
+            // A cluster file counts as the program. Its path may differ between machines.
+            "plan": Plan { seed: 0, cluster: None, ..plan.clone() },
         });
         let test_hash = sha256(test.to_string().as_bytes());
         Ok(Self { format: FORMAT, test_hash, seeds: seeds.clone(), argv: argv.to_vec(), test })

@@ -77,6 +77,12 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "ORDER", default_value = "unordered")]
     links: LinkOrder,
 
+    /// Send the nodes' TCP connections through the simulated network, so that faults affect them.
+    /// Each node gets its own address and host name, and can reach only the others. Implies
+    /// --virtual.
+    #[arg(long)]
+    simulate_tcp: bool,
+
     /// How the delivery order of messages between nodes is chosen under virtual time. `random`
     /// gives each message a random latency. `pct` (link priorities) and `pos` (partial order
     /// sampling) find rare orders sooner, and delay no message by more than twice the mean latency.
@@ -203,7 +209,13 @@ impl PlanArguments {
         if self.latency.is_zero() && self.latency_dist != Distribution::Constant {
             sources.warn_unused(&["latency-dist"], "without a --latency above 0");
         }
-        if HAS_PROCESSES && obeys(sources, "virtual") && !sources.has("virtual") {
+        if sources.has("cluster") {
+            let unused = ["simulate-tcp", "links", "schedule", "message-limit"];
+            sources.warn_unused(&unused, "with --cluster, whose nodes always use simulated TCP");
+        }
+        let is_virtual =
+            ["virtual", "cluster", "simulate-tcp"].iter().any(|name| sources.has(name));
+        if HAS_PROCESSES && obeys(sources, "virtual") && !is_virtual {
             sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
         }
         if self.node_count.is_some() {
@@ -226,6 +238,7 @@ impl PlanArguments {
                 distribution: self.latency_dist.into(),
             },
             links: self.links,
+            simulates_tcp: self.simulate_tcp,
             schedule: self.schedule,
             nemesis: self.nemesis.iter().filter(|name| *name != NO_FAULTS).cloned().collect(),
             nemesis_interval: self.nemesis_interval,

@@ -8,12 +8,13 @@ use std::{fs, io};
 
 use clap::Args;
 use glomers_protocol::text::escape;
+use glomers_workbench::plan::ClusterFile;
 
 pub(super) use self::source::missing_advice;
 use self::stale::Stale;
 use super::sources::warn;
-use crate::cli::bundled;
 use crate::cli::error::CliError;
+use crate::cli::{bundled, cluster};
 use crate::course::new::is_unchanged_solution;
 use crate::platform::system;
 use crate::store::run_directory::manifest::NodeProgram;
@@ -26,6 +27,11 @@ pub(crate) struct ProgramArguments {
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
+    /// Cluster file with the real servers to test, instead of --bin. Implies --virtual. See
+    /// `glomers doc cluster-file`.
+    #[arg(long, value_name = "FILE", conflicts_with = "bin")]
+    cluster: Option<PathBuf>,
+
     /// Workload or challenge, and program: `3c ./node`. Short for --workload and --bin.
     #[arg(id = "words", value_name = "WORDS")]
     _words: Vec<String>,
@@ -37,15 +43,20 @@ pub(crate) struct ProgramArguments {
 /// The arguments of the nodes' program.
 #[derive(Debug, Args)]
 pub(crate) struct NodeArguments {
-    /// Arguments for the nodes, after `--`.
+    /// Arguments for the nodes, or for the client of a cluster, after `--`.
     #[arg(value_name = "ARGUMENTS", last = true)]
     pub(crate) arguments: Vec<String>,
 }
 
 impl ProgramArguments {
-    pub(crate) fn resolve(&self) -> Result<NodeProgram, CliError> {
+    /// The program, and the cluster file if it takes the program's role.
+    pub(crate) fn resolve(&self) -> Result<(NodeProgram, Option<ClusterFile>), CliError> {
+        if let Some(path) = &self.cluster {
+            let file = cluster::read(path, &self.node.arguments)?;
+            return Ok((cluster::as_program(&file), Some(file)));
+        }
         let path = self.bin.as_deref().expect("`require_subject` has checked it");
-        resolve(path, &self.node.arguments)
+        Ok((resolve(path, &self.node.arguments)?, None))
     }
 }
 
@@ -88,6 +99,9 @@ pub(crate) fn validate(path: &Path, arguments: &[String]) -> Result<NodeProgram,
     }
     if !metadata.is_file() {
         return Err(error("it is not a regular file", "Pass the path of an executable."));
+    }
+    if path.extension().is_some_and(|extension| extension == "toml") {
+        return Err(error("it is not a program", "Pass a cluster file with --cluster."));
     }
     // In a web page, the file's name determines what runs it.
     if system::HAS_PROCESSES

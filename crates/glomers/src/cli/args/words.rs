@@ -130,7 +130,8 @@ pub(super) fn read(sources: &mut Sources, argv: &[String]) -> Result<(), CliErro
     let is_leading = argv.get(2) == words.first();
     match sources.command_name() {
         "test" | "sweep" => {
-            let slots: &[&str] = if sources.has("bin") { &[] } else { &["bin"] };
+            let has_program = sources.has("bin") || sources.has("cluster");
+            let slots: &[&str] = if has_program { &[] } else { &["bin"] };
             subject::subject_and_programs(sources, &words, is_leading, slots)
         }
         "diff" => subject::subject_and_programs(sources, &words, is_leading, &["old", "new"]),

@@ -1,7 +1,7 @@
 //! `glomers keep`: a failed run becomes a test of the project.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use clap::Args;
 use glomers_check::Mode;
@@ -14,6 +14,7 @@ use glomers_workbench::verdict::Failure;
 
 use super::recorded::{RecordedArguments, not_reproduced, reproduce};
 use crate::cli::args::Sources;
+use crate::cli::cluster;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
@@ -39,7 +40,7 @@ pub(crate) struct KeepArguments {
 
 impl KeepArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
-        let (replay, settings) = (self.recorded.replay()?, self.recorded.settings(sources)?);
+        let (replay, settings) = self.recorded.load(sources)?;
         let (replay, Finished { conclusion, .. }) =
             reproduce(&replay, "keep", &settings.executor(None))?;
         if !fails(&conclusion) {
@@ -51,11 +52,17 @@ impl KeepArguments {
             ));
             return Ok(ExitStatus::Unknown);
         }
+        let folder = folder_of(self.out.as_deref());
+        fs::create_dir_all(folder).map_err(|error| unwritable(folder, error))?;
+        let (replay, option) = match &replay.plan().cluster {
+            Some(file) => (replay.with_cluster(cluster::for_regression(file, folder))?, ""),
+            None => (replay, " --bin PROGRAM"),
+        };
         let text = replay.to_text(&format!(
-            "{}\nTo run this test: glomers replay {FOLDER} --bin PROGRAM",
+            "{}\nTo run this test: glomers replay {FOLDER}{option}",
             conclusion.sentence
         ));
-        let known = regressions::read(folder_of(self.out.as_deref()))
+        let known = regressions::read(folder)
             .unwrap_or_default()
             .into_iter()
             .find(|kept| kept.replay == replay);
@@ -66,7 +73,7 @@ impl KeepArguments {
                     .out
                     .clone()
                     .unwrap_or_else(|| free_path(&replay, conclusion.failure.as_ref()));
-                write(&path, &text)?;
+                atomic_file::write(&path, &text).map_err(|error| unwritable(&path, error))?;
                 (path, "is now saved as")
             }
         };
@@ -76,7 +83,7 @@ impl KeepArguments {
              fixed: {}\n\n{}",
             shell::path(&path),
             escape_lines(&conclusion.sentence),
-            how_to_run(folder_of(Some(&path)), &settings)
+            how_to_run(folder_of(Some(&path)), &settings, replay.plan().cluster.is_some())
         ))?;
         if size.operations > MANY_OPERATIONS {
             let run = shell::path(&self.recorded.path);
@@ -100,10 +107,8 @@ fn folder_of(path: Option<&Path>) -> &Path {
     }
 }
 
-fn write(path: &Path, text: &str) -> Result<(), CliError> {
-    let written =
-        fs::create_dir_all(folder_of(Some(path))).and_then(|()| atomic_file::write(path, text));
-    written.map_err(|error| CliError::Test(TestError::Store(StoreError::new("write", path, error))))
+fn unwritable(path: &Path, error: io::Error) -> CliError {
+    CliError::Test(TestError::Store(StoreError::new("write", path, error)))
 }
 
 /// A file that does not exist yet, named after the workload and the kind of the failure.
@@ -130,14 +135,21 @@ fn name(words: &str) -> String {
 }
 
 /// Explains how to run the regression tests in a folder: with the project's own test command, or
-/// with a line to add to it.
-fn how_to_run(folder: &Path, Settings { program, mode, .. }: &Settings) -> String {
+/// with a line to add to it. The test of a cluster has its file and its client's arguments.
+fn how_to_run(
+    folder: &Path,
+    Settings { program, mode, .. }: &Settings,
+    is_cluster: bool,
+) -> String {
     let folder_name = shell::path(folder);
-    let mut replay = format!("replay {folder_name} --bin {}", shell::path(&program.program));
+    let mut replay = format!("replay {folder_name}");
+    if !is_cluster {
+        replay += &format!(" --bin {}", shell::path(&program.program));
+    }
     if *mode == Mode::Compat {
         replay += " --compat";
     }
-    if !program.arguments.is_empty() {
+    if !is_cluster && !program.arguments.is_empty() {
         replay += &format!(" -- {}", shell::command_line(&program.arguments));
     }
     let mut text = format!("To run it:\n  {}\n", shell::own(&replay));
@@ -145,7 +157,7 @@ fn how_to_run(folder: &Path, Settings { program, mode, .. }: &Settings) -> Strin
     let relative = shell::relative(folder).display().to_string();
     if let Some(command) = test_command(&read("Makefile"), &read("src/main.rs"), &relative) {
         text += &format!("`{command}` also runs it.\n");
-    } else if Path::new("Cargo.toml").is_file() {
+    } else if !is_cluster && Path::new("Cargo.toml").is_file() {
         text += &format!(
             "To include it in `cargo test`, add this test, in which `start` creates a \
              node:\n  \

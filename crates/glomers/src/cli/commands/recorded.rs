@@ -9,7 +9,7 @@ use clap::Args;
 use glomers_check::{Mode, Operation};
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
-use glomers_workbench::plan::FaultScript;
+use glomers_workbench::plan::{ClusterFile, FaultScript};
 use glomers_workbench::regressions::fails;
 use glomers_workbench::run::nemeses::script;
 use glomers_workbench::run::replay::{Replay, story};
@@ -18,11 +18,11 @@ use glomers_workbench::verdict::Conclusion;
 
 use crate::cli::args::program::{self, NodeArguments};
 use crate::cli::args::{ModeArgument, Sources};
-use crate::cli::bundled;
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
+use crate::cli::{bundled, cluster};
 use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::manifest::RunFile;
 use crate::store::run_directory::{files, reading};
@@ -42,6 +42,10 @@ pub(super) struct RecordedArguments {
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
+    /// The cluster file to test [default: the cluster of the recorded run].
+    #[arg(long, value_name = "FILE", conflicts_with = "bin")]
+    cluster: Option<PathBuf>,
+
     #[command(flatten)]
     mode: ModeArgument,
 
@@ -50,23 +54,60 @@ pub(super) struct RecordedArguments {
 }
 
 impl RecordedArguments {
+    /// The replay of the run, ready to execute, and its settings.
+    pub(super) fn load(&self, sources: &Sources) -> Result<(Replay, Settings), CliError> {
+        let mut replay = self.replay()?;
+        if self.bin.is_some() && replay.plan().cluster.is_some() {
+            let reason = "it tests a cluster, so it takes --cluster instead of --bin";
+            return Err(cannot_replay(&self.path, reason));
+        }
+        if let Some(file) = self.cluster_of(&replay, &self.path)? {
+            replay = replay.with_cluster(file.clone())?;
+            replay = replay.with_cluster(cluster::prepare(file, replay.plan(), false)?)?;
+        }
+        let settings = self.settings(sources, replay.plan().cluster.as_ref())?;
+        Ok((replay, settings))
+    }
+
+    /// The cluster file on which to run a replay that was read from `path`, if there is one.
+    pub(super) fn cluster_of(
+        &self,
+        replay: &Replay,
+        path: &Path,
+    ) -> Result<Option<ClusterFile>, CliError> {
+        let (recorded, typed) = (replay.plan().cluster.as_ref(), &self.node.arguments);
+        let arguments = recorded.filter(|_| typed.is_empty()).map_or(typed, |it| &it.arguments);
+        match (&self.cluster, recorded) {
+            (Some(file), _) => cluster::read(file, arguments).map(Some),
+            (None, Some(recorded)) => {
+                cluster::of_recording(recorded, path.parent().unwrap_or(path), arguments).map(Some)
+            }
+            (None, None) => Ok(None),
+        }
+    }
+
     /// The run's own program and mode, as changed by the options. A replay file has neither, unless
-    /// it is in the directory of a run.
-    pub(super) fn settings(&self, sources: &Sources) -> Result<Settings, CliError> {
+    /// it is in the directory of a run. A cluster file takes the role of the program.
+    pub(super) fn settings(
+        &self,
+        sources: &Sources,
+        cluster: Option<&ClusterFile>,
+    ) -> Result<Settings, CliError> {
         let directory = if self.path.is_dir() { Some(&*self.path) } else { self.path.parent() };
         let run = directory.and_then(|directory| RunFile::read(directory).ok());
         let mode = self.mode.or(directory.map_or(Mode::Strict, RunFile::read_mode));
         let arguments = &self.node.arguments;
-        let program = match (&self.bin, run) {
-            (Some(path), _) => program::resolve(path, arguments)?,
-            (None, Some(run)) => {
+        let program = match (cluster, &self.bin, run) {
+            (Some(file), ..) => cluster::as_program(file),
+            (None, Some(path), _) => program::resolve(path, arguments)?,
+            (None, None, Some(run)) => {
                 program::warn_if_stale(&run.program);
                 match arguments.is_empty() {
                     true => run.program,
                     false => bundled::with_arguments(run.program, arguments),
                 }
             }
-            (None, None) => {
+            (None, None, None) => {
                 let reason = "it does not record the nodes' program; pass it with --bin";
                 return Err(cannot_replay(&self.path, reason));
             }
@@ -76,7 +117,7 @@ impl RecordedArguments {
     }
 
     /// The replay of the run: its operations, faults and delays.
-    pub(super) fn replay(&self) -> Result<Replay, CliError> {
+    fn replay(&self) -> Result<Replay, CliError> {
         let path = &self.path;
         if path.is_dir() {
             return of_directory(path, &read_run_file(path)?);

@@ -6,13 +6,16 @@ use std::path::Path;
 use glomers_check::Validity;
 use glomers_protocol::text::{count, escape};
 use glomers_workbench::executor::Executor;
+use glomers_workbench::plan::ClusterFile;
 use glomers_workbench::regressions::{self, FOLDER, Regression};
 use glomers_workbench::verdict::Tally;
 
 use super::recorded::{RecordedArguments, cannot_replay};
 use crate::cli::args::Sources;
+use crate::cli::cluster;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
+use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::verdict::Format;
 use crate::cli::terminal::{output, verdict};
@@ -36,14 +39,19 @@ pub(super) fn run_all(
     sources: &Sources,
 ) -> Result<ExitStatus, CliError> {
     let folder = &recorded.path;
-    let kept = regressions::read(folder).map_err(|error| CliError::Arguments(error.to_string()))?;
+    let mut kept =
+        regressions::read(folder).map_err(|error| CliError::Arguments(error.to_string()))?;
     if kept.is_empty() && !folder.ends_with(FOLDER) {
         return Err(cannot_replay(
             folder,
             "it is neither a run directory nor a folder of regression tests",
         ));
     }
-    let settings = recorded.settings(sources)?;
+    attach_clusters(&mut kept, recorded)?;
+    // The program is needed only for the tests that have no cluster.
+    let clusters: Option<Vec<&ClusterFile>> =
+        kept.iter().map(|regression| regression.replay.plan().cluster.as_ref()).collect();
+    let settings = recorded.settings(sources, clusters.unwrap_or_default().pop())?;
     let executor = settings.executor(None);
     let run =
         |index: usize, executor: &Executor<'_>| Ok((&kept[index], kept[index].run(executor)?));
@@ -67,6 +75,9 @@ pub(super) fn run_all(
     output::print(&lines)?;
     for Regression { path, replay } in failing.iter().take(MAX_STORED) {
         output::print(&format!("\n{}\n", shell::path(path)))?;
+        let program = replay.plan().cluster.as_ref().map(cluster::as_program);
+        let program = program.unwrap_or_else(|| settings.program.clone());
+        let settings = Settings { program, ..settings.clone() };
         let mut report = settings.record(replay.checked())?;
         executor.check()?;
         // The run is usually shrunk already. Without a failure, the report does not suggest
@@ -85,4 +96,20 @@ pub(super) fn run_all(
     ))?;
     // A project may have no regression tests yet, and its `make test` must still pass.
     Ok(if kept.is_empty() { ExitStatus::Valid } else { ExitStatus::of(tally.validity()) })
+}
+
+/// Gives each test of a cluster its file. Each file is prepared once.
+fn attach_clusters(kept: &mut [Regression], recorded: &RecordedArguments) -> Result<(), CliError> {
+    let mut prepared: Vec<ClusterFile> = Vec::new();
+    for Regression { path, replay } in kept {
+        let Some(file) = recorded.cluster_of(replay, path)? else { continue };
+        *replay = replay.with_cluster(file.clone())?;
+        let file = match prepared.iter().find(|known| **known == file) {
+            Some(known) => known.clone(),
+            None => cluster::prepare(file, replay.plan(), false)?,
+        };
+        prepared.push(file.clone());
+        *replay = replay.with_cluster(file)?;
+    }
+    Ok(())
 }

@@ -60,14 +60,14 @@ impl ReplayArguments {
 
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         if let Some(node) = &self.node {
-            sources.warn_unused(&["store", "compat"], "with --node");
+            sources.warn_unused(&["store", "compat", "cluster"], "with --node");
             return self.replay_node(node, sources);
         }
         if regressions::is_folder(&self.recorded.path) {
             return regressions::run_all(&self.recorded, sources);
         }
-        let replay = self.recorded.replay()?;
-        let report = self.recorded.settings(sources)?.record(replay.checked())?;
+        let (replay, settings) = self.recorded.load(sources)?;
+        let report = settings.record(replay.checked())?;
         verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
         Ok(verdict::exit_status(&report))
     }
@@ -76,6 +76,10 @@ impl ReplayArguments {
     fn replay_node(&self, node: &str, sources: &Sources) -> Result<ExitStatus, CliError> {
         let directory = &self.recorded.path;
         let run = read_run_file(directory)?;
+        if run.plan.has_tcp() {
+            let reason = "--node can't replay the TCP connections of a single node";
+            return Err(cannot_replay(directory, reason));
+        }
         if is_under_way(directory) {
             return Err(cannot_replay(directory, "the run is still in progress"));
         }
@@ -89,7 +93,7 @@ impl ReplayArguments {
                 "warning: {damage}. Replaying only up to that point."
             )));
         }
-        let program = self.recorded.settings(sources)?.program;
+        let program = self.recorded.settings(sources, None)?.program;
         let has_files = self.start > 1 && run.plan.nemesis_kill_storage != KillStorage::Lost;
         if self.input_file.is_some() || self.exec.is_some() {
             sources.warn_unused(&["fast"], "when the node reads its input from a file");

@@ -54,7 +54,7 @@ pub(crate) struct ShrinkArguments {
 
 impl ShrinkArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
-        let (replay, settings) = (self.recorded.replay()?, self.recorded.settings(sources)?);
+        let (replay, settings) = self.recorded.load(sources)?;
         let executor = settings.executor(self.jobs);
         let (replay, first) = reproduce(&replay, "shrink", &executor)?;
         let Some(failure) = first.conclusion.failure.clone() else {

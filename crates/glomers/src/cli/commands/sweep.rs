@@ -91,6 +91,11 @@ impl SweepArguments {
     pub(crate) fn run(self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
         let (plan, settings) = self.test.resolve(self.seeds.start, sources)?;
         if let Some(arrivals) = self.exhaustive {
+            if plan.has_tcp() {
+                let problem = "--exhaustive explores the orders of messages, not of TCP segments, \
+                    so it can't be used with --cluster or --simulate-tcp.";
+                return Err(CliError::Arguments(problem.to_owned()));
+            }
             let unused = ["fixed", "jobs", "stop-at-first", "shard"];
             sources.warn_unused(&unused, "with --exhaustive");
             return exhaustive::run(&plan, &settings, arrivals, self.format, self.quiet);

@@ -78,7 +78,7 @@ impl TestArguments {
     pub(super) fn run(self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
         let seed = self.seed.unwrap_or_else(execution::fresh_seed);
         let (plan, settings) = self.test.resolve(seed, sources)?;
-        if clock(self.is_virtual) == ClockKind::Real {
+        if clock(self.is_virtual || plan.has_tcp()) == ClockKind::Real {
             self.require_no_virtual_time(&plan)?;
         }
         if self.noise.quiet {
@@ -106,7 +106,7 @@ impl TestArguments {
             let plan = plan.clone().with_seed(plan.seed.wrapping_add(u64::from(number)));
             let request = Request {
                 argv: &shell::with_seed(&settings.argv, plan.seed),
-                clock: clock(self.is_virtual),
+                clock: clock(self.is_virtual || plan.has_tcp()),
                 log_stderr: self.log_stderr,
                 log_sent: self.log_net_send,
                 log_received: self.log_net_recv,

@@ -88,7 +88,7 @@ pub(crate) fn require_subject(sources: &Sources) -> Result<(), CliError> {
     let command = sources.command_name();
     let has_subject = sources.has("workload") || sources.has("workload-file");
     match sources.get("bin") {
-        _ if !matches!(command, "test" | "sweep") => Ok(()),
+        _ if !matches!(command, "test" | "sweep") || sources.has("cluster") => Ok(()),
         None => Err(CliError::Arguments(format!(
             "no program to test. Pass one with --bin, for example:\n  {} {} --bin ./my-node",
             shell::own_name(),

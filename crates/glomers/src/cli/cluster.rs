@@ -1,0 +1,105 @@
+//! Loads cluster files: reads and checks them, and runs their `prepare` commands.
+
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+use glomers_protocol::NodeId;
+use glomers_protocol::text::escape;
+use glomers_workbench::executor::ExecuteError;
+use glomers_workbench::plan::document::Mistake;
+use glomers_workbench::plan::{ClusterFile, Plan};
+use glomers_workbench::run::servers::{self, PrepareError};
+
+use super::error::CliError;
+use super::terminal::output;
+use crate::execution::{TestError, virtual_run};
+use crate::platform::{signals, system};
+use crate::store::run_directory::manifest::NodeProgram;
+use crate::text::shell;
+
+/// Reads a cluster file, without checking it. `arguments` are for its client.
+pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, CliError> {
+    if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        let problem = "a cluster runs under virtual time, which requires x86-64 Linux.";
+        return Err(CliError::Arguments(problem.to_owned()));
+    }
+    let unreadable = |cause: &dyn std::fmt::Display| {
+        CliError::Arguments(format!("can't read the cluster file {}: {cause}.", shown(path)))
+    };
+    let text = fs::read_to_string(path).map_err(|error| unreadable(&error))?;
+    let path = system::canonical(path).map_err(|error| unreadable(&error))?;
+    if path.to_str().is_none() {
+        return Err(unreadable(&"its path is not valid UTF-8"));
+    }
+    Ok(ClusterFile::new(path, text, arguments.to_vec()))
+}
+
+/// Checks a file for the nodes of `plan`, and runs its `prepare` commands.
+pub(super) fn prepare(
+    mut file: ClusterFile,
+    plan: &Plan,
+    is_quiet: bool,
+) -> Result<ClusterFile, CliError> {
+    let name = shown(&file.path);
+    let invalid =
+        |mistake: Mistake| CliError::Arguments(format!("{name}, {}", escape(&mistake.to_string())));
+    servers::check(&file, &plan.nodes).map_err(invalid)?;
+    let scratch = virtual_run::scratch_directory(plan).map_err(TestError::Run)?;
+    let launcher = virtual_run::launcher(plan).map_err(TestError::Run)?;
+    let specification = virtual_run::specification(&launcher, scratch.path(), scratch.path());
+    let launcher = specification(&NodeId::from("prepare"), 0);
+    let prepared = servers::prepare(&mut file, &launcher, signals::watch(), &mut |server| {
+        if !is_quiet {
+            output::note(&format!("Preparing the files of {server}"));
+        }
+    });
+    match prepared {
+        Ok(()) => Ok(file),
+        Err(PrepareError::File(mistake)) => Err(invalid(mistake)),
+        Err(PrepareError::Interrupted) => Err(ExecuteError::Canceled.into()),
+        Err(PrepareError::Run(error)) => Err(TestError::Run(error).into()),
+        Err(error) => Err(CliError::Arguments(format!("{name}: {error}"))),
+    }
+}
+
+/// The file in the role of the nodes' program, by which reports and lists name a run.
+pub(super) fn as_program(file: &ClusterFile) -> NodeProgram {
+    NodeProgram { program: file.path.clone(), arguments: file.arguments.clone(), is_bundled: false }
+}
+
+/// The cluster that a run recorded, with `arguments` for its client.
+///
+/// A stored run has the file's text. A regression test in `folder` has only its path.
+pub(super) fn of_recording(
+    recorded: &ClusterFile,
+    folder: &Path,
+    arguments: &[String],
+) -> Result<ClusterFile, CliError> {
+    let path = folder.join(&recorded.path);
+    if recorded.text.is_empty() {
+        return read(&path, arguments);
+    }
+    if fs::read_to_string(&path).is_ok_and(|text| text != recorded.text) {
+        output::note(&format!(
+            "warning: {0} has changed since the run, so its recorded version is used. To use the \
+             current one, add --cluster {0}.",
+            shown(&path)
+        ));
+    }
+    Ok(ClusterFile::new(path, recorded.text.clone(), arguments.to_vec()))
+}
+
+/// How a regression test in `folder` refers to a file: by a relative path, so that the test works
+/// in every checkout of its project, and fails until the file or the server is fixed.
+pub(super) fn for_regression(file: &ClusterFile, folder: &Path) -> ClusterFile {
+    let folder = system::canonical(folder).unwrap_or_default();
+    let pairs = folder.components().zip(file.path.components());
+    let shared = pairs.take_while(|(one, other)| one == other).count();
+    let up = folder.components().skip(shared).map(|_| Component::ParentDir);
+    let path: PathBuf = up.chain(file.path.components().skip(shared)).collect();
+    ClusterFile::new(path, "", file.arguments.clone())
+}
+
+fn shown(path: &Path) -> String {
+    escape(&shell::path(path)).into_owned()
+}
