@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use glomers_node::{CrashLoss, Time};
 use glomers_protocol::NodeId;
-use glomers_world::{ClockKind, Journal, ProcessSpec, TcpOptions, World, WorldOptions};
+use glomers_world::{
+    ClockKind, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
+};
 
 use super::command::{self, ServerCommand};
 use super::exit::{self, Exit};
@@ -80,6 +82,7 @@ fn run(
     let mut world = World::new(options, Journal::hash_only());
     let node = NodeId::from("prepare");
     world.set_interrupt(signal);
+    world.set_machine_model(MachineModel::Private);
     world.enable_tcp(TcpOptions::new(vec![node.clone()]));
     let logs = Logs::of(&mut world);
     logs.clear(&node);
