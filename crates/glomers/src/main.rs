@@ -9,5 +9,7 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    // Not in `main_with`, since a user's own workload may start processes during a run.
+    glomers_world::share_counter_trap();
     glomers::main_with([])
 }

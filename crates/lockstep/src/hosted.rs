@@ -254,3 +254,5 @@ pub(crate) fn bind_this_thread(_cpu: usize) -> io::Result<()> {
 }
 
 pub(crate) fn bind_worker_thread(_number: usize) {}
+
+pub(crate) fn share_counter_trap() {}

@@ -20,4 +20,5 @@ mod supervisor;
 pub use std::process::ExitStatus;
 
 pub(crate) use kernel::affinity::{bind_this_thread, bind_worker_thread};
+pub(crate) use kernel::arch::share_counter_trap;
 pub(crate) use supervisor::tree::Tree;

@@ -227,3 +227,21 @@ pub fn bind_this_thread(cpu: usize) -> io::Result<()> {
 pub fn bind_worker_thread(number: usize) {
     imp::bind_worker_thread(number);
 }
+
+/// Makes trapped calls about twice as fast on virtual machines, for the rest of this process's
+/// life. Programs cannot observe it.
+///
+/// A thread that steps a program then shares the program's trap on the time-stamp counter (see
+/// [`Program::virtual_counter`]), so the kernel need not reconfigure the processor at each switch.
+/// The thread can still read clocks, at about 10 µs for the first read after a step.
+///
+/// Call it only if you control the whole process, because of two requirements:
+///
+/// - It installs a handler for SIGSEGV, which must not be replaced or blocked. Real faults still
+///   reach the previous handler.
+/// - Between a step and the drop of that [`Process`], the thread must start no process except
+///   through [`Process::start`], and neither may the threads that it creates meanwhile. Such a
+///   process would inherit the trap, and crash.
+pub fn share_counter_trap() {
+    imp::share_counter_trap();
+}

@@ -174,6 +174,8 @@ impl Program {
     ///
     /// Turning it off makes each switch between program and supervisor cheaper: slightly on most
     /// machines, and by up to half where the hypervisor intercepts the switch.
+    /// [`share_counter_trap`](crate::share_counter_trap) saves as much, and keeps the counter
+    /// virtual.
     #[must_use]
     pub fn virtual_counter(mut self, is_virtual: bool) -> Program {
         self.has_virtual_counter = is_virtual;

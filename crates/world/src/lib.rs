@@ -106,7 +106,7 @@ mod world;
 
 pub use clock::ClockKind;
 pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
-pub use glomers_lockstep::{SyncMode, bind_worker_thread};
+pub use glomers_lockstep::{SyncMode, bind_worker_thread, share_counter_trap};
 pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
 pub use log_line::LogLine;

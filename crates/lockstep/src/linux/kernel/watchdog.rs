@@ -28,17 +28,19 @@ const TICK: Duration = Duration::from_millis(10);
 /// one.
 const IDLE_TICKS: u32 = 50;
 
-/// Measures real time since its creation.
+/// Measures real time since its creation, to within a few milliseconds. A finer clock would read
+/// the time-stamp counter, which may be trapped in a supervising thread.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Stopwatch(Instant);
+pub(crate) struct Stopwatch(Duration);
 
 impl Stopwatch {
     pub(crate) fn start() -> Stopwatch {
-        Stopwatch(Instant::now())
+        let now = clock_gettime(ClockId::CLOCK_MONOTONIC_COARSE);
+        Stopwatch(now.map_or(Duration::ZERO, Duration::from))
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
-        self.0.elapsed()
+        Stopwatch::start().0.saturating_sub(self.0)
     }
 }
 

@@ -26,7 +26,7 @@ use crate::error::{StartError, StepError};
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::sys::{Gone, Status, Tid, Until};
 use crate::linux::kernel::watchdog::{is_asleep, sleep_briefly};
-use crate::linux::kernel::{Id, sys};
+use crate::linux::kernel::{Id, arch, sys};
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::loader::inbox::Inbox;
 use crate::linux::loader::launch::{Launched, launch};
@@ -102,6 +102,8 @@ pub(crate) struct Tree {
 
 impl Tree {
     pub(crate) fn start(program: &Program) -> Result<Tree, StartError> {
+        // The program would inherit the trap.
+        arch::set_own_counter_trap(false);
         let mut program = program.clone();
         let shared_cpu = if program.shares_cpu { SharedCpu::of_this_thread() } else { None };
         program.cpu = program.cpu.or(shared_cpu.as_ref().map(|shared| shared.number));
@@ -185,6 +187,7 @@ impl Tree {
         if self.exit.is_some() || self.is_paused {
             return Ok(());
         }
+        arch::set_own_counter_trap(self.program.has_virtual_counter);
         let result = self.run_metered().and_then(|()| self.streams.drain());
         let printed = &mut self.streams.output;
         self.counters.stdout_bytes += printed.stdout.len() as u64;
@@ -441,5 +444,6 @@ impl Tree {
 impl Drop for Tree {
     fn drop(&mut self) {
         self.kill();
+        arch::set_own_counter_trap(false);
     }
 }

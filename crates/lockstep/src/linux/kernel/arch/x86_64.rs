@@ -4,14 +4,14 @@
 //! To add a processor, write another file with the same public items.
 
 mod clock_code;
+mod counter_trap;
 mod machine_calls;
 mod net_calls;
-
-use std::io;
 
 pub(crate) use clock_code::{
     CALL_SITES, CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, TURN,
 };
+pub(crate) use counter_trap::{set_own_counter_trap, share_counter_trap, trap_counter_reads};
 pub(crate) use machine_calls::{MACHINE_CALLS, machine_call};
 pub(crate) use net_calls::{IOCTL, NETWORK_REQUESTS, TRAPPED_WITH_NETWORK, net_call};
 use nix::libc;
@@ -364,14 +364,4 @@ pub(crate) struct CloneArguments {
 pub(crate) fn clone_arguments_of_old_call(number: i64) -> CloneArguments {
     let flags = if number == libc::SYS_vfork { libc::CLONE_VM | libc::CLONE_VFORK } else { 0 };
     CloneArguments { flags: flags as u64, ..CloneArguments::default() }
-}
-
-/// Makes reads of the time-stamp counter fault in this thread and its descendants, so that the
-/// supervisor can emulate them.
-///
-/// Called between fork and exec: one system call, nothing else.
-pub(crate) fn trap_counter_reads() -> io::Result<()> {
-    const PR_SET_TSC: libc::c_int = 26;
-    const PR_TSC_SIGSEGV: libc::c_ulong = 2;
-    sys::prctl(PR_SET_TSC, PR_TSC_SIGSEGV)
 }

@@ -15,6 +15,9 @@ const WINDOW_NS: u64 = 1_000_000_000;
 /// How far a step's real time may exceed the budget. A busy machine slows a program down, which is
 /// not the program's fault.
 const OVERLOAD: Duration = Duration::from_secs(120);
+/// The supervisor's CPU time is measured only after steps have taken this fraction of the budget.
+/// Most windows never get that far, which saves two system calls per step.
+const UNMETERED_FRACTION: u32 = 20;
 
 /// The CPU time used in the current window.
 ///
@@ -31,8 +34,8 @@ pub(super) struct Usage {
     /// The supervisor's CPU time in the window's finished steps. It counts, because a program that
     /// makes system calls forever mostly keeps the supervisor busy.
     supervisor: Duration,
-    /// The supervising thread's CPU clock when the current step began.
-    supervisor_before_step: Duration,
+    /// The supervising thread's CPU clock when metering began in the current step, if it has.
+    supervisor_before_step: Option<Duration>,
     /// An upper bound of the window's CPU time when `since_bound` was started.
     bound: Duration,
     since_bound: Stopwatch,
@@ -47,7 +50,7 @@ impl Default for Usage {
             program_before: Duration::ZERO,
             ended: Duration::ZERO,
             supervisor: Duration::ZERO,
-            supervisor_before_step: Duration::ZERO,
+            supervisor_before_step: None,
             bound: Duration::ZERO,
             since_bound: now,
             step: now,
@@ -65,11 +68,12 @@ impl Tree {
         }
         self.usage.step = Stopwatch::start();
         self.usage.since_bound = self.usage.step;
-        self.usage.supervisor_before_step = own_cpu_time();
+        self.meter_supervisor(self.usage.bound);
 
         let result = self.run_until_idle();
 
         self.usage.supervisor = self.supervisor_cpu_time();
+        self.usage.supervisor_before_step = None;
         self.usage.bound += self.usage.since_bound.elapsed();
         if let Err(StepError::OverBudget { .. }) = result {
             // A caller that steps the program again grants it a new budget.
@@ -106,11 +110,20 @@ impl Tree {
     /// The real time that must pass before the budget can be used up. Zero only if it is used up.
     pub(crate) fn remaining_budget(&mut self) -> Duration {
         let mut bound = self.usage.bound + self.usage.since_bound.elapsed();
+        self.meter_supervisor(bound);
         if bound >= self.program.budget {
             bound = self.window_cpu_time();
             (self.usage.bound, self.usage.since_bound) = (bound, Stopwatch::start());
         }
         self.program.budget.saturating_sub(bound)
+    }
+
+    /// Starts to measure the supervisor's CPU time in this step, if the window may come near its
+    /// budget.
+    fn meter_supervisor(&mut self, bound: Duration) {
+        if bound >= self.program.budget / UNMETERED_FRACTION {
+            self.usage.supervisor_before_step.get_or_insert_with(own_cpu_time);
+        }
     }
 
     /// Records the CPU time of a process that is ending, while the kernel still reports it.
@@ -128,7 +141,9 @@ impl Tree {
     }
 
     fn supervisor_cpu_time(&self) -> Duration {
-        self.usage.supervisor + own_cpu_time().saturating_sub(self.usage.supervisor_before_step)
+        let before = self.usage.supervisor_before_step;
+        let in_step = before.map(|before| own_cpu_time().saturating_sub(before));
+        self.usage.supervisor + in_step.unwrap_or_default()
     }
 
     /// The CPU time of all processes since the program started.
