@@ -118,11 +118,17 @@
 //!
 //! # Performance
 //!
-//! Each trapped call costs two context switches, about 5 to 10 µs. A message to a single-threaded
-//! program that reads, computes and writes takes one or two trapped calls; the runtimes of Go and
-//! Node.js make about ten. These numbers assume that supervisor and program share a CPU
-//! ([`Program::share_cpu`]). Otherwise each switch wakes another CPU and costs three times as much.
-//! Waiting and reading a clock cost nothing.
+//! Each trapped call costs two context switches, 5 to 10 µs. That assumes that supervisor and
+//! program share a CPU ([`Program::share_cpu`]); otherwise each switch wakes another CPU and costs
+//! three times as much. On a virtual machine it also assumes [`share_counter_trap`], without which
+//! a trap costs up to twice as much.
+//!
+//! Most calls that don't end a turn are not trapped. Clocks are read from the shared page. Frequent
+//! call sites are patched in memory, so that `getpid`, `gettid`, futex wake-ups, reads of queued
+//! bytes and `epoll_wait` with a timeout of 0 are answered inside the program. Only known
+//! instruction sequences of Go and the GNU C library are patched, and the run is the same either
+//! way. That leaves about one trap per turn: one for a message to Python or Node.js, and one to
+//! four for Go, which hands work to other threads. Waiting costs nothing.
 //!
 //! # Threads
 //!

@@ -32,6 +32,7 @@ pub struct Program {
     pub(crate) shares_cpu: bool,
     pub(crate) has_virtual_counter: bool,
     pub(crate) has_clock_page: bool,
+    pub(crate) polls_after_timeout: u64,
     pub(crate) budget: Duration,
     pub(crate) interrupt: Option<&'static AtomicUsize>,
     pub(crate) output_limit: usize,
@@ -59,6 +60,7 @@ impl Program {
             shares_cpu: false,
             has_virtual_counter: true,
             has_clock_page: true,
+            polls_after_timeout: 0,
             budget: Duration::from_secs(10),
             interrupt: None,
             output_limit: 64 << 20,
@@ -184,10 +186,23 @@ impl Program {
 
     /// Makes the program read its clocks from a page of memory, as in real time, instead of by
     /// system calls that each stop it. On by default, if the system permits it. The program sees
-    /// the same times either way.
+    /// the same times either way. The page also answers other frequent calls; see the crate's
+    /// section on performance.
     #[must_use]
     pub fn clock_page(mut self, has_clock_page: bool) -> Program {
         self.has_clock_page = has_clock_page;
+        self
+    }
+
+    /// Sets how many empty polls return immediately after a thread's wait has timed out. The next
+    /// one lasts 1 µs, because some programs poll until the clock is past their deadline. The
+    /// default is 0.
+    ///
+    /// An event loop such as Python's polls between the callbacks that a timer triggers. With a
+    /// count of a few, it runs them all in one step instead of one step each.
+    #[must_use]
+    pub fn polls_after_timeout(mut self, count: u64) -> Program {
+        self.polls_after_timeout = count;
         self
     }
 

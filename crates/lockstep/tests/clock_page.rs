@@ -7,7 +7,7 @@ use crate::support::{SECOND_NS, behavior, race, run, run_with, static_behavior, 
 const INPUTS: [(u64, &str); 2] = [(6 * SECOND_NS, "early\n"), (60 * SECOND_NS, "late\n")];
 
 /// Runs a program both ways. Returns how many system calls stopped it: with the page, and without.
-fn assert_same_either_way(program: &Program) -> [u64; 2] {
+pub(crate) fn assert_same_either_way(program: &Program) -> [u64; 2] {
     let [with, without] = [true, false].map(|has_page| {
         let mut run = run_with(&program.clone().clock_page(has_page), &INPUTS);
         let traps = std::mem::take(&mut run.counters.traps);

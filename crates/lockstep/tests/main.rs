@@ -6,6 +6,7 @@ mod bad_programs;
 mod budget;
 mod clock_page;
 mod containers;
+mod counter_trap;
 mod death;
 mod disks;
 mod leaks;
@@ -13,6 +14,7 @@ mod leaks;
 mod machines;
 mod network;
 mod sanitizers;
+mod shortcuts;
 mod sockets;
 #[cfg(test)]
 mod support;

@@ -4,6 +4,7 @@
 //! - `addresses`: undoes address space randomization; `sanitizers`: programs that need other
 //!   addresses;
 //! - `clock_page`: replaces the vDSO, so that reading a clock needs no system call;
+//! - `shortcuts`: patches call sites, so that other frequent calls need no stop either;
 //! - `inbox`: copies a program's file descriptors where `pidfd_getfd` is forbidden.
 
 pub(super) mod addresses;
@@ -12,3 +13,4 @@ mod filter;
 pub(super) mod inbox;
 pub(super) mod launch;
 mod sanitizers;
+pub(super) mod shortcuts;

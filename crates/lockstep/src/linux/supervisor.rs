@@ -4,11 +4,13 @@
 //! - `turn`: runs a thread until it waits, yields or exits;
 //! - `family`: fork, exec, exit and wait;
 //! - `counter`: emulates the time-stamp counter;
+//! - `shortcuts`: lets a thread make frequent calls without stopping;
 //! - `go_monitor`: skips needless wake-ups of Go's monitor thread.
 
 mod counter;
 mod family;
 mod go_monitor;
+mod shortcuts;
 pub(super) mod thread;
 pub(super) mod tree;
 mod turn;

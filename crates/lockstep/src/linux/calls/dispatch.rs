@@ -123,7 +123,7 @@ impl Tree {
                 }))
             }
             Call::Getpid => Ok(Action::Return(i64::from(self.thread(id).process))),
-            Call::Gettid => Ok(self.gettid(id, registers)),
+            Call::Gettid => Ok(Action::Return(i64::from(id))),
             Call::Getppid => {
                 let process = self.thread(id).process;
                 Ok(Action::Return(i64::from(self.processes[&process].parent)))

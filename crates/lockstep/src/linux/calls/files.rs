@@ -142,16 +142,28 @@ impl Tree {
             return Action::Execute;
         }
         if timeout_ns == Some(0) {
-            // A thread whose wait has just timed out is polling again. Its program waits until the
-            // clock is past the deadline, not at it, and would spin until then.
-            if self.thread(id).expired_at_ns == Some(self.now_ns) {
+            if self.empty_polls_left(id) == 0 {
                 let deadline_ns = Some(self.now_ns + SHORTEST_WAIT_NS);
                 return Action::Park { wait: Wait::Files(files), deadline_ns, mask };
             }
+            self.thread_mut(id).empty_polls += 1;
             return self.pause_if_spinning(id, registers).unwrap_or(Action::Execute);
         }
         let deadline_ns = timeout_ns.map(|timeout_ns| self.now_ns.saturating_add(timeout_ns));
         Action::Park { wait: Wait::Files(files), deadline_ns, mask }
+    }
+
+    /// How many more polls of a thread may find nothing and still return immediately.
+    ///
+    /// The number is limited for a thread whose wait has just timed out. If it keeps polling, its
+    /// program waits until the clock is past the deadline, not at it, and would spin until then.
+    pub(crate) fn empty_polls_left(&self, id: Id) -> u64 {
+        let thread = self.thread(id);
+        if thread.expired_at_ns == Some(self.now_ns) {
+            self.program.polls_after_timeout.saturating_sub(thread.empty_polls)
+        } else {
+            u64::MAX
+        }
     }
 
     /// Always true, because writes are not trapped.

@@ -9,12 +9,8 @@ use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_u32, write_i32};
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{Id, sys};
-use crate::linux::loader::clock_page::answer_from_page;
 use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
 use crate::linux::supervisor::tree::{PARENT_ID, Tree};
-
-/// The number of `gettid` calls after which a thread gets the fast path. Most threads call it once.
-const TRAPPED_GETTID_CALLS: u64 = 100;
 
 impl Tree {
     /// Translates a kernel id to the id that the program sees. Errors, groups and ids outside the
@@ -49,16 +45,6 @@ impl Tree {
             let id = registers.argument(argument);
             registers.set_argument(argument, self.tid_of(id));
         }
-    }
-
-    pub(crate) fn gettid(&mut self, id: Id, registers: &Registers) -> Action {
-        let tid = self.thread(id).tid;
-        let count = self.thread(id).gettid_count + 1;
-        let is_changed = count > TRAPPED_GETTID_CALLS
-            && self.clock_page.is_some()
-            && answer_from_page(tid, registers);
-        self.thread_mut(id).gettid_count = if is_changed { 0 } else { count };
-        Action::Return(i64::from(id))
     }
 
     pub(crate) fn takes_ids(

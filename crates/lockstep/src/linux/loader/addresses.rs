@@ -48,6 +48,14 @@ const AUXILIARY_DATA_BYTES: u64 = 64;
 const LOADER_BYTES: u64 = 1 << 30;
 const PAGE_BYTES: u64 = 4096;
 
+/// In the ordinary layout, the vDSO is here, and the memory after it is reserved.
+pub(super) const RESERVED_FROM: u64 = ORDINARY.stack_end;
+
+/// Whether a program with this initial stack pointer has been moved to the ordinary layout.
+pub(super) fn has_ordinary_layout(stack: u64) -> bool {
+    (ORDINARY.loader..ORDINARY.stack_end).contains(&stack)
+}
+
 /// Whether the kernel has randomized a program's addresses.
 pub(crate) fn are_randomized(tid: Tid) -> bool {
     let personality = fs::read_to_string(format!("/proc/{tid}/personality")).unwrap_or_default();

@@ -9,18 +9,21 @@
 //! A thread that spins on the clock must still be detected. So each clock read records its call
 //! site in the page, and a thread is granted only as many reads as are certain not to trigger a
 //! pause.
+//!
+//! The page also holds the state that shortcuts need (`permits`).
 
-mod own_id;
+mod permits;
 mod vdso;
 
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 
 use nix::libc;
-pub(crate) use own_id::answer_from_page;
+pub(crate) use permits::Permits;
 
+use super::shortcuts::map_areas;
 use crate::linux::kernel::arch::{
-    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Registers, TURN,
+    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Registers,
 };
 use crate::linux::kernel::sys::{Gone, PAGE_WORDS, SharedPage, Status, Tid, Until};
 use crate::linux::kernel::{Id, sys};
@@ -37,11 +40,13 @@ pub(crate) struct ClockPage {
     pub(crate) reader: Id,
     /// How many clock reads it was granted, beyond those already counted.
     granted: u64,
+    /// Likewise for empty polls.
+    granted_polls: u64,
 }
 
 impl ClockPage {
     pub(crate) fn new() -> io::Result<ClockPage> {
-        Ok(ClockPage { page: SharedPage::new()?, reader: 0, granted: 0 })
+        Ok(ClockPage { page: SharedPage::new()?, reader: 0, granted: 0, granted_polls: 0 })
     }
 
     /// Sets the clocks. `ns_of` returns the reading of the clock with a given number, if it exists.
@@ -59,7 +64,6 @@ impl ClockPage {
     /// Grants the running thread as many clock reads as are certain not to trigger a pause.
     pub(crate) fn grant(&mut self, reader: Id, detector: &SpinDetector, limits: SpinLimits) {
         self.reader = reader;
-        self.page[TURN].store(reader as u64, Relaxed);
         self.granted = u64::from(detector.safe_reads(limits)).min(MAX_READS);
         self.page[READS_LEFT].store(self.granted, Relaxed);
     }
@@ -82,14 +86,20 @@ impl ClockPage {
     pub(crate) fn map_into(&self, tid: Tid, vdso: u64) -> Result<bool, Gone> {
         let Ok(system_call) = vdso::replace(tid, vdso) else { return Ok(false) };
         let registers = Registers::of(tid)?;
-        let mut call = registers;
+        let call = |number, arguments| {
+            let mut call = registers;
+            call.begin_call(system_call, number, arguments);
+            call.store(tid)?;
+            // Into the call, and out of it.
+            run_to_call_boundary(tid)?;
+            run_to_call_boundary(tid)?;
+            Ok(Registers::of(tid)?.result())
+        };
         let arguments = [self.page.id() as u64, PAGE_ADDRESS, 0, 0, 0, 0];
-        call.begin_call(system_call, libc::SYS_shmat, arguments);
-        call.store(tid)?;
-        // Into the call, and out of it.
-        run_to_call_boundary(tid)?;
-        run_to_call_boundary(tid)?;
-        let is_mapped = Registers::of(tid)?.result() as u64 == PAGE_ADDRESS;
+        let is_mapped = call(libc::SYS_shmat, arguments)? as u64 == PAGE_ADDRESS;
+        if is_mapped {
+            map_areas(tid, registers.stack(), call)?;
+        }
         registers.store(tid)?;
         Ok(is_mapped)
     }

@@ -3,11 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use nix::libc;
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
-    SeccompRule,
+    SeccompRule, sock_filter,
 };
 
+use super::shortcuts::{AREA_BYTES, AREAS};
 use crate::linux::kernel::arch;
 use crate::linux::kernel::arch::Bits;
 use crate::program::Program;
@@ -44,5 +46,37 @@ pub(crate) fn compile(program: &Program) -> BpfProgram {
         SeccompAction::Trace(0),
         arch::SECCOMP_ARCHITECTURE,
     );
-    filter.and_then(BpfProgram::try_from).expect("a filter of so few rules always compiles")
+    let filter =
+        filter.and_then(BpfProgram::try_from).expect("a filter of so few rules always compiles");
+    [allow_shortcuts(), filter].concat()
+}
+
+/// Instructions that allow the calls made by shortcuts, and continue after their end for all
+/// others. They check the number first, so that the kernel can still cache the verdict on calls
+/// that are never trapped.
+fn allow_shortcuts() -> BpfProgram {
+    /// Offsets in `struct seccomp_data`: the number, and the halves of the instruction pointer.
+    const NUMBER: u32 = 0;
+    const LOWER_HALF: u32 = 8;
+    const UPPER_HALF: u32 = 12;
+    let instruction = |code: u32, k, jt, jf| sock_filter { code: code as u16, jt, jf, k };
+    let load = |offset| instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, offset, 0, 0);
+    // Skips one number of instructions if the loaded value is equal, and another if it is not.
+    let skip = |value, if_equal, otherwise| {
+        instruction(libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K, value, if_equal, otherwise)
+    };
+    let [first, second, third] = arch::SHORTCUT_CALLS.map(|number| number as u32);
+    vec![
+        load(NUMBER),
+        skip(first, 2, 0),
+        skip(second, 1, 0),
+        skip(third, 0, 7),
+        load(LOWER_HALF),
+        instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, !(AREA_BYTES as u32 - 1), 0, 0),
+        skip(AREAS[0] as u32, 0, 4),
+        load(UPPER_HALF),
+        skip((AREAS[0] >> 32) as u32, 1, 0),
+        skip((AREAS[1] >> 32) as u32, 0, 1),
+        instruction(libc::BPF_RET | libc::BPF_K, libc::SECCOMP_RET_ALLOW, 0, 0),
+    ]
 }

@@ -1,5 +1,6 @@
 //! The supervisor's state of each thread and process.
 
+use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -34,8 +35,10 @@ pub(crate) struct Thread {
     pub(crate) counter_spin: SpinDetector,
     /// Its last sleep, if it is the monitor of a Go program.
     pub(crate) tick: Option<Tick>,
-    /// The number of its trapped `gettid` calls.
-    pub(crate) gettid_count: u64,
+    /// The number of its trapped calls that a shortcut could have answered, by call site.
+    pub(crate) calls_by_site: BTreeMap<u64, u64>,
+    /// The number of its polls that have found nothing since it last waited.
+    pub(crate) empty_polls: u64,
     /// When it last waited with a deadline that had passed.
     pub(crate) expired_at_ns: Option<u64>,
     /// Whether it has called `exit`, which ends only this thread. Otherwise it ends with its
@@ -59,7 +62,8 @@ impl Thread {
             clock_spin: SpinDetector::default(),
             counter_spin: SpinDetector::default(),
             tick: None,
-            gettid_count: 0,
+            calls_by_site: BTreeMap::new(),
+            empty_polls: 0,
             expired_at_ns: None,
             is_exiting: false,
         }

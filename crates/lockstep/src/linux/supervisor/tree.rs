@@ -65,6 +65,8 @@ pub(crate) struct Tree {
     pub(crate) timers: Timers,
     /// `None` if programs make system calls to read their clocks.
     pub(crate) clock_page: Option<ClockPage>,
+    /// Whether its threads may take shortcuts.
+    pub(crate) has_shortcuts: bool,
     /// The durable state of its files, if the caller asked to track it.
     pub(crate) disk: Option<Disk>,
     pub(crate) syncs: Syncs,
@@ -137,6 +139,7 @@ impl Tree {
             rng: Rng::new(program.seed, Stream::Program),
             timers: Timers::default(),
             clock_page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
+            has_shortcuts: true,
             disk,
             syncs: Syncs::new(program.seed, program.sync_latency.clone()),
             machine,
@@ -317,6 +320,7 @@ impl Tree {
         let is_pause = matches!(park.wait, Wait::Pause | Wait::CounterPause);
         if !is_pause && park.deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.now_ns) {
             self.reset_spin_detectors(id);
+            self.thread_mut(id).empty_polls = 0;
         }
         self.thread_mut(id).state = State::Parked(park);
         if self.has_new_signals {

@@ -47,6 +47,7 @@ impl Tree {
         thread.state = State::Running;
         let registers = thread.registers.take();
         self.grant_clock_reads(id);
+        self.permit_shortcuts(id);
         let mut flow = match self.begin_turn(id, resume, registers) {
             Ok(flow) => flow,
             // It was killed; the next wait reports how it ended.
@@ -60,6 +61,7 @@ impl Tree {
             watchdog::watch(process, tid, self.remaining_budget(), self.program.interrupt);
             let status = sys::wait(tid);
             watchdog::unwatch();
+            self.apply_shortcuts(id);
             flow = self.on_status(id, status)?;
             // The watchdog sees only a thread that runs without stopping. A loop of handled faults
             // or of forks stops all the time, and may never make a trapped call.
@@ -181,6 +183,10 @@ impl Tree {
             Err(CallError::Errno(error)) => Action::Return(-i64::from(error)),
             Err(CallError::Gone) => return Err(Gone),
         };
+        self.count_call_site(id, registers, &action);
+        if !matches!(action, Action::Park { .. }) {
+            self.permit_shortcuts(id);
+        }
         match action {
             Action::Execute => sys::resume(tid, Until::Trap, 0)?,
             Action::ExecuteThen(after) => {
@@ -403,6 +409,8 @@ impl Tree {
             number >= 0 && (RESTART_RESULTS.contains(&result) || result == -i64::from(libc::EINTR));
         if let Err(error) = self.check_budget(Some(id)) {
             self.spinner = (number < 0).then_some(id);
+            // The thread may be inside a shortcut, whose state another thread would overwrite.
+            self.has_shortcuts = false;
             self.make_ready(id, Resume::Go);
             return Err(error);
         }

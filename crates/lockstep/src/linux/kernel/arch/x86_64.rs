@@ -7,15 +7,20 @@ mod clock_code;
 mod counter_trap;
 mod machine_calls;
 mod net_calls;
+mod page_layout;
+mod shortcut_code;
 
-pub(crate) use clock_code::{
-    CALL_SITES, CLOCKS, ClockCode, LOAD_LAST_ARGUMENT, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, TURN,
-};
+pub(crate) use clock_code::ClockCode;
 pub(crate) use counter_trap::{set_own_counter_trap, share_counter_trap, trap_counter_reads};
 pub(crate) use machine_calls::{MACHINE_CALLS, machine_call};
 pub(crate) use net_calls::{IOCTL, NETWORK_REQUESTS, TRAPPED_WITH_NETWORK, net_call};
 use nix::libc;
+pub(crate) use page_layout::{
+    CALL_SITES, CLOCKS, MAX_WAITERS, MAY_GET_IDS, MAY_READ, MAY_WAKE, MICROSECONDS, PAGE_ADDRESS,
+    PERMITS, POLLS_LEFT, PROCESS, READS_LEFT, TURN, WAITER_COUNT, WAITERS, WAKE_COUNT, WAKES,
+};
 use seccompiler::TargetArch;
+pub(crate) use shortcut_code::{PRELUDE_BYTES, Prelude, SHORTCUT_CALLS, SLOT_BYTES};
 
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::sys;

@@ -3,9 +3,6 @@
 //!
 //! Each function counts the read and records its call site in the page. When the granted reads are
 //! used up, it makes the system call instead, with the page's address in r9 and its caller in r8.
-//!
-//! `gettid` is also answered from the page, if a program calls it through the C library's
-//! `syscall`.
 #![expect(
     unsafe_code,
     reason = "the assembler's labels are statics, and reading between them is unsafe"
@@ -17,26 +14,7 @@ use std::slice;
 use nix::libc;
 
 use super::Registers;
-
-/// The page's address in every program. Nothing else lies between the lowest mappable address and
-/// the lowest programs.
-pub(crate) const PAGE_ADDRESS: u64 = 0x10_0000;
-
-/// The number of clocks in the page. Each has two words, from the start of the page: seconds and
-/// nanoseconds. Negative nanoseconds mean that the supervisor must be asked.
-pub(crate) const CLOCKS: usize = 12;
-/// The word with the microseconds of the time of day.
-pub(crate) const MICROSECONDS: usize = 2 * CLOCKS;
-/// The word with the number of clock reads left that need no system call.
-pub(crate) const READS_LEFT: usize = MICROSECONDS + 1;
-/// The word with the id of the thread that has the turn.
-pub(crate) const TURN: usize = READS_LEFT + 1;
-/// From this word on, each clock read records two words: its caller and the stack pointer. The
-/// first read uses the highest slot.
-pub(crate) const CALL_SITES: usize = TURN + 1;
-
-/// The last instruction before the system call in the C library's `syscall`: `mov r9, [rsp + 8]`.
-pub(crate) const LOAD_LAST_ARGUMENT: [u8; 5] = [0x4c, 0x8b, 0x4c, 0x24, 0x08];
+use super::page_layout::{CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT};
 
 /// Counts a clock read by the caller in r8. If none is left, jumps to the next label 2. Clobbers
 /// only rcx.
@@ -58,9 +36,9 @@ macro_rules! count_read {
 global_asm!(
     ".pushsection .rodata.glomers_clock_code, \"a\", @progbits",
     ".globl glomers_clock_gettime, glomers_gettimeofday, glomers_time, glomers_system_call, \
-     glomers_load_last_argument, glomers_clock_code_end",
+     glomers_clock_code_end",
     ".hidden glomers_clock_gettime, glomers_gettimeofday, glomers_time, glomers_system_call, \
-     glomers_load_last_argument, glomers_clock_code_end",
+     glomers_clock_code_end",
     // int clock_gettime(clockid_t edi, struct timespec *rsi)
     "glomers_clock_gettime:",
     "mov r10d, {page}",
@@ -120,30 +98,16 @@ global_asm!(
     "syscall",
     "xor r9d, r9d",
     "ret",
-    // Called in place of LOAD_LAST_ARGUMENT, with the number of the system call in rax. After
-    // `gettid` it continues after the system call.
-    "glomers_load_last_argument:",
-    "cmp eax, {gettid}",
-    "je 2f",
-    "mov r9, [rsp + 16]",
-    "ret",
-    "2: pop rcx",
-    "mov r11d, {page}",
-    "mov eax, [r11 + {turn}]",
-    "add rcx, 2",
-    "jmp rcx",
     "glomers_clock_code_end:",
     ".popsection",
     page = const PAGE_ADDRESS,
     clocks = const CLOCKS,
     microseconds = const MICROSECONDS * 8,
     reads_left = const READS_LEFT * 8,
-    turn = const TURN * 8,
     call_sites = const CALL_SITES * 8,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,
     time = const libc::SYS_time,
-    gettid = const libc::SYS_gettid,
 );
 
 unsafe extern "C" {
@@ -155,8 +119,6 @@ unsafe extern "C" {
     static TIME: u8;
     #[link_name = "glomers_system_call"]
     static SYSTEM_CALL: u8;
-    #[link_name = "glomers_load_last_argument"]
-    static LOAD: u8;
     #[link_name = "glomers_clock_code_end"]
     static END: u8;
 }
@@ -168,7 +130,6 @@ pub(crate) struct ClockCode {
     pub(crate) functions: [(&'static [u8], u64); 3],
     /// An instruction that makes a system call.
     pub(crate) system_call: u64,
-    load_last_argument: u64,
 }
 
 impl ClockCode {
@@ -185,17 +146,7 @@ impl ClockCode {
                 (b"time", offset(&raw const TIME)),
             ],
             system_call: offset(&raw const SYSTEM_CALL),
-            load_last_argument: offset(&raw const LOAD),
         }
-    }
-
-    /// The bytes that replace [`LOAD_LAST_ARGUMENT`] before a system call, so that this code, at
-    /// `address`, runs first. `None` if it is too far away.
-    pub(crate) fn detour(&self, call: u64, address: u64) -> Option<[u8; 5]> {
-        const CALL: u8 = 0xe8;
-        let distance = (address + self.load_last_argument).wrapping_sub(call) as i64;
-        let [a, b, c, d] = i32::try_from(distance).ok()?.to_le_bytes();
-        Some([CALL, a, b, c, d])
     }
 }
 

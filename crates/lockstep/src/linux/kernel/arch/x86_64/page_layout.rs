@@ -1,0 +1,38 @@
+//! The layout of the page that the supervisor shares with a program, as indexes of 64-bit words.
+
+/// The page's address in every program. Nothing else lies between the lowest mappable address and
+/// the lowest programs.
+pub(crate) const PAGE_ADDRESS: u64 = 0x10_0000;
+
+/// The number of clocks in the page. Each has two words, from the start of the page: seconds and
+/// nanoseconds. Negative nanoseconds mean that the supervisor must be asked.
+pub(crate) const CLOCKS: usize = 12;
+/// The microseconds of the time of day.
+pub(crate) const MICROSECONDS: usize = 2 * CLOCKS;
+/// The number of clock reads left that need no system call.
+pub(crate) const READS_LEFT: usize = MICROSECONDS + 1;
+
+/// The id of the thread that has the turn, and the id of its process.
+pub(crate) const TURN: usize = READS_LEFT + 1;
+pub(crate) const PROCESS: usize = TURN + 1;
+/// The shortcuts that the thread may take, as a set of the following bits.
+pub(crate) const PERMITS: usize = PROCESS + 1;
+pub(crate) const MAY_GET_IDS: u64 = 1;
+pub(crate) const MAY_WAKE: u64 = 2;
+pub(crate) const MAY_READ: u64 = 4;
+/// The number of empty polls left that the thread may make through a shortcut.
+pub(crate) const POLLS_LEFT: usize = PERMITS + 1;
+/// Three words in which a shortcut saves registers.
+pub(super) const SCRATCH: usize = POLLS_LEFT + 1;
+/// The capacity of each of the next two lists.
+pub(crate) const MAX_WAITERS: usize = 48;
+/// The futex address of each waiting thread, in order of arrival.
+pub(crate) const WAITER_COUNT: usize = SCRATCH + 3;
+pub(crate) const WAITERS: usize = WAITER_COUNT + 1;
+/// The futex address of each wake-up through a shortcut, in order.
+pub(crate) const WAKE_COUNT: usize = WAITERS + MAX_WAITERS;
+pub(crate) const WAKES: usize = WAKE_COUNT + 1;
+
+/// From this word on, each clock read records two words: its caller and the stack pointer. The
+/// first read uses the highest slot.
+pub(crate) const CALL_SITES: usize = WAKES + MAX_WAITERS;
