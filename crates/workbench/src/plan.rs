@@ -167,7 +167,8 @@ impl Plan {
     ///   until it is initialized, and the default message limit scales with the cluster. `g-set`
     ///   marks its final reads, so each of them is checked, and `kafka`'s clients poll once at the
     ///   end even if no offset is known.
-    /// - 2: each program has a [private machine](MachineModel::Private), on which syncs take time.
+    /// - 2: each program has a [private machine](MachineModel::Private), on which syncs take time,
+    ///   and the first polls after a timeout don't.
     pub const REVISION: u32 = 2;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five

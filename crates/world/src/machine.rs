@@ -11,6 +11,8 @@ const VISIBLE_PARENT: &str = "/glomers-nodes";
 /// The latency of a sync ranges from that of a fast SSD to that of a hard disk.
 const FASTEST_SYNC: Duration = Duration::from_micros(100);
 const SLOWEST_SYNC: Duration = Duration::from_millis(10);
+/// Enough for the callbacks that one timer triggers in Python's event loop.
+const POLLS_AFTER_TIMEOUT: u64 = 4;
 
 /// The machine on which each program runs under virtual time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -20,7 +22,8 @@ pub enum MachineModel {
     #[default]
     Shared,
     /// A [machine of its own](glomers_lockstep::Machine), on which its directory has a
-    /// [fixed path](visible_directory). A sync takes 0.1 to 10 ms.
+    /// [fixed path](visible_directory). A sync takes 0.1 to 10 ms, and the first few
+    /// [polls after a timeout](Program::polls_after_timeout) take no time.
     Private,
 }
 
@@ -60,6 +63,7 @@ pub(crate) fn configure(
     }
     program
         .machine(machine)
+        .polls_after_timeout(POLLS_AFTER_TIMEOUT)
         .sync_latency(FASTEST_SYNC..=SLOWEST_SYNC)
         .variable("PWD", visible_directory(directory))
 }
