@@ -67,6 +67,13 @@ impl Network {
         }
     }
 
+    /// Whether a segment that is sent now gets through, for one whose latency does not matter.
+    pub(crate) fn lets_through(&mut self, now: Time, route: Route<'_>) -> bool {
+        !self.has_rules_for(route)
+            || (self.rules.on_send(&route.packet(now)).dropped.is_none()
+                && self.rules.on_deliver(&route.packet(now)).dropped.is_none())
+    }
+
     /// The rule that holds a segment that is due.
     pub(crate) fn segment_holder(&mut self, now: Time, route: Route<'_>) -> Option<RuleId> {
         self.has_rules_for(route).then(|| self.rules.holder(&route.packet(now)))?

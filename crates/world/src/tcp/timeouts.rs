@@ -52,7 +52,7 @@ impl Stack<'_> {
             end.last_heard + settings.idle
         } else if end.probe_count >= settings.probes {
             return self.time_out(stream, side);
-        } else if self.is_cut(stream, side) || self.is_cut(stream, side.peer()) {
+        } else if !self.is_probe_answered(stream, side) {
             stream.end_mut(side).probe_count += 1;
             now + settings.interval
         } else {
@@ -63,6 +63,13 @@ impl Stack<'_> {
             now + settings.idle
         };
         self.probe_at(next, stream, side);
+    }
+
+    fn is_probe_answered(&mut self, stream: &Stream, side: Side) -> bool {
+        let route = stream.route(side);
+        !self.is_off(stream, side.peer())
+            && self.network.lets_through(self.now, route)
+            && self.network.lets_through(self.now, route.reversed())
     }
 
     fn probe_at(&mut self, at: Time, stream: &mut Stream, side: Side) {

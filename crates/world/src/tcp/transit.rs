@@ -75,7 +75,7 @@ impl Stack<'_> {
         self.update_all(|stack, stream| {
             for from in Side::BOTH {
                 if stream.queue(from).unanswered_since.is_some()
-                    && !stack.is_cut(stream, from.peer())
+                    && !stack.is_reverse_cut(stream, from)
                 {
                     stream.queue(from).unanswered_since = None;
                 }
@@ -100,13 +100,12 @@ impl Stack<'_> {
         }
     }
 
-    /// Whether a partition or a power failure stops everything that `from` sends.
-    pub(super) fn is_cut(&mut self, stream: &Stream, from: Side) -> bool {
-        self.is_off(stream, from.peer())
-            || self.network.passage(self.now, stream.route(from)) == Passage::Cut
+    /// Whether a partition stops the acknowledgments for what `from` sends.
+    fn is_reverse_cut(&mut self, stream: &Stream, from: Side) -> bool {
+        self.network.passage(self.now, stream.route(from.peer())) == Passage::Cut
     }
 
-    fn is_off(&self, stream: &Stream, side: Side) -> bool {
+    pub(super) fn is_off(&self, stream: &Stream, side: Side) -> bool {
         self.tcp.machines[stream.end(side).machine].is_off
     }
 
@@ -128,8 +127,7 @@ impl Stack<'_> {
         }
         let passage = self.network.passage(now, stream.route(from));
         let needs_answer = passage == Passage::Open && (is_in_sequence || is_syn);
-        if !needs_answer || self.network.passage(now, stream.route(from).reversed()) != Passage::Cut
-        {
+        if !needs_answer || !self.is_reverse_cut(stream, from) {
             return passage;
         }
         // Only the reverse direction is cut. A handshake can't complete, and a sender of data stops

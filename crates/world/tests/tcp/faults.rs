@@ -72,6 +72,17 @@ fn keep_alive_ends_an_idle_connection_only_if_it_is_cut() {
 }
 
 #[test]
+fn keep_alive_probes_can_be_lost() {
+    in_lockstep(|| {
+        let mut machines = Machines::new();
+        machines.connect("", "keep-alive 1 1 2 read 1");
+        machines.world.install_rule(Loss { probability: 1.0 });
+        machines.run_until(10_000);
+        machines.assert_results("n1", "read", &[(3_020, "ETIMEDOUT")]);
+    });
+}
+
+#[test]
 fn unacknowledged_data_times_out_after_a_quarter_of_an_hour() {
     in_lockstep(|| {
         let mut machines = Machines::new();

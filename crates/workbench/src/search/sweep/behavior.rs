@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, Hash};
 use std::rc::Rc;
 
 use glomers_protocol::{Header, NodeId, RawValue};
-use glomers_world::{MessageEnd, MessageEvent, World, services};
+use glomers_world::{Connection, ConnectionEvent, MessageEnd, MessageEvent, Side, World, services};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +17,8 @@ use crate::text::count;
 
 /// The features of a run, as hashes. A feature is the types of three consecutive messages that one
 /// node sent or received, regardless of node and time. A restart shows as the `init` between them.
+/// The events of a node's TCP connections count as messages, except for the data, whose meaning is
+/// unknown.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Behavior {
@@ -40,6 +42,10 @@ impl Behavior {
         let handle = BehaviorHandle::default();
         let observer = Rc::clone(&handle.0);
         world.watch(move |event| observer.borrow_mut().observe(event));
+        let observer = Rc::clone(&handle.0);
+        world.watch_connections(move |_, connection, event| {
+            observer.borrow_mut().observe_connection(connection, *event);
+        });
         handle
     }
 
@@ -72,7 +78,24 @@ impl Observer {
         }
         let Ok(body) = serde_json::from_str::<&RawValue>(event.body) else { return };
         let Ok(header) = Header::parse(body) else { return };
-        let kind = hash(&(event.end == MessageEnd::Sent, header.kind.as_bytes()));
+        self.add(node, hash(&(event.end == MessageEnd::Sent, header.kind.as_bytes())));
+    }
+
+    fn observe_connection(&mut self, connection: &Connection, event: ConnectionEvent) {
+        let (name, side) = match event {
+            ConnectionEvent::Established => ("established", Side::Initiator),
+            ConnectionEvent::Refused => ("refused", Side::Initiator),
+            ConnectionEvent::Held { from } => ("held", from),
+            ConnectionEvent::Released { from } => ("released", from),
+            ConnectionEvent::Closed { from } => ("closed", from),
+            ConnectionEvent::Reset { .. } => ("reset", Side::Initiator),
+            ConnectionEvent::TimedOut { side } => ("timed out", side),
+            _ => return,
+        };
+        self.add(connection.host(side), hash(&(name.as_bytes(), side == Side::Initiator)));
+    }
+
+    fn add(&mut self, node: &NodeId, kind: u64) {
         // Look up first, so that a node's name is cloned only once.
         let recent = match self.recent.get_mut(node) {
             Some(recent) => recent,
