@@ -20,6 +20,7 @@ type Entry = {
   idea: string;
   further: string;
   runs: { options: string; targets: Target[]; script: string | null }[];
+  sweep: object | null;
   solutions: string[];
   solution_arguments: string[];
   goals: Target[];
@@ -62,6 +63,7 @@ export async function readCourse(glomers: Glomers): Promise<{ challenges: Challe
         commands: runs.map(({ options, targets }) =>
           ["test", options, ...targets.map(({ expect }) => `--expect '${expect}'`)].join(" "),
         ),
+        hasSweep: Boolean(entry.sweep),
         scripts: Object.fromEntries(
           runs.flatMap(({ options, script }) => (script ? [[options.match(/builtin:\S+/)?.[0], script]] : [])),
         ),

@@ -22,6 +22,8 @@ export type Challenge = {
   further: string;
   /** The official commands, without the program. The challenge is solved when each has passed. */
   commands: string[];
+  /** Whether the challenge ends with a sweep, which the page leaves to an installed Glomers. */
+  hasSweep: boolean;
   /** The texts of the built-in fault scripts that the commands name. */
   scripts: Record<string, string>;
   /** The limits that the commands check. */

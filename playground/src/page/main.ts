@@ -9,7 +9,7 @@ import { manageFiles } from "./files.ts";
 import { decodeForReplay } from "./link.ts";
 import { exportToFile, manageWork } from "./my-work.ts";
 import { keep, whenUnsaved } from "./notebook.ts";
-import { dismiss, notify, setStatus, showView } from "./outcome.ts";
+import { clearOutput, dismiss, notify, setStatus, showView } from "./outcome.ts";
 import { Runner } from "./runner.ts";
 import { Session } from "./session.ts";
 import { download, share } from "./sharing.ts";
@@ -20,9 +20,11 @@ import { Workbench } from "./workbench.ts";
 import { Workspace } from "./workspace.ts";
 
 const languages = part<HTMLSelectElement>("language");
+/** False once the user has pressed Run, whose status must stay. */
+const isLoadingShown = () => part("status").textContent?.startsWith("Loading");
 const workspace = new Workspace();
 const workbench = new Workbench((loaded) => {
-  if (!runner.isRunning) setStatus(`Loading Glomers: ${Math.round(loaded * 100)}%`);
+  if (isLoadingShown()) setStatus(`Loading Glomers: ${Math.round(loaded * 100)}%`);
 });
 const runner = new Runner(workbench);
 const session = new Session(workspace, runner);
@@ -31,7 +33,7 @@ let hasLoaded = false;
 workbench.ready.then(
   () => {
     hasLoaded = true;
-    if (!runner.isRunning) {
+    if (isLoadingShown()) {
       setStatus("Ready");
       // This is only an optimization. A real run reports any error.
       warmUp(workbench).catch(() => {});
@@ -56,13 +58,14 @@ function open(): void {
   }
   const { challenge } = exercise;
   document.title = `${challenge ? `${challenge.number}, ${challenge.title}: ` : ""}Glomers playground`;
-  session.reset();
+  session.stop();
+  clearOutput();
   workspace.open(exercise);
   showLanguages(exercise);
   showTask(exercise);
   showCourse(exercise);
   showView("task");
-  if (hasLoaded) setStatus("Ready");
+  setStatus(hasLoaded ? "Ready" : "Loading Glomers…");
   // On a narrow screen, the page may have been scrolled to the last report.
   window.scrollTo(0, 0);
 }
@@ -77,8 +80,9 @@ function showLanguages({ challenge, language: current }: Exercise): void {
 
 part("command").addEventListener("submit", (event) => {
   event.preventDefault();
-  if (runner.isRunning) session.stop();
-  else void session.run();
+  if (!runner.isRunning) return void session.run();
+  session.stop();
+  setStatus("Stopped");
 });
 part("skip-shrinking").addEventListener("click", () => runner.stop());
 // Following this link would change the URL fragment, which selects the exercise.

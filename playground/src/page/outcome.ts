@@ -35,7 +35,7 @@ export function setProgress(text: string | null): void {
 
 /** Dims the results of the previous run, and disables them. */
 export function setOutdated(isOutdated: boolean): void {
-  for (const id of ["summary", "report", "log"]) part(id).inert = isOutdated;
+  for (const id of ["stale", "choices", "summary", "report", "log"]) part(id).inert = isOutdated;
 }
 
 /** Shows a message above the whole page, until it is dismissed or replaced. */

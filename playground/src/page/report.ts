@@ -7,7 +7,7 @@ import { alignLog, filterLog, showLog } from "./log-view.ts";
 import { showView } from "./outcome.ts";
 import type { Run } from "./run.ts";
 
-/** The messages of the frame; `crates/glomers/assets/page/embedded.js` sends them. */
+/** The messages of the frame; `crates/glomers/assets/page/frame.js` sends them. */
 type FromFrame = { kind: "ready"; start: number } | ({ kind: "fault" } & Fault) | { kind: "file"; name: string };
 
 export type Framing = {
@@ -15,6 +15,8 @@ export type Framing = {
   inject?: (fault: Fault) => void;
   /** A fault that was just added, from which the run plays on. */
   from?: Fault;
+  /** Whether to open on the cluster view, paused just before the failure. */
+  opensCluster: boolean;
 };
 
 const report = part("report");
@@ -22,12 +24,13 @@ let shown: (Framing & { run: Run; frame: HTMLIFrameElement }) | null = null;
 
 window.addEventListener("message", ({ source, data }: MessageEvent<FromFrame>) => {
   if (!shown || source !== shown.frame.contentWindow) return;
-  const { run, frame, inject, from } = shown;
+  const { run, frame, inject, from, opensCluster } = shown;
   const send = (message: object) => frame.contentWindow?.postMessage(message, "*");
   if (data.kind === "ready") {
     alignLog(data.start);
     send({ kind: "host", faults: inject !== undefined, files: true });
     if (from) send({ kind: "open", time: from.time, play: true, message: from.message });
+    else if (opensCluster) send({ kind: "open" });
   } else if (data.kind === "fault") {
     inject?.(data);
   } else if (data.kind === "file") {

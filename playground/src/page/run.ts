@@ -6,6 +6,7 @@ import type { Directory } from "../contract.ts";
 type RunFile = {
   /** `failed` if a node failed before the first operation. */
   status: string;
+  plan: { nodes: string[] };
   program: { program: string; arguments: string[] };
   headline?: { kind: string | null; limit?: string | null; errors?: string[] } | null;
 };

@@ -34,8 +34,8 @@ export function scoreOf({ targets, goals }: Pick<Challenge, "targets" | "goals">
 
 function rowOf(expect: string, text: string, value: number | null, isMet: boolean | null): Row {
   if (value === null) return { text, measured: "not measured", isMet, share: null };
-  if (expect.startsWith("warnings.")) return { text, measured: isMet ? "yes" : "no", isMet, share: null };
-  const measured = expect.includes("latenc") ? `${Math.round(value)} ms` : String(Number(value.toFixed(2)));
+  if (expect.endsWith("=0")) return { text, measured: isMet ? "yes" : "no", isMet, share: null };
+  const measured = /\dm?s$/.test(expect) ? `${Math.round(value)} ms` : String(Number(value.toFixed(2)));
   return { text, measured, isMet, share: limitOf(expect) > 0 ? value / limitOf(expect) : null };
 }
 

@@ -28,9 +28,18 @@ export function solvedPanel(challenge: Challenge, { language }: Exercise): HTMLE
     { className: "solved", ariaLabel: "Your result" },
     make("h2", {}, `Challenge ${challenge.number} is solved`),
     ...(score.length > 0 ? [scoreTable(score)] : []),
+    ...(challenge.hasSweep ? [sweepNote(challenge)] : []),
     markup(challenge.idea),
     make("p", { className: "actions" }, ...actions),
   );
+}
+
+/** The page can't discard unsynced data, which the sweep of a challenge requires. */
+export function sweepNote({ number }: Challenge): HTMLElement {
+  const command = make("code", {}, `glomers challenge ${number} --bin PROGRAM`);
+  const text =
+    "This page does not run the sweep, because it can't discard unsynced data. For that, press Download and run ";
+  return make("p", { className: "about" }, text, command, " in a terminal.");
 }
 
 export function scoreTable(rows: Row[]): HTMLElement {

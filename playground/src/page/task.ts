@@ -4,7 +4,7 @@ import { button, make, markup, part } from "./elements.ts";
 import { course, type Exercise, solved } from "./exercise.ts";
 import { keep, recall } from "./notebook.ts";
 import { isSame } from "./project.ts";
-import { solvedPanel } from "./solved.ts";
+import { solvedPanel, sweepNote } from "./solved.ts";
 
 /** The static content of the task pane, which introduces the sample program. */
 const welcome = [...part("task").childNodes];
@@ -19,9 +19,12 @@ export function showTask(exercise: Exercise): void {
     task.replaceChildren(title, markup(challenge.task), hints);
     if (from) title.after(make("p", { className: "from" }, `Continue with your program from ${from}, or start over.`));
     showHints(hints, challenge.number, challenge.hints);
-    if (!solved().includes(challenge.number)) return;
-    title.after(solvedPanel(challenge, exercise));
-    task.append(make("h2", {}, "Going further"), markup(challenge.further));
+    if (solved().includes(challenge.number)) {
+      title.after(solvedPanel(challenge, exercise));
+      task.append(make("h2", {}, "Going further"), markup(challenge.further));
+    } else if (challenge.hasSweep) {
+      hints.before(sweepNote(challenge));
+    }
   } else if (name === "start") {
     task.replaceChildren(...welcome, courseList());
   } else {

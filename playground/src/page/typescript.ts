@@ -34,7 +34,10 @@ export function stripped(files: Files, strip: Strip): Files {
       return withImports(strip(source), (specifier) => completed(specifier, file, files));
     } catch (error) {
       const { loc, message } = error as Error & { loc?: { line: number } };
-      throw new Unparsable({ file, line: loc?.line ?? 1, message: `SyntaxError: ${message}` });
+      // Sucrase backtracks out of an arrow function whose body has an error, and reports the function's start.
+      const isArrow = source.split("\n")[(loc?.line ?? 1) - 1]?.includes("=>");
+      const text = message.replace(/ \(\d+:\d+\)$/, "") + (isArrow ? ", here or inside this function" : "");
+      throw new Unparsable({ file, line: loc?.line ?? 1, message: `SyntaxError: ${text}` });
     }
   };
   return Object.fromEntries(

@@ -153,6 +153,6 @@ function workIn(browser: BrowserName): void {
       assert.match(new TextDecoder().decode(project["README.md"]), /--bin \.\/build\/src\/main\.ts\.mjs/);
       await rewrite(page, "console.log", "const = 1;");
       await press(page, "Run");
-      await page.getByRole("button", { name: /^src\/main\.ts, line 4: SyntaxError/ }).waitFor();
+      await page.getByRole("button", { name: /^src\/main\.ts, line 3: SyntaxError.*inside this function/ }).waitFor();
     }));
 }
