@@ -20,9 +20,9 @@ use crate::program::Program;
 #[link(wasm_import_module = "glomers_programs")]
 unsafe extern "C" {
     /// Loads a program. `text` holds its variables as `NAME=value`, its directory (which begins
-    /// with a slash), its path and its arguments, separated by zero bytes. Returns its number, or
-    /// -1 if it can't be run.
-    fn start(text: *const u8, length: usize, seed: i64, unix_start_ns: f64) -> i32;
+    /// with a slash), its path and its arguments, separated by zero bytes. `polls` is
+    /// [`Program::polls_after_timeout`]. Returns its number, or -1 if it can't be run.
+    fn start(text: *const u8, length: usize, seed: i64, unix_start_ns: f64, polls: u32) -> i32;
     /// Gives a program input, and runs it until it waits.
     fn step(program: i32, now_ns: f64, input: *const u8, length: usize, rest: *mut Rest);
     /// Copies the output of the last step, with the lengths that the step reported.
@@ -101,8 +101,9 @@ impl Tree {
         }
         let text = parts.join("\0");
         let (seed, unix_start_ns) = (program.seed.cast_signed(), program.unix_time_ns as f64);
+        let polls = u32::try_from(program.polls_after_timeout).unwrap_or(u32::MAX);
         // SAFETY: the text is read during the call only.
-        let number = unsafe { start(text.as_ptr(), text.len(), seed, unix_start_ns) };
+        let number = unsafe { start(text.as_ptr(), text.len(), seed, unix_start_ns, polls) };
         if number < 0 {
             return Err(StartError::NotHosted { path: program.path.clone() });
         }

@@ -53,6 +53,9 @@ pub(crate) fn configure(
     if keeps_synced {
         program = program.keep_synced(beside(".synced"));
     }
+    if model == MachineModel::Private {
+        program = program.polls_after_timeout(POLLS_AFTER_TIMEOUT);
+    }
     // A program in a web page has no system calls to translate.
     if model == MachineModel::Shared || cfg!(target_os = "wasi") {
         return program.variable("PWD", directory);
@@ -63,7 +66,6 @@ pub(crate) fn configure(
     }
     program
         .machine(machine)
-        .polls_after_timeout(POLLS_AFTER_TIMEOUT)
         .sync_latency(FASTEST_SYNC..=SLOWEST_SYNC)
         .variable("PWD", visible_directory(directory))
 }

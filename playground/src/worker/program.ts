@@ -11,6 +11,8 @@ export interface Start {
   seed: bigint;
   /** The wall-clock time at the start, in nanoseconds since 1970. */
   unixStartNs: number;
+  /** How many empty polls take no time after a wait has timed out; see `lockstep`. */
+  pollsAfterTimeout: number;
 }
 
 /** The state of a program after a step. */

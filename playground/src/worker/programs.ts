@@ -25,7 +25,7 @@ export class Programs {
   }
 
   readonly imports = {
-    start: (text: number, length: number, seed: bigint, unixStartNs: number): number => {
+    start: (text: number, length: number, seed: bigint, unixStartNs: number, pollsAfterTimeout: number): number => {
       const parts = new TextDecoder().decode(this.#bytes(text, length)).split("\0");
       // Variables, as `NAME=value`, come before the directory.
       const first = parts.findIndex((part) => part.startsWith("/"));
@@ -33,7 +33,7 @@ export class Programs {
       const [directory = "/", path = "", ...words] = parts;
       const interpreter = this.#interpreters.find((interpreter) => interpreter.runs(path));
       if (!interpreter) return -1;
-      const program = interpreter.start({ directory, path, words, variables, seed, unixStartNs });
+      const program = interpreter.start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout });
       // All runs begin at the same virtual time, and a restarted node begins later.
       if (this.#programs.size === 0 && unixStartNs <= this.#run.unixStartNs) {
         this.#run = { number: this.#run.number + 1, unixStartNs };

@@ -60,6 +60,7 @@ export class Stepped {
       variables: {},
       seed,
       unixStartNs: 1767225600e9,
+      pollsAfterTimeout: 4,
     });
   }
 

@@ -39,7 +39,7 @@ const MAX_POLLS = 500;
 const POLLS_AFTER_PAUSE = 50;
 const FIRST_PAUSE_NS = 10_000;
 const LONGEST_PAUSE_NS = 10_000_000;
-/** Node.js polls for events before it blocks. After a timer, the poll takes this much virtual time; see `lockstep`. */
+/** Node.js polls for events before it blocks. After a timer, repeated polls take this much virtual time each. */
 const POLL_NS = 1000;
 /** Node.js polls the clock at startup, which advances virtual time by this much. */
 const START_NS = 10_000;
@@ -76,6 +76,8 @@ export class NodeProgram implements Program, HostCallbacks {
   #nowNs = 0;
   /** When a wait last timed out. */
   #expiredAtNs = -1;
+  /** How many polls have found nothing in this step. */
+  #emptyPolls = 0;
   #unread: Uint8Array = NOTHING;
   #exit = -1;
   #isInterrupted = false;
@@ -104,7 +106,7 @@ export class NodeProgram implements Program, HostCallbacks {
   step(nowNs: number, input: Uint8Array): StepResult {
     // The program's clock is ahead if it has been busy-waiting.
     this.#nowNs = Math.max(this.#nowNs, nowNs);
-    this.#interruptChecks = this.#polls = 0;
+    this.#interruptChecks = this.#polls = this.#emptyPolls = 0;
     this.#bytesBeforeStep = this.#engine.bytes().length;
     this.#hasKeptFiles = true;
     this.#pauseNs = FIRST_PAUSE_NS;
@@ -191,7 +193,8 @@ export class NodeProgram implements Program, HostCallbacks {
   #waits(hasMoreToDo: boolean): boolean {
     if (this.#deliverInput()) return false;
     const timeoutMs = hasMoreToDo ? 0 : this.#leftMs(this.#mailbox());
-    if (this.#expiredAtNs !== this.#nowNs) return this.#waitFor(timeoutMs);
+    const isFree = this.#emptyPolls++ < this.#start.pollsAfterTimeout || this.#expiredAtNs !== this.#nowNs;
+    if (isFree) return this.#waitFor(timeoutMs);
     this.#wait = { untilNs: this.#nowNs + POLL_NS, thenMs: timeoutMs };
     return true;
   }

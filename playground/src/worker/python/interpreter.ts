@@ -29,7 +29,14 @@ interface Kept {
 /** The functions of `nodes.py`. */
 interface Nodes {
   install(): void;
-  start(directory: string, path: string, words: string[], variables: [string, string][], seed: bigint): Kept;
+  start(
+    directory: string,
+    path: string,
+    words: string[],
+    variables: [string, string][],
+    seed: bigint,
+    pollsAfterTimeout: number,
+  ): Kept;
   step(
     program: Kept,
     nowNs: number,
@@ -67,11 +74,13 @@ export class Python implements Interpreter {
     return path.endsWith(".py");
   }
 
-  start({ directory, path, words, variables, seed, unixStartNs }: Start): Program {
+  start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout }: Start): Program {
     this.#mount(PROJECT);
     const unmount = this.#mount(directory);
     const environment = Object.entries(variables);
-    const program = at(0, unixStartNs, () => this.#nodes.start(directory, path, words, environment, seed));
+    const program = at(0, unixStartNs, () =>
+      this.#nodes.start(directory, path, words, environment, seed, pollsAfterTimeout),
+    );
     return {
       step: (nowNs: number, input: Uint8Array): StepResult => {
         this.#interruptChecks = 0;

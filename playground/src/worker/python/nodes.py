@@ -84,10 +84,12 @@ def leave(program: Program) -> None:
     current = None
 
 
-def start(directory: str, path: str, words: list[str], variables: list[tuple[str, str]], seed: int) -> Program:
+def start(
+    directory: str, path: str, words: list[str], variables: list[tuple[str, str]], seed: int, polls_after_timeout: int
+) -> Program:
     linecache.clearcache()
     importlib.invalidate_caches()
-    program = Program(directory, path, list(words), seed)
+    program = Program(directory, path, list(words), seed, polls_after_timeout)
     program.environment = own_environment | {os.fsencode(name): os.fsencode(value) for name, value in variables}
     return program
 

@@ -31,8 +31,8 @@ INTERRUPTED = (
 class Program(State):
     """A node's program."""
 
-    def __init__(self, directory: str, path: str, words: list[str], seed: int) -> None:
-        super().__init__()
+    def __init__(self, directory: str, path: str, words: list[str], seed: int, polls_after_timeout: int) -> None:
+        super().__init__(polls_after_timeout)
         self.directory, self.path, self.argv = directory, path, [path, *words]
         # Where its modules are: beside the program, or in the project's directory, as with `PYTHONPATH=.`.
         self.roots = list(dict.fromkeys([os.path.dirname(path), PROJECT]))
@@ -61,7 +61,7 @@ class Program(State):
 
     def step(self, now_ns: int, data: bytes) -> None:
         """Delivers input, and runs the program until it blocks."""
-        self.now_ns = now_ns
+        self.now_ns, self.empty_polls = now_ns, 0
         self.input.unread += data
         if data:
             self.polls, self.pause_ns = 0, POLL_NS
@@ -150,7 +150,7 @@ class Program(State):
             return False
         timeout_ms = self.loop.timeout_ms()
         if timeout_ms == 0:
-            if self.expired_at_ns != self.now_ns:
+            if self.polls_for_free():
                 return False
             self.deadline_ns = self.now_ns + POLL_NS
         else:

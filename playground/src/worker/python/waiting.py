@@ -58,6 +58,6 @@ class Waiting:
             return (readers if program.input.unread else []), writers, []
         if seconds != 0:
             await Wait(True, None if seconds is None else program.now_ns + math.ceil(seconds * 1e9))
-        elif program.looks_too_often() or program.expired_at_ns == program.now_ns:
+        elif program.looks_too_often() or not program.polls_for_free():
             await Wait(True, program.now_ns + program.pause_ns)
         return (readers if program.input.unread else []), [], []
