@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
+use crate::support::requirements::is_installed;
 use crate::support::{Ended, Sandbox, compile, eventually, has_virtual_time, send};
 
 /// The options of a short test.
@@ -154,6 +155,7 @@ fn only_a_server_that_exits_after_the_start_makes_a_run_invalid() {
         ("sleep 9 &", "", 2, "stay in the foreground"),
         ("echo slow; sleep 9", "ready = { log = 'up', timeout = '2s' }", 2, "logged \"up\""),
         ("echo slow; sleep 9", "ready = { port = 1, timeout = '2s' }", 2, "its log: slow"),
+        ("mkfifo pipe; cat pipe", "ready = { port = 1, timeout = '1s' }", 2, "call `openat`"),
         ("sleep 2; printf corrupt; exit 4", "", 1, "after logging: corrupt"),
         ("sleep 2; kill -ABRT $$", "", 1, "was killed by SIGABRT"),
     ] {
@@ -189,6 +191,33 @@ fn an_exception_in_a_client_is_an_unknown_outcome_without_a_warning() {
     let results = json(&sandbox, "results.json");
     assert!(results["stats"]["info-count"].as_u64() > Some(0), "{results}");
     assert!(!results["warnings"].to_string().contains("no response"), "{results}");
+}
+
+#[test]
+fn a_python_client_reconnects_after_an_exception_and_gets_its_arguments() {
+    let Some(sandbox) = project().filter(|_| is_installed("python3", "--version")) else { return };
+    sandbox
+        .write("project/glomers_client.py", include_str!("../projects/python/glomers_client.py"));
+    sandbox.write("project/client.py", include_str!("nodes/set_client.py"));
+    write_cluster(&sandbox, &format!("{SET}[client]\nrun = 'python3 {{here}}/client.py'"));
+    let line = format!("test --cluster project/set.toml {SHORT} --node-count 1 --seed 1 -- n0");
+    sandbox.glomers(line).expect_code(0);
+    for _ in ["the run", "its replay"] {
+        let adds = &json(&sandbox, "results.json")["stats"]["by-f"]["add"];
+        assert_eq!((&adds["fail-count"], &adds["info-count"]), (&1.into(), &1.into()), "{adds}");
+        assert_eq!(log(&sandbox, "n0-client"), ["open", "add: OSError: lost", "close", "open"]);
+        sandbox.glomers("replay").expect_code(0);
+    }
+}
+
+#[test]
+fn a_sweep_gives_up_on_a_cluster_that_never_starts() {
+    let Some(sandbox) = project() else { return };
+    write_cluster(&sandbox, &format!("[server.a]\nrun = 'false'\nready.port = 1\n{CLIENT}"));
+    let line = format!("sweep --cluster project/set.toml {SHORT} --seeds 0..50 --out seeds.jsonl");
+    sandbox.glomers(line).expect_code(2).expect_noted(&["The sweep stopped"]);
+    let results = fs::read_to_string(sandbox.path().join("seeds.jsonl")).expect("it was written");
+    assert_eq!(results.matches("exited with status 1").count(), 3, "{results}");
 }
 
 #[test]

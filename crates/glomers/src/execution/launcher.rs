@@ -22,8 +22,9 @@ use signal_hook::low_level;
 
 use super::virtual_run::LAUNCHER_COMMAND;
 
-/// The id of the user `nobody`, and of its group.
-const NOBODY: u32 = 65_534;
+/// The user and the group of unprivileged servers. Linux reserves this ID for a user who owns no
+/// files.
+const UNPRIVILEGED_ID: u32 = 65_534;
 /// The time between two attempts to connect to a server's port.
 const PROBE_INTERVAL_MS: u8 = 10;
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
@@ -62,7 +63,7 @@ fn supervise(commands: Vec<ServerCommand>) -> io::Result<ExitStatus> {
     low_level::pipe::register(SIGCHLD, handler)?;
     let is_root = rustix::process::geteuid().is_root();
     if is_root && commands.iter().any(|command| command.is_unprivileged) {
-        give_to_nobody(Path::new("."))?;
+        change_owner(Path::new("."))?;
     }
     let mut servers = Vec::new();
     for command in commands {
@@ -131,7 +132,7 @@ impl Server {
         process.args(&command.arguments).envs(command.variables.iter().cloned());
         process.stdin(Stdio::null()).stdout(input.try_clone()?).stderr(input);
         if is_root && command.is_unprivileged {
-            process.uid(NOBODY).gid(NOBODY);
+            process.uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID);
         }
         Ok(Self { process: process.spawn()?, command, output: Some(output), line: Vec::new() })
     }
@@ -176,17 +177,17 @@ fn stop(servers: &mut [Server]) {
     }
 }
 
-/// Changes the owner of a directory and of everything in it. Glomers creates these files as root,
-/// at the node's first start and after a power failure.
-fn give_to_nobody(path: &Path) -> io::Result<()> {
-    lchown(path, Some(NOBODY), Some(NOBODY)).map_err(|error| {
+/// Gives a directory and everything in it, which Glomers has created as root, to the unprivileged
+/// user.
+fn change_owner(path: &Path) -> io::Result<()> {
+    lchown(path, Some(UNPRIVILEGED_ID), Some(UNPRIVILEGED_ID)).map_err(|error| {
         io::Error::other(format!(
-            "can't give the node's files to the user `nobody`: {error}. Run Glomers as an \
+            "can't give the node's files to user {UNPRIVILEGED_ID}: {error}. Run Glomers as an \
              ordinary user."
         ))
     })?;
     if fs::symlink_metadata(path)?.is_dir() {
-        fs::read_dir(path)?.try_for_each(|entry| give_to_nobody(&entry?.path()))?;
+        fs::read_dir(path)?.try_for_each(|entry| change_owner(&entry?.path()))?;
     }
     Ok(())
 }

@@ -34,6 +34,12 @@ pub(crate) fn own_name() -> String {
     }
 }
 
+/// Like [`own_name`], for a command that follows a `cd`.
+pub(crate) fn own_name_anywhere() -> String {
+    let name = program();
+    if name.contains('/') { quoted_path(&absolute(Path::new(&name))) } else { own_name() }
+}
+
 /// A command line of this program, with `words` after its name.
 pub(crate) fn own(words: &str) -> String {
     format!("{} {words}", own_name())

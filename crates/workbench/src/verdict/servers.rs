@@ -20,13 +20,25 @@ use crate::workloads::clients::{ReplyLog, RequestTally};
 
 /// `:nodes` of the results. Only a server that exits after the start makes it invalid.
 pub(super) fn judge(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Verdict {
-    let exits = if facts.not_started.is_some() { &[] } else { facts.exits };
+    if let Some(reason) = facts.not_started {
+        // The lines of a log are indented, so they can't be mistaken for the hint.
+        let (reason, hint) =
+            reason.split_once("\nhint: ").map_or((reason, None), |(text, hint)| (text, Some(hint)));
+        let mut findings = with_hint(Finding::of("not-started", reason, []), hint);
+        findings.extend(violations(facts, ending, traffic));
+        return doubted(nodes::verdict(findings));
+    }
     let (crashes, others): (Vec<_>, Vec<_>) =
-        exits.iter().partition(|exit| Exit::of(exit).server.is_some());
+        facts.exits.iter().partition(|exit| Exit::of(exit).server.is_some());
     let mut findings = [describe(&crashes), describe(&others)].concat();
-    findings.extend(nodes::judge(&RunFacts { exits: &[], ..*facts }, ending, traffic).findings);
+    findings.extend(violations(facts, ending, traffic));
     let verdict = nodes::verdict(findings);
     if crashes.is_empty() { doubted(verdict) } else { verdict }
+}
+
+/// The findings that are the same as for ordinary nodes, such as a client's invalid output.
+fn violations(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Vec<Finding> {
+    nodes::judge(&RunFacts { exits: &[], not_started: None, ..*facts }, ending, traffic).findings
 }
 
 /// The findings about these exits. If several have the same status, only the first quotes its log.

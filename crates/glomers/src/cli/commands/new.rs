@@ -139,14 +139,17 @@ impl NewArguments {
 
     /// Like `summary`, for the copy of an example.
     fn cluster_summary(&self, example: &Example) -> String {
+        let (name, requirements) = (example.name, example.requirements());
+        let text = format!(
+            "Created a test of {name}. Its servers are in {name}.toml, its client is in client.py, \
+             and its options are in glomers.toml.\n\n{requirements}"
+        );
+        let test = format!("{} test", shell::own_name_anywhere());
         format!(
-            "Created a test of {0}. Its servers are in {0}.toml, its client in client.py,\nand its \
-             options in glomers.toml.\n\n{1}\n\nTo test a safe and an unsafe configuration:\n{2}  \
-             {3}\n  {3} --profile unsafe\n",
-            example.name,
-            textwrap::fill(&example.requirements(), 80),
-            self.enter(),
-            shell::own("test")
+            "{}\n\nTo test a safe and an unsafe configuration:\n{}  {test}\n  {test} --profile \
+             unsafe\n",
+            textwrap::fill(&text, 80),
+            self.enter()
         )
     }
 

@@ -31,6 +31,9 @@ use crate::text::shell;
 /// How many failures get a run directory, each the quickest of its group.
 const MAX_STORED: usize = 5;
 
+/// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
+const MAX_FAILED_STARTS: u32 = 3;
+
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
 pub(crate) struct SweepArguments {
@@ -124,6 +127,8 @@ impl SweepArguments {
         let mut progress =
             SearchProgress::new(&plan.workload, "seed", Some(seed_count), self.quiet);
         let (mut done, mut written, mut reported) = (0, Ok(()), BTreeSet::new());
+        // Counts the seeds of a cluster until one of them reaches its first operation.
+        let mut failed_starts = plan.cluster.as_ref().map(|_| 0);
         let swept =
             sweep::sweep(&executor, &plan, swarm, seeds.into_iter().flatten(), |mut result| {
                 done += 1;
@@ -134,13 +139,23 @@ impl SweepArguments {
                 }
                 results.add(&mut result);
                 written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
-                let is_over = written.is_err() || (is_invalid && self.stop_at_first);
+                failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
+                let is_over = written.is_err()
+                    || (is_invalid && self.stop_at_first)
+                    || failed_starts == Some(MAX_FAILED_STARTS);
                 if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             });
         drop(progress);
         written?;
         let is_interrupted = is_interrupted(swept)?;
         let skipped = total(&results.missing(shard));
+        if failed_starts == Some(MAX_FAILED_STARTS) {
+            output::note(&format!(
+                "The sweep stopped, because its first {MAX_FAILED_STARTS} seeds ran no operation. \
+                 To see the servers' logs, run `{}` with the same cluster.",
+                shell::own("test")
+            ));
+        }
         let report = results.report().with_skipped(skipped);
         let mut summary = Summary::of_sweep(&plan, &self.seeds, &report);
         if is_bare && plan.nodes.len() > 1 {

@@ -17,7 +17,10 @@ macro_rules! example {
             name: $name,
             files: &[
                 ("glomers_client.py", include_str!("../../../projects/python/glomers_client.py")),
-                $(($file, include_str!(concat!("../../../projects/clusters/", $name, "/", $file)))),+
+                $((
+                    $file,
+                    include_str!(concat!("../../../projects/clusters/", $name, "/", $file)),
+                )),+
             ],
         }
     };

@@ -51,7 +51,7 @@ impl Exit {
             Some("a server must stay in the foreground. If it daemonizes, turn that off.")
         } else if self.server.is_some() && has(&["permission denied"]) {
             Some(
-                "if Glomers runs as root, an `unprivileged` server runs as `nobody`, who must be \
+                "if Glomers runs as root, an `unprivileged` server runs as user 65534, who must be \
                  able to read the server's program and files.",
             )
         } else if has(&["no such file or directory", "cannot find module"]) {

@@ -145,7 +145,7 @@ impl NodeLog {
 
 /// The last lines of a log, as the end of a message.
 pub(super) fn quote_end(lines: &[String]) -> String {
-    const QUOTED_LINES: usize = 8;
+    const QUOTED_LINES: usize = 5;
     const QUOTED_CHARS: usize = 240;
     if lines.is_empty() {
         return "\nIts log is empty.".to_owned();

@@ -1,6 +1,6 @@
 //! Combines the verdicts of all checkers into the results of a run.
 
-use glomers_check::{Mode, Validity, Value, Verdict};
+use glomers_check::{Mode, RemarkKind, Validity, Value, Verdict};
 use glomers_world::Traffic;
 
 use super::checkers::{Checked, Observers};
@@ -157,8 +157,12 @@ impl Parts {
             parts.has_broken_function = parts.stats.validity == Validity::Invalid
                 && (!plan.has_faults() || successes.has_broken_function());
             if plan.cluster.is_some() {
-                // A function that never succeeds is more likely the client's fault.
+                // A function that never succeeds is more likely the client's fault, and so is
+                // low availability after a client has failed.
                 parts.stats = servers::doubted(parts.stats);
+                if parts.nodes.validity == Validity::Unknown {
+                    parts.availability = metrics_so_far(parts.availability);
+                }
             }
             // A dead node or a broken handler already explains why requests fail.
             if parts.nodes.validity == Validity::Valid && !parts.has_broken_function {
@@ -171,7 +175,13 @@ impl Parts {
     /// If a node is blocked in a call that virtual time does not control, whatever a stall explains
     /// is unknown. `is_certain` says whether a violation of the workload is definite regardless.
     fn excuse_stall(mut self, facts: &RunFacts<'_>, is_certain: bool) -> Self {
-        let Some(blocked) = overload::blocked(facts) else { return self };
+        let Some(mut blocked) = overload::blocked(facts) else { return self };
+        if self.nodes.validity == Validity::Unknown {
+            // Which server of a cluster did not become ready, with its log.
+            let findings = self.nodes.findings.drain(..);
+            blocked.findings.extend(findings.filter(|it| it.remark != Some(RemarkKind::Hint)));
+            self.stopped = Some(blocked.clone());
+        }
         let has_misbehaved =
             !facts.exits.is_empty() || !facts.violations.count_by_node().is_empty();
         let suspects = [

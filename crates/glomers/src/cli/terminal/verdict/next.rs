@@ -5,6 +5,7 @@ use std::path::Path;
 use crate::execution::Report;
 use crate::platform::system;
 use crate::store::run_directory::files;
+use crate::store::run_directory::manifest::RunFile;
 use crate::text::shell;
 
 /// The page of the run, and the commands that help to find the bug. `is_last` says whether
@@ -23,6 +24,9 @@ pub(crate) fn commands(report: &Report, is_last: bool) -> Vec<(&'static str, Str
         cfg!(any(all(target_os = "linux", target_arch = "x86_64"), target_os = "wasi"));
     if can_shrink && conclusion.failure.is_some() && conclusion.counts.ok > 0 {
         rows.push(("smaller", shell::own(&format!("shrink {run}"))));
+    } else if RunFile::read(&report.directory).is_ok_and(|file| file.plan.has_tcp()) {
+        // A node with TCP connections can't be replayed alone.
+        rows.push(("logs", format!("{run}/{}", files::NODE_LOGS)));
     } else if let Some(node) = conclusion.headline.as_ref().and_then(|found| found.node.as_ref()) {
         let node = shell::quoted(node);
         rows.push(("replay", shell::own(&format!("replay {run} --node {node}"))));
