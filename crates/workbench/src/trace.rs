@@ -38,7 +38,7 @@ use glomers_check::Operation;
 use glomers_world::journal::Record;
 
 pub use self::causality::{VectorClock, VectorClocks};
-pub use self::event::{Event, EventKind, HostEvent};
+pub use self::event::{Conflict, Event, EventKind, HostEvent};
 pub(crate) use self::message::payload;
 pub use self::message::{Message, Position};
 pub use self::reader::{Reader, read};

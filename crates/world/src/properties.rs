@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_node::sans_io::{Agreements, Assertion, Comparison, KeyedValue};
+use glomers_node::sans_io::{Agreements, Assertion, Comparison, Disagreement, KeyedValue};
 use glomers_node::{NodeId, Time};
 use glomers_protocol::text::{escape, excerpt};
 
@@ -84,19 +84,19 @@ impl Properties {
     }
 
     /// Compares a value of `assert_same` with the earlier ones. Returns a description if it
-    /// violates its property for the first time.
+    /// is the first that can't be checked, or its property's first violation.
     pub(crate) fn observe_same(
         &mut self,
         agreements: &mut Agreements,
         node: &NodeId,
-        time: Time,
+        at: (Time, u64),
         report: KeyedValue,
-    ) -> Option<String> {
+    ) -> Option<(String, Option<Box<Disagreement>>)> {
         let message = excerpt(report.message.as_bytes(), NAME_CHARS);
         if self.by_message.len() >= MAX_PROPERTIES && !self.by_message.contains_key(&message) {
             self.left_out += 1;
             let reason = format!("the nodes have more than {MAX_PROPERTIES} distinct messages");
-            return self.leave_unchecked(node, &reason);
+            return Some((self.leave_unchecked(node, &reason)?, None));
         }
         let property = self.by_message.entry(message.clone()).or_insert_with(|| Property {
             kind: "Same".to_owned(),
@@ -105,7 +105,7 @@ impl Properties {
             is_seen: true,
             is_violated: false,
         });
-        match agreements.compare(node, time, report) {
+        match agreements.compare(node, at, report) {
             Comparison::Differs(disagreement) if !property.is_violated => {
                 property.is_violated = true;
                 let sentence = disagreement.to_string();
@@ -115,9 +115,11 @@ impl Properties {
                     message,
                     sentence: sentence.clone(),
                 });
-                Some(sentence)
+                Some((sentence, Some(disagreement)))
             }
-            Comparison::Untracked => self.leave_unchecked(node, "`assert_same` has too many keys"),
+            Comparison::Untracked => {
+                Some((self.leave_unchecked(node, "`assert_same` has too many keys")?, None))
+            }
             _ => None,
         }
     }

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use glomers_node::Time;
-use glomers_node::sans_io::{Agreements, Report};
+use glomers_node::sans_io::{Agreements, KeyedValue, Report};
 
 use crate::connection::{Connection, ConnectionEvent};
 use crate::journal::{Extension, JournalWriter, Name, WireEntry};
@@ -104,11 +104,7 @@ impl Records {
         for report in reports {
             let news = match report {
                 Report::Assertion(assertion) => self.properties.observe(&host.id, &assertion),
-                Report::Same(report) => {
-                    let Comparisons { agreements, origin } = &mut self.comparisons;
-                    let time = Time::ZERO + now.since(origin.unwrap_or(now));
-                    self.properties.observe_same(agreements, &host.id, time, report)
-                }
+                Report::Same(report) => self.compare(now, host, report),
                 Report::Unreadable(reason) => self.properties.leave_unchecked(&host.id, &reason),
                 Report::State(json) => {
                     state = Some(json);
@@ -172,6 +168,27 @@ impl Records {
             Some(alias) => self.journal.foreign_name(alias.as_str()),
             None => self.journal.host_name(host.host.0, host.id.as_str()),
         }
+    }
+
+    /// Compares a value of `assert_same` with the first one of its key. Returns a description if
+    /// that adds anything new.
+    fn compare(&mut self, now: Time, host: &Endpoint, report: KeyedValue) -> Option<String> {
+        let Comparisons { agreements, origin } = &mut self.comparisons;
+        let time = Time::ZERO + now.since(origin.unwrap_or(now));
+        let sequence = self.journal.record_count().saturating_sub(1);
+        let (sentence, disagreement) =
+            self.properties.observe_same(agreements, &host.id, (time, sequence), report)?;
+        if let Some(disagreement) = disagreement {
+            let (first_node, first_time, first_sequence) = disagreement.first();
+            let conflict = Extension::Conflict {
+                first_node: first_node.clone(),
+                first_sequence,
+                interval_ns: time.as_ns().saturating_sub(first_time.as_ns()),
+                reports: disagreement.reports(),
+            };
+            self.journal.append(now, WireEntry::UserRecord(&conflict.encode()));
+        }
+        Some(sentence)
     }
 
     fn notify_watchers(&mut self, end: MessageEnd, time: Time, message: &Message<'_>) {

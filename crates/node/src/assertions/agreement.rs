@@ -41,6 +41,7 @@ pub struct Agreements {
 struct Sighting {
     node: NodeId,
     time: Time,
+    sequence: u64,
     /// Canonical JSON.
     value: Box<str>,
 }
@@ -69,10 +70,16 @@ pub struct Disagreement {
 
 impl Agreements {
     /// Compares a node's value with the first value of its key, or records it as the first.
-    pub fn compare(&mut self, node: &NodeId, time: Time, report: KeyedValue) -> Comparison {
+    /// `sequence` is the position of the report in the caller's own log, if it keeps one.
+    pub fn compare(
+        &mut self,
+        node: &NodeId,
+        (time, sequence): (Time, u64),
+        report: KeyedValue,
+    ) -> Comparison {
         let KeyedValue { message, key, value } = report;
         let [key, value] = [key, value].map(|json| Box::<str>::from(Json::new(json).canonical()));
-        let sighting = Sighting { node: node.clone(), time, value };
+        let sighting = Sighting { node: node.clone(), time, sequence, value };
         match self.by_message.get(&message).and_then(|keys| keys.get(&key)) {
             Some(first) if first.value == sighting.value => Comparison::Agrees,
             Some(first) => {
@@ -90,6 +97,20 @@ impl Agreements {
                 Comparison::Agrees
             }
         }
+    }
+}
+
+impl Disagreement {
+    /// The node, time and sequence number of the first report.
+    pub fn first(&self) -> (&NodeId, Time, u64) {
+        (&self.first.node, self.first.time, self.first.sequence)
+    }
+
+    /// Both reports in order, each as a predicate for its node: `reports "n1" for key 3`.
+    pub fn reports(&self) -> [String; 2] {
+        [&self.first, &self.second].map(|sighting| {
+            format!("reports {} for key {}", shown(&sighting.value), shown(&self.key))
+        })
     }
 }
 
@@ -127,7 +148,7 @@ mod tests {
         let [message, key, value] = texts;
         let line = format!(r#"{{"message":"{message}","key":{key},"value":{value}}}"#);
         let report = serde_json::from_str(&line).expect("it is a report");
-        table.compare(&node.into(), Time::from_ns(ms * 1_000_000), report)
+        table.compare(&node.into(), (Time::from_ns(ms * 1_000_000), 0), report)
     }
 
     #[test]

@@ -135,3 +135,52 @@ fn a_violation_fails_a_test_with_a_cluster() {
     let mut cluster = Cluster::new(&["n1", "n2"], Watcher::router);
     let _ = cluster.call("n2", Look { value: 10 });
 }
+
+/// A node that asserts that all nodes look at the same value, and shows the last one.
+fn agreeing(node: Node) -> Router<Node> {
+    async fn look(node: &Node, request: Look) -> Result<LookOk, RpcError> {
+        crate::assert_same!("key", request.value, "one value");
+        node.show(&crate::json!({"value": 0}));
+        node.show(&crate::json!({"value": request.value}));
+        Ok(LookOk {})
+    }
+    Router::new(node).on(look)
+}
+
+#[test]
+#[should_panic(expected = r#"key "key", n1 reported 1 at 0.000 s, but n2 reported 2 at 1.000 s"#)]
+fn a_cluster_compares_values_across_nodes_and_restarts() {
+    let mut cluster = Cluster::new(&["n1", "n2"], agreeing);
+    for node in ["n1", "n2"] {
+        cluster.call(node, Look { value: 1 }).expect("it replies");
+    }
+    cluster.restart("n2", agreeing);
+    cluster.advance(std::time::Duration::from_secs(1));
+    let _ = cluster.call("n2", Look { value: 2 });
+}
+
+#[test]
+#[should_panic(expected = r#"Node n1 violated "one value""#)]
+fn a_harness_compares_the_values_of_its_node() {
+    let mut harness = Harness::new("n1", &["n1"], agreeing);
+    for value in [1, 2] {
+        let _ = harness.ask(&Look { value });
+    }
+}
+
+#[test]
+fn only_the_last_state_of_a_step_is_reported_and_only_if_it_changed() {
+    let options = CoreOptions::new(Random::derive(0, "test"));
+    let mut core = NodeCore::started(options, "n1".into(), Vec::new(), agreeing);
+    let states = [3, 3, 4].map(|value| {
+        let body = format!(r#"{{"type":"look","msg_id":1,"value":{value}}}"#);
+        let body = serde_json::from_str(&body).expect("it is JSON");
+        core.step(Time::ZERO, Input::Message { src: "c1", dest: "n1", body }, &mut Outputs::new());
+        let states = core.take_reports().into_iter().filter_map(|report| match report {
+            Report::State(state) => Some(state.get().to_owned()),
+            _ => None,
+        });
+        states.collect::<String>()
+    });
+    assert_eq!(states, [r#"{"value":3}"#, "", r#"{"value":4}"#]);
+}

@@ -20,7 +20,7 @@ pub(super) fn expect_no_violation(
             Report::Assertion(assertion) => {
                 assert!(!assertion.is_violated(), "{node}: {assertion}");
             }
-            Report::Same(report) => match agreements.compare(node, now, report) {
+            Report::Same(report) => match agreements.compare(node, (now, 0), report) {
                 Comparison::Agrees => {}
                 Comparison::Differs(disagreement) => panic!("{disagreement}"),
                 Comparison::Untracked => panic!("{node}: `assert_same!` has too many keys"),

@@ -14,7 +14,7 @@ use glomers_world::{DropReason, HostRole};
 use serde_json::Value as Json;
 
 use super::values::{self, Body, ClientValue};
-use crate::trace::{HostEvent, Message, Position, payload};
+use crate::trace::{Conflict, HostEvent, Message, Position, payload};
 
 /// The events of a run.
 #[derive(Default)]
@@ -25,6 +25,8 @@ pub(super) struct Recording {
     /// In the order in which they were invoked.
     pub(super) calls: Vec<Call>,
     pub(super) incidents: Vec<Incident>,
+    /// The reports that violate assertions across nodes, each pair with its sequence number.
+    pub(super) conflicts: Vec<(u64, Conflict)>,
     pub(super) faults: Vec<Fault>,
     /// If the journal was too large: the number of transfers before the first omission. After that,
     /// the recording has only what the question is about.

@@ -1,6 +1,7 @@
 //! The steps of a case: its operations, the messages with its values, and its node's errors. They
 //! are facts that need no detector, so a trail has them even if the engine abstains.
 
+mod assertion;
 mod steps;
 
 use glomers_check::text;
@@ -39,6 +40,9 @@ impl Story {
         }
         for index in 0..case.values.len() {
             story.add_value(case, index);
+        }
+        if let Some(sentence) = &case.question.assertion {
+            story.steps.extend(assertion::steps(case.run, sentence));
         }
         if let Some(node) = &case.question.node {
             story.add_errors(case, node);

@@ -60,12 +60,26 @@ pub enum EventKind {
     /// A node [showed](glomers_node::Node::show) a new state: a JSON object of at most 1,024 bytes,
     /// as the node wrote it. A node that starts has the state `{}`.
     State(NodeId, String),
+    /// The reports that violate an assertion across nodes. The next event is the violation.
+    Conflict(Box<Conflict>),
     /// A network fault began: the number of its rule, and a description.
     RuleInstalled(u64, String),
     /// The network fault with this rule ended.
     RuleRemoved(u64),
     /// Something happened to a TCP connection between two hosts.
     Connection(Arc<Connection>, ConnectionEvent),
+}
+
+/// Two reports with different values for one key. The second is from the node of the violation.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Conflict {
+    /// The node of the first report.
+    pub first_node: NodeId,
+    /// When it reported, with the sequence number of the preceding event.
+    pub first_at: Position,
+    /// Each report as a predicate for its node, escaped: `reports "n1" for key 3`.
+    pub reports: [String; 2],
 }
 
 /// What happened to a host.

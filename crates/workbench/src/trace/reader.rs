@@ -9,7 +9,7 @@ use glomers_world::HostRole;
 use glomers_world::journal::{Entry, Extension, Record};
 use rustc_hash::FxHashMap;
 
-use super::event::{Event, EventKind, HostEvent};
+use super::event::{Conflict, Event, EventKind, HostEvent};
 use super::fates::Fates;
 use super::message::{Message, Position};
 use crate::run::operation_record;
@@ -97,6 +97,11 @@ impl Reader {
                         EventKind::Connection(Arc::new(connection), event)
                     }
                     Extension::State(node, state) => EventKind::State(node, state),
+                    Extension::Conflict { first_node, first_sequence, interval_ns, reports } => {
+                        let first_time = Time::from_ns(time.as_ns().saturating_sub(interval_ns));
+                        let first_at = self.position(first_sequence, first_time);
+                        EventKind::Conflict(Box::new(Conflict { first_node, first_at, reports }))
+                    }
                     _ => return None,
                 }
             }

@@ -19,6 +19,18 @@ pub enum Extension {
     Connection(Connection, ConnectionEvent),
     /// A node [showed](glomers_node::Node::show) a new state, which is a JSON object.
     State(NodeId, String),
+    /// The two reports that violate an assertion across nodes. The next record is the violation,
+    /// which has the second node.
+    Conflict {
+        /// The node of the first report.
+        first_node: NodeId,
+        /// The number of the last record before the first report.
+        first_sequence: u64,
+        /// The time from the first report to the second, in nanoseconds.
+        interval_ns: u64,
+        /// Each report as a predicate for its node, escaped and shortened.
+        reports: [String; 2],
+    },
 }
 
 impl Extension {

@@ -107,6 +107,7 @@ impl Builder {
                     self.run.faults[index].ended = Some(at);
                 }
             }
+            EventKind::Conflict(conflict) => self.run.conflicts.push((at.sequence, *conflict)),
             EventKind::Undecodable(_) | EventKind::Connection(..) | EventKind::State(..) => {}
         }
     }
