@@ -13,6 +13,7 @@ mod findings;
 mod last_errors;
 mod nodes;
 mod ordinary;
+mod outage;
 mod overlap;
 mod overload;
 pub mod perf;

@@ -43,6 +43,8 @@ pub struct Traffic {
     pub types: Vec<(String, u64)>,
     /// The count for each sending node. Replies of services are not included.
     pub senders: Vec<(NodeId, u64)>,
+    /// How many of the messages were sent to a service.
+    pub to_services: u64,
 }
 
 /// Under virtual time, the nodes exceeded the limit on messages per second.
@@ -67,7 +69,7 @@ impl MessageStorm {
 
 impl fmt::Display for MessageStorm {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Traffic { types, senders } = &self.traffic;
+        let Traffic { types, senders, .. } = &self.traffic;
         let types = types.iter().map(|(name, count)| format!("{} `{name}`", grouped(*count)));
         write!(
             formatter,
@@ -91,6 +93,7 @@ pub(crate) struct TrafficMeter {
     /// For each node's first host, its index in `nodes`.
     node_of_host: Vec<usize>,
     types: Vec<(String, Count)>,
+    to_services: Count,
     second: Second,
     reserve: u64,
 }
@@ -132,6 +135,9 @@ impl TrafficMeter {
         } else if dest.role != HostRole::Client {
             self.second.sent += 1;
             self.count_of_type(&message_type(body)).increment();
+            if dest.role == HostRole::Service {
+                self.to_services.increment();
+            }
             if src.role == HostRole::Node {
                 self.nodes[self.node_of_host[src.first.slot()]].1.increment();
             }
@@ -183,6 +189,7 @@ impl TrafficMeter {
         self.second = Second { start: now, ..Second::default() };
         self.nodes.iter_mut().for_each(|(_, count)| count.in_second = 0);
         self.types.iter_mut().for_each(|(_, count)| count.in_second = 0);
+        self.to_services.in_second = 0;
     }
 
     fn count_of_type(&mut self, name: &str) -> &mut Count {
@@ -199,7 +206,7 @@ impl TrafficMeter {
     }
 
     fn traffic(&self, select: fn(Count) -> u64) -> Traffic {
-        let mut traffic = Traffic::default();
+        let mut traffic = Traffic { to_services: select(self.to_services), ..Traffic::default() };
         for (name, count) in &self.types {
             insert_ranked(&mut traffic.types, excerpt(name.as_bytes(), TYPE_CHARS), select(*count));
         }

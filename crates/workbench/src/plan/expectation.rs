@@ -80,6 +80,9 @@ const EXAMPLE: &str = "for example, write net.servers.msgs-per-op<20 or stable-l
 
 /// The quantiles of `latency`.
 pub(crate) const LATENCY_QUANTILES: [&str; 4] = ["p50", "p95", "p99", "max"];
+/// The paths of two metrics that a run measures only if it has a limit on them.
+pub(crate) const LONGEST_OUTAGE: [&str; 2] = ["availability", "longest-outage"];
+pub(crate) const SERVICE_MESSAGES: [&str; 3] = ["net", "services", "msg-count"];
 const MESSAGE_COUNTS: [&str; 4] = ["send-count", "recv-count", "msg-count", "msgs-per-op"];
 const OPERATION_COUNTS: [&str; 4] = ["count", "ok-count", "fail-count", "info-count"];
 
@@ -141,11 +144,16 @@ impl Figure {
 
     /// Whether the metric includes messages between nodes.
     pub(crate) fn is_of_servers(&self) -> bool {
-        matches!(self.path.as_slice(), [net, links, _] if net == "net" && links != "clients")
+        matches!(self.path.as_slice(), [net, links, _] if net == "net" && (links == "all" || links == "servers"))
     }
 
     /// Whether it is a time, in milliseconds.
-    pub(crate) fn is_duration(&self) -> bool {
+    fn is_duration(&self) -> bool {
+        self.is_latency() || self.path == LONGEST_OUTAGE
+    }
+
+    /// Whether it is a latency, which a slow machine distorts.
+    pub(crate) fn is_latency(&self) -> bool {
         self.path.iter().any(|part| part.contains("latenc"))
     }
 
@@ -171,8 +179,9 @@ impl Figure {
                 _ => Err("stable-latency has quantiles such as p50, p95, p99 and max".to_owned()),
             },
             ["net", rest @ ..] => match rest {
+                ["services", count] => one_of(count, &SERVICE_MESSAGES[2..]),
                 [links, count] => {
-                    one_of(links, &["all", "clients", "servers"])?;
+                    one_of(links, &["all", "clients", "servers", "services"])?;
                     let counts = if *links == "clients" {
                         &MESSAGE_COUNTS[..3]
                     } else {
@@ -186,8 +195,10 @@ impl Figure {
             ["stats", count] => one_of(count, &OPERATION_COUNTS),
             ["stats", ..] => Err("stats has metrics such as stats.ok-count".to_owned()),
             ["availability", rest @ ..] => match rest {
-                ["ok-fraction"] => Ok(()),
-                _ => Err("availability has the metric availability.ok-fraction".to_owned()),
+                ["ok-fraction" | "longest-outage"] => Ok(()),
+                _ => Err("availability has the metrics availability.ok-fraction and \
+                    availability.longest-outage"
+                    .to_owned()),
             },
             ["workload", _, ..] | ["warnings", _] => Ok(()),
             ["warnings", ..] => {

@@ -2,10 +2,12 @@
 
 use glomers_check::{Finding, Validity, Value};
 
+use super::outage;
 use super::perf::Latencies;
 use super::results::{Results, add_entry};
 use super::warnings::WarningKind;
-use crate::plan::expectation::{Expectation, Figure, quantile};
+use crate::plan::expectation::{Expectation, Figure, LONGEST_OUTAGE, SERVICE_MESSAGES, quantile};
+use crate::text::count;
 
 /// The key of the warnings in the results. The metric `warnings.KIND` counts those of one kind.
 const WARNINGS: &str = "warnings";
@@ -121,8 +123,13 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
     let warning = kind
         .and_then(|kind| warnings_of_kind(results, WarningKind::named(kind)?).next())
         .and_then(|warning| warning.get("sentence")?.as_str());
-    let sentence = match (judgement.figure, kind, warning) {
-        (_, _, Some(warning)) => format!("{warning} Expected {expectation}."),
+    let (outage, operations) = outage::describe(results).filter(|_| path == LONGEST_OUTAGE).unzip();
+    let sentence = match (judgement.figure, kind, warning.or(outage.as_deref())) {
+        (_, _, Some(problem)) => format!("{problem} Expected {expectation}."),
+        (Some(value), ..) if path == SERVICE_MESSAGES => format!(
+            "The nodes sent {} to the built-in services. Expected {expectation}.",
+            count(value as u64, "message")
+        ),
         (Some(value), ..) => {
             format!("Expected {expectation}, but it was {}.", rounded(value, expectation))
         }
@@ -135,7 +142,8 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
             deepest(results, path).join(", ")
         ),
     };
-    let mut finding = Finding::of(format!("limit: {expectation}"), sentence, []);
+    let mut finding =
+        Finding::of(format!("limit: {expectation}"), sentence, operations.unwrap_or_default());
     finding.limit = Some(expectation.to_string());
     // The results list the values that took longest to become visible. Name the slowest.
     let is_about_values = path.iter().any(|part| part == "stable-latencies");

@@ -238,7 +238,7 @@ pub(crate) fn of_lateness(
         return None;
     }
     let judges_latency =
-        plan.expectations.iter().any(|expectation| expectation.figure().is_duration());
+        plan.expectations.iter().any(|expectation| expectation.figure().is_latency());
     let wanted = (plan.rate_hz * plan.time_limit.as_secs_f64()) as u64;
     let is_scripted = plan.operations.is_some();
     let consequence = match invoked {

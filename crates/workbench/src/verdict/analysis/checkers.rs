@@ -5,6 +5,7 @@ use glomers_check::{
 };
 use glomers_node::Time;
 
+use super::super::outage::Outages;
 use super::super::overlap::Overlap;
 use super::super::perf::Perf;
 use super::super::phase::Phase;
@@ -54,6 +55,7 @@ pub(super) struct Observers {
     pub(super) successes: Successes,
     /// The number of invoked operations, including those that send no request.
     pub(super) invoked: u64,
+    pub(super) outages: Option<Outages>,
     pub(super) overlap: Overlap,
     pub(super) recovery: Recovery,
     pub(super) visibility: Visibility,
@@ -73,6 +75,7 @@ impl Checkers {
                 perf: Perf::default(),
                 successes: Successes::default(),
                 invoked: 0,
+                outages: Outages::new(plan),
                 overlap: Overlap::default(),
                 recovery: Recovery::new(plan),
                 visibility: Visibility::new(plan),
@@ -82,12 +85,15 @@ impl Checkers {
     }
 
     pub(super) fn observe(&mut self, operation: &Operation) {
-        let Observers { phase, perf, successes, invoked, overlap, recovery, visibility } =
+        let Observers { phase, perf, successes, invoked, outages, overlap, recovery, visibility } =
             &mut self.observers;
         phase.observe(operation);
         perf.observe(operation);
         successes.observe(operation);
         *invoked += u64::from(operation.is_client() && operation.is_invoke());
+        if let Some(outages) = outages {
+            outages.observe(operation, phase);
+        }
         overlap.observe(operation);
         recovery.observe(operation, phase);
         visibility.observe(operation, phase);

@@ -5,11 +5,12 @@ use glomers_world::Traffic;
 
 use super::checkers::{Checked, Observers};
 use super::{Analysis, Location};
+use crate::plan::expectation::SERVICE_MESSAGES;
 use crate::run::{CheckedPlan, Ending};
 use crate::text;
 use crate::verdict::cut_short::{metrics_so_far, verdict_so_far};
 use crate::verdict::findings::{Combined, MAX_SENTENCE_BYTES, bounded};
-use crate::verdict::results::{Results, bound_errors, network};
+use crate::verdict::results::{Results, add_entry, bound_errors, network};
 use crate::verdict::run_facts::{OperationCounts, RunFacts};
 use crate::verdict::warnings::{self, Warning, WarningKind};
 use crate::verdict::{last_errors, nodes, overload, properties, servers};
@@ -45,7 +46,15 @@ impl Analysis {
             Location::Thread(thread) => thread.finish(),
         };
         let (mut parts, observers) = Parts::judge(checked, &plan, mode, &ending, &traffic, facts);
-        let entries = parts.entries(is_strict, network(facts.network, observers.invoked));
+        let mut net = network(facts.network, observers.invoked);
+        if plan.expectations.iter().any(|limit| limit.figure().path() == SERVICE_MESSAGES) {
+            let [_, key, count] = SERVICE_MESSAGES;
+            add_entry(&mut net, key, Value::record([(count, Value::from(traffic.to_services))]));
+        }
+        if let Some(outages) = &observers.outages {
+            outages.add_to(&mut parts.availability.results);
+        }
+        let entries = parts.entries(is_strict, net);
         parts.drop_consequences(&counts);
         let Combined { tally, mut findings, failure, mut doubts, mut warnings } =
             parts.combine(is_early || (is_strict && counts.invoked == 0));

@@ -60,9 +60,11 @@ pub(super) fn trace_hash(report: &Report) -> Option<Row> {
 
 /// Each metric that has a target, in words.
 pub(crate) fn targets(report: &Report) -> Vec<String> {
-    // A target on warnings is a requirement, not a metric. Its finding explains a miss.
+    // A target on warnings or services is a requirement. Its finding explains a miss.
     let judgements = report.conclusion.expectations.iter();
-    let judgements = judgements.filter(|judgement| !judgement.expectation.starts_with("warnings."));
+    let judgements = judgements.filter(|judgement| {
+        !["warnings.", "net.services."].iter().any(|path| judgement.expectation.starts_with(path))
+    });
     let target = judgements.map(|judgement| {
         let expectation = judgement.expectation.as_str();
         let (path, limit) = expectation.split_at(expectation.find(['<', '>', '=']).unwrap_or(0));
@@ -85,6 +87,7 @@ pub(crate) fn in_words(path: &str, value: Option<f64>) -> String {
         "stable-latency.max" => format!("{value:.0} ms maximum time to reach every node"),
         "latency.p50" => format!("{} ms median latency", milliseconds(value)),
         "latency.max" => format!("{} ms maximum latency", milliseconds(value)),
+        "availability.longest-outage" => format!("{:.1} s longest outage", value / 1e3),
         "availability.ok-fraction" => {
             // Rounding down keeps a single failure from reading as 100%.
             format!("{}% of the operations succeeded", (value * 1e3).floor() / 10.0)
