@@ -104,8 +104,7 @@ fn a_python_node_finds_its_files_after_a_kill() {
     assert_eq!(headline_kind(&sandbox), "lost");
 }
 
-/// A node whose counter wraps violates its own assertion. Glomers notices immediately in virtual
-/// time, and when the node exits in real time.
+/// A node whose counter wraps violates its own assertion. Glomers notices under either clock.
 fn assert_own_assertion_is_reported(program: &Path) {
     let broken = "violated one of its assertions: \"the counter grows\" was false at ";
     for options in ["--time-limit 1", "--time-limit 1 --fail-fast --virtual"] {

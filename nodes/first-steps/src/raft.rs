@@ -11,7 +11,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::{
-    ErrorCode, Json, Node, NodeId, Notify, Router, RpcError, Storage, Time, messages,
+    ErrorCode, Json, Node, NodeId, Notify, Router, RpcError, Storage, Time, assert_same, json,
+    messages,
 };
 use serde::{Deserialize, Serialize};
 
@@ -82,7 +83,8 @@ struct Entry {
     command: Command,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[serde(rename_all = "lowercase")]
 enum Role {
     #[default]
     Follower,
@@ -126,6 +128,8 @@ impl State {
         self.commit_index = index.max(self.commit_index);
         while self.answers.len() < self.commit_index {
             let entry = &self.log[self.answers.len()];
+            let index = self.answers.len() + 1;
+            assert_same!(index, entry.term, "all nodes commit the same entry at an index");
             self.answers.push(apply(&mut self.registers, &entry.command));
         }
     }
@@ -188,6 +192,7 @@ impl Raft {
         let state = Rc::new(RefCell::new(restore(node.storage())));
         let server = Self { node, state, changed: Rc::default() };
         server.state.borrow_mut().election_due = server.random_timeout();
+        server.take_role(&mut server.state.borrow_mut(), Role::Follower, None);
         server.node.spawn(server.clone().watch_for_elections());
         Router::new(server)
             .on(Self::read)
@@ -204,10 +209,15 @@ impl Raft {
         let mut state = self.state.borrow_mut();
         if term > state.current_term {
             (state.current_term, state.voted_for) = (term, None);
-            (state.role, state.leader_id) = (Role::Follower, None);
+            self.take_role(&mut state, Role::Follower, None);
             save(self.node.storage(), &[Change::Vote { current_term: term, voted_for: None }]);
             self.changed.notify();
         }
+    }
+
+    fn take_role(&self, state: &mut State, role: Role, leader_id: Option<NodeId>) {
+        (state.role, state.leader_id) = (role, leader_id);
+        self.node.show(&json!({"term": state.current_term, "role": role}));
     }
 
     /// Randomized, so that split votes are rare (section 5.2).
@@ -235,7 +245,7 @@ impl Raft {
             let mut state = self.state.borrow_mut();
             state.current_term += 1;
             state.voted_for = Some(own_id.clone());
-            (state.role, state.leader_id) = (Role::Candidate, None);
+            self.take_role(&mut state, Role::Candidate, None);
             let vote = Change::Vote {
                 current_term: state.current_term,
                 voted_for: state.voted_for.clone(),
@@ -292,7 +302,8 @@ impl Raft {
         if state.role != Role::Candidate || state.current_term != term {
             return;
         }
-        (state.role, state.leader_id) = (Role::Leader, Some(self.node.id().clone()));
+        assert_same!(term, self.node.id(), "a term has one leader");
+        self.take_role(&mut state, Role::Leader, Some(self.node.id().clone()));
         let next_index = state.log.len() + 1;
         state.next_index =
             self.node.peers().iter().map(|peer| (peer.clone(), next_index)).collect();
@@ -370,7 +381,7 @@ impl Raft {
             return Ok(AppendEntriesOk { term, success: false });
         }
         // This term has a leader, so any other candidate has lost.
-        (state.role, state.leader_id) = (Role::Follower, Some(request.leader_id));
+        self.take_role(&mut state, Role::Follower, Some(request.leader_id));
         state.election_due = self.random_timeout();
         if state.term_at(request.prev_log_index) != Some(request.prev_log_term) {
             return Ok(AppendEntriesOk { term, success: false });

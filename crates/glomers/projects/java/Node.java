@@ -1,8 +1,10 @@
 import java.io.BufferedReader;
+import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -48,6 +50,7 @@ final class Node {
     private final String reportPath = System.getenv("ANTITHESIS_SDK_LOCAL_OUTPUT");
     private final Map<String, String> reported = new HashMap<>();
     private FileOutputStream reportFile;
+    private final String dataDirectory = System.getenv("GLOMERS_DATA_DIR");
     private volatile String id;
     private volatile List<String> nodeIds;
 
@@ -103,6 +106,33 @@ final class Node {
         content.put("key", key);
         content.put("value", value);
         report("glomers_same", content);
+    }
+
+    /** Appends a record to the node's file, and returns once it is on disk. Under Maelstrom, nothing is stored. */
+    void save(Map<String, ?> record) {
+        if (dataDirectory == null) return;
+        try (FileOutputStream file = new FileOutputStream(new File(dataDirectory, "records.jsonl"), true)) {
+            file.write(Json.write(record).concat("\n").getBytes(StandardCharsets.UTF_8));
+            file.getFD().sync();
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+
+    /** Returns the records that were saved before the restart, oldest first. Call it before the first `save`. */
+    List<Map<String, Object>> load() {
+        if (dataDirectory == null) return List.of();
+        try (RandomAccessFile file = new RandomAccessFile(new File(dataDirectory, "records.jsonl"), "rw")) {
+            byte[] data = new byte[(int) file.length()];
+            file.readFully(data);
+            // A kill in the middle of a write can leave an incomplete last line.
+            int end = data.length;
+            while (end > 0 && data[end - 1] != '\n') end--;
+            file.setLength(end);
+            return new String(data, 0, end, StandardCharsets.UTF_8).lines().map(line -> map(Json.read(line))).toList();
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
     }
 
     /** Handles messages until stdin closes. Calls `start` once the node knows its ID and its peers. */

@@ -5,6 +5,7 @@ import json
 import os
 import sys
 import traceback
+from pathlib import Path
 
 TIMEOUT, NOT_SUPPORTED, TEMPORARILY_UNAVAILABLE, CRASH = 0, 10, 11, 13
 KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 20, 22
@@ -23,6 +24,8 @@ class Node:
         self.id, self.node_ids, self.peers = None, [], []
         self._handlers, self._replies, self._tasks, self._last_id = {}, {}, set(), 0
         self._report_path, self._report_file, self._reported = os.environ.get("ANTITHESIS_SDK_LOCAL_OUTPUT"), None, {}
+        directory = os.environ.get("GLOMERS_DATA_DIR")
+        self._records = Path(directory, "records.jsonl") if directory else None
 
     def on(self, request_type):
         """Registers the handler for a message type. Its return value becomes the body of the reply."""
@@ -62,6 +65,24 @@ class Node:
     def assert_same(self, key, value, message):
         """Makes the run invalid if any node, in any of its starts, reports another value for this key and message."""
         self._report("glomers_same", {"message": message, "key": key, "value": value})
+
+    def save(self, record):
+        """Appends a record to the node's file, and returns once it is on disk. Under Maelstrom, nothing is stored."""
+        if self._records:
+            with self._records.open("ab", buffering=0) as file:
+                file.write(json.dumps(record).encode() + b"\n")
+                os.fsync(file.fileno())
+
+    def load(self):
+        """Returns the records that were saved before the restart, oldest first. Call it before the first `save`."""
+        if not (self._records and self._records.exists()):
+            return []
+        data = self._records.read_bytes()
+        # A kill in the middle of a write can leave an incomplete last line.
+        end = data.rfind(b"\n") + 1
+        if end < len(data):
+            os.truncate(self._records, end)
+        return [json.loads(line) for line in data[:end].splitlines()]
 
     def run(self, start=lambda: None):
         """Handles messages until stdin closes. Calls `start` once the node knows its ID and its peers."""

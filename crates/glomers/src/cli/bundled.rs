@@ -22,7 +22,7 @@ pub(crate) fn directory() -> Option<PathBuf> {
 /// Whether a program, by its absolute path, is one of the bundled nodes in a directory.
 pub(crate) fn is_one(program: &Path, directory: &Path) -> bool {
     let directory = system::canonical(directory).unwrap_or_else(|_| directory.to_owned());
-    challenges::ALL.iter().any(|challenge| program == directory.join(challenge.node))
+    challenges::course().any(|challenge| program == directory.join(challenge.node))
 }
 
 /// A program with other arguments. A built-in node keeps the two that select it.

@@ -1,11 +1,15 @@
-//! The Gossip Glomers challenges: the official command of each, its targets, and the bundled node
-//! that solves it.
+//! The challenges: the official command of each, its targets, and the bundled node that solves it.
+//! [`ALL`] has those of Gossip Glomers, and [`CONSENSUS`] three more.
 
 mod advice;
+mod consensus;
+mod ideas;
 
 use std::time::Duration;
 
 pub use advice::Advice;
+use consensus::SCRIPTS;
+pub use consensus::{CONSENSUS, Sweep};
 
 /// A challenge.
 #[derive(Debug)]
@@ -58,6 +62,26 @@ impl Challenge {
         ALL.iter().skip_while(|other| other.number != self.number).nth(1)
     }
 
+    /// Like [`next`](Self::next), but continues through the whole [`course`].
+    pub(crate) fn next_in_course(&self) -> Option<&'static Self> {
+        course().skip_while(|other| other.number != self.number).nth(1)
+    }
+
+    /// Whether it is part of Gossip Glomers.
+    pub fn is_official(&self) -> bool {
+        ALL.iter().any(|official| official.number == self.number)
+    }
+
+    /// The sweep that a program must pass after the challenge's runs, if there is one.
+    pub fn sweep(&self) -> Option<&'static Sweep> {
+        (self.number == "7c").then_some(&consensus::ADVERSARY)
+    }
+
+    /// The idea that it teaches, as Markdown. It gives away the solution.
+    pub(crate) fn idea(&self) -> Option<&'static str> {
+        ideas::ALL.iter().find(|(number, _)| *number == self.number).map(|(_, idea)| *idea)
+    }
+
     /// The workload of its runs. One program can solve all challenges of a workload.
     pub fn workload(&self) -> &'static str {
         self.runs[0].workload()
@@ -73,6 +97,12 @@ impl Run {
     /// Its workload.
     pub fn workload(&self) -> &'static str {
         self.options.split_whitespace().nth(1).unwrap_or_default()
+    }
+
+    /// The text of its fault script, if it has one.
+    pub(crate) fn script(&self) -> Option<&'static str> {
+        let (_, name) = self.settings().find(|(option, _)| *option == "nemesis-script")?;
+        script(name)
     }
 
     /// Its other options, each as name and value.
@@ -105,7 +135,7 @@ const BROADCAST_UNDER_PARTITIONS: Run = Run {
 /// never share a write satisfy both.
 const REPLICATION: &[&str] = &["warnings.no-replication=0", "warnings.writes-not-read=0"];
 
-/// Every challenge, in the official order.
+/// Every challenge of Gossip Glomers, in the official order.
 pub const ALL: &[Challenge] = &[
     Challenge {
         number: "1",
@@ -296,9 +326,19 @@ pub const ALL: &[Challenge] = &[
     },
 ];
 
+/// Every challenge in order: the official ones, and then those on consensus.
+pub fn course() -> impl Iterator<Item = &'static Challenge> + Clone {
+    ALL.iter().chain(CONSENSUS)
+}
+
 /// Finds a challenge by its number.
 pub fn find(number: &str) -> Option<&'static Challenge> {
-    ALL.iter().find(|challenge| challenge.number == number)
+    course().find(|challenge| challenge.number == number)
+}
+
+/// The text of the built-in fault script with this name, such as `builtin:kills`.
+pub(crate) fn script(name: &str) -> Option<&'static str> {
+    SCRIPTS.iter().find(|script| script.name == name).map(|script| script.text)
 }
 
 /// A bundled node and its workload.

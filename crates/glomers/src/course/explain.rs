@@ -46,7 +46,7 @@ pub fn workload(name: &str) -> Option<String> {
     let workload = workloads::find(name)?;
     let mut page = wrap::markdown(&doc::workload_section(workload)) + "\n";
     let mut challenges =
-        challenges::ALL.iter().filter(|challenge| challenge.workload() == name).peekable();
+        challenges::course().filter(|challenge| challenge.workload() == name).peekable();
     if challenges.peek().is_some() {
         page.push_str("\nChallenges with this workload:\n\n");
     }

@@ -138,18 +138,24 @@ impl Project<'_> {
     /// Writes the project, with a solution to the challenge, into a new or empty directory.
     ///
     /// # Errors
-    /// If the directory is not empty, or can't be written.
+    /// If the directory is not empty or can't be written, or if the challenge has no solution in
+    /// the project's language.
     pub fn write(&self, directory: &Path) -> Result<(), ProjectError> {
-        self.write_files(directory, true)
+        let node = nodes::for_workload(self.challenge.workload());
+        let solution = node.solution(self.language).ok_or_else(|| ProjectError::Write {
+            path: directory.join(self.node_file()),
+            source: io::Error::new(io::ErrorKind::Unsupported, "this language has no solution"),
+        })?;
+        self.write_files(directory, Some(solution))
     }
 
     /// Writes the project with a skeleton, which has a stub handler for each request. Its test
     /// fails until the handlers are written.
     ///
     /// # Errors
-    /// Same as [`Project::write`].
+    /// If the directory is not empty, or can't be written.
     pub fn write_unsolved(&self, directory: &Path) -> Result<(), ProjectError> {
-        self.write_files(directory, false)
+        self.write_files(directory, None)
     }
 
     /// The path of the file with the node's handlers, relative to the project's directory.
@@ -157,8 +163,8 @@ impl Project<'_> {
         node_file(self.challenge, self.language)
     }
 
-    fn write_files(&self, directory: &Path, is_solved: bool) -> Result<(), ProjectError> {
-        write_all(directory, self.files(is_solved))?;
+    fn write_files(&self, directory: &Path, solution: Option<String>) -> Result<(), ProjectError> {
+        write_all(directory, self.files(solution))?;
         if let (Language::Rust, Some(Source::Clone(clone))) = (self.language, self.source) {
             let link = directory.join(CLONE);
             system::link(clone, &link)
@@ -167,12 +173,11 @@ impl Project<'_> {
         Ok(())
     }
 
-    fn files(&self, is_solved: bool) -> Vec<File> {
+    /// The project's files, with a skeleton if there is no `solution`.
+    fn files(&self, solution: Option<String>) -> Vec<File> {
+        let is_solved = solution.is_some();
         let node = nodes::for_workload(self.challenge.workload());
-        let text = match is_solved {
-            true => node.solution(self.language),
-            false => skeleton::text(self.challenge, node, self.language),
-        };
+        let text = solution.unwrap_or_else(|| skeleton::text(self.challenge, node, self.language));
         let main = File::new(node.file(self.language), text);
         let (mut files, recipes) = match self.language {
             Language::Rust => rust::files(self, node, main, is_solved),
@@ -189,6 +194,10 @@ impl Project<'_> {
             let package = include_str!("../../projects/javascript/package.json");
             files.push(File::new("package.json", package));
         }
+        if self.language == Language::Go && skeleton::needs_storage(self.challenge) {
+            let storage = include_str!("../../projects/skeletons/storage.go");
+            files.push(File::new("storage.go", storage));
+        }
         files.push(File::new("Makefile", makefile::text(self, &recipes, is_solved)));
         files.push(File::new(WORKFLOW, workflow::text(self)));
         files.push(File::new(
@@ -196,12 +205,6 @@ impl Project<'_> {
             format!("/store\n/build\n/target\n__pycache__\n/{CLONE}\n"),
         ));
         files
-    }
-
-    /// The batching interval of the broadcast node. 3e needs few messages, and the other challenges
-    /// need low latency.
-    fn interval_ms(&self) -> u32 {
-        if self.challenge.number == "3e" { 1000 } else { 50 }
     }
 
     /// If GitHub can't run the project's CI as written: a file to edit, and the text in it to
@@ -228,6 +231,23 @@ impl Project<'_> {
 /// project's directory.
 pub(crate) fn node_file(challenge: &Challenge, language: Language) -> String {
     nodes::for_workload(challenge.workload()).file(language)
+}
+
+/// Whether `glomers new` has a solution to this challenge in this language.
+pub(crate) fn has_solution(challenge: &Challenge, language: Language) -> bool {
+    nodes::for_workload(challenge.workload()).solution(language).is_some()
+}
+
+/// The arguments of a challenge's solution. Rust has them as constants instead.
+pub(crate) fn solution_arguments(challenge: &Challenge) -> Vec<String> {
+    let interval = (challenge.workload() == "broadcast").then(|| interval_ms(challenge));
+    interval.iter().map(u32::to_string).collect()
+}
+
+/// The batching interval of the broadcast node. 3e needs few messages, and the other challenges
+/// need low latency.
+fn interval_ms(challenge: &Challenge) -> u32 {
+    if challenge.number == "3e" { 1000 } else { 50 }
 }
 
 /// The path of the CI file, relative to the project's directory.

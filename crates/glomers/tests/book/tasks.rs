@@ -19,7 +19,7 @@ pub(crate) fn is_mark(comment: &str) -> bool {
 pub(crate) fn check(path: &Path) {
     let mut page = fs::read_to_string(path).expect("the page is there");
     let mut workload = "";
-    for challenge in challenges::ALL {
+    for challenge in challenges::course() {
         let number = challenge.number;
         let mark = format!("<!-- task {number} -->\n");
         let (before, rest) =

@@ -2,7 +2,9 @@
 //! challenge.
 
 mod ci;
+mod consensus;
 mod handlers;
+mod libraries;
 mod mistakes;
 
 use std::fs;
@@ -281,13 +283,13 @@ fn assert_built(path: &Path, text: &str) {
     );
 }
 
-/// The tests of `nodes/first-steps` build and run two of these projects, so that no second set of
+/// The tests of `nodes/first-steps` build and run three of these projects, so that no second set of
 /// crates is compiled here.
 #[test]
 fn in_rust() {
     let sandbox = Sandbox::new();
     let first_steps = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../nodes/first-steps");
-    for challenge in ["2", "3d"] {
+    for challenge in ["2", "3d", "7c"] {
         let project = new_project(&sandbox, "rust", challenge);
         let main = fs::read_to_string(project.join("src/main.rs")).expect("it has a program");
         assert_built(&first_steps.join("tests/projects").join(challenge).join("main.rs"), &main);
@@ -317,6 +319,9 @@ fn in_rust_unsolved() {
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../../nodes/first-steps/tests/projects");
     assert_built(&projects.join("3a/unsolved.rs"), &text);
     assert_built(&projects.join("3a/written.rs"), &written(&text, RUST));
+    sandbox.glomers("new 7c --unsolved").expect_code(0);
+    let text = fs::read_to_string(sandbox.path().join("7c/src/lin_kv.rs")).expect("it has a node");
+    assert_built(&projects.join("7c/unsolved.rs"), &text);
 }
 
 /// The types of messages that a node in Python has handlers for.
@@ -345,7 +350,7 @@ fn every_challenge_has_an_unsolved_project_with_a_handler_for_each_of_its_messag
         let is_there = program == "gofmt" || is_installed(program, "--version");
         (language, program, arguments, is_there)
     });
-    for challenge in challenges::ALL {
+    for challenge in challenges::course() {
         let number = challenge.number;
         for (language, program, arguments, is_there) in checks {
             let name = format!("{language}-{number}-unsolved");
@@ -362,12 +367,12 @@ fn every_challenge_has_an_unsolved_project_with_a_handler_for_each_of_its_messag
                 assert!(output.status.success() && said.is_empty(), "{name}: {said}");
             }
         }
-        let solved = new_project(&sandbox, "python", number);
+        let mut asked = match challenge.is_official() {
+            true => handlers(&new_project(&sandbox, "python", number)),
+            false => ["read", "write", "cas"].map(str::to_owned).to_vec(),
+        };
         // Messages between nodes are part of the solution.
-        let asked: Vec<String> = handlers(&solved)
-            .into_iter()
-            .filter(|name| name != "gossip" && name != "replicate")
-            .collect();
+        asked.retain(|name| name != "gossip" && name != "replicate");
         let mut found = handlers(&sandbox.path().join(format!("python-{number}-unsolved")));
         found.sort_by_key(|name| asked.iter().position(|other| other == name));
         assert_eq!(found, asked, "{number}");

@@ -23,6 +23,7 @@ use super::sources::Sources;
 use super::values;
 use super::workload::WorkloadArguments;
 use crate::cli::error::CliError;
+use crate::course::challenges;
 use crate::platform::system::HAS_PROCESSES;
 
 /// Turns off the default faults of a sweep.
@@ -301,7 +302,10 @@ impl PlanArguments {
 }
 
 fn read_script(path: &Path) -> Result<FaultScript, CliError> {
-    Ok(FaultScript::new(read("--nemesis-script", path)?))
+    match path.to_str().and_then(challenges::script) {
+        Some(text) => Ok(FaultScript::new(text)),
+        None => Ok(FaultScript::new(read("--nemesis-script", path)?)),
+    }
 }
 
 fn fault_names() -> impl Iterator<Item = &'static str> {

@@ -7,16 +7,19 @@ mod next;
 mod official;
 mod page;
 mod score;
+mod sweep;
 mod table;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use glomers_check::Mode;
 use serde_json::Value;
 
 pub(super) use self::demo::DemoArguments;
 pub(super) use self::official::OfficialArguments;
+use self::sweep::{SweepResult, Swept};
 use self::table::Outcome;
 use super::test;
 use crate::cli::args::program::{self, NodeArguments};
@@ -26,6 +29,7 @@ use crate::cli::args::{ConfigArguments, NoiseArguments, Sources, plan, values, w
 use crate::cli::bundled;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
+use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
@@ -37,7 +41,7 @@ use crate::text::shell;
 /// The options of `glomers challenge`.
 #[derive(Debug, Args)]
 pub(crate) struct ChallengeArguments {
-    /// A challenge, such as 3d, or `all`. Omit it to list your progress.
+    /// A challenge, such as 3d, or `all` for those of Gossip Glomers. Omit it to list your progress.
     number: Option<String>,
 
     /// The program that every node runs; short for --bin.
@@ -134,6 +138,8 @@ impl TableFormat {
 struct Task<'a> {
     title: &'a str,
     options: String,
+    /// The options of the sweep that follows the challenge's runs.
+    sweep_options: Option<String>,
     /// Overrides the time limit in `options`.
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
@@ -147,7 +153,8 @@ struct Task<'a> {
 impl ChallengeArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         let chosen: Vec<&Challenge> = match self.number.as_deref() {
-            None | Some("all") => challenges::ALL.iter().collect(),
+            None => challenges::course().collect(),
+            Some("all") => challenges::ALL.iter().collect(),
             Some(number) => vec![words::challenge(number)?],
         };
         if self.number.is_none() || self.explain || self.hint.is_some() {
@@ -172,7 +179,7 @@ impl ChallengeArguments {
             }
             sources.warn_unused(&["nodes"], "with a program of your own");
         }
-        if !self.common.is_virtual {
+        if !self.common.is_virtual && chosen.iter().all(|challenge| challenge.sweep().is_none()) {
             sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
         }
         let RunLimitArguments { message_limit, cpu_limit } = self.limits;
@@ -183,9 +190,11 @@ impl ChallengeArguments {
         let mut tasks = Vec::new();
         for challenge in &chosen {
             let program = self.program(challenge)?;
+            let sweep = challenge.sweep().map(|sweep| override_options(sweep.options, &overrides));
             tasks.extend(challenge.runs.iter().map(|run| Task {
                 title: challenge.number,
                 options: override_options(run.options, &overrides),
+                sweep_options: sweep.clone(),
                 time_limit: self.time_limit,
                 targets: run.targets,
                 figures: run.figures,
@@ -207,7 +216,7 @@ impl ChallengeArguments {
         let is_chosen = |(challenge, _): &(&Challenge, _)| {
             chosen.iter().any(|other| other.number == challenge.number)
         };
-        let described = challenges::ALL.iter().zip(&standings).filter(is_chosen);
+        let described = challenges::course().zip(&standings).filter(is_chosen);
         let text = match (self.hint, chosen) {
             _ if self.common.format == TableFormat::Json => {
                 let entries =
@@ -262,7 +271,7 @@ fn override_options(options: &str, overrides: &[(&str, Option<String>)]) -> Stri
 
 /// The page of `glomers challenge NUMBER --explain`.
 pub(super) fn explanation(challenge: &Challenge, store: &Path) -> String {
-    let mut standings = challenges::ALL.iter().zip(standings(store, None));
+    let mut standings = challenges::course().zip(standings(store, None));
     let found = standings.find(|(other, _)| other.number == challenge.number);
     page::explanation(challenge, &found.expect("every challenge has a standing").1)
 }
@@ -302,7 +311,21 @@ impl CommonArguments {
                     break;
                 }
             }
-            let text = Outcome { runs: &runs, is_single }.to_text(detail, format.columns());
+            let mut swept = None;
+            if runs.iter().all(|(_, report)| verdict::exit_status(report) == ExitStatus::Valid) {
+                match self.run_sweep(&tasks[0], &runs[0].1.directory)? {
+                    Some(Swept::Passed(summary)) => swept = Some(summary),
+                    Some(Swept::Failed(report)) => {
+                        results.add(tasks[0].title, &report);
+                        format.print_map(&report.conclusion.results)?;
+                        status = status.worst(verdict::exit_status(&report));
+                        runs.push((&tasks[0], *report));
+                    }
+                    None => {}
+                }
+            }
+            let text = Outcome { runs: &runs, swept: swept.as_deref(), is_single }
+                .to_text(detail, format.columns());
             format.print_prose(&if is_single { text } else { text + "\n" })?;
             if is_interrupted(status) {
                 break;
@@ -332,10 +355,50 @@ impl CommonArguments {
         test::run_on_terminal(&request, self.noise.quiet)
     }
 
+    /// Runs the sweep of a task's challenge, if it has one, and records the result in `directory`,
+    /// which is that of the task's run.
+    fn run_sweep(&self, task: &Task<'_>, directory: &Path) -> Result<Option<Swept>, CliError> {
+        let sweep = task.challenge.and_then(Challenge::sweep);
+        let Some((sweep, options)) = sweep.zip(task.sweep_options.as_deref()) else {
+            return Ok(None);
+        };
+        let plan = plan::official(options, &[], task.time_limit, sweep.seeds.start)?;
+        let seeds = ["--seeds".to_owned(), format!("{:?}", sweep.seeds)];
+        let settings = Settings {
+            program: task.program.clone(),
+            mode: Mode::Strict,
+            store: self.store.path.clone(),
+            argv: self.equivalent("sweep", options, task, seeds),
+        };
+        if self.noise.verbose {
+            let line = format!("{}: {}\n", task.title, shell::command_line(&settings.argv));
+            self.format.of_test().print_prose(&line)?;
+        }
+        let swept = sweep::run(sweep, &plan, &settings, self.noise.quiet)?;
+        SweepResult::of(&swept).write(directory)?;
+        Ok(Some(swept))
+    }
+
     /// The `glomers test` command that performs the same run, for the user to paste.
     fn equivalent_test(&self, task: &Task<'_>, seed: u64) -> Vec<String> {
-        let mut words = vec![shell::program(), "test".to_owned()];
-        words.extend(task.options.split_whitespace().map(str::to_owned));
+        let mut words = Vec::from_iter(self.is_virtual.then(|| "--virtual".to_owned()));
+        for target in task.targets {
+            words.extend(["--expect".to_owned(), (*target).to_owned()]);
+        }
+        words.extend(["--seed".to_owned(), seed.to_string()]);
+        self.equivalent("test", &task.options, task, words)
+    }
+
+    /// A command with these options and `more`, on the program of a task.
+    fn equivalent(
+        &self,
+        command: &str,
+        options: &str,
+        task: &Task<'_>,
+        more: impl IntoIterator<Item = String>,
+    ) -> Vec<String> {
+        let mut words = vec![shell::program(), command.to_owned()];
+        words.extend(options.split_whitespace().map(str::to_owned));
         if let Some(limit) = task.time_limit {
             let option = ["--time-limit".to_owned(), limit.as_secs_f64().to_string()];
             words = shell::with_options(&words, &["--time-limit"], option);
@@ -343,11 +406,7 @@ impl CommonArguments {
         let program = shell::relative(&task.program.program);
         words.extend(["--bin".to_owned(), Path::new(".").join(program).display().to_string()]);
         words.extend(["--store".to_owned(), self.store.path.display().to_string()]);
-        words.extend(self.is_virtual.then(|| "--virtual".to_owned()));
-        for target in task.targets {
-            words.extend(["--expect".to_owned(), (*target).to_owned()]);
-        }
-        words.extend(["--seed".to_owned(), seed.to_string()]);
+        words.extend(more);
         words.extend((!task.program.arguments.is_empty()).then(|| "--".to_owned()));
         words.extend(task.program.arguments.iter().cloned());
         words

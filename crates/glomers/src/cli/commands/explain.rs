@@ -58,7 +58,7 @@ fn topics() -> Vec<PossibleValue> {
         }
     }
     // `3` is accepted so that the error can list 3a to 3e.
-    let numbers = challenges::ALL.iter().flat_map(|it| [it.number, &it.number[..1]]);
+    let numbers = challenges::course().flat_map(|it| [it.number, &it.number[..1]]);
     let hidden = numbers.map(|number| PossibleValue::new(number).hide(true));
     names.into_iter().map(PossibleValue::new).chain(hidden).collect()
 }

@@ -12,7 +12,7 @@ use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::course::challenges::{self, Challenge};
 use crate::course::new::cluster::{EXAMPLES, Example};
-use crate::course::new::{Language, Project, Source, WORKFLOW, package_name};
+use crate::course::new::{Language, Project, Source, WORKFLOW, has_solution, package_name};
 use crate::text::shell;
 
 /// The options of `glomers new`.
@@ -67,6 +67,16 @@ impl NewArguments {
             Some(number) => words::challenge(number)?,
             None => words::challenge_of_folder(&name).unwrap_or(&challenges::ALL[0]),
         };
+        if !self.unsolved && !has_solution(challenge, self.language) {
+            let command = format!("new {} -c {}", shell::path(&self.directory), challenge.number);
+            return Err(CliError::Arguments(format!(
+                "challenge {} has solutions only in Rust and Python. Create one of those, or a \
+                 skeleton:\n  {}\n  {}",
+                challenge.number,
+                shell::own(&format!("{command} --language python")),
+                shell::own(&format!("{command} --language {} --unsolved", self.language.name())),
+            )));
+        }
         let source = self.source()?;
         let recorded = Source::recorded();
         let known = source.iter().chain(&recorded);

@@ -8,6 +8,7 @@ mod broadcast;
 mod echo;
 mod g_counter;
 mod kafka;
+mod lin_kv;
 mod txn;
 mod unique_ids;
 
@@ -19,6 +20,7 @@ pub(super) use self::broadcast::{
 pub(super) use self::echo::ECHO;
 pub(super) use self::g_counter::COUNTER;
 pub(super) use self::kafka::{LOG, LOG_EFFICIENT, LOG_SINGLE_NODE};
+pub(super) use self::lin_kv::{STORE, STORE_DURABLE, STORE_PARTITIONED};
 pub(super) use self::txn::{TRANSACTIONS, TRANSACTIONS_COMMITTED, TRANSACTIONS_SINGLE_NODE};
 pub(super) use self::unique_ids::UNIQUE_IDS;
 
@@ -57,14 +59,14 @@ mod tests {
     use glomers_workbench::workloads;
     use glomers_workbench::workloads::schema::Reply;
 
-    use super::super::ALL;
+    use super::super::course;
 
     /// The playground has half a screen for the task.
     const MAX_CHARACTERS: usize = 1200;
 
     #[test]
     fn every_example_is_a_message_of_the_workload() {
-        for challenge in ALL {
+        for challenge in course() {
             let workload =
                 workloads::find(challenge.runs[0].workload()).expect("a built-in workload");
             let lines: Vec<&str> = challenge.advice.messages.lines().collect();
@@ -96,19 +98,22 @@ mod tests {
 
     #[test]
     fn a_task_names_the_limits_of_its_run_and_is_short() {
-        for challenge in ALL {
+        for challenge in course() {
             let task = challenge.advice.task();
             assert!(task.len() < MAX_CHARACTERS, "{}: {} characters", challenge.number, task.len());
             let targets = challenge.runs.iter().flat_map(|run| run.targets);
             for target in targets.chain(challenge.goals()) {
-                let Some((_, limit)) = target.split_once('<') else {
-                    assert!(task.contains("replicate"), "{}: {target}", challenge.number);
+                let Some((_, limit)) = target.split_once(['<', '>']) else {
+                    let word = if target.contains("services") { "services" } else { "replicate" };
+                    let is_named = task.contains(word) || task.starts_with("As in 7");
+                    assert!(is_named, "{}: {target}", challenge.number);
                     continue;
                 };
                 let number = limit.trim_end_matches(char::is_alphabetic);
                 assert!(task.contains(&format!(" {number} ")), "{}: {target}", challenge.number);
             }
             assert!(challenge.advice.hints().len() >= 3, "{}", challenge.number);
+            assert!(challenge.idea().is_some(), "{}", challenge.number);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use glomers_workbench::regressions::FOLDER;
 
-use super::{Language, Project};
+use super::{Language, Project, solution_arguments};
 use crate::course::challenges::{self, Challenge};
 
 /// The start of the line that selects the challenge.
@@ -30,8 +30,9 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, is_solved: bool) ->
     let challenge = project.challenge;
     let Challenge { number, title, .. } = challenge;
     let mut node = format!("--bin {}", recipes.program);
-    if is_solved && challenge.workload() == "broadcast" && project.language != Language::Rust {
-        node = format!("{node} -- {}", project.interval_ms());
+    let arguments = solution_arguments(challenge);
+    if is_solved && !arguments.is_empty() && project.language != Language::Rust {
+        node = format!("{node} -- {}", arguments.join(" "));
     }
     let (needs, build) = match &recipes.build {
         Some(command) => (" build", format!("\nbuild:\n\t{command}\n")),
@@ -46,13 +47,14 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, is_solved: bool) ->
         }
         _ => ("", "", ""),
     };
-    let moving_on = match challenge.next().filter(|next| next.workload() == challenge.workload()) {
-        Some(Challenge { number, .. }) => format!(
-            "# To move on with the same node, edit this line or run `make test \
+    let moving_on =
+        match challenge.next_in_course().filter(|next| next.workload() == challenge.workload()) {
+            Some(Challenge { number, .. }) => format!(
+                "# To move on with the same node, edit this line or run `make test \
              CHALLENGE={number}`.\n"
-        ),
-        None => String::new(),
-    };
+            ),
+            None => String::new(),
+        };
     format!(
         "# Challenge {number}: {title}\n\
          #   make test   run the challenge in virtual time, with a fixed seed\n\

@@ -1,4 +1,4 @@
-//! The starter nodes: one for each workload of the challenges, in each language.
+//! The starter nodes: one for each workload of the challenges.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use clap::ValueEnum;
 
 use super::Language;
 
-/// A node that solves a challenge, in each language.
+/// A node that solves a challenge, in each language that has a solution.
 pub(super) struct Node {
     workload: &'static str,
     /// The name of its file. Java uses `class` instead.
@@ -16,10 +16,10 @@ pub(super) struct Node {
     /// The Rust type whose `router` builds the node.
     pub(super) server: &'static str,
     rust: &'static str,
-    go: &'static str,
+    go: Option<&'static str>,
     python: &'static str,
-    javascript: &'static str,
-    java: &'static str,
+    javascript: Option<&'static str>,
+    java: Option<&'static str>,
 }
 
 macro_rules! node {
@@ -30,21 +30,32 @@ macro_rules! node {
             class: $class,
             server: $server,
             rust: include_str!(concat!("../../../projects/rust/", $name, ".rs")),
-            go: include_str!(concat!("../../../projects/go/", $name, "/main.go")),
+            go: Some(include_str!(concat!("../../../projects/go/", $name, "/main.go"))),
             python: include_str!(concat!("../../../projects/python/", $name, ".py")),
-            javascript: include_str!(concat!("../../../projects/javascript/", $name, ".js")),
-            java: include_str!(concat!("../../../projects/java/", $class, ".java")),
+            javascript: Some(include_str!(concat!("../../../projects/javascript/", $name, ".js"))),
+            java: Some(include_str!(concat!("../../../projects/java/", $class, ".java"))),
         }
     };
 }
 
-const ALL: [Node; 6] = [
+const ALL: [Node; 7] = [
     node!("echo", "echo", "Echo", "Echo"),
     node!("unique-ids", "unique_ids", "UniqueIds", "UniqueIds"),
     node!("broadcast", "broadcast", "Broadcast", "Broadcast"),
     node!("g-counter", "g_counter", "Counter", "GCounter"),
     node!("kafka", "kafka", "Kafka", "Kafka"),
     node!("txn-rw-register", "txn", "Transactions", "Txn"),
+    Node {
+        workload: "lin-kv",
+        name: "lin_kv",
+        class: "LinKv",
+        server: "Raft",
+        rust: include_str!("../../../projects/rust/lin_kv.rs"),
+        go: None,
+        python: include_str!("../../../projects/python/lin_kv.py"),
+        javascript: None,
+        java: None,
+    },
 ];
 
 /// The node for a workload.
@@ -69,18 +80,18 @@ impl Node {
         }
     }
 
-    /// The text of that file.
-    pub(super) fn solution(&self, language: Language) -> String {
+    /// The text of that file, if there is a solution in this language.
+    pub(super) fn solution(&self, language: Language) -> Option<String> {
         match language {
             Language::Rust => {
                 // These marks delimit the parts that the book shows.
                 let is_kept = |line: &&str| !line.starts_with("// ANCHOR");
-                self.rust.lines().filter(is_kept).flat_map(|line| [line, "\n"]).collect()
+                Some(self.rust.lines().filter(is_kept).flat_map(|line| [line, "\n"]).collect())
             }
-            Language::Go => self.go.to_owned(),
-            Language::Python => self.python.to_owned(),
-            Language::JavaScript => self.javascript.to_owned(),
-            Language::Java => self.java.to_owned(),
+            Language::Go => self.go.map(str::to_owned),
+            Language::Python => Some(self.python.to_owned()),
+            Language::JavaScript => self.javascript.map(str::to_owned),
+            Language::Java => self.java.map(str::to_owned),
         }
     }
 }
@@ -93,7 +104,7 @@ pub(crate) fn is_unchanged_solution(program: &Path) -> bool {
         ALL.iter().any(|node| {
             Language::value_variants().iter().any(|&language| {
                 let text = fs::read_to_string(directory.join(node.file(language)));
-                text.is_ok_and(|text| text == node.solution(language))
+                text.is_ok_and(|text| Some(text) == node.solution(language))
             })
         })
     };

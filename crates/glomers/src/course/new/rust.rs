@@ -6,7 +6,7 @@ use std::fmt::Write;
 use glomers_workbench::regressions::FOLDER;
 
 use super::nodes::Node;
-use super::{CLONE, File, Project, Recipes, Revision, Source};
+use super::{CLONE, File, Project, Recipes, Revision, Source, interval_ms, skeleton};
 use crate::course::challenges::Run;
 
 pub(super) fn files(
@@ -50,13 +50,18 @@ fn manifest(project: &Project<'_>) -> String {
         ),
         _ => Default::default(),
     };
+    // Log entries and stored records are types of the learner's own.
+    let serde = match skeleton::needs_storage(project.challenge) {
+        true => "serde = { version = \"1\", features = [\"derive\"] }\n",
+        false => "",
+    };
     format!(
         "[package]\n\
          name = \"{}\"\n\
          version = \"0.1.0\"\n\
          edition = \"2024\"\n\n\
          {advice}[dependencies]\n\
-         glomers-node = {}\n\n\
+         glomers-node = {}\n{serde}\n\
          [dev-dependencies]\n\
          glomers-workbench = {}\n\n\
          # Keeps this package out of any enclosing workspace.\n\
@@ -82,7 +87,7 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
             "/// The batching interval. A longer interval means fewer messages and higher \
              latency.\n\
              const INTERVAL: Duration = Duration::from_millis({});\n\n",
-            project.interval_ms()
+            interval_ms(project.challenge)
         );
     }
     let mut text = format!(
@@ -106,7 +111,11 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
         project.challenge.title,
         names.join(", "),
     );
-    for Test { name, calls } in &tests {
+    for Test { name, calls, script } in &tests {
+        let script = script.map_or(String::new(), |script| {
+            let lines = script.lines().map(|line| format!("            {line}\n"));
+            format!("let faults = \"\n{}        \";\n        ", lines.collect::<String>())
+        });
         // Like rustfmt, put the calls on one line if they fit.
         let line = calls.replace("\n            ", "");
         let calls = match line.len() {
@@ -119,7 +128,7 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
             "\n    \
              #[test]\n    \
              fn {name}() {{\n        \
-             let simulation ={calls};\n        \
+             {script}let simulation ={calls};\n        \
              for outcome in simulation.sweep(seeds(1), start) {{\n            \
              outcome.assert_valid();\n        \
              }}\n    \
@@ -142,6 +151,7 @@ fn program(project: &Project<'_>, module: &str, server: &str, is_solved: bool) -
 struct Test {
     name: &'static str,
     calls: String,
+    script: Option<&'static str>,
 }
 
 impl Test {
@@ -163,6 +173,7 @@ impl Test {
                 "latency" => format!("latency({value}.0, LatencyDistribution::Constant)"),
                 "availability" => "availability(AvailabilityGoal::Total)".to_owned(),
                 "nemesis" => format!("nemesis(&[\"{value}\"], Duration::from_secs(10))"),
+                "nemesis-script" => "nemesis_script(faults)".to_owned(),
                 name => format!("setting(\"{name}\", \"{value}\")"),
             };
             let _ = write!(calls, "\n            .{call}");
@@ -170,10 +181,11 @@ impl Test {
         for target in run.targets {
             let _ = write!(calls, "\n            .expect(\"{target}\")");
         }
-        let has_partitions = run.options.contains("--nemesis");
-        Self {
-            name: if has_partitions { "tolerates_partitions" } else { "solves_the_challenge" },
-            calls,
-        }
+        let name = match run.script() {
+            Some(script) if script.contains("kill") => "tolerates_kills",
+            _ if run.options.contains("--nemesis") => "tolerates_partitions",
+            _ => "solves_the_challenge",
+        };
+        Self { name, calls, script: run.script() }
     }
 }

@@ -14,7 +14,8 @@ use crate::text::wrap;
 const RUST_COLUMNS: usize = 100;
 
 /// Requests that clients send only with options that no challenge uses, as (workload, name).
-const NOT_SENT: [(&str, &str); 2] = [("kafka", "subscribe"), ("kafka", "txn")];
+const NOT_SENT: [(&str, &str); 3] =
+    [("kafka", "subscribe"), ("kafka", "txn"), ("lin-kv", "delete")];
 
 /// The key-value services that the challenges use, as (workload, service).
 const SERVICES: [(&str, &str); 2] = [("g-counter", "seq-kv"), ("kafka", "lin-kv")];
@@ -34,6 +35,11 @@ pub(super) fn text(challenge: &Challenge, node: &Node, language: Language) -> St
         Language::Java => Java { skeleton }.render(),
     };
     text.expect("the templates are infallible") + "\n"
+}
+
+/// Whether the challenges of this one's workload end with nodes that are killed.
+pub(super) fn needs_storage(challenge: &Challenge) -> bool {
+    challenge.workload() == "lin-kv"
 }
 
 macro_rules! templates {
@@ -79,6 +85,11 @@ impl Skeleton<'_> {
     /// Whether this workload's challenges need messages to other nodes or to a service.
     fn needs_peers(&self) -> bool {
         !["echo", "unique-ids"].contains(&self.challenge.workload())
+    }
+
+    /// Whether this workload's challenges need consensus, and therefore storage and assertions.
+    fn needs_consensus(&self) -> bool {
+        needs_storage(self.challenge)
     }
 
     /// The key-value service that this workload's challenges use, if there is one.

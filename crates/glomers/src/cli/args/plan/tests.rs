@@ -32,7 +32,7 @@ fn plan(line: &str) -> Plan {
 
 #[test]
 fn the_options_of_a_challenge_give_the_same_plan_on_every_path() {
-    for challenge in challenges::ALL {
+    for challenge in challenges::course() {
         let run = &challenge.runs[0];
         let official = official(run.options, run.targets, None, 7).expect("it is valid");
         assert_eq!(official.into_plan(), plan(&format!("test {} --bin x", challenge.number)));

@@ -9,7 +9,7 @@ use crate::course::challenges::Challenge;
 
 /// The challenge of a number, in either case.
 pub(super) fn numbered(text: &str) -> Option<&'static Challenge> {
-    challenges::ALL.iter().find(|challenge| challenge.number.eq_ignore_ascii_case(text))
+    challenges::course().find(|challenge| challenge.number.eq_ignore_ascii_case(text))
 }
 
 /// The workload of a name, in any case and with `_` for `-`.
@@ -25,7 +25,7 @@ pub(super) fn alike(text: &str) -> Option<&'static str> {
 
 /// The challenges of a workload.
 pub(super) fn challenges_of(workload: &str) -> Vec<&'static Challenge> {
-    challenges::ALL.iter().filter(|challenge| challenge.runs[0].workload() == workload).collect()
+    challenges::course().filter(|challenge| challenge.runs[0].workload() == workload).collect()
 }
 
 /// The challenge that a word names, by its number or by a workload that has only one challenge.
@@ -43,7 +43,7 @@ pub(crate) fn challenge(text: &str) -> Result<&'static Challenge, CliError> {
     }
     if meant.is_empty() && !text.is_empty() {
         meant =
-            challenges::ALL.iter().filter(|challenge| challenge.number.starts_with(text)).collect();
+            challenges::course().filter(|challenge| challenge.number.starts_with(text)).collect();
     }
     let list = |challenges: &[&Challenge]| {
         challenges.iter().map(|challenge| challenge.number).collect::<Vec<_>>().join(", ")
@@ -51,7 +51,7 @@ pub(crate) fn challenge(text: &str) -> Result<&'static Challenge, CliError> {
     Err(CliError::Arguments(if meant.is_empty() {
         format!(
             "unknown challenge {text:?}. The challenges are {}.",
-            list(&challenges::ALL.iter().collect::<Vec<_>>())
+            list(&challenges::course().collect::<Vec<_>>())
         )
     } else {
         format!("{text} matches several challenges. Choose one of {}.", list(&meant))
@@ -68,7 +68,7 @@ pub(crate) fn challenge_of_folder(name: &str) -> Option<&'static Challenge> {
             let is_first = |challenge: &&Challenge| {
                 challenge.number.trim_end_matches(char::is_alphabetic) == number
             };
-            challenges::ALL.iter().find(is_first)
+            challenges::course().find(is_first)
         })
     };
     let by_number = match parts {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::next;
 use super::score::Standing;
 use crate::course::challenges::{Challenge, Run};
-use crate::course::new::{Language, node_file};
+use crate::course::new::{Language, has_solution, node_file, solution_arguments};
 
 /// Everything about a challenge. Texts are Markdown with paragraphs, lists and code blocks.
 pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
@@ -15,11 +15,14 @@ pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
     json!({
         "number": number,
         "title": title,
+        "official": challenge.is_official(),
         "workload": challenge.workload(),
         "task": advice.task(),
         "hints": advice.hints(),
         "further": advice.further,
+        "idea": challenge.idea(),
         "runs": challenge.runs.iter().map(run).collect::<Vec<_>>(),
+        "sweep": challenge.sweep().map(|sweep| json!({"options": sweep.all_options()})),
         "goals": challenge.goals().iter().map(|goal| target(goal)).collect::<Vec<_>>(),
         // Released key; it no longer has a value.
         "published": null,
@@ -27,6 +30,12 @@ pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
         "solved": matches!(standing, Standing::Solved(_)),
         "run": attempt.map(|attempt| attempt.directory.display().to_string()),
         "sentence": attempt.map(|attempt| &attempt.sentence),
+        "solutions": Language::value_variants()
+            .iter()
+            .filter(|language| has_solution(challenge, **language))
+            .map(|language| language.name())
+            .collect::<Vec<_>>(),
+        "solution_arguments": solution_arguments(challenge),
         "frames": Language::value_variants()
             .iter()
             .map(|language| skeleton(challenge, *language))
@@ -37,17 +46,21 @@ pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
 fn run(run: &Run) -> Value {
     json!({
         "options": run.options,
+        "script": run.script(),
         "targets": run.targets.iter().map(|target| self::target(target)).collect::<Vec<_>>(),
     })
 }
 
 /// A target or goal: in the syntax of `--expect`, split into parts, and in words.
 fn target(target: &str) -> Value {
-    let (metric, limit) = target.split_once(['<', '=']).expect("a target is a comparison");
+    let (metric, limit) = target.split_once(['<', '=', '>']).expect("a target is a comparison");
     let text = match metric {
         "net.servers.msgs-per-op" => format!("messages between nodes per operation: below {limit}"),
         "stable-latency.p50" => format!("median time to reach every node: below {limit}"),
         "stable-latency.max" => format!("maximum time to reach every node: below {limit}"),
+        "availability.ok-fraction" => format!("fraction of requests that succeed: above {limit}"),
+        "availability.longest-outage" => format!("longest outage: below {limit}"),
+        "net.services.msg-count" => "the nodes use no built-in service".to_owned(),
         "warnings.no-replication" => "each node's writes reach the other node".to_owned(),
         "warnings.writes-not-read" => "reads return the values that were written".to_owned(),
         _ => target.to_owned(),

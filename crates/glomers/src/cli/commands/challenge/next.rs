@@ -11,8 +11,7 @@ use crate::text::shell;
 /// The command that starts challenge `next`, after `program` has passed the previous one.
 pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {
     let projects = Projects::find();
-    let is_first = challenges::ALL
-        .iter()
+    let is_first = challenges::course()
         .find(|challenge| challenge.workload() == next.workload())
         .is_some_and(|first| first.number == next.number);
     if is_first || program.is_bundled {

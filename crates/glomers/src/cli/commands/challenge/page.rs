@@ -8,25 +8,35 @@ use super::score::Standing;
 use super::table::painted;
 use crate::cli::error::CliError;
 use crate::course::challenges::{self, Challenge};
+use crate::course::new::{Language, has_solution};
 use crate::text::{shell, wrap};
 
 /// The table of all challenges, and what to try next.
 pub(super) fn page(standings: &[Standing]) -> String {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
-    for (challenge, standing) in challenges::ALL.iter().zip(standings) {
+    for (challenge, standing) in challenges::course().zip(standings) {
         table.add_row([challenge.number, challenge.title, &standing.to_text()]);
     }
-    let rows: Vec<String> = table.lines().map(|line| painted(line.trim_end())).collect();
+    let mut rows: Vec<String> = table.lines().map(|line| painted(line.trim_end())).collect();
+    let official = challenges::ALL.len();
+    rows.insert(official, " Not part of Gossip Glomers:".to_owned());
+    // The other challenges count once the user has started them.
+    let is_started = |standing: &Standing| !matches!(standing, Standing::New | Standing::Example);
+    let count =
+        if standings[official..].iter().any(is_started) { standings.len() } else { official };
     let solved = standings.iter().filter(|standing| standing.is_solved()).count();
-    format!("{}\n\nSolved: {solved} of {}. {}", rows.join("\n"), standings.len(), next(standings))
+    format!("{}\n\nSolved: {solved} of {count}. {}", rows.join("\n"), next(standings))
 }
 
 /// The first unsolved challenge, with the commands to start it.
 fn next(standings: &[Standing]) -> String {
-    let mut all = challenges::ALL.iter().zip(standings);
+    let mut all = challenges::course().zip(standings);
     let Some((challenge, standing)) = all.find(|(_, standing)| !standing.is_solved()) else {
-        return format!("Next, implement Raft:\n  {}", shell::own("doc raft"));
+        return format!(
+            "Next, write a workload of your own:\n  {}",
+            shell::own("doc own-workloads")
+        );
     };
     let Challenge { number, title, .. } = challenge;
     let mut text = format!("Next is {number}, {title}.\n");
@@ -58,9 +68,9 @@ fn commands(challenge: &Challenge) -> String {
 ///
 /// # Errors
 /// If there is no hint with that number.
-pub(super) fn hint(challenge: &Challenge, number: usize) -> Result<String, CliError> {
-    let hints = challenge.advice.hints();
-    let (challenge, count) = (challenge.number, hints.len());
+pub(super) fn hint(chosen: &Challenge, number: usize) -> Result<String, CliError> {
+    let hints = chosen.advice.hints();
+    let (challenge, count) = (chosen.number, hints.len());
     let Some(hint) = number.checked_sub(1).and_then(|index| hints.get(index)) else {
         let error = format!("challenge {challenge} has hints 1 to {count}.");
         return Err(CliError::Arguments(error));
@@ -73,7 +83,9 @@ pub(super) fn hint(challenge: &Challenge, number: usize) -> Result<String, CliEr
     } else {
         let projects = Projects::find();
         let directory = projects.sibling(&format!("{challenge}-solution"));
-        let new = format!("new {directory} --language {}", projects.language().name());
+        let language = Some(projects.language()).filter(|language| has_solution(chosen, *language));
+        let language = language.unwrap_or(Language::Python).name();
+        let new = format!("new {directory} --language {language}");
         format!("That was the last hint. For a complete solution, run:\n  {}", shell::own(&new))
     };
     let hint = wrap::markdown(hint);
@@ -85,10 +97,7 @@ pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String 
     let Challenge { number, title, advice, .. } = challenge;
     let mut parts = vec![format!("Challenge {number}: {title}"), wrap::markdown(&advice.task())];
     for run in challenge.runs {
-        // No-break spaces keep an option and its value on one line.
-        let command = format!("glomers test --bin ./my-node {}", run.options);
-        let command = command.replace(' ', "\u{a0}").replace("\u{a0}-", " -");
-        let mut text = wrap::lines(&command, "  ", "      ").replace('\u{a0}', " ");
+        let mut text = command_line("test", run.options);
         for (label, limits) in [("targets", run.targets), ("goal", challenge.goals())] {
             if !limits.is_empty() {
                 let limits = format!("{label}: {}", limits.join(", "));
@@ -96,6 +105,9 @@ pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String 
             }
         }
         parts.push(text);
+    }
+    if let Some(sweep) = challenge.sweep() {
+        parts.push(command_line("sweep", &sweep.all_options()));
     }
     parts.push(wrap::markdown(&format!("Going further: {}", advice.further)));
     let mut end = commands(challenge);
@@ -105,4 +117,12 @@ pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String 
     }
     parts.push(end);
     parts.join("\n\n")
+}
+
+/// A command that tests a node with these options, wrapped and indented.
+fn command_line(command: &str, options: &str) -> String {
+    // No-break spaces keep an option and its value on one line.
+    let command = format!("glomers {command} --bin ./my-node {options}");
+    let command = command.replace(' ', "\u{a0}").replace("\u{a0}-", " -");
+    wrap::lines(&command, "  ", "      ").replace('\u{a0}', " ")
 }

@@ -10,6 +10,7 @@ use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::verdict;
 use glomers_workbench::verdict::perf::Latencies;
 
+use super::sweep::SweepResult;
 use crate::cli::args::plan;
 use crate::cli::bundled;
 use crate::course::challenges::{self, Challenge, Run};
@@ -35,7 +36,7 @@ pub(super) enum Standing {
 /// A run of a challenge.
 #[derive(Debug, Clone)]
 pub(super) struct Attempt {
-    /// An index into the challenge's runs.
+    /// An index into the challenge's runs. Its sweep follows the last run.
     part: usize,
     program: NodeProgram,
     pub(super) directory: PathBuf,
@@ -80,13 +81,12 @@ fn add_stores(directory: &Path, depth: usize, stores: &mut Vec<PathBuf>) {
     }
 }
 
-/// The standing of each challenge, in the order of [`challenges::ALL`]. Runs of the programs in
-/// `bundled` don't count.
+/// The standing of each challenge, in the order of [`challenges::course`]. Runs of the programs
+/// in `bundled` don't count.
 pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
-    let mut attempts: Vec<Vec<Attempt>> = challenges::ALL.iter().map(|_| Vec::new()).collect();
-    let mut has_example = [false; challenges::ALL.len()];
-    let official: Vec<Vec<Plan>> = challenges::ALL
-        .iter()
+    let mut attempts: Vec<Vec<Attempt>> = challenges::course().map(|_| Vec::new()).collect();
+    let mut has_example = vec![false; attempts.len()];
+    let official: Vec<Vec<Plan>> = challenges::course()
         .map(|challenge| challenge.runs.iter().map(official_plan).collect())
         .collect();
     for directory in runs_of(stores) {
@@ -98,14 +98,16 @@ pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
         }
         let plan = comparable(run.plan.clone());
         let mut results = None;
-        for (index, (challenge, plans)) in challenges::ALL.iter().zip(&official).enumerate() {
+        for (index, (challenge, plans)) in challenges::course().zip(&official).enumerate() {
             for part in (0..plans.len()).filter(|&part| plans[part] == plan) {
                 if is_bundled {
                     has_example[index] = true;
                     continue;
                 }
                 if let Some(results) = results.get_or_insert_with(|| reading::results(&directory)) {
-                    attempts[index].push(Attempt::new(challenge, part, &run, &directory, results));
+                    let attempt = Attempt::new(challenge, part, &run, &directory, results);
+                    attempts[index].extend(attempt.sweep(challenge));
+                    attempts[index].push(attempt);
                 }
             }
         }
@@ -114,7 +116,7 @@ pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
         Standing::New if has_example => Standing::Example,
         standing => standing,
     };
-    challenges::ALL.iter().zip(attempts).zip(has_example).map(standing).collect()
+    challenges::course().zip(attempts).zip(has_example).map(standing).collect()
 }
 
 /// The directories of all runs, the newest first.
@@ -178,6 +180,15 @@ impl Attempt {
         }
     }
 
+    /// The attempt at the challenge's sweep that followed this run, if there was one.
+    fn sweep(&self, challenge: &Challenge) -> Option<Self> {
+        challenge.sweep()?;
+        let SweepResult { has_passed, sentence, run } = SweepResult::read(&self.directory)?;
+        let directory =
+            run.map_or(self.directory.clone(), |run| self.directory.with_file_name(run));
+        Some(Self { part: challenge.runs.len(), directory, sentence, has_passed, ..self.clone() })
+    }
+
     /// The metrics for the table, if the nodes exchanged any messages.
     fn metrics(&self) -> Option<String> {
         let traffic = self.traffic.filter(|traffic| *traffic > 0.0)?;
@@ -192,7 +203,7 @@ impl Standing {
     /// `attempts` must be sorted newest first.
     fn new(challenge: &Challenge, attempts: Vec<Attempt>) -> Self {
         let has_passed_all = |program: &NodeProgram| {
-            (0..challenge.runs.len()).all(|part| {
+            (0..challenge.runs.len() + usize::from(challenge.sweep().is_some())).all(|part| {
                 attempts.iter().any(|other| {
                     other.part == part && other.has_passed && other.program == *program
                 })
@@ -280,14 +291,15 @@ mod tests {
         fs::write(directory.join(files::RUN), run.to_string()).expect("writable");
         let [traffic, median, max] = metrics;
         let results = format!(
-            "{{:net {{:servers {{:msgs-per-op {traffic}}}}} :workload {{:stable-latencies {{0.5 \
-             {median} 1 {max}}}}} :valid? {is_valid}}}"
+            "{{:net {{:servers {{:msgs-per-op {traffic}}} :services {{:msg-count 0}}}} \
+             :availability {{:longest-outage 0}} :workload {{:stable-latencies {{0.5 {median} 1 \
+             {max}}}}} :valid? {is_valid}}}"
         );
         fs::write(directory.join(files::RESULTS_EDN), results).expect("writable");
     }
 
     fn standing(store: &Path, number: &str) -> String {
-        let index = challenges::ALL.iter().position(|challenge| challenge.number == number);
+        let index = challenges::course().position(|challenge| challenge.number == number);
         standings(&[store.to_owned()], Path::new("/bundled"))
             [index.expect("there is such a challenge")]
         .to_text()
@@ -322,6 +334,21 @@ mod tests {
             add_run(store, time, "5b", 0, "/mine", [traffic, 0.0, 0.0], true);
         }
         assert!(standing(store, "5b").starts_with("solved: 1.32"), "{}", standing(store, "5b"));
+    }
+
+    #[test]
+    fn a_challenge_with_a_sweep_is_solved_only_after_the_sweep() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let store = scratch.path();
+        for part in [0, 1] {
+            add_run(store, part as u32, "7c", part, "/mine", [0.0; 3], true);
+        }
+        assert_eq!([standing(store, "7b"), standing(store, "7c")], ["solved", "one run left"]);
+        for (has_passed, expected) in [(false, "failed"), (true, "solved")] {
+            let result = SweepResult { has_passed, sentence: String::new(), run: None };
+            result.write(&store.join("lin-kv/20261201T000000")).expect("writable");
+            assert_eq!(standing(store, "7c"), expected);
+        }
     }
 
     #[test]
@@ -363,7 +390,7 @@ mod tests {
             page.contains("Solved: 2 of 14. Next is 2,") && page.contains("n1 forgot 3."),
             "{page}"
         );
-        let explanations = challenges::ALL.iter().zip(&standings);
+        let explanations = challenges::course().zip(&standings);
         let explanations =
             explanations.map(|(challenge, standing)| explanation(challenge, standing));
         for text in explanations.chain([page]) {

@@ -15,6 +15,8 @@ use crate::text::{shell, wrap};
 pub(super) struct Outcome<'a> {
     /// At least one.
     pub(super) runs: &'a [(&'a Task<'a>, Report)],
+    /// The summary of the challenge's sweep, if it has one that passed.
+    pub(super) swept: Option<&'a str>,
     /// Whether the command runs no other challenge.
     pub(super) is_single: bool,
 }
@@ -78,6 +80,7 @@ impl Outcome<'_> {
             let lines = metrics::targets(report).into_iter().chain(others);
             parts.push(lines.map(|line| full::paragraph(&line, "  ", "    ", columns)).collect());
         }
+        parts.extend(self.swept.map(|summary| full::paragraph(summary, "", "", columns)));
         let Task { challenge, time_limit, program, .. } = self.task();
         if let (Some(challenge), Some(limit)) = (challenge, time_limit)
             && !challenge.has_time_limit(*limit)
@@ -90,7 +93,7 @@ impl Outcome<'_> {
             parts.push(full::paragraph(note, "note: ", "  ", columns));
         }
         let passed = verdict::colored(&format!("{} passed.", self.subject()), Validity::Valid);
-        let next = challenge.and_then(Challenge::next).filter(|_| self.is_single);
+        let next = challenge.and_then(Challenge::next_in_course).filter(|_| self.is_single);
         parts.push(match next {
             Some(next) => {
                 let command = text::escape(&next::command(next, program)).into_owned();

@@ -1,0 +1,1 @@
+../../../../nodes/first-steps/src/raft.rs

@@ -1,0 +1,55 @@
+// Durable storage: records that survive a kill. Under Maelstrom, which kills no node, nothing is stored.
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"log"
+	"os"
+	"path/filepath"
+)
+
+var dataDirectory = os.Getenv("GLOMERS_DATA_DIR")
+
+// save appends a record to the node's file, and returns once it is on disk.
+func save(record any) {
+	if dataDirectory == "" {
+		return
+	}
+	file, err := os.OpenFile(filepath.Join(dataDirectory, "records.jsonl"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err == nil {
+		err = errors.Join(json.NewEncoder(file).Encode(record), file.Sync(), file.Close())
+	}
+	// A node that can't keep its promises must stop.
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// load returns the records that were saved before the restart, oldest first. Call it before the first save.
+func load[T any]() []T {
+	if dataDirectory == "" {
+		return nil
+	}
+	path := filepath.Join(dataDirectory, "records.jsonl")
+	data, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	// A kill in the middle of a write can leave an incomplete last line.
+	if end := bytes.LastIndexByte(data, '\n') + 1; err == nil && end < len(data) {
+		data, err = data[:end], os.Truncate(path, int64(end))
+	}
+	var records []T
+	for decoder := json.NewDecoder(bytes.NewReader(data)); err == nil && decoder.More(); {
+		var record T
+		err = decoder.Decode(&record)
+		records = append(records, record)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	return records
+}

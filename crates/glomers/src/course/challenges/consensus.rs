@@ -1,0 +1,113 @@
+//! Challenges 7a to 7c, which are not part of Gossip Glomers: a linearizable store by consensus.
+
+use std::ops::Range;
+
+use super::{AVAILABILITY, Challenge, Run, advice};
+
+/// A sweep that a program must pass after the runs of a challenge.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Sweep {
+    /// The options of `glomers sweep`, without `--bin` and `--seeds`.
+    pub options: &'static str,
+    /// The seeds.
+    pub seeds: Range<u64>,
+}
+
+impl Sweep {
+    /// Its options, including `--seeds`.
+    pub(crate) fn all_options(&self) -> String {
+        format!("{} --seeds {:?}", self.options, self.seeds)
+    }
+}
+
+/// A fault script that a challenge uses.
+#[derive(Debug)]
+pub(super) struct Script {
+    /// The value of `--nemesis-script` that selects it.
+    pub(super) name: &'static str,
+    pub(super) text: &'static str,
+}
+
+/// Random faults might spare a fixed leader, or never kill all copies of a value. These scripts
+/// can't.
+pub(super) const SCRIPTS: [Script; 2] = [
+    Script {
+        name: "builtin:partitions",
+        text: "\
+at 2s for 8s cut n0 from n1, n2
+at 11s for 8s cut n1 from n0, n2
+at 20s for 8s cut n2 from n0, n1
+",
+    },
+    Script {
+        name: "builtin:kills",
+        text: "\
+at 2s for 1s kill n0
+at 5s for 1s kill n1
+at 8s for 1s kill n2
+at 12s for 200ms kill n0, n1, n2
+at 17s for 200ms kill n0, n1, n2
+at 22s for 200ms kill n0, n1, n2
+at 27s for 200ms kill n0, n1, n2
+",
+    },
+];
+
+/// A node that forwards requests to the `lin-kv` service would pass every other check.
+const NO_SERVICES: &str = "net.services.msg-count=0";
+const UNDER_FAULTS: &[&str] = &[NO_SERVICES, "availability.longest-outage<5s"];
+
+const PARTITIONS: Run = Run {
+    options: "-w lin-kv --node-count 3 --concurrency 2n --time-limit 30 --rate 50 --nemesis-script \
+        builtin:partitions",
+    targets: UNDER_FAULTS,
+    figures: AVAILABILITY,
+};
+
+const KILLS: Run = Run {
+    options: "-w lin-kv --node-count 3 --concurrency 2n --time-limit 30 --rate 50 --nemesis-script \
+        builtin:kills",
+    ..PARTITIONS
+};
+
+pub(super) const ADVERSARY: Sweep = Sweep {
+    options: "-w lin-kv --node-count 3 --time-limit 20 --nemesis \
+        adversary,kill,partition,loss,reordering --nemesis-kill-storage unsynced-lost",
+    seeds: 0..50,
+};
+
+/// The challenges on consensus, which follow the official ones.
+pub const CONSENSUS: &[Challenge] = &[
+    Challenge {
+        number: "7a",
+        title: "Linearizable store",
+        advice: advice::STORE,
+        runs: &[Run {
+            options: "-w lin-kv --node-count 3 --concurrency 2n --time-limit 20 --rate 100",
+            targets: &[NO_SERVICES, "availability.ok-fraction>0.55"],
+            figures: &["net.servers.msgs-per-op"],
+        }],
+        node: "lin-kv",
+        node_arguments: &[],
+        published: "",
+    },
+    Challenge {
+        number: "7b",
+        title: "Consensus under partitions",
+        advice: advice::STORE_PARTITIONED,
+        runs: &[PARTITIONS],
+        node: "lin-kv",
+        node_arguments: &[],
+        published: "",
+    },
+    Challenge {
+        number: "7c",
+        title: "Consensus against an adversary",
+        advice: advice::STORE_DURABLE,
+        runs: &[KILLS, PARTITIONS],
+        node: "lin-kv",
+        node_arguments: &[],
+        published: "",
+    },
+];
