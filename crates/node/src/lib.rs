@@ -99,8 +99,8 @@
 //! Start with the API: `node`, `messages`, `router` and `failure`; then `rpc`, `retry`, `attempts`
 //! and `rpc_all`; then `sleep`, `notify`, `alarm`, `batcher`, `time`, `random` and `storage`.
 //! `node_core` drives them without I/O, using `executor`, `panics`, `timers`, `incoming`,
-//! `replies`, `origin`, `outputs` and `shown_state`. `line_core` adds a line-based interface, and `driver` runs
-//! that on stdin and stdout.
+//! `replies`, `origin`, `outputs` and `shown_state`. `line_core` adds a line-based interface, and
+//! `driver` runs that on stdin and stdout.
 
 // `messages!` refers to this crate as `glomers_node`, which must resolve inside the crate too.
 extern crate self as glomers_node;
