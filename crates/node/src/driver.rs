@@ -11,7 +11,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use assertion_file::AssertionFile;
 use lines::LineBuffer;
@@ -20,6 +20,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use thiserror::Error;
 
 use crate::line_core::LineCore;
+use crate::node::TimeOfDay;
 use crate::{CoreOptions, Node, NodeCore, Router, Storage, Time, init_logging};
 
 /// Runs a node on stdin and stdout until stdin is closed. `start` creates the server when the
@@ -49,6 +50,7 @@ pub fn run_core(make: impl FnOnce(CoreOptions) -> NodeCore) -> ExitCode {
     // Not derived from the seed, which stays the same across restarts. At most 48 bits, so that
     // every JSON parser reads it exactly.
     core.set_first_msg_id((entropy() >> 16) + 1);
+    core.node().shared().time_of_day.set(TimeOfDay::Driver(Clock::time_of_day));
     match Driver::new(core, io::stdin(), io::stdout()).run() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -224,6 +226,11 @@ impl Clock {
     #[expect(clippy::disallowed_methods, reason = "the driver is where real time enters the core")]
     fn start() -> Self {
         Self { start: Instant::now() }
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "the driver is where real time enters the core")]
+    fn time_of_day() -> SystemTime {
+        SystemTime::now()
     }
 
     fn now(&self) -> Time {

@@ -3,6 +3,7 @@
 use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::fmt;
 use std::rc::Rc;
+use std::time::{Duration, SystemTime};
 
 use glomers_protocol::{Body, NodeId, RawBody, RpcError, write_body};
 use serde::Serialize;
@@ -14,6 +15,9 @@ use crate::replies::Replies;
 use crate::shown_state::ShownState;
 use crate::timers::Timers;
 use crate::{CoreOptions, Random, SentBody, Storage, Time};
+
+/// The time of day at the start of a simulation, since 1970: the start of 2026.
+const SIMULATION_START: Duration = Duration::from_secs(1_767_225_600);
 
 /// A handle to the node that a server runs on. Cloning it is cheap, and all clones refer to the
 /// same node.
@@ -65,6 +69,23 @@ impl Node {
     /// The current time. It does not advance while a message or timer is being handled.
     pub fn now(&self) -> Time {
         self.shared.now.get()
+    }
+
+    /// The time of day on this node's machine. Use it instead of `SystemTime::now`, so that it
+    /// follows a simulation's clock.
+    ///
+    /// Unlike [`now`](Self::now), it can jump in either direction and differ between nodes, which
+    /// the fault `clock` simulates.
+    pub fn system_time(&self) -> SystemTime {
+        match self.shared.time_of_day.get() {
+            TimeOfDay::Simulated { offset_ns } => {
+                let true_ns = (self.now() + SIMULATION_START).as_ns();
+                SystemTime::UNIX_EPOCH
+                    + Duration::from_nanos(true_ns.saturating_add_signed(offset_ns))
+            }
+            #[cfg(unix)]
+            TimeOfDay::Driver(read) => read(),
+        }
     }
 
     /// Borrows this node's random number generator. Don't hold the borrow across an `.await`: a
@@ -124,6 +145,7 @@ impl fmt::Debug for Node {
 pub(crate) struct Shared {
     pub(crate) identity: OnceCell<Identity>,
     pub(crate) now: Cell<Time>,
+    pub(crate) time_of_day: Cell<TimeOfDay>,
     pub(crate) outputs: RefCell<Outputs>,
     pub(crate) replies: RefCell<Replies>,
     pub(crate) timers: RefCell<Timers>,
@@ -132,6 +154,16 @@ pub(crate) struct Shared {
     pub(crate) storage: Storage,
     pub(crate) unclaimed_replies: Cell<u64>,
     pub(crate) shown: RefCell<ShownState>,
+}
+
+/// The source of [`Node::system_time`].
+#[derive(Clone, Copy)]
+pub(crate) enum TimeOfDay {
+    /// The core's time, this far ahead of the true time of day.
+    Simulated { offset_ns: i64 },
+    /// The real clock.
+    #[cfg(unix)]
+    Driver(fn() -> SystemTime),
 }
 
 /// The node's name and cluster, from the init message.
@@ -154,6 +186,7 @@ impl Node {
         let shared = Shared {
             identity: OnceCell::new(),
             now: Cell::new(Time::ZERO),
+            time_of_day: Cell::new(TimeOfDay::Simulated { offset_ns: 0 }),
             outputs: RefCell::default(),
             replies: RefCell::default(),
             timers: RefCell::default(),

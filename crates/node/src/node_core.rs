@@ -10,7 +10,7 @@ use crate::assertions::report::Report;
 use crate::assertions::{self, Assertion, Reports};
 use crate::executor::{Panicked, Task};
 use crate::incoming::Incoming;
-use crate::node::Identity;
+use crate::node::{Identity, TimeOfDay};
 use crate::origin::RequestOrigin;
 use crate::outputs::Outputs;
 use crate::panics::{self, RecentPanics, panic_text};
@@ -178,6 +178,12 @@ impl NodeCore {
     /// matched with the wrong request.
     pub fn set_first_msg_id(&mut self, first_msg_id: u64) {
         self.node.shared().replies.borrow_mut().set_first_msg_id(first_msg_id);
+    }
+
+    /// Sets how far [`Node::system_time`] is ahead of the true time of day, or behind it if
+    /// negative. For tests and simulations.
+    pub fn set_clock_offset_ns(&mut self, offset_ns: i64) {
+        self.node.shared().time_of_day.set(TimeOfDay::Simulated { offset_ns });
     }
 
     /// Handles one input, and runs every task until it waits. Appends the node's messages to

@@ -60,7 +60,12 @@ trait Files {
         false
     }
 
+    fn sync_count(&self) -> u64 {
+        0
+    }
+
     /// Fault injection, only for tests and simulations.
+    fn fail_syncs(&mut self, _is_failing: bool) {}
     fn crash(&mut self, _loss: CrashLoss, _random: &mut Random) {}
     fn fail_after(&mut self, _calls: u64, _kind: io::ErrorKind) {}
 }
@@ -222,6 +227,18 @@ impl Storage {
     /// in a directory.
     pub fn has_synced(&self) -> bool {
         self.files.borrow().has_synced()
+    }
+
+    /// How often [`sync`](Self::sync) was called, for tests and simulations. Always 0 for files in
+    /// a directory.
+    pub fn sync_count(&self) -> u64 {
+        self.files.borrow().sync_count()
+    }
+
+    /// Sets whether each [`sync`](Self::sync) fails and makes nothing durable, for tests and
+    /// simulations. Does nothing to files in a directory.
+    pub fn fail_syncs(&self, is_failing: bool) {
+        self.files.borrow_mut().fail_syncs(is_failing);
     }
 
     /// Simulates a crash of the node's machine, for tests and simulations. Does nothing to files in

@@ -1,6 +1,9 @@
 //! Every fault has its documented effect, is healed, and is recorded in the history. The same seed
 //! gives the same faults, and no fault affects another's random choices.
 
+mod machines;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod programs;
 mod storage;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -39,6 +39,11 @@ pub enum NoteKind {
         /// Wake-ups per second of virtual time.
         per_s: u64,
     },
+    /// The node never did what a statement of a fault script was waiting for.
+    UnmetTrigger {
+        /// The statement.
+        statement: String,
+    },
     /// The node showed a state that is not in the journal.
     IgnoredState {
         /// Why, as a clause that calls the state "it".
@@ -68,6 +73,11 @@ impl fmt::Display for Note {
             NoteKind::IgnoredState { reason } => {
                 write!(formatter, "Node {node} showed a state that was not recorded: {reason}.")
             }
+            NoteKind::UnmetTrigger { statement } => write!(
+                formatter,
+                "Node {node} never triggered `{}`, so that statement had no effect.",
+                escape(statement)
+            ),
             NoteKind::ForeignSource { claimed } => write!(
                 formatter,
                 "Node {node} sent a message whose `src` is \"{claimed}\", not its own name. This \

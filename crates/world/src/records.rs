@@ -79,12 +79,13 @@ impl Records {
     }
 
     /// Keeps and journals a note, unless its node has one of that kind. Each lock-step notice
-    /// counts as its own kind.
+    /// and each trigger counts as its own kind.
     pub(crate) fn note(&mut self, now: Time, host: &Endpoint, kind: NoteKind) {
         let is_like = |note: &Note| match (&note.kind, &kind) {
             (NoteKind::Lockstep { notice: known }, NoteKind::Lockstep { notice }) => {
                 known == notice
             }
+            (NoteKind::UnmetTrigger { .. }, NoteKind::UnmetTrigger { .. }) => note.kind == kind,
             (known, kind) => std::mem::discriminant(known) == std::mem::discriminant(kind),
         };
         if self.notes.iter().any(|note| note.node == host.id && is_like(note)) {

@@ -16,6 +16,8 @@ pub(super) struct Memory {
     unsynced: BTreeMap<String, Vec<Write>>,
     /// An injected failure: the number of calls that still succeed, and the error after that.
     failure: Option<(u64, ErrorKind)>,
+    are_syncs_failing: bool,
+    sync_count: u64,
 }
 
 #[derive(Debug)]
@@ -43,13 +45,26 @@ impl Files for Memory {
     }
 
     fn sync(&mut self) -> Result<(), StorageError> {
-        self.check().map_err(|source| StorageError::new("sync", "all files", source))?;
+        self.sync_count += 1;
+        let result = match self.are_syncs_failing {
+            true => Err(io::Error::other("input/output error")),
+            false => self.check(),
+        };
+        result.map_err(|source| StorageError::new("sync", "all files", source))?;
         self.make_durable();
         Ok(())
     }
 
     fn has_synced(&self) -> bool {
         !self.durable.is_empty()
+    }
+
+    fn sync_count(&self) -> u64 {
+        self.sync_count
+    }
+
+    fn fail_syncs(&mut self, is_failing: bool) {
+        self.are_syncs_failing = is_failing;
     }
 
     fn fail_after(&mut self, calls: u64, kind: ErrorKind) {

@@ -78,6 +78,8 @@ pub(super) struct Fault {
     pub(super) partition: Option<String>,
     /// How it ended: `the partition heals`.
     pub(super) ending: Option<String>,
+    /// Whether it can affect messages. A fault of clocks, disks or connections can't.
+    pub(super) affects_messages: bool,
 }
 
 impl Recording {
@@ -188,7 +190,9 @@ impl Recording {
             return Vec::new();
         };
         let is_active = |fault: &&Fault| fault.began < at && fault.ended.is_none_or(|end| at < end);
-        let may_drop = |fault: &&Fault| fault.is_partition() == (*reason == DropReason::Partition);
+        let may_drop = |fault: &&Fault| {
+            fault.affects_messages && fault.is_partition() == (*reason == DropReason::Partition)
+        };
         self.faults.iter().filter(is_active).filter(may_drop).collect()
     }
 }

@@ -1,6 +1,7 @@
 //! The hosts of a run: starts, kills and pauses nodes, and opens clients. `membership` handles
-//! joins and leaves, and `machines` the nodes that run real servers.
+//! joins and leaves, `machines` the nodes that run real servers, and `hardware` clocks and disks.
 
+mod hardware;
 mod machines;
 mod membership;
 
@@ -16,6 +17,8 @@ use glomers_world::{
     HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
 };
 
+pub(crate) use self::hardware::DiskFault;
+use self::hardware::DiskState;
 use self::membership::{Changes, Membership};
 use super::servers::Servers;
 use crate::plan::Plan;
@@ -111,6 +114,9 @@ struct Server {
     storage: Storage,
     /// The random stream that decides which data survives a crash.
     storage_random: Random,
+    /// How far its time of day is ahead of the true one.
+    clock_offset_ns: i64,
+    disk_state: DiskState,
 }
 
 impl Server {
@@ -126,6 +132,8 @@ impl Server {
             disk: 0,
             storage: Storage::in_memory(),
             storage_random: Random::derive(seed, &format!("storage {id}")),
+            clock_offset_ns: 0,
+            disk_state: DiskState::default(),
         }
     }
 }
@@ -200,6 +208,9 @@ impl Cluster {
         let server = &mut self.servers[node];
         (server.host, server.is_paused, server.is_ready) = (Some(host), false, false);
         server.starts = starts + 1;
+        if server.clock_offset_ns != 0 {
+            world.set_clock_offset_ns(host, server.clock_offset_ns);
+        }
         Ok(())
     }
 
@@ -338,6 +349,7 @@ impl Cluster {
 
     /// Forgets a host that has gone, and the client that sent it init.
     fn forget(&mut self, world: &mut World, node: usize) {
+        self.reset_disk(node);
         let server = &mut self.servers[node];
         (server.host, server.is_paused) = (None, false);
         if let Some(host) = server.initiator.take() {

@@ -7,7 +7,9 @@
 //! run can be written as a script that replays them.
 
 pub(crate) mod adversary;
+mod ambush;
 mod asymmetric;
+mod clock;
 mod description;
 mod duplication;
 mod fault;
@@ -20,8 +22,12 @@ mod one_way;
 mod partition;
 mod pause;
 mod reordering;
+mod requirements;
+mod reset;
+mod rules;
 pub mod script;
 mod slow;
+mod syncs;
 mod targets;
 
 use std::time::Duration;
@@ -29,16 +35,21 @@ use std::time::Duration;
 use glomers_check::{Name, Value};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::World;
+use glomers_world::{MachineModel, NoteKind, World};
 
 use self::adversary::{Adversary, Order};
+use self::ambush::Ambush;
 pub use self::description::describe;
+pub(crate) use self::fault::NO_EFFECT;
 use self::fault::{Fault, Injection};
+pub use self::requirements::check_real_time;
+pub(crate) use self::requirements::{NodeKind, check};
 use self::script::{Request, ScriptRun, Start, Statement};
+use super::CheckedPlan;
 use super::cluster::Cluster;
+use crate::plan::FaultScript;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
-use crate::plan::{FaultScript, Plan};
 
 /// The definition of a random fault.
 pub struct Definition {
@@ -54,7 +65,7 @@ pub struct Definition {
     build: Option<fn(&Settings) -> Generator>,
 }
 
-/// Every random fault, in alphabetical order.
+/// The random faults that any run can inject, in alphabetical order.
 pub const ALL: &[Definition] = &[
     asymmetric::DEFINITION,
     duplication::DEFINITION,
@@ -69,15 +80,24 @@ pub const ALL: &[Definition] = &[
     slow::DEFINITION,
 ];
 
+/// The random faults of clocks, disks and TCP connections. They need virtual time, and a run whose
+/// nodes don't support one of them is refused.
+pub const MACHINE_FAULTS: &[Definition] =
+    &[clock::DEFINITION, reset::DEFINITION, syncs::FAILURE, syncs::STALL];
+
+/// The shortest delay between an event and the fault that reacts to it. A script can't order a
+/// fault among the events of one instant, so without it the fault could not be replayed.
+const REACTION_TIME: Duration = Duration::from_nanos(1);
+
 /// The name of the fault that aims at the current coordinator, instead of acting at random.
 pub const ADVERSARY: &str = adversary::DEFINITION.name;
 
 /// Every fault that a plan can name: the adversary, and the random faults.
 pub fn definitions() -> impl Iterator<Item = &'static Definition> + Clone {
-    [&adversary::DEFINITION].into_iter().chain(ALL)
+    [&adversary::DEFINITION].into_iter().chain(ALL).chain(MACHINE_FAULTS)
 }
 
-/// The names of all random faults.
+/// The names of the faults in [`ALL`].
 pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.iter().map(|definition| definition.name)
 }
@@ -162,6 +182,20 @@ struct Schedule {
     random: Random,
     due: Time,
     active: Option<InjectionId>,
+    /// Chooses the exact moment of a kill.
+    ambush: Option<Ambush>,
+}
+
+impl Schedule {
+    /// The fault that begins now. `None` if it is postponed.
+    fn next_fault(&mut self, now: Time, context: &FaultContext<'_>) -> Option<Generated> {
+        if let Some(held) = self.ambush.as_mut().and_then(Ambush::release) {
+            return Some(held);
+        }
+        let generated = (self.generate)(&context.nodes(), &mut self.random);
+        let Some(ambush) = &mut self.ambush else { return Some(generated) };
+        ambush.hold(generated, now, context).map(|latest| self.due = latest).err()
+    }
 }
 
 struct Recorded {
@@ -173,22 +207,25 @@ struct Recorded {
 impl Nemesis {
     /// The faults of a plan: random ones, each with its own stream of the seed, and those of its
     /// script.
-    pub(crate) fn new(plan: &Plan, script: &[Statement], world: &mut World) -> Self {
+    pub(crate) fn new(plan: &CheckedPlan, world: &mut World, nodes: NodeKind) -> Self {
+        let has_timed_syncs =
+            nodes == NodeKind::Supervised && plan.machine_model() == MachineModel::Private;
         let schedule = |definition: &Definition| {
+            let is_kill = definition.name == kill::DEFINITION.name;
             Some(Schedule {
                 name: definition.name,
                 generate: (definition.build?)(&plan.settings),
                 random: Random::derive(plan.seed, &format!("nemesis {}", definition.name)),
                 due: Time::ZERO + plan.nemesis_delay,
                 active: None,
+                ambush: (is_kill && has_timed_syncs).then(|| Ambush::new(world)),
             })
         };
-        let schedules = ALL
-            .iter()
+        let schedules = definitions()
             .filter(|definition| plan.nemesis.iter().any(|name| name == definition.name))
             .filter_map(schedule)
             .collect();
-        let script = ScriptRun::start(script.to_vec(), world);
+        let script = ScriptRun::start(plan.faults().to_vec(), world);
         let heals_early = !plan.liveness.is_zero() && !plan.nemesis.is_empty();
         let heal_at =
             heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
@@ -243,6 +280,12 @@ impl Nemesis {
         if let Some(id) = self.settled_change(&context) {
             return self.end(id, now, &mut context);
         }
+        self.script.observe_syncs(&context);
+        for Schedule { ambush, due, .. } in &mut self.schedules {
+            if ambush.as_mut().is_some_and(|ambush| ambush.observe(context.world)) {
+                *due = now + REACTION_TIME;
+            }
+        }
         while let Some(index) = self.schedules.iter().position(|schedule| schedule.due <= now) {
             if let Some(step) = self.act_at_random(index, now, &mut context) {
                 return Some(step);
@@ -293,6 +336,15 @@ impl Nemesis {
         ids.into_iter().filter_map(|id| self.end(id, now, &mut context)).collect()
     }
 
+    /// Records a note for each statement that still waits for its trigger.
+    pub(crate) fn note_unmet_triggers(&self, world: &mut World) {
+        for (node, statement) in self.script.unmet() {
+            if let Some(host) = world.find(&node) {
+                world.add_note(host, NoteKind::UnmetTrigger { statement });
+            }
+        }
+    }
+
     /// The faults so far, as a script that replays them.
     pub(crate) fn script(&self) -> FaultScript {
         script_of(&self.record)
@@ -310,10 +362,12 @@ impl Nemesis {
         Some(Step { request: Value::string(format!("at {start} {}", step.fault)), ..step })
     }
 
-    /// An active membership change that has finished, if any.
+    /// An active fault that has ended by itself, if any.
     fn settled_change(&self, context: &FaultContext<'_>) -> Option<InjectionId> {
         let is_over = |injection: &Injection| {
-            injection.fault.changing_node().is_some_and(|node| !context.cluster.is_changing(node))
+            let is_changing = |node| context.cluster.is_changing(node);
+            !injection.fault.has_duration()
+                && !injection.fault.changing_node().is_some_and(is_changing)
         };
         self.active.iter().find(|(_, injection)| is_over(injection)).map(|(id, _)| *id)
     }
@@ -330,15 +384,14 @@ impl Nemesis {
         let active =
             schedule.active.and_then(|id| self.active.iter().find(|(other, _)| *other == id));
         let step = match active {
-            Some((_, injection)) if injection.fault.changing_node().is_some() => None,
+            Some((_, injection)) if !injection.fault.has_duration() => None,
             Some((id, _)) => {
                 schedule.active = None;
                 let id = *id;
                 self.end(id, now, context)
             }
             None => {
-                let Generated { fault, request } =
-                    (schedule.generate)(&context.nodes(), &mut schedule.random);
+                let Generated { fault, request } = schedule.next_fault(now, context)?;
                 let name = schedule.name;
                 let (id, step) = self.begin(name, fault, request, now, context);
                 self.schedules[index].active = Some(id);
@@ -380,7 +433,7 @@ fn script_of(record: &[Recorded]) -> FaultScript {
         start: Start::At(recorded.start.since(Time::ZERO)),
         lasts: recorded
             .end
-            .filter(|_| recorded.fault.changing_node().is_none())
+            .filter(|_| recorded.fault.has_duration())
             .map(|end| end.since(recorded.start)),
         fault: Some(recorded.fault.clone()),
     };

@@ -19,7 +19,7 @@ use super::cluster::{Cluster, Hosting, INIT_TIMEOUT};
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
-use super::nemeses::{Nemesis, Step};
+use super::nemeses::{self, Nemesis, Step};
 use super::preparation::why_not_ready;
 use super::servers::Progress;
 use super::servers::exit::Exit;
@@ -182,10 +182,14 @@ impl<'a> Runner<'a> {
     }
 
     fn run_phases(&mut self) -> Result<(), Stop> {
+        nemeses::check(&self.plan, self.cluster.node_kind())?;
         self.start_nodes()?;
         self.set_up_nodes()?;
         let mut generator = self.generator();
         self.operate(&mut generator)?;
+        if self.plan.revision >= 2 {
+            self.nemesis.note_unmet_triggers(&mut self.world);
+        }
         self.drain(&mut generator, false)?;
         self.finish()
     }
@@ -224,7 +228,7 @@ impl<'a> Runner<'a> {
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
         self.clients.open(&mut self.cluster, &mut self.world);
-        self.nemesis = Nemesis::new(&self.plan, self.plan.faults(), &mut self.world);
+        self.nemesis = Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind());
         Ok(())
     }
 
@@ -413,7 +417,11 @@ impl<'a> Runner<'a> {
         if self.world.now() >= until {
             self.lateness.record(self.world.now().since(until));
         }
+        self.cluster.observe_disks(&self.world);
         for mut exit in turn.exits {
+            if self.cluster.restart_after_failed_sync(&mut self.world, &exit.node) {
+                continue;
+            }
             if let Some(servers) = self.cluster.real_servers() {
                 servers.attribute(&mut exit);
             }

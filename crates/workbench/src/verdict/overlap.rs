@@ -7,6 +7,7 @@ use glomers_check::{Operation, Process, Value};
 
 use super::perf::Faults;
 use super::warnings::{Warning, WarningKind};
+use crate::run::nemeses::NO_EFFECT;
 use crate::text::count;
 
 /// What an action reports for a node that was already in the wanted state.
@@ -24,6 +25,8 @@ pub(crate) struct Overlap {
     requested: Option<String>,
     /// The faults that touched nothing, by function.
     idle: BTreeMap<String, u64>,
+    /// For each fault that has ended: whether it ever affected something.
+    has_affected: BTreeMap<String, bool>,
     /// For each process whose operation began after the first fault: how often a fault had begun by
     /// then, and whether one was active.
     in_progress: BTreeMap<Process, (u64, bool)>,
@@ -59,6 +62,10 @@ impl Overlap {
             *self.idle.entry(f.to_owned()).or_default() += 1;
             return;
         }
+        if let Some(name) = f.strip_prefix("stop-") {
+            *self.has_affected.entry(name.to_owned()).or_default() |=
+                operation.value.as_keyword() != Some(NO_EFFECT);
+        }
         let before = self.faults.in_force();
         self.faults.observe(f, operation.time_ns);
         let after = self.faults.in_force();
@@ -79,6 +86,11 @@ impl Overlap {
                 Warning::new(WarningKind::IdleFault, idle, sentence)
                     .with_hint("run more nodes, or let the fault choose more of them."),
             );
+        }
+        for (name, _) in self.has_affected.iter().filter(|(_, has_affected)| !**has_affected) {
+            let reason = if name == "reset" { "had no open connection" } else { "made no sync" };
+            let sentence = format!("`{name}` had no effect: the nodes that it chose {reason}.");
+            warnings.push(Warning::new(WarningKind::IdleFault, 1, sentence));
         }
         if self.begun > 0 && self.overlapping == 0 && self.completed > 0 {
             let faults = if self.begun == 1 {

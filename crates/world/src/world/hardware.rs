@@ -1,7 +1,8 @@
-//! The clocks and disks of programs in lock step, and their faults. Other hosts are unaffected.
+//! The clocks and disks of nodes under virtual time, and their faults.
 
 use glomers_lockstep::{Process, SyncMode};
 
+use crate::host::Host;
 use crate::ids::HostIndex;
 use crate::machine::MachineModel;
 use crate::violation::ViolationKind;
@@ -18,9 +19,12 @@ impl World {
         self.change_process(host, |process| process.set_sync_mode(mode));
     }
 
-    /// Sets how far the time of day of a program in lock step is ahead of the true one, or behind
-    /// it if negative. Its monotonic clocks are unaffected.
+    /// Sets how far the time of day of a local host or a program in lock step is ahead of the true
+    /// one, or behind it if negative. Its monotonic clocks are unaffected.
     pub fn set_clock_offset_ns(&mut self, host: HostIndex, offset_ns: i64) {
+        if let Host::Local(core) = &mut self.hosts[host.slot()] {
+            core.set_clock_offset_ns(offset_ns);
+        }
         self.change_process(host, |process| process.set_clock_offset_ns(offset_ns));
     }
 

@@ -397,7 +397,8 @@ impl World {
         });
     }
 
-    fn add_note(&mut self, host: HostIndex, kind: NoteKind) {
+    /// Records a note about a node, unless it has one of that kind.
+    pub fn add_note(&mut self, host: HostIndex, kind: NoteKind) {
         self.records.note(self.clock.now(), self.network.endpoint(host), kind);
     }
 }

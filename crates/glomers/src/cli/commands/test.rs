@@ -2,7 +2,7 @@
 
 use clap::Args;
 use glomers_workbench::plan::{KillStorage, Plan, Schedule};
-use glomers_workbench::run::CheckedPlan;
+use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::ClockKind;
 
 use crate::cli::args::{NoiseArguments, Sources};
@@ -80,6 +80,7 @@ impl TestArguments {
         let (plan, settings) = self.test.resolve(seed, sources)?;
         if clock(self.is_virtual || plan.has_tcp()) == ClockKind::Real {
             self.require_no_virtual_time(&plan)?;
+            nemeses::check_real_time(&plan)?;
         }
         if self.noise.quiet {
             sources.warn_unused(&["log-stderr"], "with --quiet");

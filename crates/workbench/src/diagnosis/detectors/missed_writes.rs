@@ -236,7 +236,8 @@ pub(super) fn lost_during_faults(case: &Case<'_>) -> Option<Evidence> {
         let Some(value) = values::written(&write.json()).pop() else { continue };
         let during = |slack: Duration| {
             let covers = |fault: &Fault| {
-                fault.began.time <= write.sent.time + slack
+                fault.affects_messages
+                    && fault.began.time <= write.sent.time + slack
                     && fault.ended.is_none_or(|ended| write.sent < ended)
             };
             run.faults.iter().any(covers)

@@ -99,6 +99,7 @@ impl Builder {
                     ended,
                     partition,
                     ending,
+                    affects_messages: true,
                 });
             }
             EventKind::RuleRemoved(rule) => {
@@ -170,6 +171,12 @@ impl Builder {
 
     fn operation(&mut self, at: Position, operation: Operation, question: &Question) {
         let Process::Client(client) = operation.process else {
+            let name = operation.f.as_str().strip_prefix("start-");
+            if nemeses::MACHINE_FAULTS.iter().any(|fault| Some(fault.name) == name)
+                && let Some(index) = self.changed_fault.take()
+            {
+                self.run.faults[index].affects_messages = false;
+            }
             if let Some(text) = nemeses::describe(&operation)
                 && let Some(index) = self.changed_fault.take()
             {

@@ -1,13 +1,13 @@
-//! Describes the start and end of network faults for reports.
+//! Describes the start and end of faults for reports.
 
 use glomers_check::{Operation, Process};
 use glomers_world::{Partition, Rule};
 
 use super::links::BadLinks;
 
-/// Describes the result entry of a nemesis action that cuts links or ends a network fault: `n1 is
-/// cut off from n0 and n2`, `the partition heals`. `None` for any other operation; for the start of
-/// other network faults, use the description in the journal.
+/// Describes the result entry of a nemesis action that cuts links or ends a fault: `n1 is cut off
+/// from n0 and n2`, `the partition heals`. `None` for any other operation, such as a restart; for
+/// the start of other faults, use the description in the journal.
 pub fn describe(operation: &Operation) -> Option<String> {
     let is_request = operation.value.is_nil() || operation.value.as_str().is_some();
     if operation.process != Process::Nemesis || is_request {
@@ -25,6 +25,9 @@ pub fn describe(operation: &Operation) -> Option<String> {
         "stop-hold" => "the held messages are released",
         "stop-duplication" => "message duplication ends",
         "stop-reordering" => "message reordering ends",
+        "stop-clock" => "the clocks are correct again",
+        "stop-sync-stall" | "stop-sync-failure" => "syncs work again",
+        "stop-reset" => "new connections are possible",
         _ => return None,
     };
     Some(text.to_owned())

@@ -9,7 +9,14 @@ use glomers_world::{
 };
 
 use super::links::BadLinks;
-use super::{FaultContext, Step};
+use super::rules::{Label, NthMessage, OneMessage};
+use super::{FaultContext, Step, clock, reset, syncs};
+use crate::plan::span::Span;
+use crate::run::cluster::DiskFault;
+use crate::text::{count, listed};
+
+/// The history's result for a fault that affected no sync or connection.
+pub(crate) const NO_EFFECT: &str = "no-effect";
 
 /// A fault with its targets and parameters. Equal faults have the same effect.
 #[derive(Debug, Clone, PartialEq)]
@@ -30,6 +37,14 @@ pub(crate) enum Fault {
     Duplicate { probability: f64, lag: Duration },
     /// Messages between nodes are delayed with this probability, by up to `delay`.
     Reorder { probability: f64, delay: Duration },
+    /// One message is delayed, or lost if there is no delay.
+    OneMessage { message: NthMessage, delay: Option<Duration> },
+    /// The time of day of these nodes is ahead, or behind if the offset is negative.
+    Skew { nodes: Vec<NodeId>, offset_ns: i64 },
+    /// The syncs of these nodes stall or fail.
+    Disk(DiskFault, Vec<NodeId>),
+    /// The TCP connections of these nodes are reset: those with `peers`, or else all.
+    Reset { nodes: Vec<NodeId>, peers: Option<Vec<NodeId>> },
     /// These nodes are dead.
     Kill(Vec<NodeId>),
     /// These nodes are paused.
@@ -46,18 +61,29 @@ impl Fault {
         match self {
             Self::Cut(_) => "partition",
             Self::Flaky { .. } => "flaky",
-            Self::Slow { .. } | Self::Delay { .. } => "slow",
+            Self::Slow { .. } | Self::Delay { .. } | Self::OneMessage { delay: Some(_), .. } => {
+                "slow"
+            }
             Self::Hold { .. } => "hold",
-            Self::Lose { .. } => "loss",
+            Self::Lose { .. } | Self::OneMessage { delay: None, .. } => "loss",
             Self::Duplicate { .. } => "duplication",
             Self::Reorder { .. } => "reordering",
+            Self::Skew { .. } => clock::DEFINITION.name,
+            Self::Disk(DiskFault::Stall, _) => syncs::STALL.name,
+            Self::Disk(DiskFault::Failure, _) => syncs::FAILURE.name,
+            Self::Reset { .. } => reset::DEFINITION.name,
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
             Self::Join(_) | Self::Leave(_) => "membership",
         }
     }
 
-    /// The node that joins or leaves, if one does. Such a fault ends by itself.
+    /// Whether the fault lasts until it is healed. Otherwise it ends by itself.
+    pub(super) fn has_duration(&self) -> bool {
+        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Reset { .. })
+    }
+
+    /// The node that joins or leaves, if one does.
     pub(super) fn changing_node(&self) -> Option<&NodeId> {
         match self {
             Self::Join(node) | Self::Leave(node) => Some(node),
@@ -67,6 +93,10 @@ impl Fault {
 
     /// Removes a node from the fault's targets. Returns `false` if no target is left.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
+        let has_others = |nodes: &mut Vec<NodeId>| {
+            nodes.retain(|affected| affected != node);
+            !nodes.is_empty()
+        };
         match self {
             Self::Cut(links)
             | Self::Flaky { links, .. }
@@ -75,10 +105,15 @@ impl Fault {
                 links.leave_out(node);
                 !links.is_empty()
             }
-            Self::Slow { nodes, .. } | Self::Kill(nodes) | Self::Pause(nodes) => {
-                nodes.retain(|affected| affected != node);
-                !nodes.is_empty()
+            Self::Slow { nodes, .. }
+            | Self::Skew { nodes, .. }
+            | Self::Disk(_, nodes)
+            | Self::Kill(nodes)
+            | Self::Pause(nodes) => has_others(nodes),
+            Self::Reset { nodes, peers } => {
+                has_others(nodes) & peers.as_mut().is_none_or(has_others)
             }
+            Self::OneMessage { message, .. } => message.src != *node && message.dest != *node,
             Self::Join(changing) | Self::Leave(changing) => changing != node,
             Self::Lose { .. } | Self::Duplicate { .. } | Self::Reorder { .. } => true,
         }
@@ -91,6 +126,7 @@ impl Fault {
         request: Value,
         context: &mut FaultContext<'_>,
     ) -> (Injection, Step) {
+        let mut reset_count = 0;
         let (rule, result) = match &self {
             Self::Cut(links) => {
                 let rule = Partition::directed(links.pairs());
@@ -126,6 +162,34 @@ impl Fault {
                 context.world,
                 Reordering { probability: *probability, delay: *delay },
             ),
+            Self::OneMessage { message, delay } => {
+                let rule = OneMessage { message: message.clone(), delay: *delay, sent: 0 };
+                of_whole_network(context.world, rule)
+            }
+            Self::Skew { nodes, offset_ns } => {
+                let size = Span(Duration::from_nanos(offset_ns.unsigned_abs()));
+                let side = if *offset_ns < 0 { "behind" } else { "ahead" };
+                let label = Label(format!("the time of day on {} is {size} {side}", listed(nodes)));
+                (
+                    Some(context.world.install_rule(label)),
+                    skew(context, nodes, *offset_ns, "skewed"),
+                )
+            }
+            Self::Disk(fault, nodes) => {
+                let verb = if *fault == DiskFault::Stall { "stall" } else { "fail" };
+                let label = Label(format!("syncs {verb} on {}", listed(nodes)));
+                let result = each_node(context, nodes, |it, node| break_disk(it, node, *fault));
+                (Some(context.world.install_rule(label)), result)
+            }
+            Self::Reset { nodes, peers } => {
+                let is_hit = |one: &NodeId, other: &NodeId| {
+                    nodes.contains(one) && peers.as_ref().is_none_or(|peers| peers.contains(other))
+                };
+                reset_count = context.world.reset_connections(|a, b| is_hit(a, b) || is_hit(b, a));
+                let connections = count(reset_count as u64, "connection");
+                let label = Label(format!("a reset ends {connections} of {}", listed(nodes)));
+                (Some(context.world.install_rule(label)), each_node(context, nodes, |_, _| "reset"))
+            }
             Self::Kill(nodes) => (None, each_node(context, nodes, kill)),
             Self::Pause(nodes) => (None, each_node(context, nodes, pause)),
             Self::Join(node) => (None, membership(node, context.cluster.join(context.world, node))),
@@ -138,7 +202,7 @@ impl Fault {
             _ => Name::from(format!("start-{name}").as_str()),
         };
         let step = Step { fault: self.to_string(), has_begun: true, f, request, result };
-        (Injection { name, fault: self, rule }, step)
+        (Injection { name, fault: self, rule, reset_count }, step)
     }
 }
 
@@ -148,15 +212,21 @@ pub(super) struct Injection {
     name: &'static str,
     pub(super) fault: Fault,
     rule: Option<RuleId>,
+    /// How many connections it has reset.
+    reset_count: usize,
 }
 
 impl Injection {
-    /// Heals the fault. Nodes stay dead or paused if one of `others` also kills or pauses them.
+    /// Heals the fault. A node stays dead, paused or without a disk if one of `others` has the same
+    /// effect on it.
     pub(super) fn end(self, others: &[&Self], context: &mut FaultContext<'_>) -> Step {
         let is_held = |node: &NodeId| {
             others.iter().any(|other| match (&self.fault, &other.fault) {
                 (Fault::Kill(_), Fault::Kill(held)) | (Fault::Pause(_), Fault::Pause(held)) => {
                     held.contains(node)
+                }
+                (Fault::Disk(fault, _), Fault::Disk(other, held)) => {
+                    fault == other && held.contains(node)
                 }
                 _ => false,
             })
@@ -170,12 +240,19 @@ impl Injection {
                 let result = membership(node, context.cluster.describe_membership(node));
                 ("stop-membership".into(), Value::Nil, result)
             }
-            _ => {
+            fault => {
                 if let Some(rule) = self.rule {
                     context.world.remove_rule(rule);
                 }
-                let f = Name::from(format!("stop-{}", self.name).as_str());
-                (f, Value::Nil, Value::keyword("network-healed"))
+                let result = match fault {
+                    Fault::Skew { nodes, offset_ns } => {
+                        skew(context, nodes, -offset_ns, "restored")
+                    }
+                    Fault::Disk(fault, nodes) => repair_disks(context, *fault, nodes, &free),
+                    Fault::Reset { .. } if self.reset_count == 0 => Value::keyword(NO_EFFECT),
+                    _ => Value::keyword("network-healed"),
+                };
+                (Name::from(format!("stop-{}", self.name).as_str()), Value::Nil, result)
             }
         };
         Step { fault: self.fault.to_string(), has_begun: false, f, request, result }
@@ -191,7 +268,7 @@ fn of_whole_network(world: &mut World, rule: impl Rule + 'static) -> (Option<Rul
 fn each_node(
     context: &mut FaultContext<'_>,
     nodes: &[NodeId],
-    act: fn(&mut FaultContext<'_>, usize) -> &'static str,
+    act: impl Fn(&mut FaultContext<'_>, usize) -> &'static str,
 ) -> Value {
     let entry = |node: &NodeId| {
         let index = context.cluster.index_of(node)?;
@@ -239,4 +316,43 @@ fn resume(context: &mut FaultContext<'_>, index: usize) -> &'static str {
     }
     context.cluster.resume(context.world, index);
     "resumed"
+}
+
+fn skew(context: &mut FaultContext<'_>, nodes: &[NodeId], by_ns: i64, word: &'static str) -> Value {
+    each_node(context, nodes, |context, index| {
+        context.cluster.shift_clock(context.world, index, by_ns);
+        word
+    })
+}
+
+fn break_disk(context: &mut FaultContext<'_>, index: usize, fault: DiskFault) -> &'static str {
+    if !context.cluster.is_running(context.world, index) {
+        "not-running"
+    } else if !context.cluster.is_ready(context.world, index) {
+        // The node might then fail to answer init, and would be blamed for that.
+        "starting"
+    } else {
+        context.cluster.break_disk(context.world, index, fault);
+        if fault == DiskFault::Stall { "stalled" } else { "failing" }
+    }
+}
+
+/// Ends a fault on the disks of those `nodes` that are also in `free`.
+fn repair_disks(
+    context: &mut FaultContext<'_>,
+    fault: DiskFault,
+    nodes: &[NodeId],
+    free: &[NodeId],
+) -> Value {
+    let FaultContext { world, cluster } = context;
+    let mut is_idle = true;
+    for node in nodes {
+        let Some(index) = cluster.index_of(node) else { continue };
+        // It is not known for a node that has ended since.
+        is_idle &= cluster.has_hit_sync(world, index, fault) == Some(false);
+        if free.contains(node) {
+            cluster.repair_disk(world, index, fault);
+        }
+    }
+    Value::keyword(if is_idle { NO_EFFECT } else { "disks-healed" })
 }

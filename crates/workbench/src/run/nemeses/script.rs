@@ -14,6 +14,7 @@
 mod history;
 mod parse;
 mod run;
+mod words;
 
 use std::fmt;
 use std::time::Duration;
@@ -25,14 +26,16 @@ pub(super) use run::{Request, ScriptRun};
 
 use super::fault::Fault;
 use super::links::BadLinks;
+use super::rules::NthMessage;
 use crate::plan::FaultScript;
 use crate::plan::span::Span;
+use crate::run::cluster::DiskFault;
 
 /// A one-line description of scripts.
 pub const DOC: &str = "a file that lists faults and their times, for --nemesis-script FILE";
 
 /// The language of scripts, for `glomers explain`.
-pub const EXPLANATION: &str = "
+pub const EXPLANATION: &str = r#"
 Each statement has a start, an optional duration, and a fault. A statement ends
 at a newline or a semicolon, and `#` starts a comment.
 
@@ -44,9 +47,10 @@ at a newline or a semicolon, and `#` starts a comment.
 Start
   at TIME                     this long after the workload starts; list these
                               statements in order of time
-  when NODE sends TYPE        the first time that the node sends or receives a
-  when NODE receives TYPE     message of this type after the workload starts.
-                              Add `3 times` for the third time, and
+  when NODE sends TYPE        the first time after the workload starts that the
+  when NODE receives TYPE     node sends or receives a message of this type,
+  when NODE logs "TEXT"       logs a line that contains the text, or begins a
+  when NODE syncs             sync. Add `3 times` for the third time, and
                               `after TIME` for a delay. Each fires once.
 Duration
   for TIME                    without this, the fault lasts until `heal` or the
@@ -57,6 +61,10 @@ Faults
   cut n1 to n2 and n2 to n3   drop messages in these directions
   lose 20%                    drop messages between nodes at random
   lose 20% on n1 to n2        drop messages on these links at random
+  lose message 2 from n1 to n2
+                              drop the second message sent during the fault
+  delay message 2 from n1 to n2 by 1s
+                              delay that message instead
   slow n1 by 200ms            delay messages to and from these nodes
   delay n1 to n2 by 200ms     delay messages in this direction
   hold n1 to n2               keep messages until the fault ends; then they
@@ -66,16 +74,23 @@ Faults
   reorder 10% within 1s       delay messages at random, by up to 1 s
   kill n1, n2                 kill nodes; they restart when the fault ends
   pause n1                    pause nodes; they resume when the fault ends
+  skew n1 by -5s              set the time of day back (or ahead, with +5s); it
+                              jumps to the true time when the fault ends
+  stall syncs on n1           no fsync returns until the fault ends
+  fail syncs on n1            each fsync fails with EIO
+  reset n1                    reset the TCP connections of these nodes
+  reset n1 from n2            reset only those between the two groups
   n4 joins                    add a new node to the cluster
   n2 leaves                   remove a node from the cluster permanently
   heal                        end all faults
 
 Specify nodes by name or as `all`. After `from` and `to`, `others` also works.
-Times need a unit: ns, us, ms, s, min or h.
+Times need a unit: ns, us, ms, s, min or h. TEXT is a JSON string. `logs`,
+`syncs`, `skew`, `stall`, `fail` and `reset` need virtual time.
 
 Every run with faults writes them to faults.txt in its directory, in this
 language, so you can replay, edit and reduce the faults of a random run.
-";
+"#;
 
 /// The position of an error in a script, and what was expected there.
 pub use crate::plan::document::Mistake as ScriptError;
@@ -95,7 +110,7 @@ pub(crate) fn statements(
     parse::statements(script.text(), nodes)
 }
 
-/// Statements as text, each with its time. Those that wait for a message have the time 0.
+/// Statements as text, each with its time. Those that wait for a trigger have the time 0.
 pub(crate) fn timed_lines(statements: &[Statement]) -> impl Iterator<Item = (Duration, String)> {
     let time = |statement: &Statement| match statement.start {
         Start::At(time) => time,
@@ -139,19 +154,27 @@ pub(crate) struct Statement {
 pub(crate) enum Start {
     /// This long after the start of the workload.
     At(Duration),
-    /// Some time after a node sent or received a message.
+    /// Some time after an event of a node.
     When { trigger: Trigger, after: Duration },
 }
 
-/// A message that a statement waits for.
+/// An event that a statement waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Trigger {
     pub(crate) node: NodeId,
-    pub(crate) end: MessageEnd,
-    /// The type of the message.
-    pub(crate) message_type: String,
-    /// Which matching message triggers the statement, counted from 1.
+    pub(crate) event: TriggerEvent,
+    /// Which matching event triggers the statement, counted from 1.
     pub(crate) count: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum TriggerEvent {
+    /// The node sends or receives a message of this type.
+    Message(MessageEnd, String),
+    /// The node logs a line that contains this text.
+    Log(String),
+    /// The node begins a sync.
+    Sync,
 }
 
 impl Statement {
@@ -170,12 +193,8 @@ impl fmt::Display for Statement {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.start {
             Start::At(time) => write!(formatter, "at {}", Span(*time))?,
-            Start::When { trigger: Trigger { node, end, message_type, count }, after } => {
-                let verb = match end {
-                    MessageEnd::Sent => "sends",
-                    MessageEnd::Delivered => "receives",
-                };
-                write!(formatter, "when {node} {verb} {message_type}")?;
+            Start::When { trigger: Trigger { node, event, count }, after } => {
+                write!(formatter, "when {node} {event}")?;
                 if *count > 1 {
                     write!(formatter, " {count} times")?;
                 }
@@ -191,6 +210,23 @@ impl fmt::Display for Statement {
             Some(fault) => write!(formatter, " {fault}"),
             None => formatter.write_str(" heal"),
         }
+    }
+}
+
+impl fmt::Display for TriggerEvent {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Message(MessageEnd::Sent, kind) => write!(formatter, "sends {kind}"),
+            Self::Message(MessageEnd::Delivered, kind) => write!(formatter, "receives {kind}"),
+            Self::Log(text) => write!(formatter, "logs {}", serde_json::Value::from(text.as_str())),
+            Self::Sync => formatter.write_str("syncs"),
+        }
+    }
+}
+
+impl fmt::Display for NthMessage {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "message {} from {} to {}", self.position, self.src, self.dest)
     }
 }
 
@@ -213,6 +249,25 @@ impl fmt::Display for Fault {
             }
             Self::Reorder { probability, delay } => {
                 write!(formatter, "reorder {} within {}", Percent(*probability), Span(*delay))
+            }
+            Self::OneMessage { message, delay: None } => write!(formatter, "lose {message}"),
+            Self::OneMessage { message, delay: Some(delay) } => {
+                write!(formatter, "delay {message} by {}", Span(*delay))
+            }
+            Self::Skew { nodes, offset_ns } => {
+                let sign = if *offset_ns < 0 { '-' } else { '+' };
+                let size = Span(Duration::from_nanos(offset_ns.unsigned_abs()));
+                write!(formatter, "skew {} by {sign}{size}", list(nodes))
+            }
+            Self::Disk(DiskFault::Stall, nodes) => {
+                write!(formatter, "stall syncs on {}", list(nodes))
+            }
+            Self::Disk(DiskFault::Failure, nodes) => {
+                write!(formatter, "fail syncs on {}", list(nodes))
+            }
+            Self::Reset { nodes, peers: None } => write!(formatter, "reset {}", list(nodes)),
+            Self::Reset { nodes, peers: Some(peers) } => {
+                write!(formatter, "reset {} from {}", list(nodes), list(peers))
             }
             Self::Kill(nodes) => write!(formatter, "kill {}", list(nodes)),
             Self::Pause(nodes) => write!(formatter, "pause {}", list(nodes)),

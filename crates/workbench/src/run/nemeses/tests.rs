@@ -4,7 +4,7 @@ use glomers_node::Router;
 use glomers_world::{ClockKind, Journal, TurnOutcome, WorldOptions};
 
 use super::*;
-use crate::plan::numbered_nodes;
+use crate::plan::{Plan, numbered_nodes};
 use crate::run::cluster::Hosting;
 
 /// Three nodes, which have been sent init and have not answered yet.

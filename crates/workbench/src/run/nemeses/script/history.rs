@@ -6,7 +6,7 @@ use glomers_protocol::NodeId;
 
 use super::super::fault::Fault;
 use super::super::links::{BadLinks, node_ids};
-use super::super::{Recorded, find, script_of};
+use super::super::{Recorded, clock, find, script_of};
 use super::{Start, Statement};
 use crate::plan::FaultScript;
 use crate::run::CheckedPlan;
@@ -106,16 +106,29 @@ fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value)
             *links = BadLinks::from_value(result)?;
         }
         Fault::Slow { nodes, .. } => *nodes = node_ids(result.as_sequence()?.get(1)?)?,
-        Fault::Kill(nodes) | Fault::Pause(nodes) => {
-            let names = result.as_map()?.iter().map(|(node, _)| node.as_str().map(NodeId::from));
-            *nodes = names.collect::<Option<_>>()?;
+        Fault::Kill(nodes)
+        | Fault::Pause(nodes)
+        | Fault::Disk(_, nodes)
+        | Fault::Reset { nodes, .. } => *nodes = keys(result)?,
+        Fault::Skew { nodes, offset_ns } => {
+            *nodes = keys(result)?;
+            let offset_ms = i32::try_from(request.get(clock::OFFSET_KEY)?.as_int()?).ok()?;
+            *offset_ns = i64::from(offset_ms) * 1_000_000;
         }
         Fault::Join(_) | Fault::Leave(_) => {
             let [change, node] = request.as_sequence()? else { return None };
             let change = if change.as_keyword()? == "join" { Fault::Join } else { Fault::Leave };
             return Some(change(NodeId::from(node.as_str()?)));
         }
-        Fault::Lose { .. } | Fault::Duplicate { .. } | Fault::Reorder { .. } => {}
+        Fault::Lose { .. }
+        | Fault::Duplicate { .. }
+        | Fault::Reorder { .. }
+        | Fault::OneMessage { .. } => {}
     }
     Some(fault)
+}
+
+/// The nodes of a result that has an entry for each.
+fn keys(result: &Value) -> Option<Vec<NodeId>> {
+    result.as_map()?.iter().map(|(node, _)| node.as_str().map(NodeId::from)).collect()
 }

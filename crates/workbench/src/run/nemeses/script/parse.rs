@@ -7,12 +7,15 @@ use glomers_world::MessageEnd;
 
 use super::super::fault::Fault;
 use super::super::links::BadLinks;
-use super::{ScriptError, Start, Statement, Trigger};
+use super::super::rules::NthMessage;
+use super::words::{Word, sentences};
+use super::{ScriptError, Start, Statement, Trigger, TriggerEvent};
 use crate::plan::name_problem;
 use crate::plan::span::Span;
+use crate::run::cluster::DiskFault;
 
-const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, `NODE joins`, \
-    `NODE leaves` or heal";
+const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, skew, stall, \
+    fail, reset, `NODE joins`, `NODE leaves` or heal";
 
 pub(super) fn statements(text: &str, nodes: &[NodeId]) -> Result<Vec<Statement>, ScriptError> {
     let mut statements = Vec::new();
@@ -49,62 +52,6 @@ fn joining(sentences: &[(usize, Vec<Word<'_>>)]) -> Vec<NodeId> {
     pairs.filter(|pair| pair[1].text == "joins").map(|pair| NodeId::from(pair[0].text)).collect()
 }
 
-/// A word, a comma, or the end of a statement, with its position.
-#[derive(Debug, Clone, Copy)]
-struct Word<'a> {
-    text: &'a str,
-    line: usize,
-    column: usize,
-}
-
-impl Word<'_> {
-    fn error(self, problem: impl Into<String>) -> ScriptError {
-        ScriptError { line: self.line, column: self.column, problem: problem.into() }
-    }
-
-    fn expected(self, what: &str) -> ScriptError {
-        match self.text {
-            "" => self.error(format!("the statement ends here, where {what} was expected")),
-            text => self.error(format!("expected {what}, found {text:?}")),
-        }
-    }
-}
-
-/// The words of each statement, followed by an empty word. Statements end at a semicolon or the end
-/// of the line.
-fn sentences(text: &str) -> Vec<(usize, Vec<Word<'_>>)> {
-    let mut sentences = Vec::new();
-    for (number, line) in text.lines().enumerate() {
-        let (line_number, code) = (number + 1, line.split('#').next().unwrap_or_default());
-        let mut start = 0;
-        for part in code.split(';') {
-            let column_of = |byte: usize| code[..byte].chars().count() + 1;
-            let mut words = Vec::new();
-            let mut word_start = None;
-            for (offset, character) in part.char_indices().chain([(part.len(), ' ')]) {
-                let ends_word = character.is_whitespace() || character == ',';
-                if ends_word && let Some(begin) = word_start.take() {
-                    let text = &part[begin..offset];
-                    words.push(Word { text, line: line_number, column: column_of(start + begin) });
-                }
-                if character == ',' {
-                    let text = &part[offset..=offset];
-                    words.push(Word { text, line: line_number, column: column_of(start + offset) });
-                } else if !ends_word {
-                    word_start.get_or_insert(offset);
-                }
-            }
-            if !words.is_empty() {
-                let end = start + part.trim_end().len();
-                words.push(Word { text: "", line: line_number, column: column_of(end) });
-                sentences.push((line_number, words));
-            }
-            start += part.len() + 1;
-        }
-    }
-    sentences
-}
-
 struct Reader<'a> {
     words: &'a [Word<'a>],
     next: usize,
@@ -135,9 +82,13 @@ impl<'a> Reader<'a> {
         let lasts = if self.accept("for") { Some(self.duration()?) } else { None };
         self.accept(",");
         let fault = self.fault()?;
-        let is_lasting = fault.as_ref().is_some_and(|fault| fault.changing_node().is_none());
+        let is_lasting = fault.as_ref().is_some_and(Fault::has_duration);
         if !is_lasting && lasts.is_some() {
-            let what = if fault.is_none() { "`heal` does" } else { "joining and leaving do" };
+            let what = match fault {
+                None => "`heal` does",
+                Some(Fault::Reset { .. }) => "`reset` does",
+                Some(_) => "joining and leaving do",
+            };
             return Err(after_start.error(format!("{what} not have a duration: remove `for`")));
         }
         match self.peek() {
@@ -149,15 +100,13 @@ impl<'a> Reader<'a> {
     fn trigger(&mut self) -> Result<Trigger, ScriptError> {
         let node = self.node()?;
         let verb = self.take();
-        let end = match verb.text {
-            "sends" => MessageEnd::Sent,
-            "receives" => MessageEnd::Delivered,
-            _ => return Err(verb.expected("`sends` or `receives`")),
+        let event = match verb.text {
+            "sends" => TriggerEvent::Message(MessageEnd::Sent, self.message_type()?),
+            "receives" => TriggerEvent::Message(MessageEnd::Delivered, self.message_type()?),
+            "logs" => TriggerEvent::Log(self.quoted()?),
+            "syncs" => TriggerEvent::Sync,
+            _ => return Err(verb.expected("`sends`, `receives`, `logs` or `syncs`")),
         };
-        let message_type = self.take();
-        if matches!(message_type.text, "" | ",") {
-            return Err(message_type.expected("the type of a message, such as append_entries"));
-        }
         let mut count = 1;
         if let Ok(number) = self.peek().text.parse::<u64>() {
             let word = self.take();
@@ -171,13 +120,39 @@ impl<'a> Reader<'a> {
             }
         }
         self.accept(",");
-        Ok(Trigger { node, end, message_type: message_type.text.to_owned(), count })
+        Ok(Trigger { node, event, count })
+    }
+
+    fn message_type(&mut self) -> Result<String, ScriptError> {
+        match self.take() {
+            word @ Word { text: "" | ",", .. } => {
+                Err(word.expected("the type of a message, such as append_entries"))
+            }
+            word => Ok(word.text.to_owned()),
+        }
+    }
+
+    /// `"became leader"`. A line of a log has no line break, and the text is shown in terminals.
+    fn quoted(&mut self) -> Result<String, ScriptError> {
+        let word = self.take();
+        let text = serde_json::from_str::<String>(word.text).ok();
+        text.filter(|text| !text.is_empty() && !text.contains(char::is_control))
+            .ok_or_else(|| word.expected("printable text in double quotes"))
     }
 
     fn fault(&mut self) -> Result<Option<Fault>, ScriptError> {
         let word = self.take();
         Ok(Some(match word.text {
             "cut" => Fault::Cut(self.links()?),
+            "lose" if self.accept("message") => {
+                Fault::OneMessage { message: self.nth_message()?, delay: None }
+            }
+            // A node may be called `message`.
+            "delay" if !self.is_node("message") && self.accept("message") => {
+                let message = self.nth_message()?;
+                self.expect("by")?;
+                Fault::OneMessage { message, delay: Some(self.duration()?) }
+            }
             "lose" => {
                 let probability = self.probability()?;
                 if self.accept("on") {
@@ -217,6 +192,23 @@ impl<'a> Reader<'a> {
                 self.next += 1;
                 Fault::Leave(node)
             }
+            "skew" => {
+                let nodes = self.some_nodes()?;
+                self.expect("by")?;
+                Fault::Skew { nodes, offset_ns: self.offset_ns()? }
+            }
+            "stall" | "fail" => {
+                self.expect("syncs")?;
+                self.expect("on")?;
+                let fault =
+                    if word.text == "stall" { DiskFault::Stall } else { DiskFault::Failure };
+                Fault::Disk(fault, self.some_nodes()?)
+            }
+            "reset" => {
+                let nodes = self.some_nodes()?;
+                let peers = self.accept("from").then(|| self.peers(&nodes)).transpose()?;
+                Fault::Reset { nodes, peers }
+            }
             _ => return Err(word.expected(FAULTS)),
         }))
     }
@@ -235,8 +227,7 @@ impl<'a> Reader<'a> {
                 "to" => false,
                 _ => return Err(word.expected("`from` (both directions) or `to` (one direction)")),
             };
-            let dests =
-                if self.accept("others") { self.others(&sources) } else { self.some_nodes()? };
+            let dests = self.peers(&sources)?;
             links.add_all(&sources, &dests);
             if is_symmetric {
                 links.add_all(&dests, &sources);
@@ -265,8 +256,27 @@ impl<'a> Reader<'a> {
         Ok(nodes)
     }
 
-    fn others(&self, nodes: &[NodeId]) -> Vec<NodeId> {
-        self.nodes.iter().filter(|node| !nodes.contains(node)).cloned().collect()
+    /// Some nodes, or `others`: all but `nodes`.
+    fn peers(&mut self, nodes: &[NodeId]) -> Result<Vec<NodeId>, ScriptError> {
+        if !self.accept("others") {
+            return self.some_nodes();
+        }
+        Ok(self.nodes.iter().filter(|node| !nodes.contains(node)).cloned().collect())
+    }
+
+    /// `2 from n1 to n2`.
+    fn nth_message(&mut self) -> Result<NthMessage, ScriptError> {
+        let word = self.take();
+        let position = word.text.parse().ok().filter(|position| *position > 0);
+        let position = position.ok_or_else(|| word.expected("a number above 0"))?;
+        self.expect("from")?;
+        let src = self.node()?;
+        self.expect("to")?;
+        Ok(NthMessage { src, dest: self.node()?, position })
+    }
+
+    fn is_node(&self, name: &str) -> bool {
+        self.nodes.iter().chain(self.joining).any(|node| node.as_str() == name)
     }
 
     fn node(&mut self) -> Result<NodeId, ScriptError> {
@@ -295,9 +305,21 @@ impl<'a> Reader<'a> {
 
     /// `2s`, `200ms`, `1.5 min`.
     fn duration(&mut self) -> Result<Duration, ScriptError> {
+        self.duration_after("")
+    }
+
+    /// `+2s`, `2s` or `-200ms`.
+    fn offset_ns(&mut self) -> Result<i64, ScriptError> {
+        let (prefix, sign) = if self.peek().text.starts_with('-') { ("-", -1) } else { ("", 1) };
+        // A duration is at most a day.
+        Ok(sign * self.duration_after(prefix)?.as_nanos() as i64)
+    }
+
+    /// A duration whose first word starts with `prefix`.
+    fn duration_after(&mut self, prefix: &str) -> Result<Duration, ScriptError> {
         let word = self.take();
         let unit = if word.text.ends_with(char::is_numeric) { self.take().text } else { "" };
-        match format!("{}{unit}", word.text).parse() {
+        match format!("{}{unit}", &word.text[prefix.len()..]).parse() {
             Ok(Span(duration)) => Ok(duration),
             Err(expected) => Err(word.expected(expected)),
         }

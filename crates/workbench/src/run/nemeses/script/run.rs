@@ -1,16 +1,17 @@
 //! The execution of a fault script.
 
-use std::cell::RefCell;
+use std::cell::{LazyCell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
-use glomers_protocol::{Header, RawValue};
+use glomers_protocol::{Header, NodeId, RawValue};
 use glomers_world::{MessageEnd, MessageEvent, World};
 
 use super::super::fault::Fault;
-use super::{Start, Statement, Trigger};
-use crate::run::nemeses::InjectionId;
+use super::{Start, Statement, Trigger, TriggerEvent};
+use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};
 
 /// The next action of a script.
 #[derive(Debug, Clone)]
@@ -34,37 +35,65 @@ pub(in crate::run::nemeses) struct ScriptRun {
     /// Pending requests, sorted by time. Ties keep the order in which they were planned.
     planned: Vec<(Time, Request)>,
     waiting: Rc<RefCell<Waiting>>,
+    /// The nodes whose syncs are awaited, each with its count at the last check.
+    sync_counts: BTreeMap<NodeId, Option<u64>>,
 }
 
-/// The statements that wait for a message.
+/// The statements that wait for a trigger.
 #[derive(Default)]
 struct Waiting {
     statements: Vec<(Trigger, Statement)>,
-    /// The statements whose message has been seen.
+    /// The statements whose trigger has occurred.
     fired: Vec<Statement>,
 }
 
 impl ScriptRun {
-    /// Starts a script. Statements that wait for a message watch the messages of `world` from now
-    /// on.
+    /// Starts a script. Statements that wait for a trigger watch `world` from now on.
     pub(in crate::run::nemeses) fn start(statements: Vec<Statement>, world: &mut World) -> Self {
         let mut run = Self::default();
         for statement in statements {
             match &statement.start {
                 Start::At(after) => run.plan(Time::ZERO + *after, statement),
                 Start::When { trigger, .. } => {
+                    if trigger.event == TriggerEvent::Sync {
+                        run.sync_counts.insert(trigger.node.clone(), None);
+                    }
                     run.waiting.borrow_mut().statements.push((trigger.clone(), statement));
                 }
             }
         }
         if !run.waiting.borrow().statements.is_empty() {
             let waiting = Rc::clone(&run.waiting);
-            world.watch(move |event| waiting.borrow_mut().observe(event));
+            world.watch(move |event| waiting.borrow_mut().observe_message(event));
+            let waiting = Rc::clone(&run.waiting);
+            world.watch_logs(move |line| {
+                waiting.borrow_mut().observe(
+                    line.node,
+                    1,
+                    |event| matches!(event, TriggerEvent::Log(text) if line.text.contains(text)),
+                );
+            });
         }
         run
     }
 
-    /// When the next request is due. A statement whose message has been seen is due at once, so
+    /// Counts the syncs that have begun since the last call.
+    pub(in crate::run::nemeses) fn observe_syncs(&mut self, context: &FaultContext<'_>) {
+        for (node, last) in &mut self.sync_counts {
+            let index = context.cluster.index_of(node);
+            let count = index.map_or(0, |index| context.cluster.sync_count(context.world, index));
+            let new = count.saturating_sub(last.replace(count).unwrap_or(count));
+            self.waiting.borrow_mut().observe(node, new, |event| *event == TriggerEvent::Sync);
+        }
+    }
+
+    /// The statements that still wait, each with the node of its trigger.
+    pub(in crate::run::nemeses) fn unmet(&self) -> Vec<(NodeId, String)> {
+        let statements = &self.waiting.borrow().statements;
+        statements.iter().map(|(trigger, it)| (trigger.node.clone(), it.to_string())).collect()
+    }
+
+    /// When the next request is due. A statement whose trigger has occurred is due at once, so
     /// that it gets scheduled.
     pub(in crate::run::nemeses) fn due(&self) -> Option<Time> {
         if !self.waiting.borrow().fired.is_empty() {
@@ -77,7 +106,11 @@ impl ScriptRun {
     pub(in crate::run::nemeses) fn next(&mut self, now: Time) -> Option<Request> {
         let fired = std::mem::take(&mut self.waiting.borrow_mut().fired);
         for statement in fired {
-            let Start::When { after, .. } = statement.start else { continue };
+            let Start::When { trigger, after } = &statement.start else { continue };
+            let after = match trigger.event {
+                TriggerEvent::Message(..) => *after,
+                TriggerEvent::Log(_) | TriggerEvent::Sync => REACTION_TIME.max(*after),
+            };
             self.plan(now + after, statement);
         }
         let is_due = self.planned.first().is_some_and(|(due, _)| *due <= now);
@@ -105,24 +138,26 @@ impl ScriptRun {
 }
 
 impl Waiting {
-    fn observe(&mut self, event: &MessageEvent<'_>) {
-        let node = if event.end == MessageEnd::Sent { event.src } else { event.dest };
-        let concerns = |trigger: &Trigger| trigger.node == *node && trigger.end == event.end;
-        if !self.statements.iter().any(|(trigger, _)| concerns(trigger)) {
-            return;
-        }
-        let Ok(body) = serde_json::from_str::<&RawValue>(event.body) else { return };
-        let Ok(header) = Header::parse(body) else { return };
-        let fired = &mut self.fired;
-        self.statements.retain_mut(|(trigger, statement)| {
-            if !concerns(trigger) || trigger.message_type != header.kind {
-                return true;
-            }
-            trigger.count -= 1;
-            if trigger.count == 0 {
-                fired.push(statement.clone());
-            }
-            trigger.count > 0
+    fn observe_message(&mut self, message: &MessageEvent<'_>) {
+        let node = if message.end == MessageEnd::Sent { message.src } else { message.dest };
+        // The body is parsed only if a statement waits for a message of this node.
+        let header = LazyCell::new(|| {
+            Header::parse(serde_json::from_str::<&RawValue>(message.body).ok()?).ok()
         });
+        self.observe(node, 1, |event| {
+            matches!(event, TriggerEvent::Message(end, kind)
+                if *end == message.end && header.as_ref().is_some_and(|it| *kind == it.kind))
+        });
+    }
+
+    /// Counts `count` events of a node for each trigger that matches them.
+    fn observe(&mut self, node: &NodeId, count: u64, is_match: impl Fn(&TriggerEvent) -> bool) {
+        let fired = self.statements.extract_if(.., |(trigger, _)| {
+            if trigger.node == *node && is_match(&trigger.event) {
+                trigger.count = trigger.count.saturating_sub(count);
+            }
+            trigger.count == 0
+        });
+        self.fired.extend(fired.map(|(_, statement)| statement));
     }
 }

@@ -35,6 +35,13 @@ fn every_statement_is_read_and_written_back() {
         "at 8s heal",
         "when n1 sends append_entries 10 times after 50ms for 1s kill n1",
         "when n2 receives init pause n2",
+        r##"when n0 logs "a \"b\"; #c, \\" 2 times kill n0"##,
+        "when n0 syncs after 1ms kill n0",
+        "at 1s for 0.000002ms lose message 2 from n1 to n0",
+        "at 1s delay message 1 from n1 to n0 by 1s",
+        "at 1s skew n0, n1 by -200ms\nat 1s skew n0 by +5s",
+        "at 1s stall syncs on n0\nat 1s fail syncs on n0, n1",
+        "at 1s reset n0\nat 1s reset n0 from n1, n2",
     ] {
         assert_eq!(normal(text), text);
     }
@@ -76,7 +83,7 @@ fn errors_have_a_line_and_a_column() {
         (
             "at 1s explode n1",
             "line 1, column 7: expected cut, lose, slow, delay, hold, duplicate, reorder, kill, \
-             pause, `NODE joins`, `NODE leaves` or heal",
+             pause, skew, stall, fail, reset, `NODE joins`, `NODE leaves` or heal",
         ),
         (
             "at 1s cut n1 n2",
@@ -104,13 +111,17 @@ fn errors_have_a_line_and_a_column() {
         ("at 1s kill n1,", "line 1, column 15: the statement ends here, where a node of this run"),
         (
             "when n1 says x kill n1",
-            "line 1, column 9: expected `sends` or `receives`, found \"says\"",
+            "line 1, column 9: expected `sends`, `receives`, `logs` or `syncs`, found \"says\"",
         ),
         (
             "when n1 sends",
             "line 1, column 14: the statement ends here, where the type of a message",
         ),
         ("when n1 sends x 0 times kill n1", "line 1, column 17: expected a number above 0"),
+        ("when n1 logs ready kill n1", "line 1, column 14: expected printable text in double"),
+        ("when n1 logs \"ready kill n1", "line 1, column 14: expected printable text in double"),
+        ("at 1s for 1s reset n1", "line 1, column 7: `reset` does not have a duration"),
+        ("at 1s skew n1 by --1s", "line 1, column 18: expected a time with its unit"),
         ("when n1 sends x 3 kill n1", "line 1, column 19: expected `times`"),
         ("at 1x kill n1", "line 1, column 4: expected a time with its unit"),
         ("at 100000000s kill n1", "line 1, column 4: expected a time of at most a day"),
@@ -154,6 +165,11 @@ fn no_text_makes_the_reader_panic() {
         "20%",
         "on",
         "sends",
+        "logs",
+        "\"",
+        "\\",
+        "skew",
+        "reset",
         "é",
         "\u{feff}",
         "-1s",

@@ -1,0 +1,120 @@
+//! The faults of the nodes' clocks and disks.
+
+use glomers_protocol::NodeId;
+use glomers_world::{SyncMode, World};
+
+use super::{Cluster, Hosting};
+use crate::run::nemeses::NodeKind;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DiskFault {
+    /// Syncs don't return.
+    Stall,
+    /// Syncs fail.
+    Failure,
+}
+
+/// The faults of a node's disk. They end with the node's process.
+#[derive(Debug, Default)]
+pub(super) struct DiskState {
+    /// The active faults, each with the number of syncs that it had no effect on.
+    faults: Vec<(DiskFault, u64)>,
+    has_failed_sync: bool,
+}
+
+impl Cluster {
+    pub(crate) fn node_kind(&self) -> NodeKind {
+        match self.hosting {
+            Hosting::Processes(_) => NodeKind::RealTime,
+            Hosting::Lockstep(_) if cfg!(target_os = "wasi") => NodeKind::InPage,
+            Hosting::Lockstep(_) => NodeKind::Supervised,
+            Hosting::Stepped(_) | Hosting::InProcess(_) => NodeKind::InProcess,
+        }
+    }
+
+    /// Moves a node's time of day. The offset outlasts restarts.
+    pub(crate) fn shift_clock(&mut self, world: &mut World, node: usize, by_ns: i64) {
+        let server = &mut self.servers[node];
+        server.clock_offset_ns = server.clock_offset_ns.saturating_add(by_ns);
+        if let Some(host) = server.host {
+            world.set_clock_offset_ns(host, server.clock_offset_ns);
+        }
+    }
+
+    /// How many syncs a node has begun. The count may start over when the node is killed.
+    pub(crate) fn sync_count(&self, world: &World, node: usize) -> u64 {
+        let server = &self.servers[node];
+        server.storage.sync_count() + server.host.map_or(0, |host| world.sync_count(host))
+    }
+
+    /// Begins a fault of a running node's disk, unless it is already active.
+    pub(crate) fn break_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
+        let pending = self.servers[node].host.map_or(0, |host| world.pending_syncs(host));
+        // A stall also holds up the syncs in progress.
+        let unaffected = self.sync_count(world, node)
+            - if fault == DiskFault::Stall { pending as u64 } else { 0 };
+        if self.unaffected_syncs(node, fault).is_none() {
+            self.servers[node].disk_state.faults.push((fault, unaffected));
+            self.update_disk(world, node);
+        }
+    }
+
+    /// Whether an active fault of a node's disk has affected a sync. `None` if it is not active.
+    pub(crate) fn has_hit_sync(
+        &self,
+        world: &World,
+        node: usize,
+        fault: DiskFault,
+    ) -> Option<bool> {
+        let unaffected = self.unaffected_syncs(node, fault)?;
+        Some(self.sync_count(world, node) > unaffected)
+    }
+
+    /// Ends a fault of a node's disk.
+    pub(crate) fn repair_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
+        self.servers[node].disk_state.faults.retain(|(active, _)| *active != fault);
+        self.update_disk(world, node);
+    }
+
+    /// Records which nodes have had a sync fail. Call it after each turn.
+    pub(crate) fn observe_disks(&mut self, world: &World) {
+        for node in 0..self.servers.len() {
+            if self.has_hit_sync(world, node, DiskFault::Failure) == Some(true) {
+                self.servers[node].disk_state.has_failed_sync = true;
+            }
+        }
+    }
+
+    /// Restarts a node that has exited after a sync failed, which is a correct response. Returns
+    /// false for any other exit.
+    pub(crate) fn restart_after_failed_sync(&mut self, world: &mut World, id: &NodeId) -> bool {
+        let node = self.index_of(id).filter(|&node| self.servers[node].disk_state.has_failed_sync);
+        node.map(|node| self.restart(world, node)).is_some()
+    }
+
+    /// Gives a node whose process has ended a working disk.
+    pub(super) fn reset_disk(&mut self, node: usize) {
+        let server = &mut self.servers[node];
+        server.disk_state = DiskState::default();
+        server.storage.fail_syncs(false);
+    }
+
+    fn unaffected_syncs(&self, node: usize, fault: DiskFault) -> Option<u64> {
+        let mut faults = self.servers[node].disk_state.faults.iter();
+        faults.find(|(active, _)| *active == fault).map(|&(_, count)| count)
+    }
+
+    fn update_disk(&mut self, world: &mut World, node: usize) {
+        let is_active = |fault| self.unaffected_syncs(node, fault).is_some();
+        let mode = match [DiskFault::Stall, DiskFault::Failure].map(is_active) {
+            [true, _] => SyncMode::Stalled,
+            [_, true] => SyncMode::Failing,
+            _ => SyncMode::Working,
+        };
+        let server = &self.servers[node];
+        server.storage.fail_syncs(mode == SyncMode::Failing);
+        if let Some(host) = server.host {
+            world.set_sync_mode(host, mode);
+        }
+    }
+}

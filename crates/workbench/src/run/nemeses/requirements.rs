@@ -1,0 +1,65 @@
+//! Refuses the faults and triggers that can't work with the nodes of a run.
+
+use super::script::{Start, TriggerEvent};
+use super::{clock, reset, syncs};
+use crate::run::{CheckedPlan, PlanError};
+
+/// How the nodes of a run are hosted, as far as faults are concerned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeKind {
+    RealTime,
+    /// Programs under virtual time, whose system calls are intercepted.
+    Supervised,
+    /// Programs that a web page runs.
+    InPage,
+    /// Node cores inside this process.
+    InProcess,
+}
+
+/// Checks that the faults and triggers of a plan work in real time.
+///
+/// # Errors
+/// The first one that needs virtual time.
+pub fn check_real_time(plan: &CheckedPlan) -> Result<(), PlanError> {
+    check(plan, NodeKind::RealTime)
+}
+
+pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError> {
+    use NodeKind::{InPage, InProcess, Supervised};
+    let has_fault = |name: &str| {
+        let mut scripted = plan.faults().iter().filter_map(|statement| statement.fault.as_ref());
+        plan.nemesis.iter().any(|named| named == name) || scripted.any(|it| it.name() == name)
+    };
+    let has_trigger = |is_match: fn(&TriggerEvent) -> bool| {
+        let mut starts = plan.faults().iter().map(|statement| &statement.start);
+        starts.any(|start| matches!(start, Start::When { trigger, .. } if is_match(&trigger.event)))
+    };
+    if has_fault(reset::DEFINITION.name) && !plan.has_tcp() {
+        return Err(PlanError::OutOfRange {
+            what: "the fault `reset`",
+            expected: "needs simulated TCP (--cluster or --simulate-tcp)",
+            value: "used without it".to_owned(),
+        });
+    }
+    let uses = [
+        ("the fault `clock` (`skew`)", has_fault(clock::DEFINITION.name), Some(InProcess)),
+        ("the fault `sync-stall` (`stall syncs`)", has_fault(syncs::STALL.name), None),
+        (
+            "the fault `sync-failure` (`fail syncs`)",
+            has_fault(syncs::FAILURE.name),
+            Some(InProcess),
+        ),
+        ("`when NODE syncs`", has_trigger(|it| *it == TriggerEvent::Sync), Some(InProcess)),
+        ("`when NODE logs`", has_trigger(|it| matches!(it, TriggerEvent::Log(_))), Some(InPage)),
+    ];
+    let refused = uses.into_iter().find(|&(_, is_used, also_works_with)| {
+        is_used && nodes != Supervised && Some(nodes) != also_works_with
+    });
+    let Some((what, ..)) = refused else { return Ok(()) };
+    let (expected, value) = match nodes {
+        InPage => ("needs the `glomers` program on Linux", "used in a web page"),
+        InProcess => ("needs a program under virtual time", "used with nodes inside the process"),
+        NodeKind::RealTime | Supervised => ("needs --virtual", "used in real time"),
+    };
+    Err(PlanError::OutOfRange { what, expected, value: value.to_owned() })
+}

@@ -1,0 +1,67 @@
+//! The network rules that only the nemesis needs.
+
+use std::time::Duration;
+
+use glomers_node::Random;
+use glomers_protocol::NodeId;
+use glomers_world::{DropReason, Packet, Rule, Verdict};
+
+use crate::plan::span::Span;
+
+/// One message of a link, identified by its position among those sent from now on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NthMessage {
+    pub(super) src: NodeId,
+    pub(super) dest: NodeId,
+    /// Counted from 1.
+    pub(super) position: u64,
+}
+
+/// Delays one message, or drops it if there is no delay.
+pub(super) struct OneMessage {
+    pub(super) message: NthMessage,
+    pub(super) delay: Option<Duration>,
+    /// How many messages have been sent on the link.
+    pub(super) sent: u64,
+}
+
+impl Rule for OneMessage {
+    fn name(&self) -> &'static str {
+        "one message"
+    }
+
+    fn description(&self) -> String {
+        let NthMessage { src, dest, .. } = &self.message;
+        match self.delay {
+            Some(delay) => format!("a message from {src} to {dest} is delayed by {}", Span(delay)),
+            None => format!("a message from {src} to {dest} is lost"),
+        }
+    }
+
+    fn on_send(&mut self, packet: &Packet<'_>, _random: &mut Random) -> Verdict {
+        let NthMessage { src, dest, position } = &self.message;
+        if packet.is_segment() || packet.src != src || packet.dest != dest {
+            return Verdict::Pass;
+        }
+        self.sent += 1;
+        match self.delay {
+            _ if self.sent != *position => Verdict::Pass,
+            Some(delay) => Verdict::Delay(delay),
+            None => Verdict::Drop(DropReason::Loss),
+        }
+    }
+}
+
+/// Affects no message. It puts a fault of clocks, disks or connections into the journal, from which
+/// reports take the descriptions and times of faults.
+pub(super) struct Label(pub(super) String);
+
+impl Rule for Label {
+    fn name(&self) -> &'static str {
+        "label"
+    }
+
+    fn description(&self) -> String {
+        self.0.clone()
+    }
+}

@@ -1,0 +1,53 @@
+//! Disk faults: the syncs of some nodes stall or fail.
+
+use super::Definition;
+use super::fault::Fault;
+use super::targets::Target;
+use crate::plan::settings::{Setting, SettingKind};
+use crate::run::cluster::DiskFault;
+
+pub(crate) const STALL: Definition = Definition {
+    name: "sync-stall",
+    doc: "makes the fsync calls of some nodes hang; needs a program under virtual time",
+    explanation: "\
+Each time, some nodes are chosen at random. None of their fsync, fdatasync, msync and sync calls
+returns until the fault ends, and nothing becomes durable meanwhile. Their other threads keep
+running. A node that restarts has a working disk.
+
+It finds leaders that keep sending heartbeats although they can't commit. Together with `kill` and
+--nemesis-kill-storage unsynced-lost, it finds replies that are sent before their sync returns.",
+    settings: &[&STALLED_NODES],
+    build: Some(|settings| {
+        Target::generator(settings, &STALLED_NODES, |nodes| Fault::Disk(DiskFault::Stall, nodes))
+    }),
+};
+
+pub(crate) const FAILURE: Definition = Definition {
+    name: "sync-failure",
+    doc: "makes the fsync calls of some nodes fail with EIO; needs virtual time",
+    explanation: "\
+Each time, some nodes are chosen at random. Their fsync, fdatasync, msync and sync calls fail with
+EIO, and make nothing durable. A node may exit after such a failure: it is not blamed, and restarts
+at once with a working disk.
+
+Together with `kill` and --nemesis-kill-storage unsynced-lost, it finds nodes that ignore the result
+of a sync.",
+    settings: &[&FAILING_NODES],
+    build: Some(|settings| {
+        Target::generator(settings, &FAILING_NODES, |nodes| Fault::Disk(DiskFault::Failure, nodes))
+    }),
+};
+
+const STALLED_NODES: Setting = Setting {
+    name: "nemesis-sync-stall-nodes",
+    doc: "How many disks stall: one of these is chosen each time; `some` means any number",
+    default: "some,one,minority,majority,all",
+    kind: SettingKind::Words(Target::WORDS),
+};
+
+const FAILING_NODES: Setting = Setting {
+    name: "nemesis-sync-failure-nodes",
+    doc: "How many disks fail: one of these is chosen each time; `some` means any number",
+    default: "some,one,minority,majority,all",
+    kind: SettingKind::Words(Target::WORDS),
+};
