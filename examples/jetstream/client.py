@@ -27,7 +27,7 @@ class Client:
         state = (await self.stream.stream_info("set")).state
         numbers = range(state.first_seq, state.first_seq + state.messages)
         messages = await asyncio.gather(*(self.stream.get_msg("set", number) for number in numbers))
-        return {int(message.data) for message in messages}
+        return {int(message.data) for message in messages if message.data}
 
 
 serve(Client)

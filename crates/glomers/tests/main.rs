@@ -9,6 +9,7 @@ mod check_traces;
 mod cluster;
 mod command_line;
 mod conformance;
+mod examples;
 mod exports;
 mod faults;
 mod findings;

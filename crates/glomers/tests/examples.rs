@@ -1,0 +1,76 @@
+//! The real servers of `examples/`: each safe configuration is valid, and each unsafe one shows its
+//! known anomaly. A test is skipped if its server or its driver is not installed.
+
+use crate::support::requirements::is_installed;
+use crate::support::{Ended, Sandbox, has_virtual_time};
+
+/// A project that `glomers new` has created from an example.
+struct Example {
+    sandbox: Sandbox,
+}
+
+impl Example {
+    /// Creates the project, unless the program `server` or the Python module `driver` is missing.
+    fn new(name: &str, server: &str, driver: &str) -> Option<Example> {
+        let can_run = has_virtual_time()
+            && is_installed(server, "--version")
+            && is_installed("python3", &format!("-cimport {driver}"));
+        can_run.then(|| {
+            let sandbox = Sandbox::new();
+            sandbox.glomers(format!("new project --cluster {name}")).expect_code(0);
+            Example { sandbox }
+        })
+    }
+
+    fn glomers(&self, line: &str) -> Ended {
+        let mut command = self.sandbox.command(line);
+        self.sandbox.run(command.current_dir(self.sandbox.path().join("project")))
+    }
+
+    #[track_caller]
+    fn assert_valid(&self, options: &str) {
+        self.glomers(&format!("test --seed 1 {options}")).expect_code(0);
+    }
+
+    /// Asserts that the run is invalid, and that `anomaly` is among the kinds of its findings.
+    #[track_caller]
+    fn assert_finds(&self, anomaly: &str, options: &str) {
+        let ended = self.glomers(&format!("test --seed 1 --format json {options}"));
+        ended.expect_code(1).expect_said(&[&format!("\"{anomaly}\"")]);
+    }
+}
+
+#[test]
+fn etcd_has_stale_reads_only_if_they_are_serializable() {
+    let Some(etcd) = Example::new("etcd", "etcd", "http.client") else { return };
+    etcd.assert_valid("--time-limit 8 --check-determinism");
+    etcd.assert_finds("nonlinearizable", "--time-limit 8 --profile unsafe");
+}
+
+#[test]
+fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
+    let Some(redis) = Example::new("redis", "redis-server", "redis") else { return };
+    redis.assert_valid("--check-determinism");
+    redis.assert_finds("lost", "--profile unsafe");
+}
+
+#[test]
+fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
+    let Some(jetstream) = Example::new("jetstream", "nats-server", "nats") else { return };
+    jetstream.assert_valid("--check-determinism");
+    jetstream.assert_finds("lost", "--profile unsafe");
+}
+
+#[test]
+fn postgresql_has_write_skew_at_repeatable_read_but_not_at_serializable() {
+    let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
+    postgresql.assert_valid("--check-determinism");
+    postgresql.assert_finds("G2-item", "--profile unsafe");
+}
+
+#[test]
+fn a_power_failure_loses_only_asynchronous_postgresql_commits() {
+    let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
+    postgresql.assert_valid("--profile power-failure");
+    postgresql.assert_finds("lost", "--profile power-failure -- synchronous_commit=off");
+}
