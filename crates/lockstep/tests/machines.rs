@@ -188,3 +188,21 @@ fn a_call_that_blocks_in_the_kernel_is_named() {
         assert_eq!(node.process.uncontrolled_call().unwrap(), "the system call `openat`");
     });
 }
+
+#[test]
+fn a_program_that_has_only_read_files_has_not_written() {
+    within_limit(|| {
+        let scratch = tempfile::tempdir().unwrap();
+        let may_have_written = |command: &[&str]| {
+            let program = Program::new(command[0]).arguments(&command[1..]);
+            let machine = Machine::new(scratch.path().join("machine"));
+            let mut process =
+                Process::start(&program.directory(scratch.path()).machine(machine)).unwrap();
+            process.step(0, b"", &mut Output::default()).unwrap();
+            assert_eq!(process.exit_status(), None, "{command:?} waits for input");
+            process.may_have_written()
+        };
+        assert!(may_have_written(&["tee", "file"]));
+        assert!(!may_have_written(&["cat", "file", "-"]));
+    });
+}

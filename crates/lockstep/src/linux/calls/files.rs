@@ -166,9 +166,9 @@ impl Tree {
         }
     }
 
-    /// Always true, because writes are not trapped.
+    /// Writes are not trapped, but a private machine sees every call that takes a path.
     pub(crate) fn may_have_written(&self) -> bool {
-        true
+        self.machine.as_ref().is_none_or(|machine| machine.may_be_modified)
     }
 
     /// Whether the program, which is idle, would run if it were stepped now.

@@ -22,6 +22,8 @@ use crate::machine::Machine;
 pub(crate) struct PrivateMachine {
     pub(crate) paths: Paths,
     pub(crate) objects: Objects,
+    /// Whether the program has opened a file for writing, or changed one by its path.
+    pub(crate) may_be_modified: bool,
     scratch: PathBuf,
 }
 
@@ -41,7 +43,7 @@ impl PrivateMachine {
             None => None,
         };
         let paths = Paths::new(alias, shared_memory.canonicalize()?, directory.canonicalize()?);
-        Ok(PrivateMachine { paths, objects: Objects::default(), scratch })
+        Ok(PrivateMachine { paths, objects: Objects::default(), may_be_modified: false, scratch })
     }
 
     /// Creates a file for the program to open in place of one of the machine's. The caller removes

@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 
 use nix::libc;
 
+use super::Registers;
 use crate::linux::kernel::call::MachineCall;
 use crate::linux::kernel::sys::system_v::ObjectKind::{Memory, Queue, Semaphores};
 
@@ -97,4 +98,28 @@ pub(crate) fn machine_call(number: i64) -> Option<MachineCall> {
         table
     });
     *TABLE.get(usize::try_from(number).ok()?)?
+}
+
+impl Registers {
+    /// Whether the thread's call may modify a file, or return a descriptor that can.
+    pub(crate) fn may_modify_files(&self, call: MachineCall) -> bool {
+        const LOOKUPS: [libc::c_long; 6] = [
+            libc::SYS_access,
+            libc::SYS_faccessat,
+            libc::SYS_faccessat2,
+            libc::SYS_chdir,
+            libc::SYS_execve,
+            libc::SYS_execveat,
+        ];
+        const WRITING: i32 = libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC;
+        match call {
+            // The flags of `openat2` are in memory.
+            MachineCall::Open { path } => {
+                self.call_number() == libc::SYS_openat2
+                    || self.argument(path + 1) as i32 & WRITING != 0
+            }
+            MachineCall::Paths(_) => !LOOKUPS.contains(&self.call_number()),
+            _ => false,
+        }
+    }
 }
