@@ -14,7 +14,9 @@ use crate::machine::{self, MachineModel};
 use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, VirtualLog};
 use crate::note::NoteKind;
 use crate::options::Limits;
-use crate::preparation::{DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, prepare};
+use crate::preparation::{
+    DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, interpreter_behind_shim, prepare,
+};
 use crate::program::{ExitStatus, HostSpec, SpawnError, StepOutcome, SteppedProgram};
 use crate::violation::ViolationKind;
 
@@ -126,7 +128,15 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
-    let defaults = Program::new(&path);
+    // Without the shim's processes, a program gets other ids and random numbers, so the shared
+    // machine keeps them. A host's own variables may select another interpreter.
+    let interpreter = env::var_os("PATH")
+        .filter(|_| launch.machine == MachineModel::Private && variables.is_empty())
+        .and_then(|search| interpreter_behind_shim(&path, &search));
+    let defaults = match interpreter {
+        Some(interpreter) => Program::new(interpreter).argument(&path),
+        None => Program::new(&path),
+    };
     let (unix_time_ns, start_ns) = match clock_offset_ns {
         Some(offset_ns) => (defaults.unix_start_ns(), offset_ns + starts_at.as_ns()),
         None => (defaults.unix_start_ns() + starts_at.as_ns(), 0),

@@ -3,6 +3,7 @@
 
 #[cfg_attr(not(unix), path = "preparation/no_explanation.rs")]
 mod explanation;
+mod shim;
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -12,6 +13,7 @@ pub(crate) use explanation::explain;
 use explanation::is_out_of_files;
 use glomers_node::NodeId;
 use glomers_protocol::text::excerpt;
+pub(crate) use shim::interpreter_behind_shim;
 
 use crate::node_files::{AssertionFile, LogTarget, prepare_log};
 use crate::options::Limits;
