@@ -304,6 +304,12 @@ fn explain(
             _ => Vec::new(),
         }
     });
+    if let Some(trail) = &mut conclusion.trail {
+        why::add_log_lines(trail, directory.path());
+        if conclusion.results.get("trail").is_some() {
+            conclusion.results.insert("trail", trail.to_value());
+        }
+    }
     problems.extend(damage.map(|damage| format!("the explanation is incomplete: {damage}")));
     excerpt
 }

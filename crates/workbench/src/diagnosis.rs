@@ -2,7 +2,7 @@
 //!
 //! A missing explanation costs the reader minutes, and a false one costs hours. So the engine
 //! relies on what it can check: the protocols of clients and services, and happens-before. It
-//! interprets the nodes' own messages only if the run proves that it can.
+//! interprets the nodes' own messages only if the run proves that it can, and TCP traffic never.
 //!
 //! - `recording`: the journal in memory, with requests, replies and operations linked.
 //! - `question`: what a finding is about; `case`: its values and operations in the recording.
@@ -10,7 +10,8 @@
 //! - Three analyses: `reach` (which nodes could have learned of an event), `flow` (which messages
 //!   carried which `values`), and `store` (the contents of the key-value services).
 //! - `detectors`: one function per known mistake. Each returns `evidence`, or nothing.
-//! - `story`: each `step` of a case; `wording`: shared phrases.
+//! - `story`: each `step` of a case; `log_lines`: steps from the logs of servers; `wording`:
+//!   shared phrases.
 //! - [`trail`]: the result.
 //! - `experiment`: reads a replay with one change, which tests a cause.
 
@@ -20,6 +21,7 @@ mod detectors;
 mod evidence;
 mod experiment;
 mod flow;
+mod log_lines;
 mod question;
 mod reach;
 mod recording;
@@ -35,6 +37,7 @@ use glomers_world::journal::Record;
 
 use self::case::Case;
 pub use self::evidence::{Claim, EvidenceKind};
+use self::log_lines::LogSources;
 use self::question::{Limit, Question};
 use self::recording::Recording;
 use self::story::Story;
@@ -92,7 +95,11 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     // The slow-path detector supplies its own steps.
     let has_path = evidence.iter().any(|found| found.kind == EvidenceKind::SlowPath);
     let story = if has_path { Story::default() } else { Story::new(&case) };
-    Trail::new(case.subject(), evidence, story)
+    let trail = Trail::new(case.subject(), evidence, story);
+    if !run.is_opaque() {
+        return trail;
+    }
+    trail.of_servers(LogSources { nodes: detectors::involved_servers(&case), origin: run.origin })
 }
 
 #[cfg(test)]

@@ -1,8 +1,9 @@
 //! The typed reader of a journal. Everything that explains, draws or exports a run uses it.
 //!
 //! [`read`] turns records into [`Event`]s: it decodes operations, finds the origin of the history's
-//! clock, and connects each delivery or drop to its [`Message`]. Two analyses build on the events:
-//! [`Replies`] pairs replies with requests, and [`VectorClocks`] computes happens-before.
+//! clock, and connects each delivery or drop to its [`Message`]. Three analyses build on the
+//! events: [`Replies`] pairs replies with requests, [`VectorClocks`] computes happens-before, and
+//! [`Connections`] summarizes each TCP connection.
 //!
 //! ```
 //! use glomers_workbench::trace::{self, Replies};
@@ -24,6 +25,7 @@
 //! older request is not paired.
 
 mod causality;
+mod connections;
 mod event;
 mod fates;
 mod message;
@@ -38,6 +40,7 @@ use glomers_check::Operation;
 use glomers_world::journal::Record;
 
 pub use self::causality::{VectorClock, VectorClocks};
+pub use self::connections::{ConnectionEnding, ConnectionSummary, Connections};
 pub use self::event::{Conflict, Event, EventKind, HostEvent};
 pub(crate) use self::message::payload;
 pub use self::message::{Message, Position};

@@ -77,7 +77,8 @@ impl<'a> Case<'a> {
 
     /// `None` unless the run proves that values can be followed through the nodes' messages.
     pub(super) fn flow(&self) -> Option<&Flow<'a>> {
-        self.flow.get_or_init(|| Flow::new(self.run)).as_ref()
+        let flow = || if self.run.is_opaque() { None } else { Flow::new(self.run) };
+        self.flow.get_or_init(flow).as_ref()
     }
 
     /// The flow, if it covers every message of the run.

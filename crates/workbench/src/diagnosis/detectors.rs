@@ -12,6 +12,7 @@ mod latency;
 mod missed_writes;
 mod replies;
 mod results;
+mod servers;
 mod services;
 mod traffic;
 mod updates;
@@ -19,6 +20,7 @@ mod waits;
 
 use glomers_check::text;
 
+pub(super) use self::servers::involved_servers;
 use super::case::Case;
 use super::evidence::{Evidence, EvidenceKind};
 use crate::text::grouped;
@@ -80,13 +82,29 @@ const DETECTORS: &[&[Detector]] = &[
     &[results::not_found],
 ];
 
+/// The detectors for nodes that communicate by TCP. The others assume that the journal's messages
+/// are all the communication there was.
+const OF_OPAQUE: &[&[Detector]] = &[
+    &[results::shifted_offsets, results::exclusive_poll],
+    &[updates::failed_write_visible, updates::aborted_read],
+    &[results::duplicate_id],
+    &[replies::misaddressed],
+    &[servers::disruptions],
+    &[counters::totals],
+];
+
 /// The detectors that need only the beginning of a run.
 const OF_PREFIX: &[Detector] = &[traffic::message_loop, traffic::shares, latency::slow_path];
 
 /// All evidence about a case. The cause, if there is one, comes first.
 pub(super) fn run(case: &Case<'_>) -> Vec<Evidence> {
     // A claim that something never happened needs the whole journal.
-    let groups = if case.run.truncated_at.is_some() { &[OF_PREFIX] } else { DETECTORS };
+    let groups = match (case.run.truncated_at, case.run.is_opaque()) {
+        (None, false) => DETECTORS,
+        (None, true) => OF_OPAQUE,
+        (Some(_), false) => &[OF_PREFIX],
+        (Some(_), true) => &[],
+    };
     let first = |group: &&[Detector]| group.iter().find_map(|detector| detector(case));
     let mut evidence: Vec<Evidence> = groups.iter().filter_map(first).collect();
     if let Some(cause) = evidence.iter().position(|found| found.is_cause) {

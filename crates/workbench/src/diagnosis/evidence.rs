@@ -97,6 +97,8 @@ pub enum EvidenceKind {
     NotFound,
     /// The journal was too large to analyze in full.
     Truncated,
+    /// Servers crashed or were paused, or their connections were held or reset.
+    Disruption,
 }
 
 /// A statement about the nodes' messages on which a trail relies. Periods are ranges of sequence

@@ -3,6 +3,7 @@
 //! Moments are compared by their sequence numbers in the journal, since many events share a time.
 
 mod read;
+mod tcp;
 
 use std::ops::{Deref, Range};
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use glomers_protocol::{ErrorCode, NodeId};
 use glomers_world::{DropReason, HostRole};
 use serde_json::Value as Json;
 
+use self::tcp::Tcp;
 use super::values::{self, Body, ClientValue};
 use crate::trace::{Conflict, HostEvent, Message, Position, payload};
 
@@ -28,9 +30,12 @@ pub(super) struct Recording {
     /// The reports that violate assertions across nodes, each pair with its sequence number.
     pub(super) conflicts: Vec<(u64, Conflict)>,
     pub(super) faults: Vec<Fault>,
+    pub(super) tcp: Tcp,
     /// If the journal was too large: the number of transfers before the first omission. After that,
     /// the recording has only what the question is about.
     pub(super) truncated_at: Option<usize>,
+    /// When the first operation could start, on the world's clock.
+    pub(super) origin: Time,
     /// The time of the last event.
     pub(super) end: Time,
 }
@@ -149,9 +154,9 @@ impl Recording {
         sent.filter(|sent| sent.src == request.dest && sent.is_internal())
     }
 
-    /// Whether a node handled a request without contacting another node or a service.
+    /// Whether a node provably handled a request without contacting another node or a service.
     pub(super) fn is_local(&self, request: &Transfer) -> bool {
-        self.sent_while_handling(request).next().is_none()
+        !self.is_opaque() && self.sent_while_handling(request).next().is_none()
     }
 
     /// The messages in which a node passed on the payload of a request unchanged.
@@ -189,11 +194,10 @@ impl Recording {
         let Some((at, reason)) = transfer.loss().filter(|_| transfer.is_dropped_by_fault()) else {
             return Vec::new();
         };
-        let is_active = |fault: &&Fault| fault.began < at && fault.ended.is_none_or(|end| at < end);
         let may_drop = |fault: &&Fault| {
             fault.affects_messages && fault.is_partition() == (*reason == DropReason::Partition)
         };
-        self.faults.iter().filter(is_active).filter(may_drop).collect()
+        self.faults.iter().filter(|fault| fault.is_active_at(at)).filter(may_drop).collect()
     }
 }
 
@@ -287,6 +291,10 @@ impl Call {
 }
 
 impl Fault {
+    pub(super) fn is_active_at(&self, at: Position) -> bool {
+        self.began < at && self.ended.is_none_or(|end| at < end)
+    }
+
     pub(super) fn is_partition(&self) -> bool {
         self.partition.is_some()
     }

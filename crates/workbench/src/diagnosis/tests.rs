@@ -2,6 +2,7 @@
 
 mod counters;
 mod replies;
+mod servers;
 mod services;
 mod values;
 

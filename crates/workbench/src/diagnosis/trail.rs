@@ -1,14 +1,17 @@
 //! The result of a diagnosis: the cause of a failure, and the steps that led to it.
 
 use std::fmt;
+use std::io::BufRead;
 
 use glomers_check::{Finding, Text, Validity, Value};
+use glomers_protocol::NodeId;
 use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
 
 pub use super::carried::CarriedValue;
 use super::evidence::{Claim, Evidence, EvidenceKind, Suspect};
 use super::experiment;
+use super::log_lines::{LogSources, steps_of_log};
 use super::question::Question;
 pub use super::step::Step;
 use super::step::{self, Importance};
@@ -18,6 +21,11 @@ use crate::text::count;
 
 /// The maximum number of steps in a trail. Further steps are only counted.
 const MAX_STEPS: usize = 24;
+/// How many steps the shortest report shows, and how many of them may be log lines.
+const KEY_STEPS: usize = 6;
+const KEY_LOG_LINES: usize = 2;
+/// The maximum number of log lines in a trail.
+const MAX_LOG_LINES: usize = 3;
 
 /// What happened to some values, some operations or a node, and why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +55,8 @@ pub struct Trail {
     claims: Vec<Claim>,
     #[serde(skip)]
     suspect: Option<Suspect>,
+    #[serde(skip)]
+    logs: Option<LogSources>,
 }
 
 impl Trail {
@@ -65,11 +75,16 @@ impl Trail {
             evidence: Vec::new(),
             claims: story.claims,
             suspect: cause.and_then(|cause| cause.suspect.clone()),
+            logs: None,
         };
         for (index, found) in evidence.into_iter().enumerate() {
             let importance =
                 if index == 0 && found.is_cause { Importance::Key } else { Importance::Normal };
-            trail.steps.extend(found.steps.into_iter().map(|step| step.of(importance)));
+            let raise = |step: Step| {
+                let importance = importance.max(step.importance());
+                step.of(importance)
+            };
+            trail.steps.extend(found.steps.into_iter().map(raise));
             trail.conclusion_pieces.push(found.sentence);
             trail.conclusion_pieces.extend(found.details);
             trail.evidence.push(found.kind);
@@ -79,6 +94,40 @@ impl Trail {
         trail.steps.extend(story.steps);
         trail.left_out = step::arrange(&mut trail.steps, MAX_STEPS);
         trail
+    }
+
+    /// Adapts a trail to nodes that communicate by TCP. Its minor steps would only repeat the
+    /// history, and their room goes to log lines.
+    pub(super) fn of_servers(mut self, logs: LogSources) -> Self {
+        self.steps.retain(|step| step.importance() > Importance::Minor);
+        Self { logs: Some(logs), ..self }
+    }
+
+    /// Adds a few lines that the servers logged between the first key step and the last: the
+    /// earliest, and the latest ones. `open` returns a node's log, whose lines begin with their
+    /// virtual time. Does nothing unless the run had TCP traffic, or if called again.
+    pub fn add_log_lines<R: BufRead>(&mut self, mut open: impl FnMut(&NodeId) -> Option<R>) {
+        let key = self.key_steps(MAX_STEPS);
+        let Some((first, last)) = key.first().zip(key.last()) else { return };
+        let (period, importance) = (first.time..=last.time, first.importance());
+        let room = KEY_STEPS.saturating_sub(key.len()).min(KEY_LOG_LINES);
+        let Some(LogSources { nodes, origin }) = self.logs.take() else { return };
+        let of_node = |node| Some(steps_of_log(node, &mut open(node)?, origin, &period));
+        let mut lines = nodes.iter().filter_map(of_node).find(|lines| !lines.is_empty());
+        let Some(lines) = &mut lines else { return };
+        // In order of importance: the last line, the first, and then backward from the end.
+        lines.reverse();
+        if let [_, rest @ ..] = &mut lines[..]
+            && !rest.is_empty()
+        {
+            rest.rotate_right(1);
+        }
+        for (rank, mut line) in lines.drain(..).take(MAX_LOG_LINES).enumerate() {
+            let index = self.steps.partition_point(|step| step.time < line.time);
+            line.sequence = self.steps[..index].last().map_or(0, |step| step.sequence);
+            self.steps
+                .insert(index, line.of(if rank < room { importance } else { Importance::Minor }));
+        }
     }
 
     /// The trail of a value. If the run does not prove which fields hold values, the steps are the

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use glomers_check::{Operation, Process, Value};
 use glomers_protocol::NodeId;
-use glomers_world::HostRole;
 use glomers_world::journal::Record;
+use glomers_world::{HostRole, machine_of_client};
 use rustc_hash::FxHashMap;
 
 use super::{Call, Fault, Incident, Recording, Transfer};
@@ -69,6 +69,7 @@ impl Builder {
     fn observe(&mut self, event: Event, question: &Question) {
         let (at, reply) = (event.position, self.replies.observe(&event));
         self.run.end = at.time;
+        self.run.origin = event.origin.unwrap_or_default();
         match event.kind {
             EventKind::Sent(message) => self.sent(message, reply, question),
             EventKind::Delivered { message, .. } => {
@@ -109,6 +110,9 @@ impl Builder {
                 }
             }
             EventKind::Conflict(conflict) => self.run.conflicts.push((at.sequence, *conflict)),
+            EventKind::Connection(connection, event) if self.run.truncated_at.is_none() => {
+                self.bytes += self.run.tcp.observe(at, &connection, event);
+            }
             EventKind::Undecodable(_) | EventKind::Connection(..) | EventKind::State(..) => {}
         }
     }
@@ -207,7 +211,14 @@ impl Builder {
     }
 
     fn incident(&mut self, at: Position, node: NodeId, event: HostEvent) {
-        if !self.run.nodes.contains(&node) {
+        let is_client_program =
+            machine_of_client(&node).is_some_and(|machine| self.run.nodes.contains(&machine));
+        if is_client_program {
+            self.run.tcp.has_client_programs = true;
+            if event.text().is_some() && !matches!(event, HostEvent::Note(_)) {
+                self.run.incidents.push(Incident { at, node, event });
+            }
+        } else if !self.run.nodes.contains(&node) {
             if event == HostEvent::Added(HostRole::Node) {
                 self.run.nodes.push(node);
             }

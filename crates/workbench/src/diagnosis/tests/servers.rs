@@ -1,0 +1,137 @@
+//! Nodes that are servers, with opaque traffic.
+
+use glomers_world::journal::Extension;
+use glomers_world::{Connection, ConnectionEvent, ResetCause, Side};
+
+use super::*;
+
+/// The connections of [`Script::of_servers`], by their numbers.
+const ROUTES: [(&str, &str); 6] = [
+    ("n0", "n1"),
+    ("n1", "n2"),
+    ("n0", "n2"),
+    ("n0-client", "n0"),
+    ("n1-client", "n1"),
+    ("n2-client", "n0"),
+];
+
+impl Script {
+    /// Three servers with their client programs. The client of n2 connects to n0.
+    fn of_servers() -> Self {
+        let mut script = Self::new();
+        for host in ["n0-client", "n1-client", "n2-client"] {
+            script.push(Entry::HostAdded { host: host.into(), role: HostRole::Node });
+        }
+        for number in 0..ROUTES.len() {
+            script.tcp(number, ConnectionEvent::Opened);
+        }
+        script.wait(1000 - script.records.len() as u64);
+        script
+    }
+
+    fn tcp(&mut self, number: usize, event: ConnectionEvent) {
+        let (from, to) = ROUTES[number];
+        let connection = Connection::new(number as u64, (from.into(), 300), (to.into(), 80));
+        self.push(Entry::UserRecord(Extension::Connection(connection, event).encode()));
+    }
+
+    fn transfer(&mut self, number: usize, from: Side) {
+        self.tcp(number, ConnectionEvent::Sent { from, bytes: 9, hash: 0 });
+        self.tcp(number, ConnectionEvent::Delivered { from, bytes: 9 });
+    }
+
+    /// An operation whose client program receives data from its server.
+    fn serve(&mut self, node: usize, request: Json, reply: Json) -> u64 {
+        let index = self.invoke(&format!("n{node}"), request);
+        self.transfer(3 + node, Side::Acceptor);
+        self.reply(index, reply);
+        index
+    }
+
+    /// Adds value 7 through one node's client, and then misses it in a read at n1.
+    fn miss(&mut self, writer: usize, meanwhile: impl FnOnce(&mut Self)) -> Finding {
+        let write = self.serve(writer, json!({"type": "add", "element": 7}), json!({}));
+        meanwhile(self);
+        let read = self.serve(1, json!({"type": "read"}), json!({"value": []}));
+        Finding::of("lost", "", [write + 1, read]).about(&7.into())
+    }
+
+    fn isolate_n1(&mut self) {
+        self.push(Entry::RuleInstalled { rule: 0, description: "n1 is cut off".into() });
+        for number in [0, 1] {
+            self.tcp(number, ConnectionEvent::Held { from: Side::Initiator });
+        }
+    }
+
+    fn heal(&mut self) {
+        self.push(Entry::RuleRemoved { rule: 0 });
+        for number in [0, 1] {
+            self.tcp(number, ConnectionEvent::Released { from: Side::Initiator });
+        }
+    }
+}
+
+fn key_steps(trail: &Trail) -> Vec<String> {
+    trail.key_steps(6).iter().map(|step| step.summary().to_string()).collect()
+}
+
+#[test]
+fn held_connections_are_facts_and_no_cause() {
+    let mut script = Script::of_servers();
+    script.isolate_n1();
+    let finding = script.miss(2, |script| script.transfer(2, Side::Initiator));
+    script.heal();
+    let trail = script.explain(&finding);
+    assert_eq!((trail.cause(), trail.evidence()), (None, &[EvidenceKind::Disruption][..]));
+    insta::assert_snapshot!(trail.conclusions.join("\n"), @r"
+    n1's connections to n0 and n2 were held from 1.001 s to 1.023 s.
+    No data from another node reached n1 between operation 1 and operation 2.
+    During operation 1, n2's client last received data from n0.
+    ");
+    assert_eq!(
+        key_steps(&trail),
+        ["fault starts: n1 is cut off", "add 7, acknowledged", "read, without value 7"]
+    );
+}
+
+#[test]
+fn a_server_without_messages_is_not_said_to_have_sent_nothing() {
+    let mut script = Script::of_servers();
+    let finding = script.miss(0, |script| script.transfer(0, Side::Initiator));
+    let trail = script.explain(&finding);
+    assert_eq!(trail.conclusions, [""; 0]);
+    assert!(trail.claims().is_empty() && trail.hint().is_none() && !trail.steps.is_empty());
+}
+
+#[test]
+fn only_disruptions_between_the_write_and_the_read_are_reported() {
+    let mut script = Script::of_servers();
+    script.isolate_n1();
+    script.heal();
+    script.restart("n1");
+    let finding = script.miss(1, |script| {
+        script.tcp(0, ConnectionEvent::Reset { cause: ResetCause::Fault });
+        script.push(Entry::HostPaused { host: "n1".into() });
+        script.restart("n1");
+    });
+    insta::assert_snapshot!(script.explain(&finding).conclusions.join("\n"), @r"
+    n1 was killed at 1.018 s, 0.005 s after value 7 was acknowledged, and restarted at 1.019 s.
+    n1 was paused from 1.017 s to 1.018 s.
+    A fault reset n1's connections to n0 at 1.016 s.
+    ");
+}
+
+#[test]
+fn log_lines_of_the_period_become_steps_once_and_as_text() {
+    let mut script = Script::of_servers();
+    script.isolate_n1();
+    let finding = script.miss(0, |script| script.wait(500));
+    let mut trail = script.explain(&finding);
+    let log = "[0.500000] [a] too early\n[1.100000] [a] term 1 \x1b[2J\nno time\n\
+        [1.200000] [a] term 2 \x1b[2J\n[1.300000] [a] no leader\n[9.000000] [a] too late\n";
+    trail.add_log_lines(|node| (node.as_str() == "n1").then_some(log.as_bytes()));
+    let steps = key_steps(&trail);
+    assert_eq!((steps.len(), &*steps[3]), (5, "n1 logs [a] no leader"), "{steps:?}");
+    assert!(steps[2].starts_with("n1 logs [a] term 1 ") && !steps[2].contains('\x1b'));
+    assert!(trail.steps.is_sorted_by_key(|step| (step.time, step.sequence)));
+}
