@@ -1,17 +1,23 @@
 //! The messages and operations of a journal as columns, in bounded memory.
 //!
-//! `layout` encodes them, and `nearest` chooses those that fit.
+//! `tcp` adds connections and `states` the nodes' states. `layout` encodes them all, and `nearest`
+//! chooses those that fit.
 
 mod layout;
 pub(crate) mod nearest;
+mod states;
+mod tcp;
 
 use glomers_check::{Operation, OperationKind, Process, Value};
 use glomers_node::Time;
+use glomers_protocol::NodeId;
 use glomers_workbench::trace::{self, EventKind, HostEvent};
-use glomers_world::{DropReason, HostRole};
+use glomers_world::{DropReason, HostRole, machine_of_client};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
+use self::states::States;
+use self::tcp::Tcp;
 use crate::report::escape::shortened;
 use crate::store::run_directory::journal::Journal;
 
@@ -53,6 +59,10 @@ pub(crate) struct Columns {
     roles: FxHashMap<u16, &'static str>,
     events: Vec<Event>,
     cut_link_count: usize,
+    states: States,
+    tcp: Tcp,
+    /// The host of each server's client program, by the server's host.
+    client_programs: FxHashMap<u16, u16>,
     omitted: Omitted,
     end_ns: u64,
     /// When the first operation could start, in the journal's time. Times in the history and in
@@ -62,7 +72,8 @@ pub(crate) struct Columns {
     kept: Vec<(u64, u64)>,
 }
 
-/// One copy of a message: a duplicated message has several rows with the same number.
+/// One copy of a message: a duplicated message has several rows with the same number. A row may
+/// also be a write to a connection, and then has the connection's index as its number.
 #[derive(Clone, Copy, Debug)]
 struct Message {
     number: u64,
@@ -70,10 +81,19 @@ struct Message {
     end_ns: u64,
     sent_order: u32,
     end_order: u32,
+    /// The size of a write to a connection, or 0 for a message.
+    bytes: u32,
     kind: u16,
     src: u16,
     dest: u16,
     fate: u8,
+}
+
+impl Message {
+    /// `None` for a write to a connection.
+    fn message_number(&self) -> Option<u64> {
+        (self.bytes == 0).then_some(self.number)
+    }
 }
 
 /// An operation from its invocation to its completion.
@@ -122,9 +142,13 @@ struct Names {
 }
 
 impl Names {
+    fn find(&self, name: &str) -> Option<u16> {
+        self.numbers.get(name).copied()
+    }
+
     fn number(&mut self, name: &str, limit: usize) -> u16 {
-        if let Some(number) = self.numbers.get(name) {
-            return *number;
+        if let Some(number) = self.find(name) {
+            return number;
         }
         if self.names.len() + 1 >= limit {
             if self.names.len() < limit {
@@ -175,6 +199,13 @@ impl Columns {
                 let origin_ns = self.origin_ns.unwrap_or_default();
                 return self.operation(operation, operation.time_ns + origin_ns);
             }
+            EventKind::Connection(connection, change) => {
+                return self.connection_event(event.position, connection, *change);
+            }
+            EventKind::State(node, state) => {
+                let host = self.hosts.number(node.as_str(), MAX_NAMES);
+                return self.states.add(time_ns, order, host, state);
+            }
             EventKind::RuleInstalled(rule, text) => {
                 ("rule", None, Some(*rule), Some(text.as_str()))
             }
@@ -182,7 +213,7 @@ impl Columns {
             EventKind::Host(host, event) if *event != HostEvent::Removed => {
                 let number = self.hosts.number(host.as_str(), MAX_NAMES);
                 if let HostEvent::Added(role) = event {
-                    self.roles.insert(number, role_name(*role));
+                    self.add_host(host, number, *role);
                 }
                 // Every operation may have its own client, so adding one is not worth showing.
                 if *event == HostEvent::Added(HostRole::Client) {
@@ -200,6 +231,12 @@ impl Columns {
         }
     }
 
+    fn add_host(&mut self, name: &NodeId, host: u16, role: HostRole) {
+        let server = machine_of_client(name).and_then(|node| self.hosts.find(node.as_str()));
+        self.client_programs.extend(server.map(|server| (server, host)));
+        self.roles.insert(host, if server.is_some() { "client-program" } else { role_name(role) });
+    }
+
     /// Adds the links of a partition to its rule. The journal has only the rule's description, but
     /// the nemesis's next entry in the history lists the senders that each node can't hear.
     fn add_cut_links(&mut self, operation: &Operation) -> Option<()> {
@@ -207,7 +244,7 @@ impl Columns {
         let is_cut = operation.process == Process::Nemesis && *word == Value::keyword("isolated");
         let is_wanted = is_cut && self.cut_link_count < MAX_CUT_LINKS && self.omitted.events == 0;
         let rule = self.events.last_mut().filter(|event| is_wanted && event.what == "rule")?;
-        let number = |name: &Value| self.hosts.numbers.get(name.as_str()?).copied();
+        let number = |name: &Value| self.hosts.find(name.as_str()?);
         for (dest, sources) in links {
             let sources = sources.as_elements()?.iter();
             rule.cut.extend(sources.filter_map(|src| Some([number(src)?, number(dest)?])));
@@ -228,7 +265,11 @@ impl Columns {
         }
         let &trace::Message { number, ref src, ref dest, .. } = message;
         let kind = self.kinds.number(message.kind().unwrap_or("(no type)"), MAX_NAMES);
-        let [src, dest] = [src, dest].map(|host| self.hosts.number(host.as_str(), MAX_NAMES));
+        // A server's client program sends and receives messages under the server's name.
+        let [src, dest] = [src, dest].map(|name| {
+            let host = self.hosts.number(name.as_str(), MAX_NAMES);
+            self.client_programs.get(&host).copied().unwrap_or(host)
+        });
         self.rows.insert(number, self.messages.len());
         self.messages.push(Message {
             number,
@@ -236,6 +277,7 @@ impl Columns {
             end_ns: 0,
             sent_order: order,
             end_order: NEVER,
+            bytes: 0,
             kind,
             src,
             dest,
@@ -260,7 +302,9 @@ impl Columns {
     fn revoked(&mut self, number: u64, fate: u8, end_ns: u64, end_order: u32) {
         let Some(&row) = self.rows.get(&number) else { return };
         let mut rows = self.messages[..=row].iter_mut();
-        if let Some(copy) = rows.rfind(|copy| copy.number == number && copy.fate == DELIVERED) {
+        if let Some(copy) =
+            rows.rfind(|copy| copy.message_number() == Some(number) && copy.fate == DELIVERED)
+        {
             *copy = Message { fate, end_ns, end_order, ..*copy };
         }
     }

@@ -18,8 +18,11 @@
 //! | 1 per row | operations: outcome (0 open, 1 ok, 2 fail, 3 info) |
 //!
 //! Times are nanoseconds on the history's clock, so the start of the nodes is negative. A message
-//! has one row for each copy, in the order of sending.
+//! has one row for each copy, in the order of sending. So does each write to a TCP connection; its
+//! number is the index of the connection in the head.
 
+use glomers_workbench::trace::{ConnectionSummary, Position};
+use glomers_world::Side;
 use serde::Serialize;
 
 use super::{Bar, Columns, Event, IN_FLIGHT, Message, NEVER, Omitted, to_u16, to_u32};
@@ -43,12 +46,35 @@ struct Head<'a> {
     /// The time ranges whose messages are included, in nanoseconds; empty if all are.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     kept: Vec<[i64; 2]>,
+    /// The time, order, host and JSON text of each published state.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    states: Vec<(i64, u32, u16, Option<&'a str>)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    connections: Vec<Connection>,
+    /// If there are connections, the size of each row that is a write, and 0 for a message.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    sizes: Vec<u32>,
 }
 
 #[derive(Serialize)]
 struct Host<'a> {
     name: &'a str,
     role: &'static str,
+    /// For a client program, its server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<u16>,
+}
+
+#[derive(Serialize)]
+struct Connection {
+    /// The initiator and the acceptor, and the bytes that each sent.
+    hosts: [u16; 2],
+    bytes: [u64; 2],
+    port: u16,
+    opened_ns: i64,
+    ended_ns: Option<i64>,
+    ending: Option<String>,
+    holds: Vec<(i64, Option<i64>)>,
 }
 
 #[derive(Serialize)]
@@ -96,12 +122,21 @@ impl Columns {
     /// The bytes before the columns: the name of the format, a length, and the head as JSON.
     fn head(&self) -> Vec<u8> {
         let role = |number| self.roles.get(&to_u16(number)).copied().unwrap_or("unknown");
+        let server = |number| {
+            let mut programs = self.client_programs.iter();
+            programs.find(|(_, program)| usize::from(**program) == number).map(|(node, _)| *node)
+        };
         let hosts = self.hosts.names.iter().enumerate();
+        let states = self.states.all.iter();
+        let connections = self.tcp.connections.summaries();
+        let sizes = self.messages.iter().map(|row| row.bytes);
         let head = Head {
             version: 1,
             start_ns: self.shown(0),
             end_ns: self.shown(self.end_ns),
-            hosts: hosts.map(|(number, name)| Host { name, role: role(number) }).collect(),
+            hosts: hosts
+                .map(|(number, name)| Host { name, role: role(number), node: server(number) })
+                .collect(),
             kinds: &self.kinds.names,
             functions: &self.functions.names,
             reasons: &self.reasons.names,
@@ -115,6 +150,13 @@ impl Columns {
             omitted: &self.omitted,
             trouble: self.trouble.as_deref(),
             kept: self.kept.iter().map(|(from, to)| [self.shown(*from), self.shown(*to)]).collect(),
+            states: states
+                .map(|state| {
+                    (self.shown(state.time_ns), state.order, state.host, state.text.as_deref())
+                })
+                .collect(),
+            connections: connections.iter().map(|summary| self.connection(summary)).collect(),
+            sizes: if connections.is_empty() { Vec::new() } else { sizes.collect() },
         };
         let mut head =
             serde_json::to_vec(&head).expect("the head has no part that JSON can't write");
@@ -125,6 +167,22 @@ impl Columns {
         out.extend_from_slice(&to_u32(head.len() as u64).to_le_bytes());
         out.extend_from_slice(&head);
         out
+    }
+
+    fn connection(&self, summary: &ConnectionSummary) -> Connection {
+        let shown = |at: Position| self.shown(at.world_time.as_ns());
+        // Hosts beyond the limit on names share the last one.
+        let last = to_u16(self.hosts.names.len().saturating_sub(1));
+        let host = |side| self.hosts.find(summary.connection.host(side).as_str()).unwrap_or(last);
+        Connection {
+            hosts: Side::BOTH.map(host),
+            bytes: summary.sent_bytes,
+            port: summary.connection.port,
+            opened_ns: shown(summary.opened),
+            ended_ns: summary.ended.map(|(at, _)| shown(at)),
+            ending: summary.ended.map(|(_, ending)| ending.to_string()),
+            holds: summary.holds.iter().map(|(from, to)| (shown(*from), to.map(shown))).collect(),
+        }
     }
 
     /// A compact encoding, about eight bytes per message once deflated. Each number is a varint of

@@ -24,7 +24,9 @@ impl Columns {
     pub(crate) fn moments(&self, messages: &[u64], operations: &[u64]) -> Moments {
         let messages: FxHashSet<u64> = messages.iter().copied().collect();
         let operations: FxHashSet<u64> = operations.iter().copied().collect();
-        let named = self.messages.iter().filter(|message| messages.contains(&message.number));
+        let named = self.messages.iter().filter(|message| {
+            message.message_number().is_some_and(|number| messages.contains(&number))
+        });
         let bars = self.operations.iter().filter(|bar| {
             operations.contains(&bar.index.into()) || operations.contains(&bar.end_index.into())
         });
@@ -53,7 +55,9 @@ impl Columns {
 
     /// The number of each message, and when it was sent.
     pub(crate) fn sendings(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
-        self.messages.iter().map(|message| (message.number, message.sent_ns))
+        self.messages
+            .iter()
+            .filter_map(|message| Some((message.message_number()?, message.sent_ns)))
     }
 
     /// When each operation began.
@@ -61,7 +65,7 @@ impl Columns {
         self.operations.iter().map(|bar| bar.start_ns)
     }
 
-    /// Keeps a share of the messages and of the operations.
+    /// Keeps a share of the messages and of the operations, and the states of those periods.
     pub(crate) fn keep_nearest(&mut self, share: f64, moments: &Moments) {
         let count = |all: usize| ((all as f64 * share) as usize).min(all);
         let message_count = count(self.messages.len());
@@ -80,6 +84,7 @@ impl Columns {
             stays
         });
         self.kept = kept;
+        self.states.keep(|time_ns| moments.distance_ns(time_ns) <= limit_ns);
         let bar_count = count(self.operations.len());
         let limit_ns = limit(self.operations.iter().map(|bar| bar.start_ns), bar_count, moments);
         self.operations.retain(|bar| moments.distance_ns(bar.start_ns) <= limit_ns);
@@ -111,6 +116,7 @@ mod tests {
                 end_ns: time_ns + 5,
                 sent_order: number as u32,
                 end_order: number as u32,
+                bytes: 0,
                 kind: 0,
                 src: 0,
                 dest: 0,
