@@ -49,7 +49,7 @@ pub struct RunSummary {
     pub outcomes: Option<[u64; 3]>,
     /// The counts per function: its name, then total, ok, info and fail.
     pub functions: Vec<(String, [u64; 4])>,
-    /// Messages between nodes per operation.
+    /// Messages between nodes per operation, unless the nodes communicated only by TCP.
     pub messages_per_operation: Option<f64>,
     /// Other metrics, each with its name.
     pub figures: Vec<(&'static str, f64)>,
@@ -270,7 +270,10 @@ impl RunSummary {
             self.outcomes = Some([ok, info, fail]);
         }
         let at = |path: &[&str]| path.iter().try_fold(results, |value, key| value.get(key));
-        self.messages_per_operation = at(&["net", "servers", "msgs-per-op"]).and_then(number);
+        // Nodes that communicate by TCP alone have no meaningful count of messages.
+        let is_counted = |mean: &f64| *mean > 0.0 || results.get("tcp").is_none();
+        self.messages_per_operation =
+            at(&["net", "servers", "msgs-per-op"]).and_then(number).filter(is_counted);
         for (name, path) in METRICS {
             self.figures.extend(at(path).and_then(number).map(|value| (*name, value)));
         }

@@ -71,6 +71,7 @@ impl Conclusion {
     pub fn draw(plan: &Plan, ended: Ended, mut analysis: Analysis) -> Result<Self, JournalError> {
         let Ended { ending, replies, lateness, failures, mut exits, faults, world } = ended;
         let statistics = world.network_statistics();
+        let connections = world.has_tcp().then(|| world.connection_statistics());
         let violations = world.protocol_violations().clone();
         let notes: Vec<String> = world.notes().iter().map(ToString::to_string).collect();
         let ended_at = world.now();
@@ -98,6 +99,9 @@ impl Conclusion {
             exits: &exits,
             not_started,
         });
+        if let Some(connections) = connections {
+            add_entry(&mut results.map, "tcp", super::results::connections(&connections));
+        }
         // The limits apply to complete runs.
         let limits = if ending == Ending::Complete { &plan.expectations[..] } else { &[] };
         let expectations = expectations::judge_all(limits, &mut results);

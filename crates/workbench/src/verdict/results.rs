@@ -5,7 +5,7 @@
 //! the verdict).
 
 use glomers_check::{Finding, Validity, Value};
-use glomers_world::{MessageCounts, NetworkStatistics};
+use glomers_world::{ConnectionStatistics, MessageCounts, NetworkStatistics};
 
 use super::failure::Failure;
 use super::perf::Perf;
@@ -62,6 +62,18 @@ pub(super) fn bound_errors(results: &mut Value) {
         results.insert("errors", Value::List(kept));
         add_entry(results, "errors-left-out", left_out);
     }
+}
+
+/// `:tcp`: the totals of the simulated TCP connections.
+pub(super) fn connections(statistics: &ConnectionStatistics) -> Value {
+    let ConnectionStatistics { opened, refused, reset, bytes, .. } = *statistics;
+    let counts = [
+        ("connection-count", opened),
+        ("refused-count", refused),
+        ("reset-count", reset),
+        ("byte-count", bytes),
+    ];
+    Value::record(counts.map(|(key, count)| (key, Value::from(count))))
 }
 
 /// `:net`: the message counts, and the messages per operation.

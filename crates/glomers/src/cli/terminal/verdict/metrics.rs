@@ -1,13 +1,13 @@
 //! The measurements of a run, as rows of a report.
 
-use glomers_check::Validity;
-use glomers_protocol::text::grouped;
+use glomers_check::{Validity, Value};
+use glomers_protocol::text::{count, grouped};
 use glomers_workbench::verdict::OperationCounts;
 use glomers_world::ClockKind;
 
 use crate::execution::Report;
 use crate::store::run_directory::files;
-use crate::text::shell;
+use crate::text::{shell, size};
 
 type Row = (&'static str, String);
 
@@ -32,7 +32,10 @@ pub(super) fn of_test(report: &Report) -> Vec<Row> {
     if invoked > 0 && between_nodes > 0 {
         messages += &format!(" ({:.2} per operation)", between_nodes as f64 / invoked as f64);
     }
-    rows.push(("messages", messages));
+    let connections = connections(&conclusion.results);
+    // Servers exchange no messages, so a count of 0 would mislead.
+    rows.extend((connections.is_none() || between_nodes > 0).then_some(("messages", messages)));
+    rows.extend(connections);
     rows.extend(targets(report).into_iter().map(|target| ("target", target)));
     if report.clock == ClockKind::Virtual {
         let virtual_s = conclusion.ended_at.as_ns() as f64 / 1e9;
@@ -49,6 +52,15 @@ pub(super) fn of_test(report: &Report) -> Vec<Row> {
     rows.push(("again", shell::again(&report.argv, &report.directory)));
     rows.push(("valid", format!(":valid? {}", conclusion.validity.to_value())));
     rows
+}
+
+/// The totals of a run's TCP connections, if it simulated TCP.
+fn connections(results: &Value) -> Option<Row> {
+    let total = |key| u64::try_from(results.get("tcp")?.get(key)?.as_int()?).ok();
+    let opened = count(total("connection-count")?, "connection");
+    let (refused, reset) = (grouped(total("refused-count")?), grouped(total("reset-count")?));
+    let delivered = size(total("byte-count")?);
+    Some(("TCP", format!("{opened} ({refused} refused, {reset} reset), {delivered} delivered")))
 }
 
 /// The seed and the trace hash of a run under virtual time.
