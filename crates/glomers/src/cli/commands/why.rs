@@ -83,6 +83,8 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
     let headline = why::headline(directory, run);
     let mut explained: Vec<&Finding> = Vec::new();
     let mut first_trail = None;
+    // Among servers, further trails would repeat the same faults and log lines.
+    let max_trails = if run.plan.has_tcp() { 1 } else { MAX_TRAILS };
     for (index, finding) in headline.iter().chain(&run.findings).enumerate() {
         // The verdict quotes a stored headline. A recovered one may be worded differently.
         let verdict = run.sentence.as_deref().unwrap_or_default();
@@ -92,7 +94,7 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
             sections.push(paragraph(&finding.sentence));
         }
         let is_new = explained.iter().all(|other| !diagnosis::have_one_trail(other, finding));
-        if !is_new || !diagnosis::has_trail(finding) || explained.len() == MAX_TRAILS {
+        if !is_new || !diagnosis::has_trail(finding) || explained.len() == max_trails {
             continue;
         }
         explained.push(finding);
@@ -100,7 +102,10 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
             sections.push(full::trail(&trail, columns()));
             first_trail.get_or_insert(trail);
         }
-        sections.push(full::calls(&why::excerpt(directory, finding)?, columns()));
+        // A trail among servers has the outcomes of its operations.
+        if !run.plan.has_tcp() || first_trail.is_none() {
+            sections.push(full::calls(&why::excerpt(directory, finding)?, columns()));
+        }
     }
     if first_trail.is_none() {
         sections.push(paragraph(

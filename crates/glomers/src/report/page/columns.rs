@@ -172,6 +172,7 @@ impl Columns {
         if let Some(damage) = damage {
             columns.trouble = Some(damage.cause.to_string());
         }
+        columns.drop_stranded_writes();
         // A duplicate is discovered when it arrives, but its row belongs where it was sent.
         columns.messages.sort_by_key(|message| message.sent_order);
         columns

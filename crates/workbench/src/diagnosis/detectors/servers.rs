@@ -11,7 +11,7 @@ use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Fault, Incident, Recording, Transfer};
 use crate::diagnosis::step::{Importance, Step};
-use crate::diagnosis::wording::{crashed, duration, name, names, seconds};
+use crate::diagnosis::wording::{crashed, duration, kind, name, names, seconds};
 use crate::trace::{ConnectionEnding, ConnectionSummary, HostEvent, Position};
 
 /// The part of a run that a case is about.
@@ -225,10 +225,15 @@ fn silence(case: &Case<'_>) -> Option<Text> {
     let has_message = run.transfers.iter().any(|sent| sent.is_internal() && sent.dest == *reader);
     let is_silent = !has_message && !senders.any(|sender| run.nodes.contains(sender));
     (is_silent && reader != run.server_of(gap.write)).then(|| {
-        let (write, read) = (run.operation(gap.write), run.operation(gap.read));
+        let [write, read] = [gap.write, gap.read].map(describe);
         let node = name(reader);
         text!("No data from another node reached {} between {} and {}.", node, write, read)
     })
+}
+
+/// ``the `read` at 1.217 s``. The shortest report has no operation numbers.
+fn describe(request: &Transfer) -> Text {
+    text!("the `{}` at {}", kind(request), seconds(request.sent.time))
 }
 
 /// Reports name a request by the node whose client handled it, which may mislead.
@@ -236,7 +241,7 @@ fn other_server(run: &Recording, scope: &Scope<'_>) -> Option<Text> {
     let request = scope.requests.iter().find(|request| *run.server_of(request) != request.dest)?;
     Some(text!(
         "During {}, {}'s client last received data from {}.",
-        run.operation(request),
+        describe(request),
         name(&request.dest),
         name(run.server_of(request))
     ))

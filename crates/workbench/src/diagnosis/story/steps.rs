@@ -82,9 +82,13 @@ impl Recording {
         let outcome = outcome.unwrap_or_else(|| self.outcome(first, focus));
         let short = summarize(first, &payload, focus);
         let full = quote(&Json::Object(payload), QUOTE_CHARS[1], focus);
-        // In the full trail, the reply to a client is a step of its own.
+        // In the full trail, the reply to a client is a step of its own, except among servers.
         let operation = self.call_of(first).filter(|_| first.src.is_client());
-        let suffix = operation.map_or_else(|| outcome.clone(), |call| text!(" ({})", call.name()));
+        let suffix = match operation {
+            Some(call) if self.is_opaque() => text!("{} ({})", &outcome, call.name()),
+            Some(call) => text!(" ({})", call.name()),
+            None => outcome.clone(),
+        };
         let is_final = operation.is_some_and(|call| call.invocation.get("final?").is_some());
         let prefix = if is_final { "final " } else { "" };
         let descriptions = [

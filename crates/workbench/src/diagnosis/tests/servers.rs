@@ -85,8 +85,8 @@ fn held_connections_are_facts_and_no_cause() {
     assert_eq!((trail.cause(), trail.evidence()), (None, &[EvidenceKind::Disruption][..]));
     insta::assert_snapshot!(trail.conclusions.join("\n"), @r"
     n1's connections to n0 and n2 were held from 1.001 s to 1.023 s.
-    No data from another node reached n1 between operation 1 and operation 2.
-    During operation 1, n2's client last received data from n0.
+    No data from another node reached n1 between the `add` at 1.004 s and the `read` at 1.014 s.
+    During the `add` at 1.004 s, n2's client last received data from n0.
     ");
     assert_eq!(
         key_steps(&trail),
