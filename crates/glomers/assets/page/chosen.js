@@ -19,7 +19,7 @@ export class Chosen {
     setText(part("chosen-lines"), lines.join("\n"));
     setText(part("chosen-reason"), reason);
     part("chosen-lines").hidden = lines.length === 0;
-    part("chosen-duration").hidden = !hasDuration || faults.length === 0;
+    part("chosen-duration").hidden = !hasDuration || !this.canRerun || faults.length === 0;
     part("chosen-script").hidden = this.canRerun || faults.length === 0;
     this.faults = faults;
     // Keep the buttons while only the time changes, so that one can be pressed during playback.

@@ -34,8 +34,10 @@ export class TimedLog {
     return lowerBound(this.times, Math.floor(time) + 1);
   }
 
+  /// A line without its timestamp, and without the time of day that servers put first. The server's name stays.
   textOf(line) {
-    return plain(this.lines.get(line).replace(/^\[\d+\.\d{6}\] /, "").slice(0, MAX_LINE));
+    const text = this.lines.get(line).replace(/^\[\d+\.\d{6}\] /, "").slice(0, MAX_LINE);
+    return plain(text.replace(/^(\[[^\]]*\] )?.{0,47}?\d\d:\d\d:\d\d[^ ,]*[ ,]+/, "$1"));
   }
 
   /// The texts of at most `limit` lines before line `count`.

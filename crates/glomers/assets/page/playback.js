@@ -94,9 +94,10 @@ export class Playback {
     return this.isClient[this.messages.dest[row]] ? [from, from + BRIEF] : [from, to];
   }
 
-  /// The position that shows a message on its way.
+  /// The position that shows a message on its way. A client's message is at its node, so that the clock has its time.
   middleOf(row) {
     const [from, to] = this.spanOf(row);
+    if (this.hasClient(row)) return this.departures[row] + (from < this.departures[row] ? -1e-6 : 1e-6);
     return Math.max(0, from + Math.min(to - from, FLIGHT) / 2);
   }
 

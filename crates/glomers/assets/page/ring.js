@@ -31,6 +31,9 @@ export class Paths {
     if (services.includes(host)) return { ...layout.serviceAt(services.indexOf(host), services.length), radius: 14 };
     const beside = points[nodeOf[role === "client" ? peer : node]];
     if (beside) return { ...layout.clientOf(beside), radius: 0 };
+    // Requests reach a server's client program from further out.
+    const server = role === "client" && points[nodeOf[head.hosts[peer].node]];
+    if (server) return { ...between(server, layout.clientOf(server), 1.25), radius: 0 };
     return role === "client" ? null : { x: layout.x, y: layout.y, radius: 0 };
   }
 
@@ -208,20 +211,22 @@ function drawDrop(context, colors, { x, y, age }, size) {
 }
 
 /// Labels messages where that covers no node, no message and no other label. Important messages go first.
-function drawLabels({ context, colors, width }, { scene, layout, points }, dots, selected, isHighlighted, labelOf) {
+function drawLabels({ context, colors }, { scene, layout, points }, dots, selected, isHighlighted, labelOf) {
   const peers = dots.filter(({ row }) => !scene.playback.hasClient(row));
   const wanted = dots.filter(({ row }) => isHighlighted(row)).sort((left, right) => (right.row === selected) - (left.row === selected));
   const isFew = peers.length <= MAX_LABELS;
   if (isFew) wanted.push(...peers.filter(({ row }) => !isHighlighted(row)));
   const around = ({ x, y }, radius) => ({ left: x - radius, right: x + radius, top: y - radius, bottom: y + radius });
   const taken = [...points.map((point) => around(point, 0.9 * layout.size)), ...(isFew ? peers.map((dot) => around(dot, 4)) : [])];
+  // The cards are outside the ring.
+  const isInside = ({ left, right, top }) => [left, right].every((x) => Math.hypot(x - layout.x, top + 7 - layout.y) < layout.radius + layout.size + 12);
   Object.assign(context, { font: "11.5px system-ui, sans-serif", textAlign: "left", textBaseline: "middle", strokeStyle: colors.paper, lineWidth: 3 });
   for (const dot of wanted.slice(0, 2 * MAX_LABELS)) {
     const text = labelOf(dot.row, dot.age >= 0);
     const wide = context.measureText(text).width;
     const gap = isHighlighted(dot.row) ? 14 : 9;
     const corners = [[dot.x + gap, dot.y], [dot.x - gap - wide, dot.y], [dot.x - wide / 2, dot.y + gap + 6], [dot.x - wide / 2, dot.y - gap - 6]];
-    const isFree = (box) => box.left >= 0 && box.right <= width && !taken.some((other) => box.left < other.right && other.left < box.right && box.top < other.bottom && other.top < box.bottom);
+    const isFree = (box) => isInside(box) && !taken.some((other) => box.left < other.right && other.left < box.right && box.top < other.bottom && other.top < box.bottom);
     const box = corners.map(([left, y]) => ({ left, right: left + wide, top: y - 7, bottom: y + 7 })).find(isFree);
     if (!box) continue;
     taken.push(box);

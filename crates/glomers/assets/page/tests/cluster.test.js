@@ -170,5 +170,6 @@ test("a log has the lines up to a time, unless it has no timestamps", () => {
   const logOf = (text) => new TimedLog(new TextEncoder().encode(text), -1e9);
   const log = logOf("[1.000000] one\n[2.000000] two\n  more\n[3.000000] three\n");
   assert.deepEqual([-1, 0, 1.5e9].map((time) => log.before(log.countAt(time), 2)), [[], ["one"], ["two", "  more"]]);
+  assert.equal(logOf("[1.000000] [redis] 12:M 01 Jan 2026 00:00:03.120 # Lost replica\n").textOf(0), "[redis] # Lost replica");
   assert.equal(logOf("one\n[2.000000] two\n").length, 0);
 });
