@@ -2,7 +2,7 @@
 //
 // A row for each page: milliseconds to the first paint and until the run is drawn; during zooming and panning, how long the page works on a frame
 // (median, 95 %, longest), what that takes of the processor on average, and how many frames a second come of it; the private memory of the page's
-// process. On a busy machine only the processor's time means anything.
+// process; and the same times for a frame of the cluster view while it plays. On a busy machine only the processor's time means anything.
 
 import { readFileSync } from "node:fs";
 
@@ -61,7 +61,26 @@ async function measure(browser, address) {
     "CPU ms": Math.round((10_000 * spent) / work.length) / 10,
     "frames/s": Math.round((1000 * (frames.length - 1)) / (frames.at(-1) - frames[0])),
     "MB": memory, "MB after": await megabytes(browser),
+    ...(await measurePlayback(page, busy)),
   };
+}
+
+/// Plays the cluster view for five seconds from the middle of the run.
+async function measurePlayback(page, busy) {
+  const before = await busy();
+  const work = await page.evaluate(`(async () => {
+    const part = (name) => document.querySelector("[data-part=" + name + "]");
+    part("cluster").scrollIntoView();
+    part("slider").value = 400;
+    part("slider").dispatchEvent(new Event("input"));
+    performance.clearMeasures("ring");
+    part("play").click();
+    await new Promise((resolve) => setTimeout(resolve, 5000));
+    part("play").click();
+    return performance.getEntriesByName("ring").map(({ duration }) => duration).sort((left, right) => left - right);
+  })()`);
+  const share = (part) => Math.round(10 * work[Math.floor(part * work.length)]) / 10;
+  return { "ring ms": share(0.5), "ring 95 %": share(0.95), "ring CPU ms": Math.round((10_000 * ((await busy()) - before)) / work.length) / 10 };
 }
 
 async function drag(mouse, { x }) {

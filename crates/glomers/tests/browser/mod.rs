@@ -5,6 +5,7 @@
 //! visits.
 
 mod chromium;
+mod cluster;
 mod hostile;
 mod report;
 mod states;
