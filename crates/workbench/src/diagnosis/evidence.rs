@@ -97,7 +97,7 @@ pub enum EvidenceKind {
     NotFound,
     /// The journal was too large to analyze in full.
     Truncated,
-    /// Servers crashed or were paused, or their connections were held or reset.
+    /// Servers crashed or were paused, their connections were held, or their machines had faults.
     Disruption,
 }
 

@@ -1,24 +1,25 @@
-//! Facts about nodes that communicate by TCP: their crashes and pauses, and the connections that
-//! were held or reset. The content of the traffic is unknown, so none of these is called a cause.
+//! Facts about nodes that communicate by TCP: their crashes, pauses and other faults, and the
+//! connections that were held. The content of the traffic is unknown, so none is called a cause.
 
 use std::ops::Range;
 
 use glomers_check::{Text, text};
 use glomers_protocol::NodeId;
-use glomers_world::{ResetCause, Side};
+use glomers_world::Side;
 
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Fault, Incident, Recording, Transfer};
 use crate::diagnosis::step::{Importance, Step};
-use crate::diagnosis::wording::{crashed, duration, kind, name, names, seconds};
-use crate::trace::{ConnectionEnding, ConnectionSummary, HostEvent, Position};
+use crate::diagnosis::wording::{clip, crashed, duration, kind, name, names, seconds};
+use crate::trace::{ConnectionSummary, HostEvent, Position};
 
 /// The part of a run that a case is about.
 struct Scope<'a> {
     /// The write that was missed and the request that missed it, or else all of the case's requests.
     requests: Vec<&'a Transfer>,
-    /// From the first of the requests to the end of the last one.
+    /// From the first of the requests to the end of the last one. For nodes that did not recover,
+    /// it starts with the last fault.
     period: Range<u64>,
     /// The servers of the requests, from the last request to the first.
     servers: Vec<&'a NodeId>,
@@ -33,7 +34,15 @@ impl<'a> Scope<'a> {
         };
         requests.sort_by_key(|request| request.index);
         let end = |request: &&Transfer| run.handling(request).end.max(request.sequence());
-        let period = requests.first()?.sequence()..requests.iter().map(end).max()?;
+        let mut period = requests.first()?.sequence()..requests.iter().map(end).max()?;
+        if case.question.is_one_of(&["recovery"]) {
+            let is_fault =
+                |incident: &&Incident| incident.is_crash() || incident.event == HostEvent::Paused;
+            let incidents = run.incidents.iter().filter(is_fault).map(|incident| incident.at);
+            let starts = run.faults.iter().map(|fault| fault.began).chain(incidents);
+            let last = starts.map(|at| at.sequence).filter(|start| *start < period.start).max();
+            period.start = last.unwrap_or(period.start);
+        }
         let mut servers = Vec::new();
         for server in requests.iter().rev().map(|request| run.server_of(request)) {
             servers.extend((!servers.contains(&server)).then_some(server));
@@ -54,7 +63,8 @@ pub(in crate::diagnosis) fn involved_servers(case: &Case<'_>) -> Vec<NodeId> {
 /// What disturbed the servers between a case's first request and its last.
 pub(super) fn disruptions(case: &Case<'_>) -> Option<Evidence> {
     let (run, scope) = (case.run, Scope::new(case)?);
-    let facts = [crash(case, &scope), hold(run, &scope), pause(run, &scope), reset(run, &scope)];
+    let facts =
+        [crash(case, &scope), hold(run, &scope), pause(run, &scope), machine_fault(run, &scope)];
     let (sentences, steps): (Vec<Text>, Vec<Vec<Step>>) = facts.into_iter().flatten().unzip();
     let mut sentences = sentences.into_iter().chain(silence(case));
     let mut evidence = Evidence::fact(EvidenceKind::Disruption, sentences.next()?);
@@ -162,7 +172,8 @@ impl<'a> Held<'a> {
 fn hold(run: &Recording, scope: &Scope<'_>) -> Option<Fact> {
     /// Each fault takes a pass over all connections.
     const MAX_FAULTS: usize = 16;
-    let faults = run.faults.iter().filter(|fault| scope.overlaps(fault.began, fault.ended));
+    let faults = run.faults.iter().filter(|fault| fault.affects_messages);
+    let faults = faults.filter(|fault| scope.overlaps(fault.began, fault.ended));
     let candidates = faults
         .take(MAX_FAULTS)
         .flat_map(|fault| scope.servers.iter().filter_map(move |node| Held::new(run, node, fault)));
@@ -198,23 +209,15 @@ fn pause(run: &Recording, scope: &Scope<'_>) -> Option<Fact> {
     })
 }
 
-/// The first time that a fault reset connections of one of the servers.
-fn reset(run: &Recording, scope: &Scope<'_>) -> Option<Fact> {
-    scope.servers.iter().find_map(|node| {
-        let resets = || {
-            run.tcp.connections().iter().filter_map(|summary| {
-                let (at, ending) = summary.ended?;
-                let is_fault = ending == ConnectionEnding::Reset(ResetCause::Fault);
-                (is_fault && scope.period.contains(&at.sequence))
-                    .then_some((at, peer_of(summary, node)?))
-            })
-        };
-        let (at, _) = resets().min_by_key(|(at, _)| *at)?;
-        let mut peers = resets().filter(|(other, _)| other.time == at.time).map(|(_, peer)| peer);
-        let what = text!("{}'s connections to {}", name(node), names(&mut peers));
-        let step = Step::event(at, Some(node), text!("a fault resets {}", &what));
-        Some((text!("A fault reset {} at {}.", what, seconds(at.time)), vec![step]))
-    })
+/// The first fault of a clock, a disk or connections.
+fn machine_fault(run: &Recording, scope: &Scope<'_>) -> Option<Fact> {
+    /// How much of a fault's description the sentence quotes, in characters.
+    const DESCRIPTION_CHARS: usize = 120;
+    let mut faults = run.faults.iter().filter(|fault| !fault.affects_messages);
+    let fault = faults.find(|fault| scope.overlaps(fault.began, fault.ended))?;
+    let description = clip(&fault.description, DESCRIPTION_CHARS);
+    let sentence = text!("A fault began at {}: {description}.", seconds(fault.began.time));
+    Some((sentence, fault.steps()))
 }
 
 /// Nothing from another node reached the server of a read after a write at another server.

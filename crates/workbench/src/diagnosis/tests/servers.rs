@@ -1,7 +1,8 @@
 //! Nodes that are servers, with opaque traffic.
 
+use glomers_check::Process;
 use glomers_world::journal::Extension;
-use glomers_world::{Connection, ConnectionEvent, ResetCause, Side};
+use glomers_world::{Connection, ConnectionEvent, Side};
 
 use super::*;
 
@@ -110,14 +111,16 @@ fn only_disruptions_between_the_write_and_the_read_are_reported() {
     script.heal();
     script.restart("n1");
     let finding = script.miss(1, |script| {
-        script.tcp(0, ConnectionEvent::Reset { cause: ResetCause::Fault });
+        script.push(Entry::RuleInstalled { rule: 1, description: "syncs stall on n1".into() });
+        let stall = Operation::invoke(0, "start-sync-stall", ());
+        script.record(Operation { process: Process::Nemesis, ..stall }, None);
         script.push(Entry::HostPaused { host: "n1".into() });
         script.restart("n1");
     });
     insta::assert_snapshot!(script.explain(&finding).conclusions.join("\n"), @r"
-    n1 was killed at 1.018 s, 0.005 s after value 7 was acknowledged, and restarted at 1.019 s.
-    n1 was paused from 1.017 s to 1.018 s.
-    A fault reset n1's connections to n0 at 1.016 s.
+    n1 was killed at 1.019 s, 0.006 s after value 7 was acknowledged, and restarted at 1.020 s.
+    n1 was paused from 1.018 s to 1.019 s.
+    A fault began at 1.016 s: syncs stall on n1.
     ");
 }
 
