@@ -6,8 +6,11 @@ use nix::libc;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{read_path, write_below_stack, write_i32};
 use crate::linux::kernel::{CallError, Id, sys};
+use crate::linux::models::cpu_files;
+use crate::linux::net::host_files;
 use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
 use crate::linux::supervisor::tree::Tree;
+use crate::program::Program;
 
 /// The directory of the control groups, and the files in it that contain CPU limits.
 const CONTROL_GROUPS: &[u8] = b"/sys/fs/cgroup/";
@@ -68,8 +71,8 @@ impl Tree {
         if is_cpu_limit(&path) || path.starts_with(JAVA_PERF_DATA) {
             return Err(CallError::Errno(libc::ENOENT));
         }
-        let replacement = self.cpu_files.replacement_for(&path, self.program.cpu_count);
-        let Some(path) = replacement.or_else(|| self.net.as_mut()?.replacement_for(&path)) else {
+        let content = || constant_content(&self.program, &path);
+        let Some(path) = self.memory_files.replacement_for(&path, content) else {
             return Ok(Action::Execute);
         };
         let address = write_below_stack(tid, registers, path.as_bytes())?;
@@ -78,6 +81,12 @@ impl Tree {
         registers.store(tid)?;
         Ok(Action::ExecuteThen(After::Restore { original }))
     }
+}
+
+/// The content that replaces a file about the CPUs or the hosts, if it has a replacement.
+pub(super) fn constant_content(program: &Program, path: &[u8]) -> Option<Vec<u8>> {
+    let about_hosts = program.network.as_ref().and_then(|it| host_files::content(it, path));
+    about_hosts.or_else(|| cpu_files::content(path, program.cpu_count).map(String::into_bytes))
 }
 
 fn is_cpu_limit(path: &[u8]) -> bool {

@@ -1,33 +1,12 @@
 //! Replacements for the files from which a program learns host names.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::fs::{self, File};
-use std::io::Write as _;
-use std::os::fd::AsRawFd;
-
-use nix::sys::memfd::{MFdFlags, memfd_create};
+use std::fs;
 
 use crate::net::Network;
 
 /// The kernel's limit on the length of a host name.
 const MAX_NAME_BYTES: usize = 64;
-
-/// The replacements that the program has opened, by the path that they replace.
-#[derive(Debug, Default)]
-pub(super) struct HostFiles(BTreeMap<Vec<u8>, File>);
-
-impl HostFiles {
-    pub(super) fn replacement_for(&mut self, network: &Network, path: &[u8]) -> Option<String> {
-        if !self.0.contains_key(path) {
-            let content = content(network, path)?;
-            let mut file = File::from(memfd_create("hosts", MFdFlags::MFD_CLOEXEC).ok()?);
-            file.write_all(&content).ok()?;
-            self.0.insert(path.to_vec(), file);
-        }
-        Some(format!("/proc/{}/fd/{}\0", std::process::id(), self.0[path].as_raw_fd()))
-    }
-}
 
 pub(crate) fn host_name(network: &Network) -> &[u8] {
     let name = network.host_name.as_bytes();

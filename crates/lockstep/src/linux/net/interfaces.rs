@@ -111,6 +111,7 @@ pub(crate) fn query(
     Ok(interface.request(&match request {
         libc::SIOCGIFNAME | libc::SIOCGIFINDEX => interface.index.to_ne_bytes().to_vec(),
         libc::SIOCGIFFLAGS => interface.flags.to_ne_bytes().to_vec(),
+        libc::SIOCGIFTXQLEN => vec![0],
         libc::SIOCGIFMTU => interface.mtu.to_ne_bytes().to_vec(),
         libc::SIOCGIFADDR | libc::SIOCGIFDSTADDR => socket_address(interface.address),
         libc::SIOCGIFNETMASK => socket_address(mask),

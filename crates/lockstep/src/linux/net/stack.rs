@@ -14,7 +14,6 @@ use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 
-use super::host_files::HostFiles;
 use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Socket, State, UNBOUND};
 use super::wire::Wiring;
@@ -29,7 +28,6 @@ const MIN_SWEEP_SOCKETS: usize = 256;
 pub(crate) struct Stack {
     pub(crate) network: Network,
     wiring: Wiring,
-    host_files: HostFiles,
     /// Includes closed sockets without a connection, until the next sweep.
     sockets: BTreeMap<Inode, Socket>,
     sweep_at_sockets: usize,
@@ -54,7 +52,6 @@ impl Stack {
         Ok(Stack {
             network,
             wiring: Wiring::new()?,
-            host_files: HostFiles::default(),
             sockets: BTreeMap::new(),
             sweep_at_sockets: MIN_SWEEP_SOCKETS,
             connections: BTreeMap::new(),
@@ -67,11 +64,6 @@ impl Stack {
             has_new_error: false,
             is_exhausted: false,
         })
-    }
-
-    /// The null-terminated path of the replacement for a file about hosts, if it has one.
-    pub(crate) fn replacement_for(&mut self, path: &[u8]) -> Option<String> {
-        self.host_files.replacement_for(&self.network, path)
     }
 
     /// Registers a socket that the program has just created or accepted.

@@ -30,9 +30,9 @@ use crate::linux::kernel::{Id, arch, sys};
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::loader::inbox::Inbox;
 use crate::linux::loader::launch::{Launched, launch};
-use crate::linux::models::cpu_files::CpuFiles;
 use crate::linux::models::disk::Disk;
 use crate::linux::models::machine::PrivateMachine;
+use crate::linux::models::memory_files::MemoryFiles;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::syncs::Syncs;
 use crate::linux::net::stack::Stack;
@@ -74,7 +74,7 @@ pub(crate) struct Tree {
     pub(crate) machine: Option<PrivateMachine>,
     /// How far the time of day is ahead of the true one.
     pub(crate) clock_offset_ns: i64,
-    pub(crate) cpu_files: CpuFiles,
+    pub(crate) memory_files: MemoryFiles,
     /// `None` if the program's descriptors may be copied directly.
     pub(crate) inbox: Option<Inbox>,
     /// A parked thread may have a signal waiting for it.
@@ -144,7 +144,7 @@ impl Tree {
             syncs: Syncs::new(program.seed, program.sync_latency.clone()),
             machine,
             clock_offset_ns: 0,
-            cpu_files: CpuFiles::default(),
+            memory_files: MemoryFiles::default(),
             inbox: None,
             has_new_signals: false,
             has_woken: false,

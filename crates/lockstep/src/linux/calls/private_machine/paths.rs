@@ -9,16 +9,15 @@ use std::time::Duration;
 use nix::libc;
 
 use super::replace_arguments;
+use crate::linux::calls::machine::constant_content;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::call::MachineCall;
 use crate::linux::kernel::memory::{read_path, write_words};
 use crate::linux::kernel::sys::{Fault, Tid};
 use crate::linux::kernel::{CallError, Id, sys};
-use crate::linux::models::cpu_files;
 use crate::linux::models::machine::paths::as_path;
 use crate::linux::models::machine::statistics;
 use crate::linux::models::rng::{Rng, Stream};
-use crate::linux::net::host_files;
 use crate::linux::supervisor::thread::ChangedCall;
 use crate::linux::supervisor::tree::Tree;
 
@@ -171,11 +170,8 @@ impl Tree {
     /// The content of a file that describes the machine. This includes the replacements that every
     /// program gets, because a process of another user can't open the supervisor's descriptors.
     fn substitute_content(&mut self, id: Id, path: &[u8]) -> Option<Vec<u8>> {
-        let network = self.program.network.as_ref();
-        network.and_then(|network| host_files::content(network, path)).or_else(|| {
-            let text = cpu_files::content(path, self.program.cpu_count);
-            text.or_else(|| self.proc_file(id, path)).map(String::into_bytes)
-        })
+        constant_content(&self.program, path)
+            .or_else(|| Some(self.proc_file(id, path)?.into_bytes()))
     }
 
     fn proc_file(&mut self, id: Id, path: &[u8]) -> Option<String> {
