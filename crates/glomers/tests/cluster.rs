@@ -253,6 +253,22 @@ fn no_server_outlives_a_killed_workbench() {
 }
 
 #[test]
+fn servers_that_use_udp_are_not_blamed_for_diverging() {
+    let Some(sandbox) = project().filter(|_| is_installed("bash", "--version")) else { return };
+    // Each client uses its own node's server, and the servers never exchange their elements.
+    let test = |gossip: &str| {
+        let client = CLIENT.replace("first.ip", "ip");
+        write_cluster(&sandbox, &format!("{SET}{gossip}{client}"));
+        sandbox.glomers(format!("test --cluster project/set.toml {SHORT} --seed 1"))
+    };
+    test("").expect_code(1);
+    let ended = test(
+        "[server.gossip]\nrun = \"bash -c 'echo 1 > /dev/udp/{first.node}/7946; sleep 99'\"\n",
+    );
+    assert!(report(ended.expect_code(2)).contains("UDP datagram"), "{}", ended.stdout);
+}
+
+#[test]
 fn a_partition_holds_the_connections_of_nodes_that_opt_in() {
     let Some(sandbox) = project() else { return };
     let node = "#!/bin/sh\nprogram=$(dirname \"$0\")/set_server\n\

@@ -88,8 +88,10 @@ pub enum Notice {
     /// The program has too many simulated connections. The supervisor needs a descriptor for each,
     /// and has none left, so new connections fail.
     TooManyConnections,
+    /// The program sent a UDP datagram, which the [simulated network](crate::net) does not carry.
+    LostDatagram,
     /// The program used something that the [simulated network](crate::net) does not support, so
-    /// the call failed or had no effect.
+    /// the call failed.
     UnsupportedCall {
         /// The system call, and in parentheses what was unsupported about it.
         name: String,
@@ -139,6 +141,9 @@ impl fmt::Display for Notice {
             Notice::TooManyConnections => formatter.write_str(
                 "it has more connections than can be simulated, so new ones fail; raise the limit \
                  with `ulimit -n`",
+            ),
+            Notice::LostDatagram => formatter.write_str(
+                "it sent a UDP datagram, which was lost: the simulated network carries only TCP",
             ),
             Notice::UnsupportedCall { name } => {
                 write!(formatter, "it called {name}, which the simulated network does not support")

@@ -115,6 +115,12 @@ pub enum ViolationKind {
         /// The call, as words for a sentence.
         call: String,
     },
+    /// The simulated network could not carry some of the node's traffic. If the nodes stalled or
+    /// diverged, they are not at fault.
+    TrafficNotCarried {
+        /// Which traffic, as a sentence that calls the node "it".
+        reason: String,
+    },
     /// Under virtual time, the node was the busiest sender in a
     /// [`MessageStorm`](crate::MessageStorm).
     EndlessExchange {
@@ -168,11 +174,14 @@ impl ViolationKind {
     pub fn is_warning(&self) -> bool {
         matches!(
             self,
-            Self::LogFull { .. }
-                | Self::LogUnwritable { .. }
-                | Self::UnanswerableRequest { .. }
-                | Self::Blocked { .. }
+            Self::LogFull { .. } | Self::LogUnwritable { .. } | Self::UnanswerableRequest { .. }
         ) || self.is_inconclusive_kill()
+            || self.excuses_stall()
+    }
+
+    /// Whether this is a limit of the simulation that may have kept the node from making progress.
+    pub fn excuses_stall(&self) -> bool {
+        matches!(self, Self::Blocked { .. } | Self::TrafficNotCarried { .. })
     }
 
     /// Whether the node was killed through no fault of its own, so that the run is inconclusive.

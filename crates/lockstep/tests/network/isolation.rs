@@ -39,7 +39,7 @@ fn real_sockets_are_unreachable() {
     within_limit(|| {
         for (address, printed, notices) in [
             ([127, 0, 0, 1], "udp: ok\ntcp: Connection refused\n", vec![]),
-            ([127, 0, 1, 2], "udp: ok\n", vec![unsupported("send (UDP; every datagram is lost)")]),
+            ([127, 0, 1, 2], "udp: ok\n", vec![Notice::LostDatagram]),
             ([127, 0, 9, 9], "udp: Network is unreachable\ntcp: Network is unreachable\n", vec![]),
         ] {
             let address = Ipv4Addr::from(address);

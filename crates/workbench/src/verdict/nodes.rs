@@ -43,9 +43,7 @@ pub(super) fn warnings(facts: &RunFacts<'_>) -> Vec<Warning> {
     let mut warnings = Vec::from_iter(second_init_reply);
     // These are reasons for the verdict, and a blocked node already has a note.
     let is_warning = |kind: &ViolationKind| {
-        kind.is_warning()
-            && !kind.is_inconclusive_kill()
-            && !matches!(kind, ViolationKind::Blocked { .. })
+        kind.is_warning() && !kind.is_inconclusive_kill() && !kind.excuses_stall()
     };
     for (first, others) in by_rule(facts.violations, &is_warning) {
         let sentence = match others.is_empty() {

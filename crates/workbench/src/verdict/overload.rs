@@ -66,10 +66,10 @@ pub(super) fn stopped(facts: &RunFacts<'_>, ending: &Ending) -> Option<Verdict> 
 }
 
 /// An unknown verdict that names the call, if a node ended up blocked in a system call that virtual
-/// time does not control.
+/// time does not control, or sent traffic that the simulated network could not carry.
 pub(super) fn blocked(facts: &RunFacts<'_>) -> Option<Verdict> {
     let mut violations = facts.violations.kept().iter();
-    let blocked = violations.find(|it| matches!(it.kind, ViolationKind::Blocked { .. }))?;
+    let blocked = violations.find(|it| it.kind.excuses_stall())?;
     Some(Verdict { findings: findings_of(blocked), ..Verdict::bare(Validity::Unknown) })
 }
 

@@ -132,6 +132,9 @@ impl ProtocolViolation {
                  call",
                 escape(call)
             ),
+            ViolationKind::TrafficNotCarried { reason } => {
+                format!("could not use the network as it intended: {}", escape(reason))
+            }
             ViolationKind::EndlessExchange { message_count } => format!(
                 "was the busiest sender in a message storm: the nodes sent {} messages within one \
                  virtual second",

@@ -1,6 +1,6 @@
 //! The clocks and disks of nodes under virtual time, and their faults.
 
-use glomers_lockstep::{Process, SyncMode};
+use glomers_lockstep::{Notice, Process, SyncMode};
 
 use crate::host::Host;
 use crate::ids::HostIndex;
@@ -39,12 +39,22 @@ impl World {
     }
 
     /// Records a [warning](ViolationKind::Blocked) for each program that is blocked in a system
-    /// call that virtual time does not control.
+    /// call that virtual time does not control, and [another](ViolationKind::TrafficNotCarried) for
+    /// each whose traffic the simulated network could not carry.
     pub fn report_blocked_programs(&mut self) {
         for host in (0..).map(HostIndex).take(self.hosts.len()) {
             let process = self.hosts[host.slot()].lockstep();
-            if let Some(call) = process.and_then(Process::uncontrolled_call) {
+            let call = process.and_then(Process::uncontrolled_call);
+            let reason = process
+                .into_iter()
+                .flat_map(Process::notices)
+                .find(|notice| matches!(notice, Notice::LostDatagram | Notice::TooManyConnections))
+                .map(Notice::to_string);
+            if let Some(call) = call {
                 self.violation(host, ViolationKind::Blocked { call });
+            }
+            if let Some(reason) = reason {
+                self.violation(host, ViolationKind::TrafficNotCarried { reason });
             }
         }
     }

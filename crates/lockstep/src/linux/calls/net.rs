@@ -225,16 +225,11 @@ impl Tree {
         sys::pending_signals(tid).is_ok_and(|[own, of_process]| (own | of_process) & !blocked != 0)
     }
 
-    /// Records that the program used something that is not simulated.
-    fn notice_unsupported(&mut self, name: impl Into<String>) {
+    /// Records an unsupported call, and returns its error.
+    fn refuse(&mut self, name: impl Into<String>, error: Errno) -> CallError {
         if self.notices.len() < MAX_NOTICES {
             self.notice(Notice::UnsupportedCall { name: name.into() });
         }
-    }
-
-    /// Records an unsupported call, and returns its error.
-    fn refuse(&mut self, name: impl Into<String>, error: Errno) -> CallError {
-        self.notice_unsupported(name);
         error.into()
     }
 

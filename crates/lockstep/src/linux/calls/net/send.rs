@@ -16,6 +16,7 @@ use crate::linux::kernel::{CallError, sys};
 use crate::linux::net::interfaces;
 use crate::linux::net::socket::{Inode, State};
 use crate::linux::supervisor::tree::Tree;
+use crate::outcome::Notice;
 
 /// The largest payload of a UDP datagram.
 const MAX_DATAGRAM_BYTES: usize = 65507;
@@ -123,7 +124,7 @@ impl Tree {
             return Err(Errno::EMSGSIZE.into());
         }
         if self.stack().discard_datagram(socket, transfer.destination()?)? {
-            self.notice_unsupported("send (UDP; every datagram is lost)");
+            self.notice(Notice::LostDatagram);
         }
         Ok(())
     }
