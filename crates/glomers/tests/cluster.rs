@@ -185,12 +185,14 @@ fn a_broken_client_proves_nothing_about_the_servers() {
 #[test]
 fn an_exception_in_a_client_is_an_unknown_outcome_without_a_warning() {
     let Some(sandbox) = project() else { return };
-    sandbox.write("faults.txt", "at 1s for 8s pause n0");
+    sandbox.write("faults.txt", "at 1s for 6s pause n0; at 8s for 1s kill n0");
     test(&sandbox, SET, "--nemesis-script faults.txt --time-limit 10").expect_code(0);
-    assert!(sandbox.read("history.edn").contains("no response"));
     let results = json(&sandbox, "results.json");
     assert!(results["stats"]["info-count"].as_u64() > Some(0), "{results}");
-    assert!(!results["warnings"].to_string().contains("no response"), "{results}");
+    for error in ["no response", "can't connect"] {
+        assert!(sandbox.read("history.edn").contains(error), "{error}");
+        assert!(!results["warnings"].to_string().contains(error), "{results}");
+    }
 }
 
 #[test]

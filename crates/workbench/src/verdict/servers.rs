@@ -62,7 +62,8 @@ pub(super) fn doubted(mut verdict: Verdict) -> Verdict {
 }
 
 /// Replaces the warnings about crashed handlers. A client reports an exception of its driver with
-/// the same error code, and under faults such exceptions are expected.
+/// the same error code. Under faults, exceptions and refused connections are expected, so they are
+/// mentioned only if they may explain why there is no verdict.
 pub(super) fn revise_warnings(
     warnings: &mut Vec<Warning>,
     plan: &Plan,
@@ -71,6 +72,9 @@ pub(super) fn revise_warnings(
 ) {
     warnings.retain(|warning| warning.kind != WarningKind::Crash);
     if plan.has_faults() && validity != Validity::Unknown {
+        // An error without a code is the client's mistake, and has a hint.
+        warnings
+            .retain(|warning| warning.kind != WarningKind::ErrorReply || warning.hint.is_some());
         return;
     }
     for RequestTally { kind, sent, errors, .. } in replies.requests() {
