@@ -12,7 +12,7 @@ use std::ops::{Range, RangeInclusive};
 use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 
-use super::clock_page::run_to_call_boundary;
+use super::boundary::run_to_call_boundary;
 use super::sanitizers::is_sanitized;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::{Mapping, mappings, write_words};

@@ -21,12 +21,13 @@ use std::sync::atomic::Ordering::Relaxed;
 use nix::libc;
 pub(crate) use permits::Permits;
 
+use super::boundary::run_to_call_boundary;
 use super::shortcuts::map_areas;
+use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::{
     CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Registers,
 };
-use crate::linux::kernel::sys::{Gone, PAGE_WORDS, SharedPage, Status, Tid, Until};
-use crate::linux::kernel::{Id, sys};
+use crate::linux::kernel::sys::{Gone, PAGE_WORDS, SharedPage, Tid};
 use crate::linux::models::spin::{CallSite, SpinDetector, SpinLimits};
 
 /// How many clock reads the page can record.
@@ -102,24 +103,5 @@ impl ClockPage {
         }
         registers.store(tid)?;
         Ok(is_mapped)
-    }
-}
-
-/// Runs a thread that handles no signals until it enters or leaves a system call.
-pub(crate) fn run_to_call_boundary(tid: Tid) -> Result<(), Gone> {
-    let mut signal = 0;
-    loop {
-        sys::resume(tid, Until::CallBoundary, signal)?;
-        signal = match sys::wait(tid) {
-            Status::CallBoundary => return Ok(()),
-            // The call matched the seccomp filter.
-            Status::Trap => 0,
-            // A late nudge from the watchdog, or a stop signal that would be ignored anyway (see
-            // `turn`).
-            Status::Signal(libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU) => 0,
-            Status::Signal(signal) => signal,
-            // The caller's next wait reports how it ended.
-            _ => return Err(Gone),
-        };
     }
 }

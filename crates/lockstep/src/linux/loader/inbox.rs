@@ -11,7 +11,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use nix::libc;
 
-use super::clock_page::run_to_call_boundary;
+use super::boundary::run_to_call_boundary;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::sys;
 use crate::linux::kernel::sys::{Gone, Status, Tid, Until};

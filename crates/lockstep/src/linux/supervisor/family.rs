@@ -17,7 +17,7 @@ use crate::linux::kernel::memory::{read_u64, read_words, write_i32, write_words}
 use crate::linux::kernel::sys::{Gone, Status, Tid, Until};
 use crate::linux::kernel::{CallError, Id, arch, sys, watchdog};
 use crate::linux::loader::addresses;
-use crate::linux::loader::clock_page::run_to_call_boundary;
+use crate::linux::loader::boundary::run_to_call_boundary;
 use crate::outcome::Notice;
 
 impl Tree {
