@@ -32,7 +32,7 @@ pub(crate) const EXAMPLES: [Example; 4] = [
     example!("jetstream":
         "glomers.toml", "client.py", "jetstream.toml", "default-sync.toml", "power-failure.txt"),
     example!("postgresql":
-        "glomers.toml", "client.py", "postgresql.toml", "prepare.sh", "power-failure.txt"),
+        "glomers.toml", "client.py", "postgresql.toml", "power-failure.txt"),
 ];
 
 impl Example {
