@@ -1,6 +1,8 @@
 //! The real servers of `examples/`: each safe configuration is valid, and each unsafe one shows its
 //! known anomaly. A test is skipped if its server or its driver is not installed.
 
+use serde_json::Value;
+
 use crate::support::requirements::is_installed;
 use crate::support::{Ended, Sandbox, has_virtual_time};
 
@@ -32,11 +34,12 @@ impl Example {
         self.glomers(&format!("test --seed 1 {options}")).expect_code(0);
     }
 
-    /// Asserts that the run is invalid, and that `anomaly` is among the kinds of its findings.
+    /// Asserts that the run is invalid, and that its first finding is of the kind `anomaly`.
     #[track_caller]
     fn assert_finds(&self, anomaly: &str, options: &str) {
-        let ended = self.glomers(&format!("test --seed 1 --format json {options}"));
-        ended.expect_code(1).expect_said(&[&format!("\"{anomaly}\"")]);
+        self.glomers(&format!("test --seed 1 --store ../store {options}")).expect_code(1);
+        let run: Value = serde_json::from_str(&self.sandbox.read("run.json")).expect("it is JSON");
+        assert_eq!(run["headline"]["kind"], anomaly, "{}", run["sentence"]);
     }
 }
 
@@ -44,7 +47,7 @@ impl Example {
 fn etcd_has_stale_reads_only_if_they_are_serializable() {
     let Some(etcd) = Example::new("etcd", "etcd", "http.client") else { return };
     etcd.assert_valid("--time-limit 8 --check-determinism");
-    etcd.assert_finds("nonlinearizable", "--time-limit 8 --profile unsafe");
+    etcd.assert_finds("not-linearizable", "--time-limit 8 --profile unsafe");
 }
 
 #[test]
