@@ -114,7 +114,8 @@ impl SeedResult {
     pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behavior: Behavior) -> Self {
         // Without a variation, the user chose the length of the run.
         let is_as_requested = variation.is_empty() && conclusion.validity == Validity::Valid;
-        let is_inconclusive = is_inconclusive(conclusion) && !is_as_requested;
+        let is_inconclusive = (is_inconclusive(conclusion) && !is_as_requested)
+            || inconclusive::is_starved_by_faults(conclusion);
         let sentence = match conclusion.validity {
             Validity::Valid if is_inconclusive => {
                 format!("Only {} succeeded.", count(conclusion.counts.ok, "operation"))

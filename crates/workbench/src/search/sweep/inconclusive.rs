@@ -29,6 +29,15 @@ pub(crate) fn is_inconclusive(conclusion: &Conclusion) -> bool {
     }
 }
 
+/// Whether the only reason that a run has no verdict is that some function never succeeded under
+/// its faults. A function that never works fails in every seed, so the sweep still notices it.
+pub(super) fn is_starved_by_faults(conclusion: &Conclusion) -> bool {
+    conclusion.validity == Validity::Unknown
+        && !conclusion.faults.text().is_empty()
+        && conclusion.headline.is_some()
+        && conclusion.all_findings().all(|finding| finding.kind.as_deref() == Some("stats"))
+}
+
 /// Whether the run has no verdict because final reads failed.
 pub(crate) fn lacks_final_reads(conclusion: &Conclusion) -> bool {
     conclusion.validity == Validity::Unknown && has_headline(conclusion, "no-final-read")
@@ -62,9 +71,50 @@ fn was_hardly_tried(results: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use glomers_check::edn;
+    use std::time::Duration;
+
+    use glomers_check::{Mode, edn};
+    use glomers_node::{ErrorCode, Router, RpcError, messages};
 
     use super::*;
+    use crate::executor::{Executor, Job};
+    use crate::plan::{Plan, numbered_nodes};
+    use crate::run::CheckedPlan;
+    use crate::run::cluster::Hosting;
+    use crate::search::sweep::{Behavior, SeedResult};
+
+    messages! {
+        "read" struct Read {} => "read_ok" struct ReadOk { value: Vec<u64> };
+        "add" struct Add {} => "add_ok" struct AddOk {};
+    }
+
+    async fn read((): &(), _: Read) -> Result<ReadOk, RpcError> {
+        Ok(ReadOk { value: Vec::new() })
+    }
+
+    async fn refuse((): &(), _: Add) -> Result<AddOk, RpcError> {
+        Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "not the leader"))
+    }
+
+    #[test]
+    fn a_function_that_never_succeeds_is_excused_only_by_faults() {
+        let is_excused = |script: Option<&str>| {
+            let nodes = || Hosting::in_process(|_| Router::new(()).on(read).on(refuse));
+            let mut plan = Plan::new("g-set", 1);
+            plan.nodes = numbered_nodes(2);
+            plan.concurrency = 2;
+            plan.rate_hz = 20.0;
+            plan.time_limit = Duration::from_secs(5);
+            plan.nemesis_script = script.map(str::to_owned);
+            let plan = CheckedPlan::new(plan).unwrap();
+            let run = Executor::new(&nodes, Mode::default()).run(Job::new(&plan)).unwrap();
+            assert_ne!(run.conclusion.validity, Validity::Valid);
+            let variation = "varied".to_owned();
+            SeedResult::new(0, variation, &run.conclusion, Behavior::default()).tested_too_little
+        };
+        assert!(is_excused(Some("at 1s for 1s cut n0 from n1")));
+        assert!(!is_excused(None));
+    }
 
     #[test]
     fn a_short_run_counts_if_every_operation_succeeded() {
