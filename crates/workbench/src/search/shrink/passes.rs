@@ -33,9 +33,12 @@ pub(super) struct Pass {
 const OTHER_DELAYS: u64 = 3;
 /// The number of seeds for changes that only move events, so that each message keeps its delay.
 const SAME_DELAYS: u64 = 1;
+/// With at most this many operations, coarse changes are skipped: later passes try each operation.
+const MANY: usize = 10;
 
 pub(super) const PASSES: &[Pass] = &[
     Pass { name: "finding", seeds: OTHER_DELAYS, next: finding },
+    Pass { name: "bystanders", seeds: SAME_DELAYS, next: bystanders },
     Pass { name: "end", seeds: SAME_DELAYS, next: end },
     Pass { name: "random delays", seeds: SAME_DELAYS, next: random_delays },
     Pass { name: "faults", seeds: OTHER_DELAYS, next: faults },
@@ -103,12 +106,34 @@ impl Position {
 /// Keeps only the operations that the finding names, or else those on the same keys.
 fn finding(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
-    let Suspects { named, related, same_keys } = &smallest.run.suspects;
+    let Suspects { named, related, same_keys, .. } = &smallest.run.suspects;
     let suspects = [named, related, same_keys];
     let suspects = suspects.get(position.next_step()).filter(|_| !position.was_kept)?;
     let smaller = run.with_only(suspects);
     // The workload adds the final reads itself, so the plan may contain none of the suspects.
     Some(if smaller.operations.is_empty() { run.clone() } else { smaller })
+}
+
+/// Removes what is unlikely to influence the nodes before the failure: everything after the last
+/// operation that the finding names, then the other operations that failed, then the other reads.
+/// A failure that depends on the timing of many faults rarely survives arbitrary removals.
+fn bystanders(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    /// Faults end at the time limit, which must not affect the last named operation.
+    const MARGIN: Duration = Duration::from_secs(1);
+    let run = &smallest.scenario;
+    let Suspects { named, failed, reads, .. } = &smallest.run.suspects;
+    if run.operations.len() <= MANY {
+        return None;
+    }
+    match position.next_step() {
+        0 => Some(match run.with_only(named).operations.last() {
+            Some(last) => run.until(last.at + MARGIN),
+            None => run.clone(),
+        }),
+        1 => Some(run.filter(|id| named.contains(id) || !failed.contains(id))),
+        2 => Some(run.filter(|id| named.contains(id) || !reads.contains(id))),
+        _ => None,
+    }
 }
 
 /// Makes random delays explicit. Otherwise the one message that was late enough would get another
@@ -147,8 +172,6 @@ fn operations(smallest: &Smallest, position: &mut Position) -> Option<Scenario> 
 /// last event. The recovery time is unchanged, because with less time to resend, correct nodes
 /// would lack values too.
 fn end(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
-    /// With at most this many operations, halving is skipped: the next passes try each one.
-    const MANY: usize = 10;
     const EIGHTHS: [u32; 2] = [4, 6];
     const MARGINS: [Duration; 3] =
         [Duration::from_millis(1), Duration::from_secs(1), Duration::from_secs(5)];

@@ -48,12 +48,17 @@ impl Scenario {
 
     /// Keeps these operations and no others.
     pub(super) fn with_only(&self, kept: &BTreeSet<OperationId>) -> Self {
+        self.filter(|id| kept.contains(id))
+    }
+
+    /// Keeps the operations for which `is_kept` is true.
+    pub(super) fn filter(&self, is_kept: impl Fn(&OperationId) -> bool) -> Self {
         let mut smaller = self.clone();
         let mut begun: BTreeMap<usize, usize> = BTreeMap::new();
         smaller.operations.retain(|operation| {
             let count = begun.entry(operation.thread).or_default();
             *count += 1;
-            kept.contains(&(operation.thread, *count - 1))
+            is_kept(&(operation.thread, *count - 1))
         });
         smaller
     }

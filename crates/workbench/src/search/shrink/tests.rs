@@ -107,6 +107,31 @@ fn the_operations_of_the_finding_are_tried_first() {
 }
 
 #[test]
+fn bystanders_are_removed_in_few_runs_if_all_other_operations_are_needed() {
+    // Thread 0 adds, thread 1 is refused, and thread 2 reads. The finding names add number 29.
+    let lines: String = (0..300_usize)
+        .map(|n| {
+            format!(
+                "at {}ms client {} {} {n}\n",
+                n * 333 + n / 3,
+                n % 3,
+                ["add", "add", "read"][n % 3]
+            )
+        })
+        .collect();
+    let mut run = |plan: &Plan| {
+        let adds = plan.operations.iter().flatten().filter(|operation| operation.thread == 0);
+        let of_thread = |thread| (0..100).map(|index| (thread, index)).collect();
+        let (named, failed, reads) = ([(0, 29)].into(), of_thread(1), of_thread(2));
+        let suspects = Suspects { named, failed, reads, ..Suspects::default() };
+        TriedRun { suspects, ..self::failed(adds.count() >= 30).into() }
+    };
+    let replay = replay(&lines);
+    let shrinker = Shrinker::new(run(replay.plan()), &replay, &failure(), 7).expect("it fails");
+    assert_eq!(sequential(shrinker, &mut run, &mut |_| true).after.operations, 30);
+}
+
+#[test]
 fn removing_a_fault_that_outlasts_the_run_keeps_the_last_operation() {
     let (shrunk, lines) =
         shrunk("at 99.5s client 1 add 3\nat 99.9s for 5s kill n1\n", |plan, _| {

@@ -87,12 +87,16 @@ pub(super) struct Suspects {
     pub(super) related: BTreeSet<OperationId>,
     /// All operations on the same keys: a transaction's effects may become visible only later.
     pub(super) same_keys: BTreeSet<OperationId>,
+    /// All operations that definitely failed.
+    pub(super) failed: BTreeSet<OperationId>,
+    /// All reads.
+    pub(super) reads: BTreeSet<OperationId>,
 }
 
 impl Suspects {
     fn of(finding: &Finding, history: &[Operation], concurrency: usize) -> Self {
         let mut operations: Vec<(OperationId, &Operation)> = Vec::new();
-        let mut named = BTreeSet::new();
+        let (mut named, mut failed) = (BTreeSet::new(), BTreeSet::new());
         // How many operations each thread has begun; the last of them may be in progress.
         let mut begun: BTreeMap<usize, usize> = BTreeMap::new();
         for operation in history {
@@ -102,6 +106,8 @@ impl Suspects {
             if operation.kind == OperationKind::Invoke {
                 *count += 1;
                 operations.push(((thread, *count - 1), operation));
+            } else if operation.kind == OperationKind::Fail {
+                failed.insert((thread, count.saturating_sub(1)));
             }
             let writes = |subject: &Subject| {
                 operation.kind == OperationKind::Invoke && writes(&operation.value, subject)
@@ -130,7 +136,9 @@ impl Suspects {
             operations.iter().filter(is_related).map(|(id, _)| *id).collect()
         };
         let (until_last, same_keys) = (related(&operations[..until]), related(&operations));
-        Self { named, related: until_last, same_keys }
+        let reads = operations.iter().filter(|(_, operation)| &*operation.f == "read");
+        let reads = reads.map(|(id, _)| *id).collect();
+        Self { named, related: until_last, same_keys, failed, reads }
     }
 }
 
@@ -216,6 +224,15 @@ mod tests {
         let twice = Finding::of("duplicate", "It is there twice.", [])
             .about_all([Subject::entry(&"9".into(), &1_u64.into())]);
         check(&sent, &twice, &[(0, 0)], &[(0, 0)]);
+    }
+
+    #[test]
+    fn failed_operations_and_reads_are_told_apart() {
+        let mut history =
+            history(&[(0, "write", "[1 5]"), (1, "cas", "[1 [4 6]]"), (0, "read", "1")]);
+        history[3].kind = OperationKind::Fail;
+        let suspects = Suspects::of(&Finding::of("stale", "It is stale.", [1]), &history, 2);
+        assert_eq!((suspects.failed, suspects.reads), ([(1, 0)].into(), [(0, 1)].into()));
     }
 
     #[test]
