@@ -127,8 +127,24 @@ fn every_command_does_what_the_page_says() {
     {
         return;
     }
-    let pages = all_pages();
+    let mut pages = all_pages();
     commands::assert_exceptions_are_used(&pages);
+    pages.retain(|page| !needs_etcd(page));
     let count = commands::check(&pages);
     assert!(count > 10, "only {count} commands were run");
+}
+
+#[test]
+fn every_command_on_real_servers_does_what_the_page_says() {
+    if has_virtual_time()
+        && is_installed("python3", "--version")
+        && is_installed("etcd", "--version")
+    {
+        let pages: Vec<Page> = all_pages().into_iter().filter(needs_etcd).collect();
+        assert!(commands::check(&pages) > 3);
+    }
+}
+
+fn needs_etcd(page: &Page) -> bool {
+    page.path.ends_with("real-servers.md")
 }
