@@ -7,6 +7,8 @@ import { entriesOf } from "./scene.js";
 
 /// A card shows at most this many log lines, and none if it is narrower than this many pixels.
 const [MAX_LOG_LINES, MIN_LOG_WIDTH] = [3, 100];
+/// With more nodes than this, a card may be nearer to another node than to its own, so it has its node's name.
+const MAX_UNNAMED = 12;
 
 export class Nodes {
   /// `choose(node)` is called when the user selects a node.
@@ -70,19 +72,21 @@ export class Nodes {
       item.button.className = `node ${status}${isLeader ? " leader" : ""}`;
       item.button.setAttribute("aria-label", status === "running" ? item.name : `${item.name}, ${status}`);
       item.button.setAttribute("aria-pressed", node === selected);
-      const rows = stateRows(status, entries, lines, width).slice(0, lines);
+      const isNamed = nodes.length > MAX_UNNAMED;
+      // In a narrow card, a word such as `leader` needs no key, and a name leaves no room for any key.
+      const hasKey = (value) => (isNamed ? width >= 1.5 * MIN_LOG_WIDTH : width >= MIN_LOG_WIDTH || !/^[a-z]/i.test(value));
+      const rows = stateRows(status, entries, lines, hasKey).slice(0, lines);
       const logged = log?.before(count, Math.min(MAX_LOG_LINES, lines - rows.length)) ?? [];
       item.card.replaceChildren(...rows, ...logged.map((text) => make("div", "logged", text)));
+      if (isNamed) item.card.firstChild?.prepend(`${item.name}: `);
       item.card.style.top = `${Math.round(topOf(item.card.childElementCount))}px`;
     });
   }
 }
 
 /// The lines of a card above the log: one per entry if there is room, or else all entries in one.
-function stateRows(status, entries, lines, width) {
+function stateRows(status, entries, lines, hasKey) {
   const marks = status === "dead" || status === "paused" ? [[make("b", status, status)]] : [];
-  // In a narrow card, a word such as `leader` needs no key.
-  const hasKey = (value) => width >= MIN_LOG_WIDTH || !/^[a-z]/i.test(value);
   const pairs = entries.map(([name, value]) => [...(hasKey(value) ? [make("span", "", `${name} `)] : []), make("b", "", value)]);
   const parts = [...marks, ...pairs];
   if (parts.length <= lines) return parts.map((part) => make("div", "", ...part));

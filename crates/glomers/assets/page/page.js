@@ -22,8 +22,9 @@ import { drawAxis, drawLatency, drawOperations, drawRate } from "./series.js";
 import { ask } from "./source.js";
 import { View, timeText } from "./view.js";
 
-/// During playback, the panes follow at this interval, in milliseconds.
-const FOLLOW_MS = 250;
+/// During playback, the panes follow at this interval, unless drawing them takes so long that playback would stutter.
+/// Both are in milliseconds.
+const [FOLLOW_MS, MAX_DRAW_MS] = [250, 12];
 const NO_SELECTION = { selected: null, operation: null, connection: null, marks: null, related: null };
 
 const root = document.getElementById("explorer");
@@ -35,7 +36,7 @@ const pane = { ...NO_SELECTION, cursor: 0, rows: null, range: null, isTrail: fal
 const canvases = {};
 let events = null;
 let [records, logs, bodies] = [null, null, { numbers: null, sentence: "" }];
-let [isDrawing, drawnAt] = [false, 0];
+let [isDrawing, drawnAt, drawMs] = [false, 0, 0];
 const cluster = new Cluster(part("cluster"), part, { moved, chooseMessage: selectMessage, clear: clearSelection });
 const showConnections = listConnections(part, selectConnection);
 
@@ -240,7 +241,7 @@ function draw() {
     paint("connections", heightOfRoutes(pane.routes), drawConnections);
     paint("logged", heightOfLogs(pane.logs), drawLogs);
     pane.rows = paint("lanes", heightOf(pane.laneNames.length), drawLanes);
-    performance.measure("frame", { start: begun, end: performance.now() });
+    drawMs = performance.measure("frame", { start: begun, end: performance.now() }).duration;
   });
 }
 
@@ -265,7 +266,7 @@ function setCursor(time) {
 /// Follows the time of the cluster view. During playback, only panes that are on the screen follow.
 function moved(time, isPlaying) {
   pane.cursor = Math.min(Math.max(time, pane.view.start), pane.view.end);
-  if (isPlaying && (performance.now() - drawnAt < FOLLOW_MS || part("panes").getBoundingClientRect().top > innerHeight)) return;
+  if (isPlaying && (drawMs > MAX_DRAW_MS || performance.now() - drawnAt < FOLLOW_MS || part("panes").getBoundingClientRect().top > innerHeight)) return;
   pane.view.reveal(pane.cursor);
   draw();
   if (!isPlaying) showState();
@@ -285,6 +286,11 @@ function select(selection) {
   cluster.showMessage(pane.selected);
 }
 
+/// Records the selection in the URL. In a frame, a relative URL may be resolved against the parent's.
+function setFragment(fragment) {
+  history.replaceState(null, "", new URL(fragment, location.href));
+}
+
 function inspect(title, pairs) {
   part("inspector").replaceChildren(make("h3", "", title), definitions(pairs.map(([name, value]) => [name, typeof value === "string" ? plain(value) : value])));
 }
@@ -296,7 +302,7 @@ async function selectMessage(row) {
   for (const mark of pane.marks) counts[mark]++;
   const [title, pairs] = [titleOf(run, row), [...timesOf(run, row), ["causes", counts[1]], ["effects", counts[2]]]];
   if (messages.bytes?.[row]) return inspect(title, [...pairs, ["connection", routeOf(head, head.connections[messages.connection[row]])]]);
-  history.replaceState(null, "", `#m${messages.number[row]}`);
+  setFragment(`#m${messages.number[row]}`);
   inspect(title, pairs);
   const answer = await ask(`/detail/${address}?message=${messages.number[row]}`);
   const { body, claimed_src: claimed } = answer.ok ? await answer.json() : {};
@@ -308,7 +314,7 @@ async function selectMessage(row) {
 async function selectOperation(bar, time = pane.run.operations.start[bar]) {
   const { operations } = pane.run;
   select({ operation: bar });
-  history.replaceState(null, "", `#op${operations.index[bar]}`);
+  setFragment(`#op${operations.index[bar]}`);
   setCursor(time);
   const { name, entries, outcome, took } = operationOf(pane.run, bar);
   const [title, pairs] = [`${name} (${entries})`, [["outcome", outcome], ["invoked", timeText(operations.start[bar], 6)], ["took", took]]];

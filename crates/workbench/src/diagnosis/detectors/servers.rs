@@ -16,7 +16,7 @@ use crate::trace::{ConnectionSummary, HostEvent, Position};
 
 /// The part of a run that a case is about.
 struct Scope<'a> {
-    /// The write that was missed and the request that missed it, or else all of the case's requests.
+    /// The write that was missed and the request that missed it, or else all of the requests.
     requests: Vec<&'a Transfer>,
     /// From the first of the requests to the end of the last one. For nodes that did not recover,
     /// it starts with the last fault.

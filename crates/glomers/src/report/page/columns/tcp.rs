@@ -1,4 +1,4 @@
-//! TCP connections. Each write is a row of the message columns, so the page draws it like a message.
+//! TCP connections. Each write is a row of the message columns, and is drawn like a message.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
