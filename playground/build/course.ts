@@ -45,10 +45,10 @@ export async function readCourse(glomers: Glomers): Promise<{ challenges: Challe
       for (const language of Object.keys(LANGUAGES) as Language[]) {
         if (!frames.some((frame) => frame.language === language)) continue;
         skeletons[language] = programOf(await create(number, language, "--unsolved"));
-        if (!(entry.solutions ?? [language]).includes(language)) continue;
+        if (!entry.solutions.includes(language)) continue;
         const solution = {
           files: programOf(await create(number, language)),
-          arguments: entry.solution_arguments ?? [],
+          arguments: entry.solution_arguments,
         };
         solutions[number] = { ...solutions[number], [language]: solution };
       }
@@ -58,7 +58,7 @@ export async function readCourse(glomers: Glomers): Promise<{ challenges: Challe
         title,
         task: html(task),
         hints: hints.map(html),
-        idea: html(idea ?? ""),
+        idea: html(idea),
         further: html(further),
         commands: runs.map(({ options, targets }) =>
           ["test", options, ...targets.map(({ expect }) => `--expect '${expect}'`)].join(" "),
