@@ -169,7 +169,9 @@ export class Session {
       const remove = (lines: string[]) => void this.#replay(added.filter((line) => !lines.includes(line)));
       listFaults(faultsIn(added.join("\n")), "They apply only to this shrunk run.", remove);
     } else {
-      const note = challenge ? "They change the challenge's test, so remove them to solve it." : "Every run has them.";
+      const note = challenge
+        ? "They change the test, so a run with them can't solve the challenge."
+        : "Every run has them.";
       listFaults(manualFaults(draft, builtins), note, (lines) => {
         this.#workspace.edit(withoutFaults(draft, lines, builtins));
         if (this.#results.shown) void this.run();

@@ -2,12 +2,18 @@
 // Five nodes run this program. A client sends a value to one of them
 // (`broadcast`), and later asks any of them for all values (`read`).
 // So each node must share the values that it receives.
-import { node, on, rpc, run } from './node.js';
+import { node, on, rpc, run, show } from './node.js';
 
 const values = new Set();
 
+function add(value) {
+  values.add(value);
+  // The report displays this beside the node.
+  show({ values: values.size });
+}
+
 on('broadcast', async ({ message }) => {
-  values.add(message);
+  add(message);
   for (const peer of node.peers) pass(peer, message);
 });
 
@@ -18,7 +24,7 @@ function pass(peer, message) {
 }
 
 on('share', async ({ message }) => {
-  values.add(message);
+  add(message);
 });
 
 on('read', async () => ({ messages: [...values] }));

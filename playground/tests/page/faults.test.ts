@@ -140,7 +140,7 @@ function faultsIn(browser: BrowserName): void {
       await inject(page, "Pause");
       await rewrite(page, "throw new RpcError", "return { echo: request.echo };");
       assert.equal(await run(page), "Valid");
-      await page.getByText("remove them to solve it").waitFor();
+      await page.getByText("a run with them can't solve").waitFor();
       assert.equal(await page.getByRole("link", { name: "1, Echo, solved" }).count(), 0);
       await page.getByRole("button", { name: /^Remove: Pause/ }).click();
       await page.getByText("Challenge 1 is solved").waitFor();
