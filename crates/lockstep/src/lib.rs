@@ -96,9 +96,9 @@
 //! - **The real network.** Without a simulated network, sockets are the kernel's. Data from outside
 //!   arrives in real time, and a program that waits for it appears idle. TCP, UDP and Unix sockets
 //!   work between processes of one tree, and between programs stepped by one thread, if the caller
-//!   steps each program that [has
-//!   news](Process::has_news). Nagle's algorithm is always off, but `TCP_CORK` and `MSG_MORE` hold
-//!   data back in real time. Port numbers that the kernel chooses differ from run to run.
+//!   steps each program that [has news](Process::has_news). Nagle's algorithm is always off, but
+//!   `TCP_CORK` and `MSG_MORE` hold data back in real time. Port numbers that the kernel chooses
+//!   differ from run to run. Writing to a full pipe or socket, and `connect`, wait in real time.
 //! - **Stack addresses** depend on the lengths of the program's path, arguments and environment.
 //!   Some runtimes, such as Ruby's, mix a stack address into their random seeds. For identical
 //!   runs, use the same path, arguments and environment, including `PWD`.
@@ -109,8 +109,8 @@
 //! - **Rare ways to sync.** `io_submit`, `openat2` with `O_SYNC`, and per-write flags (`RWF_DSYNC`)
 //!   make nothing durable here. Writes to a file opened with `O_SYNC` or `O_DSYNC` are durable, but
 //!   take no time, and neither stall nor fail.
-//! - **Rare calls.** Opening a named pipe, writing to a full pipe or socket, and `connect` wait in
-//!   real time. Priority-inheriting mutexes, `futex_waitv` and `io_uring` fail with `ENOSYS`.
+//! - **Rare calls.** Opening a named pipe, and passing a descriptor to a full socket, wait in real
+//!   time. Priority-inheriting mutexes, `futex_waitv` and `io_uring` fail with `ENOSYS`.
 //!   Robust mutexes do not detect that their owner died, and file locks do not detect deadlocks.
 //!   Stop signals are ignored. Set-user-id files grant no privileges. 32-bit code is rejected. The
 //!   program can't use `ptrace`, so the leak check that a sanitizer runs at exit fails; turn it off
