@@ -10,13 +10,21 @@ const KEPT_FILES = 2;
 /** The minimum real time between two reports of progress. */
 const PROGRESS_MS = 100;
 
+interface Entry {
+  program: Program;
+  result?: StepResult;
+  /** How far its clock is ahead of the run's; known from its first step. */
+  offsetNs?: number;
+}
+
 export class Programs {
   memory: WebAssembly.Memory | undefined;
   readonly #interpreters: Interpreter[];
-  readonly #programs = new Map<number, { program: Program; unixStartNs: number; result?: StepResult }>();
+  readonly #programs = new Map<number, Entry>();
   readonly #progressed: (progress: Progress) => void;
   #started = 0;
-  #run = { number: 0, unixStartNs: Number.POSITIVE_INFINITY };
+  /** The current run, which is recognized by the directory that holds those of its nodes. */
+  #run = { number: 0, directory: "", nowNs: 0 };
   #reportedAtMs = performance.now();
 
   constructor(interpreters: Interpreter[], progressed: (progress: Progress) => void) {
@@ -34,11 +42,9 @@ export class Programs {
       const interpreter = this.#interpreters.find((interpreter) => interpreter.runs(path));
       if (!interpreter) return -1;
       const program = interpreter.start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout });
-      // All runs begin at the same virtual time, and a restarted node begins later.
-      if (this.#programs.size === 0 && unixStartNs <= this.#run.unixStartNs) {
-        this.#run = { number: this.#run.number + 1, unixStartNs };
-      }
-      this.#programs.set(++this.#started, { program, unixStartNs });
+      const parent = directory.replace(/\/[^/]*$/, "");
+      if (parent !== this.#run.directory) this.#run = { number: this.#run.number + 1, directory: parent, nowNs: 0 };
+      this.#programs.set(++this.#started, { program });
       return this.#started;
     },
 
@@ -46,7 +52,9 @@ export class Programs {
       const entry = this.#entry(number);
       const result = entry.program.step(nowNs, this.#bytes(input, length));
       entry.result = result;
-      this.#report(entry.unixStartNs + nowNs);
+      entry.offsetNs ??= nowNs - this.#run.nowNs;
+      this.#run.nowNs = Math.max(this.#run.nowNs, nowNs - entry.offsetNs);
+      this.#report();
       const view = new DataView(this.#buffer, resultAt, RESULT_BYTES);
       view.setFloat64(0, result.deadlineNs, true);
       view.setInt32(8, result.exit, true);
@@ -74,10 +82,10 @@ export class Programs {
     this.#programs.clear();
   }
 
-  #report(unixNs: number): void {
+  #report(): void {
     if (performance.now() - this.#reportedAtMs < PROGRESS_MS) return;
     this.#reportedAtMs = performance.now();
-    this.#progressed({ run: this.#run.number, seconds: (unixNs - this.#run.unixStartNs) / 1e9 });
+    this.#progressed({ run: this.#run.number, seconds: this.#run.nowNs / 1e9 });
   }
 
   #entry(number: number) {

@@ -120,7 +120,6 @@ function faultsIn(browser: BrowserName): void {
       await commandField(page);
       const journal = await recordJournals(page);
       assert.equal(await run(page), "Invalid");
-      await report(page).locator(".steps .dropped button").first().click();
       await report(page).getByRole("button", { name: /^n0\b/ }).press("Enter");
       await inject(page, "Kill");
       const { events, nodes } = await journal();

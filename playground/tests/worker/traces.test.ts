@@ -98,6 +98,27 @@ for (const [directory, program, words] of RUNS) {
   });
 }
 
+test("progress counts the runs of a sweep, and their virtual time", { skip }, async (context) => {
+  // Progress is throttled by real time, so let that pass quickly.
+  let calls = 0;
+  context.mock.method(performance, "now", () => ++calls * 1000);
+  workbench ??= new Workbench(new WebAssembly.Module(readFileSync(module ?? "")));
+  workbench.replaceProject(filesOf(PROJECTS));
+  const command = "sweep --seeds 0..3 -w echo --bin ./echo.js --node-count 2 --time-limit 4 --rate 20";
+  const latest = new Map<number, number>();
+  const interpreters = [await interpreterOf("echo.js")];
+  await workbench.run(
+    command.split(" "),
+    interpreters,
+    () => {},
+    ({ run, seconds }) => latest.set(run, seconds),
+  );
+  assert.ok(
+    latest.size >= 3 && [...latest.values()].every((seconds) => seconds > 3 && seconds < 6),
+    String([...latest]),
+  );
+});
+
 // `make run` builds a program without them.
 const hasNodes = !skip && spawnSync(native ?? "", ["node", "--help"]).status === 0;
 

@@ -49,8 +49,7 @@ export class Python implements Interpreter {
   readonly #pyodide: Pyodide;
   readonly #files: Directory;
   readonly #nodes: Nodes;
-  /** The functions that unmount directories, by path. */
-  readonly #mounts = new Map<string, () => void>();
+  #unmountProject?: () => void;
   #interruptChecks = 0;
 
   /** `texts` are the Python files beside this one. */
@@ -75,7 +74,9 @@ export class Python implements Interpreter {
   }
 
   start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout }: Start): Program {
-    this.#mount(PROJECT);
+    // The project's files may have been replaced since the last start.
+    this.#unmountProject?.();
+    this.#unmountProject = this.#mount(PROJECT);
     const unmount = this.#mount(directory);
     const environment = Object.entries(variables);
     const program = at(0, unixStartNs, () =>
@@ -97,12 +98,8 @@ export class Python implements Interpreter {
     };
   }
 
-  /** Mounts a directory afresh, since Glomers may have changed it. Returns the function that unmounts it. */
   #mount(path: string): () => void {
-    this.#mounts.get(path)?.();
-    const unmount = mount(this.#pyodide.FS as unknown as Emscripten, path, findDirectory(this.#files, path));
-    this.#mounts.set(path, unmount);
-    return unmount;
+    return mount(this.#pyodide.FS as unknown as Emscripten, path, findDirectory(this.#files, path));
   }
 }
 
