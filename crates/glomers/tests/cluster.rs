@@ -286,3 +286,16 @@ fn a_partition_holds_the_connections_of_nodes_that_opt_in() {
     assert_eq!(unknown(""), Some(0));
     assert!(unknown("--nemesis-script faults.txt") > Some(0));
 }
+
+#[test]
+fn a_reset_loses_the_reply_to_a_request_in_progress() {
+    let Some(sandbox) = project() else { return };
+    let servers = format!("{SET}env.SYNC = 'always'\n");
+    // No client connects to n1.
+    for (node, unknown_count) in [("n0", 1), ("n1", 0)] {
+        sandbox.write("faults.txt", format!("when n0 syncs 2 times reset {node}"));
+        let ended = test(&sandbox, &servers, "--nemesis-script faults.txt");
+        assert_eq!(json(&sandbox, "results.json")["stats"]["info-count"], unknown_count);
+        assert_eq!(report(&ended).contains("`reset` had no effect"), unknown_count == 0);
+    }
+}

@@ -39,6 +39,8 @@ pub enum NoteKind {
         /// Wake-ups per second of virtual time.
         per_s: u64,
     },
+    /// The node exited after a fault had made one of its syncs fail, and was restarted.
+    ExitAfterFailedSync,
     /// The node never did what a statement of a fault script was waiting for.
     UnmetTrigger {
         /// The statement.
@@ -73,6 +75,11 @@ impl fmt::Display for Note {
             NoteKind::IgnoredState { reason } => {
                 write!(formatter, "Node {node} showed a state that was not recorded: {reason}.")
             }
+            NoteKind::ExitAfterFailedSync => write!(
+                formatter,
+                "Node {node} exited after an injected sync failure, which is allowed, and was \
+                 restarted."
+            ),
             NoteKind::UnmetTrigger { statement } => write!(
                 formatter,
                 "Node {node} never triggered `{}`, so that statement had no effect.",

@@ -419,7 +419,7 @@ impl<'a> Runner<'a> {
         }
         self.cluster.observe_disks(&self.world);
         for mut exit in turn.exits {
-            if self.cluster.restart_after_failed_sync(&mut self.world, &exit.node) {
+            if self.cluster.restart_after_failed_sync(&mut self.world, &exit) {
                 continue;
             }
             if let Some(servers) = self.cluster.real_servers() {

@@ -110,7 +110,9 @@ fn no_operation_completes_while_syncs_stall() {
 #[test]
 fn a_node_may_exit_after_a_failed_sync_but_must_not_ignore_it() {
     let script = "at 500ms for 1s fail syncs on n0; at 1.4s for 10ms kill n0";
-    assert_verdict(&run("none", plan("g-set", script)), Validity::Valid);
+    let exited = run("none", plan("g-set", script));
+    assert_verdict(&exited, Validity::Valid);
+    assert!(warnings(&exited).contains("exited after an injected sync failure"));
     assert_verdict(&run("careless", plan("g-set", script)), Validity::Invalid);
 }
 

@@ -1,7 +1,6 @@
 //! The faults of the nodes' clocks and disks.
 
-use glomers_protocol::NodeId;
-use glomers_world::{SyncMode, World};
+use glomers_world::{ExitReport, NoteKind, SyncMode, World};
 
 use super::{Cluster, Hosting};
 use crate::run::nemeses::NodeKind;
@@ -87,9 +86,16 @@ impl Cluster {
 
     /// Restarts a node that has exited after a sync failed, which is a correct response. Returns
     /// false for any other exit.
-    pub(crate) fn restart_after_failed_sync(&mut self, world: &mut World, id: &NodeId) -> bool {
-        let node = self.index_of(id).filter(|&node| self.servers[node].disk_state.has_failed_sync);
-        node.map(|node| self.restart(world, node)).is_some()
+    pub(crate) fn restart_after_failed_sync(
+        &mut self,
+        world: &mut World,
+        exit: &ExitReport,
+    ) -> bool {
+        let has_failed_sync = |&node: &usize| self.servers[node].disk_state.has_failed_sync;
+        let Some(node) = self.index_of(&exit.node).filter(has_failed_sync) else { return false };
+        world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
+        self.restart(world, node);
+        true
     }
 
     /// Gives a node whose process has ended a working disk.
