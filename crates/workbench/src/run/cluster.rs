@@ -17,8 +17,8 @@ use glomers_world::{
     HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
 };
 
-pub(crate) use self::hardware::DiskFault;
 use self::hardware::DiskState;
+pub(crate) use self::hardware::{DiskFault, NodeKind};
 use self::membership::{Changes, Membership};
 use super::servers::Servers;
 use crate::plan::Plan;

@@ -3,7 +3,18 @@
 use glomers_world::{ExitReport, NoteKind, SyncMode, World};
 
 use super::{Cluster, Hosting};
-use crate::run::nemeses::NodeKind;
+
+/// How the nodes of a run are hosted, as far as faults are concerned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeKind {
+    RealTime,
+    /// Programs under virtual time, whose system calls are intercepted.
+    Supervised,
+    /// Programs that a web page runs.
+    InPage,
+    /// Node cores inside this process.
+    InProcess,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DiskFault {

@@ -10,7 +10,7 @@ use glomers_world::{
 
 use super::links::BadLinks;
 use super::rules::{Label, NthMessage, OneMessage};
-use super::{FaultContext, Step, clock, reset, syncs};
+use super::{FaultContext, Step};
 use crate::plan::span::Span;
 use crate::run::cluster::DiskFault;
 use crate::text::{count, listed};
@@ -68,10 +68,10 @@ impl Fault {
             Self::Lose { .. } | Self::OneMessage { delay: None, .. } => "loss",
             Self::Duplicate { .. } => "duplication",
             Self::Reorder { .. } => "reordering",
-            Self::Skew { .. } => clock::DEFINITION.name,
-            Self::Disk(DiskFault::Stall, _) => syncs::STALL.name,
-            Self::Disk(DiskFault::Failure, _) => syncs::FAILURE.name,
-            Self::Reset { .. } => reset::DEFINITION.name,
+            Self::Skew { .. } => "clock",
+            Self::Disk(DiskFault::Stall, _) => "sync-stall",
+            Self::Disk(DiskFault::Failure, _) => "sync-failure",
+            Self::Reset { .. } => "reset",
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
             Self::Join(_) | Self::Leave(_) => "membership",

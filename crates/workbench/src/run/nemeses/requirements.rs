@@ -2,19 +2,8 @@
 
 use super::script::{Start, TriggerEvent};
 use super::{clock, reset, syncs};
+use crate::run::cluster::NodeKind;
 use crate::run::{CheckedPlan, PlanError};
-
-/// How the nodes of a run are hosted, as far as faults are concerned.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NodeKind {
-    RealTime,
-    /// Programs under virtual time, whose system calls are intercepted.
-    Supervised,
-    /// Programs that a web page runs.
-    InPage,
-    /// Node cores inside this process.
-    InProcess,
-}
 
 /// Checks that the faults and triggers of a plan work in real time.
 ///
