@@ -4,6 +4,7 @@
 //! stays stopped before its call, and the supervisor polls again after another thread has had a
 //! turn or new input has arrived. So these calls never block in the kernel.
 
+use std::ops::Range;
 use std::os::fd::{AsFd, OwnedFd};
 
 use nix::libc;
@@ -24,6 +25,9 @@ use crate::linux::supervisor::tree::Tree;
 /// The maximum number of descriptors in one `poll` or `select`: the kernel's default limit on
 /// descriptors.
 const MAX_POLLED: u64 = 1 << 20;
+/// The maximum number of descriptors of one wait that the supervisor keeps copies of.
+const MAX_KEPT: usize = 4;
+
 impl Tree {
     pub(crate) fn poll(&mut self, id: Id, registers: &Registers) -> CallResult {
         let timeout = timeout_from_ms(registers.argument(2));
@@ -122,7 +126,8 @@ impl Tree {
     ) -> Action {
         match self.copy_descriptor(id, registers.argument(0) as i32) {
             Ok(epoll) => {
-                self.wait_for_files(id, registers, vec![Awaited::Epoll(epoll)], timeout_ns, mask)
+                let files = vec![Awaited::Copy(epoll, libc::POLLIN)];
+                self.wait_for_files(id, registers, files, timeout_ns, mask)
             }
             // Let the kernel report the error.
             Err(_) => Action::Execute,
@@ -150,7 +155,26 @@ impl Tree {
             return self.pause_if_spinning(id, registers).unwrap_or(Action::Execute);
         }
         let deadline_ns = timeout_ns.map(|timeout_ns| self.now_ns.saturating_add(timeout_ns));
-        Action::Park { wait: Wait::Files(files), deadline_ns, mask }
+        Action::Park { wait: Wait::Files(self.with_copies(id, files)), deadline_ns, mask }
+    }
+
+    /// Replaces a few descriptors with copies, if no other thread can close them during the wait.
+    /// A server has processes that wait for long beside busy ones, which would otherwise cost
+    /// new copies after each turn.
+    fn with_copies(&self, id: Id, files: Vec<Awaited>) -> Vec<Awaited> {
+        let process = self.thread(id).process;
+        let is_alone = || self.threads.values().filter(|it| it.process == process).count() == 1;
+        // A read that waits for one descriptor is recognized by its `Awaited::Descriptor`.
+        if self.net.is_none() || !(2..=MAX_KEPT).contains(&files.len()) || !is_alone() {
+            return files;
+        }
+        let copy = |file| match file {
+            Awaited::Descriptor(descriptor, events) => {
+                self.copy_descriptor(id, descriptor).map_or(file, |it| Awaited::Copy(it, events))
+            }
+            file => file,
+        };
+        files.into_iter().map(copy).collect()
     }
 
     /// How many more polls of a thread may find nothing and still return immediately.
@@ -192,7 +216,7 @@ impl Tree {
             &Awaited::Descriptor(descriptor, events) => self
                 .copy_descriptor(id, descriptor)
                 .map_or(true, |file| self.has_event(id, &file, events)),
-            Awaited::Epoll(epoll) => self.has_event(id, epoll, libc::POLLIN),
+            Awaited::Copy(file, events) => self.has_event(id, file, *events),
             Awaited::Input => self.streams.has_input(),
         })
     }
@@ -249,11 +273,13 @@ impl Tree {
             }
             _ => None,
         });
+        let waiting = waiting.collect::<Vec<_>>();
+        let polled = self.poll_copies(&waiting);
         let mut ready = Vec::new();
-        for id in waiting.collect::<Vec<_>>() {
+        for (id, is_ready) in waiting.into_iter().zip(polled) {
             let State::Parked(park) = &self.thread(id).state else { continue };
             let Wait::Files(files) = &park.wait else { continue };
-            if self.is_any_ready(id, files) {
+            if is_ready.unwrap_or_else(|| self.is_any_ready(id, files)) {
                 ready.push((id, park.deadline_ns));
             } else if let State::Parked(park) = &mut self.thread_mut(id).state {
                 park.checked_at_turn = turn;
@@ -270,6 +296,40 @@ impl Tree {
             self.make_ready(id, Resume::Again);
         }
         !ready.is_empty()
+    }
+
+    /// Whether each of these parked threads is ready, from one call for all of them. `None` for a
+    /// thread that waits for anything but copies, or that has a signal for a signalfd.
+    fn poll_copies(&mut self, waiting: &[Id]) -> Vec<Option<bool>> {
+        for &id in waiting {
+            let is_known = !self.has_new_signals
+                && matches!(&self.thread(id).state, State::Parked(park) if park.is_without_signals);
+            let is_without_signals = is_known || self.signals_to_read(id) == 0;
+            if let State::Parked(park) = &mut self.thread_mut(id).state {
+                park.is_without_signals = is_without_signals;
+            }
+        }
+        let mut polled = Vec::new();
+        let mut add_copies = |id: &Id| {
+            let State::Parked(Park { wait: Wait::Files(files), is_without_signals: true, .. }) =
+                &self.threads[id].state
+            else {
+                return None;
+            };
+            let start = polled.len();
+            for file in files {
+                let Awaited::Copy(file, events) = file else { return None };
+                polled.push(PollFd::new(file.as_fd(), PollFlags::from_bits_retain(*events)));
+            }
+            Some(start..polled.len())
+        };
+        let ranges = waiting.iter().map(&mut add_copies).collect::<Vec<_>>();
+        let is_polled = polled.is_empty() || poll_now(&mut polled).is_ok();
+        let has_event = |file: &PollFd<'_>| file.any().unwrap_or(true);
+        let is_ready = |range: Option<Range<usize>>| {
+            range.filter(|_| is_polled).map(|range| polled[range].iter().any(has_event))
+        };
+        ranges.into_iter().map(is_ready).collect()
     }
 
     /// Remembers the deadline of a stopped thread, in case it has to wait again.

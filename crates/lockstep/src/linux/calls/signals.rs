@@ -42,12 +42,17 @@ impl Tree {
     /// While a signal is pending, such a file must not be polled here: the kernel would answer for
     /// the supervisor's own signals, and an `epoll` would forget the event.
     pub(super) fn has_signal(&self, id: Id, file: &OwnedFd) -> Option<bool> {
-        if self.read_signals == 0 {
-            return None;
-        }
-        let [of_thread, of_process] = sys::pending_signals(self.thread(id).tid).ok()?;
-        let pending = (of_thread | of_process) & self.read_signals;
+        let pending = self.signals_to_read(id);
         if pending == 0 { None } else { self.reads_any_of(id, file, pending) }
+    }
+
+    /// A stopped thread's pending signals for which the program has created a signalfd, as a set.
+    pub(super) fn signals_to_read(&self, id: Id) -> u64 {
+        if self.read_signals == 0 {
+            return 0;
+        }
+        let [of_thread, of_process] = sys::pending_signals(self.thread(id).tid).unwrap_or_default();
+        (of_thread | of_process) & self.read_signals
     }
 
     /// Whether a file is a signalfd for one of these signals, or an `epoll` that watches one.
@@ -67,6 +72,11 @@ impl Tree {
     /// Finds the parked threads that have a signal waiting for them. A signal sent to a process
     /// interrupts one thread of it, the first that does not block it, as in the kernel.
     pub(crate) fn check_signals(&mut self) {
+        for thread in self.threads.values_mut() {
+            if let State::Parked(park) = &mut thread.state {
+                park.is_without_signals = false;
+            }
+        }
         let mut taken = Vec::new();
         let ids = self.threads.keys().copied().collect::<Vec<_>>();
         for id in ids {

@@ -11,7 +11,7 @@
 //! stops, the supervisor first applies what they recorded. No other thread runs in between, so the
 //! run is the same as if each call had been trapped. In any other case a shortcut declines, and the
 //! call is trapped. A call site gets its shortcut once a thread has used it often. Programs with a
-//! simulated network or a signalfd take no shortcuts for reads and polls.
+//! signalfd take no shortcuts for reads and polls.
 
 use nix::libc;
 
@@ -31,6 +31,7 @@ impl Tree {
     /// Writes what the shortcuts of a thread need to know. Call it before the thread resumes.
     pub(super) fn permit_shortcuts(&mut self, id: Id) {
         let may_use_files = self.may_skip_file_calls();
+        let may_read = may_use_files && self.may_skip_reads();
         let empty_polls = if may_use_files { self.empty_polls_left(id) } else { 0 };
         let Some(page) = &mut self.clock_page else { return };
         let thread = &self.threads[&id];
@@ -53,15 +54,20 @@ impl Tree {
             thread: id,
             process: thread.process,
             waiters: waiters.into_iter().map(|(_, address)| address),
-            // The first read of the input changes the limits on spinning.
-            may_read: may_use_files && self.has_read_input,
+            may_read,
             empty_polls,
         });
     }
 
     /// Whether the kernel alone knows the result of a read or a poll that doesn't block.
     fn may_skip_file_calls(&self) -> bool {
-        self.net.is_none() && self.read_signals == 0
+        self.read_signals == 0
+    }
+
+    /// The first read of the input must be seen, since it changes the limits on spinning. A server
+    /// never gets any input.
+    fn may_skip_reads(&self) -> bool {
+        self.has_read_input || (self.net.is_some() && !self.streams.has_input())
     }
 
     /// Applies what the shortcuts of a thread have recorded. Call it when the thread has stopped.
@@ -85,7 +91,7 @@ impl Tree {
                 registers.argument(1) as i32 == libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG
             }
             _ if !self.may_skip_file_calls() => false,
-            Some(Call::Read) => matches!(action, Action::Execute) && self.has_read_input,
+            Some(Call::Read) => matches!(action, Action::Execute) && self.may_skip_reads(),
             Some(Call::EpollWait | Call::EpollPwait) => registers.argument(3) as i32 == 0,
             _ => false,
         };

@@ -157,6 +157,8 @@ pub(crate) struct Park {
     pub(crate) sequence: u64,
     /// The program's turn count when the wait was last checked and found not to be over.
     pub(crate) checked_at_turn: u64,
+    /// Whether it is known that no signal is pending for a signalfd. A new signal clears this.
+    pub(crate) is_without_signals: bool,
 }
 
 /// What a parked thread waits for, in addition to its deadline.
@@ -191,8 +193,9 @@ pub(crate) enum Awaited {
     /// A descriptor to have one of these events. It is copied for each poll, since a kept copy
     /// would hold the file open.
     Descriptor(i32, i16),
-    /// An `epoll` to have an event. Keeping a copy doesn't hold the watched files open.
-    Epoll(OwnedFd),
+    /// A copy to have one of these events: of an `epoll`, which doesn't hold the watched files
+    /// open, or of a descriptor that no other thread can close.
+    Copy(OwnedFd, i16),
     /// The program's own input, which comes only from the supervisor.
     Input,
 }

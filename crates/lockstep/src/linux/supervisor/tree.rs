@@ -315,8 +315,14 @@ impl Tree {
 
     pub(crate) fn park(&mut self, id: Id, wait: Wait, deadline_ns: Option<u64>, mask: Option<u64>) {
         self.next_park += 1;
-        let park =
-            Park { wait, deadline_ns, mask, sequence: self.next_park, checked_at_turn: self.turn };
+        let park = Park {
+            wait,
+            deadline_ns,
+            mask,
+            sequence: self.next_park,
+            checked_at_turn: self.turn,
+            is_without_signals: false,
+        };
         let is_pause = matches!(park.wait, Wait::Pause | Wait::CounterPause);
         if !is_pause && park.deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.now_ns) {
             self.reset_spin_detectors(id);
