@@ -24,6 +24,9 @@ use crate::violation::ViolationKind;
 /// would make runs from different directories or shells differ.
 const LEFT_OUT: [&str; 7] =
     ["PWD", "OLDPWD", "SHLVL", "_", SEED_VARIABLE, DATA_VARIABLE, ASSERTION_VARIABLE];
+/// The only variables that a machine inherits. The size of the environment alone changes the
+/// schedule of a server such as etcd, so a seed would give another run in each shell.
+const INHERITED_BY_MACHINES: [&str; 4] = ["PATH", "HOME", "LD_LIBRARY_PATH", "JAVA_HOME"];
 /// Default variables, which the user's environment overrides. Without them a .NET program would
 /// wait for a debugger on a named pipe, which virtual time does not cover, and its idle threads
 /// would spin for a long time before blocking.
@@ -157,9 +160,15 @@ pub(crate) fn start_in_lockstep(
     for (name, value) in DEFAULTS {
         program = program.variable(name, value);
     }
-    let is_kept = |name: &OsString| !LEFT_OUT.iter().any(|left_out| *name == **left_out);
+    let is_kept = |name: &OsString| match launch.stdout {
+        Stdout::Messages => !LEFT_OUT.iter().any(|left_out| *name == **left_out),
+        Stdout::Log => INHERITED_BY_MACHINES.iter().any(|inherited| *name == **inherited),
+    };
     for (name, value) in env::vars_os().filter(|(name, _)| is_kept(name)) {
         program = program.variable(name, value);
+    }
+    if launch.stdout == Stdout::Log {
+        program = program.variable("LANG", "C.UTF-8");
     }
     for (name, value) in variables {
         program = program.variable(name, value);

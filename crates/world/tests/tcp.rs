@@ -125,6 +125,23 @@ fn a_machine_logs_its_stdout_and_its_exit_closes_its_connections() {
 }
 
 #[test]
+fn a_machine_inherits_few_variables_and_its_client_all() {
+    let Ok(package) = std::env::var("CARGO_PKG_NAME") else {
+        return crate::requirements::skip("the test was not started by Cargo");
+    };
+    in_lockstep(|| {
+        let mut machines = Machines::new();
+        machines.start("n0", "variable CARGO_PKG_NAME variable PATH");
+        let spec = machines.spec("n0-client", "variable CARGO_PKG_NAME");
+        machines.world.add_machine_client(&"n0".into(), &spec).unwrap();
+        machines.run_until(1);
+        let path = std::env::var("PATH").unwrap();
+        machines.assert_results("n0", "variable", &[(0, "unset"), (0, path.as_str())]);
+        machines.assert_results("n0-client", "variable", &[(0, package.as_str())]);
+    });
+}
+
+#[test]
 fn a_client_answers_for_its_machine_and_is_spared_by_faults() {
     in_lockstep(|| {
         let mut machines = Machines::new();

@@ -32,7 +32,9 @@ impl World {
     }
 
     /// Like [`add_lockstep`](Self::add_lockstep), for a node that consists of ordinary servers
-    /// and knows nothing about messages. Both its stdout and its stderr go to its log.
+    /// and knows nothing about messages. Both its stdout and its stderr go to its log. It inherits
+    /// only the variables `PATH`, `HOME`, `LD_LIBRARY_PATH` and `JAVA_HOME`, and its `LANG` is
+    /// `C.UTF-8`.
     ///
     /// # Errors
     /// If the program can't be started, or [`enable_tcp`](Self::enable_tcp) was given no node of

@@ -131,7 +131,7 @@ static const char *execute(const char *command) {
     if (IS("salt")) return salt = number(), "ok";
     if (IS("count-reads")) return sprintf(text, "%ld", read_calls), text;
     if (IS("host-name")) return gethostname(text, sizeof text), text;
-    if (IS("variable")) return getenv(*words++);
+    if (IS("variable")) return getenv(*words++) ?: "unset";
     if (IS("print")) return puts(*words++), result(fflush(stdout));
     if (IS("exit")) exit(number());
     abort();
