@@ -207,7 +207,9 @@ fn a_python_client_reconnects_after_an_exception_and_gets_its_arguments() {
     for _ in ["the run", "its replay"] {
         let adds = &json(&sandbox, "results.json")["stats"]["by-f"]["add"];
         assert_eq!((&adds["fail-count"], &adds["info-count"]), (&1.into(), &1.into()), "{adds}");
-        assert_eq!(log(&sandbox, "n0-client"), ["open", "add: OSError: lost", "close", "open"]);
+        // The run is valid, because the final read is retried.
+        let expected = "open, add: OSError: lost, close, open, read: OSError: idle, close, open";
+        assert_eq!(log(&sandbox, "n0-client").join(", "), expected);
         sandbox.glomers("replay").expect_code(0);
     }
 }

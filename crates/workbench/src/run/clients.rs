@@ -17,6 +17,11 @@ use crate::workloads::generator::{Context, FreeThreads};
 /// How many replaced clients are kept, so that late replies to them are noticed.
 const MAX_RETIRED: usize = 256;
 
+/// How often a final read of a cluster is retried. Servers close idle connections, and faults break
+/// them, but a client only finds out when it next uses one. The history has one operation for all
+/// attempts, which is sound because a read has no effect.
+const FINAL_READ_RETRIES: u32 = 3;
+
 pub(super) struct Clients {
     threads: Vec<Thread>,
     pub(super) free: FreeThreads,
@@ -30,11 +35,14 @@ pub(super) struct Clients {
     completed: Rc<RefCell<VecDeque<(usize, Operation)>>>,
     /// The clients that were replaced, oldest first.
     retired: VecDeque<HostIndex>,
+    retries_final_reads: bool,
 }
 
 struct Thread {
     host: HostIndex,
     connection: Connection,
+    /// The invocation in progress, if it may be retried, and how often.
+    retry: Option<(Operation, u32)>,
 }
 
 impl Clients {
@@ -49,6 +57,7 @@ impl Clients {
             is_reassigned: false,
             completed: Rc::default(),
             retired: VecDeque::new(),
+            retries_final_reads: plan.cluster.is_some(),
         }
     }
 
@@ -77,7 +86,31 @@ impl Clients {
         world: &mut World,
     ) {
         self.free.take(thread);
-        let Thread { host, connection } = &self.threads[thread];
+        let is_retried =
+            self.retries_final_reads && operation.f == "read" && operation.get("final?").is_some();
+        self.threads[thread].retry = is_retried.then(|| (operation.clone(), FINAL_READ_RETRIES));
+        self.attempt(thread, operation, client, world);
+    }
+
+    /// Attempts an operation again, if it has failed and may be retried. Returns whether it did, in
+    /// which case `completion` is not its result.
+    pub(super) fn retry(
+        &mut self,
+        thread: usize,
+        completion: &Operation,
+        client: &dyn Client,
+        world: &mut World,
+    ) -> bool {
+        let has_failed = !completion.is_ok() && !completion.is_refused();
+        let retry = self.threads[thread].retry.take().filter(|(_, left)| has_failed && *left > 0);
+        let Some((invocation, left)) = retry else { return false };
+        self.threads[thread].retry = Some((invocation.clone(), left - 1));
+        self.attempt(thread, invocation, client, world);
+        true
+    }
+
+    fn attempt(&self, thread: usize, operation: Operation, client: &dyn Client, world: &mut World) {
+        let Thread { host, connection, .. } = &self.threads[thread];
         let completion = client.invoke(connection.clone(), operation);
         let completed = Rc::clone(&self.completed);
         world.spawn(*host, async move {
@@ -146,6 +179,6 @@ impl Clients {
     fn open_thread(&self, thread: usize, cluster: &mut Cluster, world: &mut World) -> Thread {
         let (host, client) = cluster.open_client(world);
         let target = self.assignment.node(thread).clone();
-        Thread { host, connection: Connection::new(client, target) }
+        Thread { host, connection: Connection::new(client, target), retry: None }
     }
 }

@@ -365,6 +365,9 @@ impl<'a> Runner<'a> {
             return Err(Stop::Early(ending));
         }
         while let Some((thread, mut operation)) = self.clients.next_completed() {
+            if self.clients.retry(thread, &operation, &*self.workload.client, &mut self.world) {
+                continue;
+            }
             self.record(&mut operation);
             generator.observe(thread, &operation);
             if operation.kind == OperationKind::Ok {
