@@ -155,6 +155,10 @@ impl Parts {
         if mode == Mode::Compat {
             return (parts, observers);
         }
+        if plan.cluster.is_some() {
+            // Maelstrom can't run real servers, so its verdict is of no interest.
+            parts.workload.findings.retain(|finding| finding.upstream_validity().is_none());
+        }
         bound_errors(&mut parts.workload.results);
         parts.assertions = properties::judge(facts.properties);
         if !is_early {
