@@ -46,7 +46,9 @@ function* stacksOfJavaScript(text: string, files: Files): Generator<Mistake> {
     const error = line.match(/\b(?:\w*Error|Uncaught|Unhandled\w*)\b.*/)?.[0];
     if (error && !/^\s+at /.test(line)) message = error;
     const location = locationIn(line, /([\w./-]+\.[cm]?[jt]s):(\d+)/, files);
-    if (!location) continue;
+    // The starter library's caller is more likely to be at fault.
+    const caller = locationIn(lines[at + 1] ?? "", /^\s+at .*?([\w./-]+\.[cm]?[jt]s):(\d+)/, files);
+    if (!location || (location.file === "node.js" && caller && /^\s+at /.test(line))) continue;
     if (/^\s+at /.test(line)) {
       if (message) yield { ...location, message };
       message = undefined;

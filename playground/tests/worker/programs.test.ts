@@ -68,7 +68,7 @@ test("an endless loop that creates promises is stopped before memory runs out", 
 async function gossip() {
   while (true) {
     sleep(100);
-    for (const peer of ['n1', 'n2', 'n3', 'n4']) rpc(peer, { type: 'gossip', all: [] }).catch(() => {});
+    for (const peer of ['n1']) rpc(peer, { type: 'gossip', all: [] }).catch(() => {});
   }
 }
 gossip();`;

@@ -50,6 +50,11 @@ const MAYBE_SEPARATOR = 0xe2;
 /** The maximum size of one read in Node.js. */
 const CHUNK_BYTES = 65536;
 
+const ENDLESS =
+  "the program kept running without waiting for input or a timer. Look for an endless loop near this line.";
+/** Thrown through the interpreter to leave a program that an interrupt did not stop. */
+class Abandoned extends Error {}
+
 const OUT_OF_MEMORY = "out of memory";
 /** The status of a program that the system aborted. */
 const ABORTED = 134;
@@ -85,6 +90,8 @@ export class NodeProgram implements Program, HostCallbacks {
   #isBroken = false;
   /** Whether the library is printing why the program was stopped, which must not be interrupted. */
   #isReporting = false;
+  /** The stack of an interrupt that a promise turned into a rejection. */
+  #interruptStack = "";
   #interruptChecks = 0;
   #bytesBeforeStep = 0;
   #polls = 0;
@@ -239,6 +246,11 @@ export class NodeProgram implements Program, HostCallbacks {
   /** Ends the program after an exception that it could not catch. */
   #fail(error: unknown): void {
     if (this.#exit >= 0) return;
+    if (error instanceof Abandoned) {
+      this.#isBroken = true;
+      this.#message = `Error: ${ENDLESS}\n${this.#interruptStack}\n`;
+      return;
+    }
     if (!(error instanceof Thrown)) {
       // The WebAssembly instance has trapped, so it can't be called again.
       this.#isBroken = true;
@@ -247,11 +259,7 @@ export class NodeProgram implements Program, HostCallbacks {
       return;
     }
     const isOutOfMemory = error.message === OUT_OF_MEMORY;
-    const reason = this.#isInterrupted
-      ? "the program kept running without waiting for input or a timer. Look for an endless loop near this line."
-      : isOutOfMemory
-        ? "JavaScript heap out of memory"
-        : error.message;
+    const reason = this.#isInterrupted ? ENDLESS : isOutOfMemory ? "JavaScript heap out of memory" : error.message;
     this.#exit = this.#isInterrupted ? -1 : ABORTED;
     this.#isReporting = true;
     const { stop } = this.#prepared.library;
@@ -302,7 +310,8 @@ export class NodeProgram implements Program, HostCallbacks {
 
   shouldInterrupt(): boolean {
     if (this.#exit >= 0) return true;
-    // A promise's executor turns an interrupt into a rejection, so keep interrupting until one reaches the host.
+    // A promise turns an interrupt into a rejection, and the loop around it would continue until memory runs out.
+    if (this.#interruptStack && !this.#isReporting) throw new Abandoned();
     if (this.#isInterrupted) return !this.#isReporting;
     const growth = this.#engine.bytes().length - this.#bytesBeforeStep;
     if (++this.#interruptChecks < MAX_INTERRUPT_CHECKS && growth < MAX_STEP_GROWTH_BYTES) return false;
@@ -345,6 +354,10 @@ export class NodeProgram implements Program, HostCallbacks {
   rejected(promise: Box, reason: Box, isHandled: boolean): void {
     const { exports } = this.#engine;
     const identity = exports.qjs_get_value_ptr(promise);
+    if (this.#isInterrupted && !this.#interruptStack) {
+      const stack = this.#engine.text(this.#engine.property(reason, "stack"));
+      this.#interruptStack = stack.match(/^ +at .*/gm)?.join("\n") ?? "";
+    }
     if (isHandled) {
       const known = this.#unhandled.get(identity) ?? [];
       this.#unhandled.delete(identity);
@@ -387,7 +400,8 @@ export class NodeProgram implements Program, HostCallbacks {
           throw new Error(`there is no function ${name}`);
       }
     } catch (error) {
-      if (error instanceof Thrown || error instanceof WebAssembly.RuntimeError) throw error;
+      if (error instanceof Thrown || error instanceof Abandoned || error instanceof WebAssembly.RuntimeError)
+        throw error;
       return engine.throwError(
         isFileError(error) ? error.reason : error instanceof Error ? error.message : String(error),
       );
