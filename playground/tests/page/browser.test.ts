@@ -15,6 +15,7 @@ import {
   rewrite,
   run,
   Site,
+  setCommands,
   tall,
   verdict,
 } from "./site.ts";
@@ -111,7 +112,7 @@ function visitorsOf(browser: BrowserName): void {
     site.visit(async (page) => {
       await page.goto(site.address);
       await rewrite(page, "for (const peer", "console.error('<b>got</b>', message);");
-      await (await commandField(page)).fill("test -w broadcast --bin ./broadcast.js --time-limit 3 --seed 1");
+      await setCommands(page, "test -w broadcast --bin ./broadcast.js --time-limit 3 --seed 1");
       await run(page);
       await press(page, "Full run");
       await page.getByRole("button", { name: /^Log/ }).click();
@@ -244,7 +245,7 @@ function visitorsOf(browser: BrowserName): void {
     site.visit(async (page) => {
       await page.goto(site.address);
       const command = await commandField(page);
-      await command.fill(`${await command.innerText()} --test-count 1000`);
+      await setCommands(page, `${await command.innerText()} --test-count 1000`);
       await page.getByRole("button", { name: "Run", exact: true }).click();
       await page.locator("#output", { hasText: "Analysis invalid!" }).waitFor({ state: "attached" });
       await page.getByRole("button", { name: "Stop" }).click();

@@ -15,6 +15,7 @@ import {
   rewrite,
   run,
   Site,
+  setCommands,
   verdict,
 } from "./site.ts";
 
@@ -53,7 +54,7 @@ function faultsIn(browser: BrowserName): void {
   /** Runs the first program, which never retries, without faults. It sends `extra` before each `share`. */
   async function start(page: Page): Promise<() => Promise<Journal>> {
     await page.goto(site.address);
-    await (await commandField(page)).fill(COMMAND);
+    await setCommands(page, COMMAND);
     const journal = await recordJournals(page);
     const send = (type: string) => `rpc(peer, { type: '${type}', message }).catch(() => {});`;
     await rewrite(page, ".catch(() => {});", `${send("topology")} ${send("share")}`);

@@ -9,7 +9,7 @@ import { after, before, describe, test } from "node:test";
 import type { Page } from "playwright-core";
 import { encode } from "../../src/page/link.ts";
 import { BUNDLED, commandFor } from "../bundled.ts";
-import { BROWSERS, type BrowserName, commandField, missing, run, Site } from "./site.ts";
+import { BROWSERS, type BrowserName, missing, run, Site, setCommands } from "./site.ts";
 
 const repository = resolve(import.meta.dirname, "../../..");
 const projects = join(repository, "crates/glomers/projects/javascript");
@@ -89,7 +89,7 @@ function compareIn(browser: BrowserName): void {
         await page.goto(site.address);
         const seen: [string, string[]][] = [];
         for (const node of BUNDLED) {
-          await (await commandField(page)).fill(commandFor(node, "/bin/glomers").join(" "));
+          await setCommands(page, commandFor(node, "/bin/glomers").join(" "));
           await run(page);
           seen.push([node, hashesIn(await printed(page))]);
         }

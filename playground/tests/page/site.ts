@@ -132,6 +132,13 @@ export async function commandField(page: Page): Promise<Locator> {
   return field;
 }
 
+/** Replaces the commands. `fill` can lose its selection when the editor takes the focus. */
+export async function setCommands(page: Page, text: string): Promise<void> {
+  await (await commandField(page)).click();
+  await page.keyboard.press("ControlOrMeta+a");
+  await page.keyboard.insertText(text);
+}
+
 /** Presses Run and returns the verdict's word. */
 export async function run(page: Page): Promise<string> {
   await page.getByRole("button", { name: "Run", exact: true }).click();
