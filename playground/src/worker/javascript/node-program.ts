@@ -246,7 +246,7 @@ export class NodeProgram implements Program, HostCallbacks {
   /** Ends the program after an exception that it could not catch. */
   #fail(error: unknown): void {
     if (this.#exit >= 0) return;
-    if (error instanceof Abandoned) {
+    if (this.#interruptStack) {
       this.#isBroken = true;
       this.#message = `Error: ${ENDLESS}\n${this.#interruptStack}\n`;
       return;
@@ -267,7 +267,7 @@ export class NodeProgram implements Program, HostCallbacks {
       const report = this.#engine.call(stop, this.#engine.box(reason), this.#engine.box(error.stackOfProgram));
       this.#engine.exports.qjs_free_value(report);
     } catch {
-      this.#message = `FATAL ERROR: ${reason}\n`;
+      this.#message = `FATAL ERROR: ${reason}\n${error.stackOfProgram}`;
     }
   }
 
