@@ -34,6 +34,7 @@ use futures::channel::oneshot;
 use glomers_node::{Json, NodeId, Random, Storage, Time};
 use serde::Serialize;
 
+pub(crate) use self::elections::assert_one_vote;
 use self::members::MemberRequest;
 use crate::log::{Command, DiskError, Entry, PersistentState, Promise, Snapshot};
 use crate::rpcs::{AppendEntries, InstallSnapshot, RequestVote};

@@ -17,7 +17,7 @@ use glomers_node::{
 use serde::{Deserialize, Serialize};
 
 use crate::log::DiskError;
-use crate::raft::{Raft, Request, Status, Tuning};
+use crate::raft::{Raft, Request, Status, Tuning, assert_one_vote};
 use crate::rpcs::{
     AppendEntries, AppendEntriesResult, InstallSnapshot, InstallSnapshotResult, RequestVote,
     RequestVoteResult,
@@ -303,7 +303,12 @@ impl LinKvServer {
     // Raft.
 
     async fn request_vote(&self, request: RequestVote) -> Result<RequestVoteResult, RpcError> {
-        self.with_raft(|raft| raft.request_vote(request))
+        let (candidate_id, is_pre_vote) = (request.candidate_id.clone(), request.pre_vote);
+        let result = self.with_raft(|raft| raft.request_vote(request))?;
+        if result.vote_granted && !is_pre_vote {
+            assert_one_vote(result.term, (self.node.id(), result.disk_id), &candidate_id);
+        }
+        Ok(result)
     }
 
     async fn append_entries(

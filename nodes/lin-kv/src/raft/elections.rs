@@ -8,6 +8,11 @@ use super::{Leadership, Raft, Request, Role};
 use crate::log::{Command, DiskError, Promise};
 use crate::rpcs::{RequestVote, RequestVoteResult};
 
+/// Asserts that a voter, with the same disk, votes for no other candidate in this term.
+pub(crate) fn assert_one_vote(term: u64, voter: (&NodeId, u64), candidate_id: &NodeId) {
+    assert_same!((term, voter), candidate_id, "a server votes once per term");
+}
+
 impl Raft {
     /// Starts an election or a pre-vote. The pre-vote keeps a partitioned server from raising its
     /// term and unseating the leader when it returns (dissertation, §9.6).
@@ -16,6 +21,7 @@ impl Raft {
         if !pre_vote {
             self.state.vote(self.state.current_term + 1, Some(self.id.clone()))?;
             self.state.sync(Promise::Vote)?;
+            assert_one_vote(self.state.current_term, (&self.id, self.state.disk_id), &self.id);
         }
         self.reset_election_timer();
         let votes = BTreeMap::from([(self.id.clone(), self.state.disk_id)]);
