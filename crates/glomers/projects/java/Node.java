@@ -119,8 +119,10 @@ final class Node {
         }
     }
 
-    /** Returns the records that were saved before the restart, oldest first. Call it before the first `save`. */
+    /** Returns the records that were saved before the restart, oldest first. Call it once, at startup. */
     List<Map<String, Object>> load() {
+        // A reply to a request from before the restart may still arrive, and must not match a new request.
+        lastId.set((long) (Math.random() * (1L << 48)));
         if (dataDirectory == null) return List.of();
         try (RandomAccessFile file = new RandomAccessFile(new File(dataDirectory, "records.jsonl"), "rw")) {
             byte[] data = new byte[(int) file.length()];

@@ -23,9 +23,9 @@ class Node:
     def __init__(self):
         self.id, self.node_ids, self.peers = None, [], []
         self._handlers, self._replies, self._tasks, self._last_id = {}, {}, set(), 0
-        self._report_path, self._report_file, self._reported = os.environ.get("ANTITHESIS_SDK_LOCAL_OUTPUT"), None, {}
         directory = os.environ.get("GLOMERS_DATA_DIR")
         self._records = Path(directory, "records.jsonl") if directory else None
+        self._reports, self._reported, self._files = os.environ.get("ANTITHESIS_SDK_LOCAL_OUTPUT"), {}, {}
 
     def on(self, request_type):
         """Registers the handler for a message type. Its return value becomes the body of the reply."""
@@ -69,12 +69,12 @@ class Node:
     def save(self, record):
         """Appends a record to the node's file, and returns once it is on disk. Under Maelstrom, nothing is stored."""
         if self._records:
-            with self._records.open("ab", buffering=0) as file:
-                file.write(json.dumps(record).encode() + b"\n")
-                os.fsync(file.fileno())
+            os.fsync(self._append(self._records, json.dumps(record)))
 
     def load(self):
-        """Returns the records that were saved before the restart, oldest first. Call it before the first `save`."""
+        """Returns the records that were saved before the restart, oldest first. Call it once, at startup."""
+        # A reply to a request from before the restart may still arrive, and must not match a new request.
+        self._last_id = int.from_bytes(os.urandom(6), "big")
         if not (self._records and self._records.exists()):
             return []
         data = self._records.read_bytes()
@@ -129,13 +129,21 @@ class Node:
 
     def _report(self, kind, content):
         """Appends a line to the file that Glomers reads, unless it repeats the last one. Maelstrom has no such file."""
-        if not self._report_path:
+        if not self._reports:
             return
-        line = json.dumps({kind: content}, separators=(",", ":")) + "\n"
+        line = json.dumps({kind: content}, separators=(",", ":"))
         if line != self._reported.get(kind):
             self._reported[kind] = line
-            self._report_file = self._report_file or open(self._report_path, "ab", buffering=0)
-            self._report_file.write(line.encode())
+            self._append(self._reports, line)
+
+    def _append(self, path, line):
+        """Appends a line to a file, which stays open. Returns the file's descriptor."""
+        if path not in self._files:
+            self._files[path] = Path(path).open("ab")  # noqa: SIM115
+        file = self._files[path]
+        file.write(line.encode() + b"\n")
+        file.flush()
+        return file.fileno()
 
     def _send(self, dest, body):
         print(json.dumps({"src": self.id, "dest": dest, "body": body}), flush=True)

@@ -7,8 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"log"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
+
+	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
 var dataDirectory = os.Getenv("GLOMERS_DATA_DIR")
@@ -28,8 +32,11 @@ func save(record any) {
 	}
 }
 
-// load returns the records that were saved before the restart, oldest first. Call it before the first save.
-func load[T any]() []T {
+// load returns the records that were saved before the restart, oldest first. Call it once, before node.Run.
+func load[T any](node *maelstrom.Node) []T {
+	// A reply to a request from before the restart may still arrive, and must not match a new request. Maelstrom's
+	// library counts message IDs from zero and has no option for that, so this sets its private counter.
+	*(*int)(reflect.ValueOf(node).Elem().FieldByName("nextMsgID").Addr().UnsafePointer()) = rand.IntN(1 << 48)
 	if dataDirectory == "" {
 		return nil
 	}

@@ -1,5 +1,6 @@
 //! What the starter libraries offer besides messages: a node's state, assertions across nodes, and
-//! storage. Each language has the same node, which stores and shows a counter for unique IDs.
+//! storage. Each language has the same node, which stores and shows a counter for unique IDs, and
+//! sends one request when it starts.
 
 use std::fs;
 use std::path::PathBuf;
@@ -25,11 +26,13 @@ def generate(_request):
     node.assert_same(count, {"a": 1, "b": [count]}, "true")
     node.assert_same(count, node.id, "false")
     return {"id": f"{node.id}-{count}"}
-node.run()
+async def greet():
+    await node.rpc("lin-kv", {"type": "write", "key": 0, "value": 0}, 60)
+node.run(lambda: node.spawn(greet()))
 "#;
 
 const JAVASCRIPT: &str = r"#!/usr/bin/env node
-import { assertSame, load, node, on, run, save, show } from './node.js';
+import { assertSame, load, node, on, rpc, run, save, show } from './node.js';
 let count = load().at(-1)?.count ?? 0;
 on('generate', () => {
   save({ count: ++count });
@@ -38,7 +41,7 @@ on('generate', () => {
   assertSame(count, node.id, 'false');
   return { id: `${node.id}-${count}` };
 });
-run();
+run(() => rpc('lin-kv', { type: 'write', key: 0, value: 0 }, 60000));
 ";
 
 const GO: &str = r#"package main
@@ -46,7 +49,7 @@ import ("fmt"; "sync"; maelstrom "github.com/jepsen-io/maelstrom/demo/go")
 type Record struct{ Count int }
 func main() {
 	node, count, lock := maelstrom.NewNode(), 0, &sync.Mutex{}
-	for _, record := range load[Record]() { count = record.Count }
+	for _, record := range load[Record](node) { count = record.Count }
 	node.Handle("generate", func(request maelstrom.Message) error {
 		lock.Lock()
 		defer lock.Unlock()
@@ -57,6 +60,10 @@ func main() {
 		assertSame(count, node.ID(), "false")
 		id := fmt.Sprint(node.ID(), "-", count)
 		return node.Reply(request, map[string]any{"type": "generate_ok", "id": id})
+	})
+	node.Handle("init", func(maelstrom.Message) error {
+		write := map[string]any{"type": "write", "key": 0, "value": 0}
+		return node.RPC("lin-kv", write, func(maelstrom.Message) error { return nil })
 	})
 	node.Run()
 }
@@ -77,7 +84,11 @@ final class LinKv {
                 return Map.of("id", List.of(node.id(), count));
             }
         });
-        node.run(() -> {});
+        node.run(() -> node.spawn(() -> {
+            try {
+                node.rpc("lin-kv", "write", Map.of("key", 0, "value", 0));
+            } catch (Exception error) {}
+        }));
     }
 }
 "#;
@@ -90,13 +101,21 @@ fn skeleton(sandbox: &Sandbox, language: &str) -> PathBuf {
     sandbox.path().join("7a")
 }
 
-/// The counts that a node showed in the latest run.
-fn shown_counts(sandbox: &Sandbox, node: &str) -> Vec<u64> {
+/// The events of the latest run.
+fn events(sandbox: &Sandbox) -> impl Iterator<Item = EventKind> {
     let journal = JournalReader::open(&sandbox.run_directory().join("run.journal"));
     let records = journal.expect("it has a journal").map(|record| record.expect("it is intact"));
-    let count = |state: &str| serde_json::from_str::<Value>(state).ok()?["count"].as_u64();
-    let counts = trace::read(records).filter_map(|event| match event.kind {
-        EventKind::State(host, state) if host == node => Some(count(&state).expect("a count")),
+    trace::read(records).map(|event| event.kind)
+}
+
+fn number(json: &str, key: &str) -> u64 {
+    serde_json::from_str::<Value>(json).expect("it is JSON")[key].as_u64().expect("a number")
+}
+
+/// The counts that a node showed in the latest run.
+fn shown_counts(sandbox: &Sandbox, node: &str) -> Vec<u64> {
+    let counts = events(sandbox).filter_map(|event| match event {
+        EventKind::State(host, state) if host == node => Some(number(&state, "count")),
         _ => None,
     });
     counts.collect()
@@ -105,7 +124,7 @@ fn shown_counts(sandbox: &Sandbox, node: &str) -> Vec<u64> {
 /// Asserts that exactly the false assertion is violated, and that the counter is shown and survives
 /// a kill.
 fn assert_library_works(sandbox: &Sandbox, program: &str, options: &str) {
-    sandbox.write("kill.txt", "at 400ms for 100ms kill n0");
+    sandbox.write("kill.txt", "at 400ms for 1ms kill n0");
     let ended = sandbox
         .glomers(format!("test {OPTIONS} --nemesis-script kill.txt {options} --bin 7a/{program}"));
     let reports = [r#"n0 reported "n0" at "#, r#"n1 reported "n1" at "#];
@@ -136,6 +155,14 @@ fn assert_language_works(language: &str, file: &str, text: &str, build: &str, pr
     }
     assert_library_works(&sandbox, program, "--virtual --nemesis-kill-storage unsynced-lost");
     assert!(shown_counts(&sandbox, "n0").len() > 10);
+    let ids = events(&sandbox).filter_map(|event| match event {
+        EventKind::Sent(sent) if sent.src == "n0" && sent.dest == "lin-kv" => {
+            Some(number(&sent.body, "msg_id"))
+        }
+        _ => None,
+    });
+    let ids: Vec<u64> = ids.collect();
+    assert!(ids.len() == 2 && ids[0] != ids[1], "a restart must not reuse message IDs: {ids:?}");
 }
 
 #[test]

@@ -81,7 +81,7 @@ This challenge is not part of Gossip Glomers.",
          them. Load them at startup, and rebuild the map as entries are committed again.",
         "Any reply may arrive in a later term. Before you count a vote or an acknowledgment, check \
          that the term is still that of your request. A delayed `append_entries` must not truncate \
-         entries that match.",
+         entries that match. If you use your own library, don't reuse message IDs after a restart.",
         "A leader may commit only an entry of its own term by counting copies (Figure 8 of the \
          Raft paper). To find such bugs sooner, assert that all nodes commit the same entry at \
          each index.",
