@@ -144,7 +144,8 @@ impl Figure {
 
     /// Whether the metric includes messages between nodes.
     pub(crate) fn is_of_servers(&self) -> bool {
-        matches!(self.path.as_slice(), [net, links, _] if net == "net" && (links == "all" || links == "servers"))
+        let has_servers = |links: &str| links == "all" || links == "servers";
+        matches!(self.path.as_slice(), [net, links, _] if net == "net" && has_servers(links))
     }
 
     /// Whether it is a time, in milliseconds.

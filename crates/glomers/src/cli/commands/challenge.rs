@@ -41,7 +41,8 @@ use crate::text::shell;
 /// The options of `glomers challenge`.
 #[derive(Debug, Args)]
 pub(crate) struct ChallengeArguments {
-    /// A challenge, such as 3d, or `all` for those of Gossip Glomers. Omit it to list your progress.
+    /// A challenge, such as 3d, or `all` for those of Gossip Glomers. Omit it to list your
+    /// progress.
     number: Option<String>,
 
     /// The program that every node runs; short for --bin.

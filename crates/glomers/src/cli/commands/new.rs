@@ -68,7 +68,8 @@ impl NewArguments {
             None => words::challenge_of_folder(&name).unwrap_or(&challenges::ALL[0]),
         };
         if !self.unsolved && !has_solution(challenge, self.language) {
-            let command = format!("new {} -c {}", shell::path(&self.directory), challenge.number);
+            let command =
+                format!("new {} --challenge {}", shell::path(&self.directory), challenge.number);
             return Err(CliError::Arguments(format!(
                 "challenge {} has solutions only in Rust and Python. Create one of those, or a \
                  skeleton:\n  {}\n  {}",

@@ -1,4 +1,4 @@
-//! The steps of a violated assertion: each node's report, and the last message that it had received.
+//! The steps of a violated assertion: each node's report, and the last message that it received.
 
 use glomers_check::text;
 

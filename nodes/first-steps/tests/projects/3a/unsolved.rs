@@ -73,3 +73,5 @@ fn unwritten(handler: &str) -> RpcError {
 //     `router`. Fails on an error reply, or after 1 s without a reply.
 // self.node.spawn(async move { … }), self.node.sleep(duration).await
 //     Run a background task, and wait. Share state with a task through an `Rc`.
+// self.node.show(&glomers_node::json!({"count": 3}))
+//     Displays the node's state in the report.

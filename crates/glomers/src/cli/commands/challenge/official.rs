@@ -15,7 +15,8 @@ pub(crate) struct OfficialArguments {
     /// The part to print, quoted for a shell.
     part: Part,
 
-    /// A challenge, such as `3e` or `broadcast-3e`. For any other name, nothing is printed.
+    /// An official challenge, such as `3e` or `broadcast-3e`. For any other name, nothing is
+    /// printed.
     challenge: String,
 }
 
@@ -35,7 +36,8 @@ enum Part {
 
 impl OfficialArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        let Some(challenge) = words::challenge_of_folder(&self.challenge) else {
+        let challenge = words::challenge_of_folder(&self.challenge);
+        let Some(challenge) = challenge.filter(|challenge| challenge.is_official()) else {
             return Ok(ExitStatus::Valid);
         };
         // Choose the run with targets, or else the last run, which is the hardest.

@@ -3,6 +3,7 @@
 use glomers_check::Validity;
 use glomers_protocol::text;
 use glomers_workbench::plan::expectation::Expectation;
+use glomers_workbench::verdict::WarningKind;
 
 use super::{Task, next};
 use crate::cli::terminal::verdict::{self, Detail, full, metrics};
@@ -72,7 +73,10 @@ impl Outcome<'_> {
     fn success(&self, columns: Option<usize>) -> String {
         let mut parts = Vec::new();
         for (task, report) in self.runs {
-            parts.push(full::explanation(report, &verdict::head(report), columns));
+            parts.push(match task.challenge.is_none_or(Challenge::is_official) {
+                true => full::explanation(report, &verdict::head(report), columns),
+                false => without_failed_requests(report, columns),
+            });
             let others = task.figures.iter().map(|path| {
                 let goal = self.goal(path, report).map(|goal| format!(" ({goal})"));
                 metrics::in_words(path, report.figure(path)) + &goal.unwrap_or_default()
@@ -105,6 +109,16 @@ impl Outcome<'_> {
         parts.retain(|part| !part.is_empty());
         parts.join("\n")
     }
+}
+
+/// The verdict on a valid run of a consensus challenge. Requests must fail while there is no
+/// leader, so warnings about that are left out.
+fn without_failed_requests(report: &Report, columns: Option<usize>) -> String {
+    use WarningKind::{ErrorReply, FewSucceeded, LateReply, TimeOut};
+    let mut warnings = report.conclusion.warnings.clone();
+    warnings.retain(|it| !matches!(it.kind, ErrorReply | FewSucceeded | LateReply | TimeOut));
+    let parts = [verdict::headline(report, columns), full::warnings(&warnings, columns)];
+    parts.join(if warnings.is_empty() { "" } else { "\n" })
 }
 
 /// A run's row in the table that follows several challenges.
