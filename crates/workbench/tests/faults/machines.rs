@@ -100,7 +100,7 @@ fn a_script_can_lose_exactly_one_message() {
     for record in JournalReader::new(&outcome.journal[..]) {
         match record.expect("the journal is intact").entry {
             Entry::Sent { message, src, dest, .. } if src == "n1" && dest == "n0" => {
-                sent.push(message)
+                sent.push(message);
             }
             Entry::Dropped { message, .. } => dropped.push(message),
             _ => {}

@@ -78,7 +78,7 @@ mod tests {
 
     use super::*;
     use crate::executor::{Executor, Job};
-    use crate::plan::{Plan, numbered_nodes};
+    use crate::plan::{FaultScript, Plan, numbered_nodes};
     use crate::run::CheckedPlan;
     use crate::run::cluster::Hosting;
     use crate::search::sweep::{Behavior, SeedResult};
@@ -105,7 +105,7 @@ mod tests {
             plan.concurrency = 2;
             plan.rate_hz = 20.0;
             plan.time_limit = Duration::from_secs(5);
-            plan.nemesis_script = script.map(str::to_owned);
+            plan.nemesis_script = script.map(FaultScript::new);
             let plan = CheckedPlan::new(plan).unwrap();
             let run = Executor::new(&nodes, Mode::default()).run(Job::new(&plan)).unwrap();
             assert_ne!(run.conclusion.validity, Validity::Valid);
