@@ -68,8 +68,9 @@ function rowOf(workspace: Workspace, firstName: string): HTMLElement {
     const isRun = programsOf(workspace.draft.commands).includes(name);
     say(isRun ? `The command runs ${name}.` : `The command names no program. Add --bin ./${name} to it.`);
   });
-  field.addEventListener("change", () => {
+  const rename = () => {
     const next = field.value.trim();
+    if (next === name) return;
     const problem = nameProblem(next, Object.keys(without(workspace.draft.files, name)));
     say(problem ? `${name} was not renamed. ${problem}` : `${name} is now ${next}. Update any imports of it.`);
     if (!problem) {
@@ -78,7 +79,9 @@ function rowOf(workspace: Workspace, firstName: string): HTMLElement {
       name = next;
     }
     update();
-  });
+  };
+  field.addEventListener("blur", rename);
+  field.addEventListener("keydown", ({ key }) => key === "Enter" && rename());
   update();
   return make("li", {}, choice, field, remove);
 }

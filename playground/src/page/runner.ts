@@ -63,22 +63,16 @@ export class Runner {
   async #runLine(line: string, files: Files, result: Result): Promise<void> {
     const words = wordsOf(line);
     const activity = words[0] === "shrink" ? "Searching for a smaller run that fails" : "Running";
-    let [answer, position, warning] = ["", "", ""];
-    const show = () => setProgress(`${activity}${position}${warning}`);
-    show();
+    let answer = "";
+    setProgress(activity);
     print(`$ glomers ${line}\n`, "typed");
     const { status, milliseconds } = await this.#workbench.run(words, files, {
       printed(text, stream) {
         print(text, stream);
         if (stream === "stdout" && answer.length < 10_000) answer += text;
-        // A warning during a long run often explains why it is long.
-        const found = stream === "stderr" && text.match(/\bwarning: (.*)/i)?.[1];
-        if (found) warning = `. Warning: ${found}`;
-        show();
       },
       progressed({ run, seconds }: Progress) {
-        position = run > 1 ? `: run ${run}` : `: ${seconds.toFixed(1)} s of virtual time`;
-        show();
+        setProgress(`${activity}: ${run > 1 ? `run ${run}` : `${seconds.toFixed(1)} s of virtual time`}`);
       },
       loading: (bytes) => setProgress(`Loading the runtime: ${(bytes / 1e6).toFixed(1)} MB`),
     });
