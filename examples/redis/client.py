@@ -1,6 +1,7 @@
-"""A g-set client for Redis with Sentinel. Unless --no-wait is given, an add waits until all replicas have it."""
+"""A g-set client for Redis with Sentinel. Unless --no-wait is given, it reports only what all replicas have."""
 
 import sys
+from typing import Any
 
 import redis
 from glomers_client import Body, serve
@@ -17,18 +18,25 @@ class Client:
     def close(self) -> None:
         self.connection.disconnect()
 
+    def call(self, *command: str | int) -> Any:
+        self.connection.send_command(*command)
+        return self.connection.read_response()
+
+    def wait_for_replicas(self) -> None:
+        replica_count = int(sys.argv[2]) - 1
+        if "--no-wait" not in sys.argv and self.call("WAIT", replica_count, 500) != replica_count:
+            raise TimeoutError("not all replicas have confirmed the write")
+
     def add(self, op: Body) -> None:
-        self.connection.send_command("SADD", "set", op["element"])
-        self.connection.read_response()
-        if "--no-wait" not in sys.argv:
-            replica_count = int(sys.argv[2]) - 1
-            self.connection.send_command("WAIT", replica_count, 500)
-            if self.connection.read_response() != replica_count:
-                raise TimeoutError("not all replicas have confirmed the write")
+        self.call("SADD", "set", op["element"])
+        self.wait_for_replicas()
 
     def read(self, op: Body) -> Body:
-        self.connection.send_command("SMEMBERS", "set")
-        return {"value": sorted(map(int, self.connection.read_response()))}
+        elements = self.call("SMEMBERS", "set")
+        # The read may have seen other clients' unreplicated adds. A write of its own makes WAIT cover them.
+        self.call("INCR", "reads")
+        self.wait_for_replicas()
+        return {"value": sorted(map(int, elements))}
 
 
 serve(Client)
