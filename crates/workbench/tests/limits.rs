@@ -85,10 +85,10 @@ fn a_plan_can_raise_the_limit_and_an_old_plan_keeps_its_own() {
     let stopped = run(&simulation(2, 1).rate_hz(1.0), u32::MAX);
     assert!(stopped.failure.is_some());
     let replay = stopped.replay.to_string();
-    let revision = r#","revision":1"#;
-    assert!(replay.contains(revision), "{replay}");
-    for replacement in [r#","message_limit":200000,"revision":1"#, ""] {
-        let simulation = Simulation::replay(&replay.replace(revision, replacement));
+    let revision = format!(r#","revision":{}"#, stopped.replay.plan().revision);
+    assert!(replay.contains(&revision), "{replay}");
+    for replacement in [&format!(r#","message_limit":200000{revision}"#), ""] {
+        let simulation = Simulation::replay(&replay.replace(&revision, replacement));
         run(&simulation, u32::MAX).assert_valid();
     }
 }

@@ -7,7 +7,7 @@ import { entriesOf } from "./scene.js";
 
 /// A card shows at most this many log lines, and none if it is narrower than this many pixels.
 const [MAX_LOG_LINES, MIN_LOG_WIDTH] = [3, 100];
-/// With more nodes than this, a card may be nearer to another node than to its own, so it has its node's name.
+/// Above this many nodes, a card's position no longer identifies its node, so the card shows the node's name.
 const MAX_UNNAMED = 12;
 
 export class Nodes {

@@ -68,7 +68,7 @@ fn the_first_node_has_overrides_and_servers_of_its_own() {
 #[test]
 fn mistakes_have_a_line_and_a_column() {
     for (lines, position, expected) in [
-        ("rnu = 'a'", (3, 1), "Did you mean `run`?"),
+        ("redy = 'a'", (3, 1), "Did you mean `ready`?"),
         ("run = ['a']", (3, 7), "expected a string"),
         ("run = '''a\n  --name {nod}'''", (4, 10), "Did you mean `node`?"),
         ("run = 'a {each:{ip}'", (3, 10), "no closing"),

@@ -71,6 +71,8 @@ fn was_hardly_tried(results: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::RefCell;
+    use std::collections::BTreeMap;
     use std::time::Duration;
 
     use glomers_check::{Mode, edn};
@@ -84,35 +86,49 @@ mod tests {
     use crate::search::sweep::{Behavior, SeedResult};
 
     messages! {
-        "read" struct Read {} => "read_ok" struct ReadOk { value: Vec<u64> };
-        "add" struct Add {} => "add_ok" struct AddOk {};
+        "read" struct Read { key: u64 } => "read_ok" struct ReadOk { value: u64 };
+        "write" struct Write { key: u64, value: u64 } => "write_ok" struct WriteOk {};
+        "cas" struct Cas {} => "cas_ok" struct CasOk {};
     }
 
-    async fn read((): &(), _: Read) -> Result<ReadOk, RpcError> {
-        Ok(ReadOk { value: Vec::new() })
+    type Registers = RefCell<BTreeMap<u64, u64>>;
+
+    async fn read(registers: &Registers, request: Read) -> Result<ReadOk, RpcError> {
+        let value = registers.borrow().get(&request.key).copied();
+        let missing = || RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "no such key");
+        value.map(|value| ReadOk { value }).ok_or_else(missing)
     }
 
-    async fn refuse((): &(), _: Add) -> Result<AddOk, RpcError> {
+    async fn write(registers: &Registers, request: Write) -> Result<WriteOk, RpcError> {
+        registers.borrow_mut().insert(request.key, request.value);
+        Ok(WriteOk {})
+    }
+
+    async fn refuse(_: &Registers, _: Cas) -> Result<CasOk, RpcError> {
         Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "not the leader"))
     }
 
     #[test]
     fn a_function_that_never_succeeds_is_excused_only_by_faults() {
         let is_excused = |script: Option<&str>| {
-            let nodes = || Hosting::in_process(|_| Router::new(()).on(read).on(refuse));
-            let mut plan = Plan::new("g-set", 1);
-            plan.nodes = numbered_nodes(2);
+            let nodes = || {
+                Hosting::in_process(|_| {
+                    Router::new(Registers::default()).on(read).on(write).on(refuse)
+                })
+            };
+            let mut plan = Plan::new("lin-kv", 1);
+            plan.nodes = numbered_nodes(1);
             plan.concurrency = 2;
             plan.rate_hz = 20.0;
             plan.time_limit = Duration::from_secs(5);
             plan.nemesis_script = script.map(FaultScript::new);
             let plan = CheckedPlan::new(plan).unwrap();
             let run = Executor::new(&nodes, Mode::default()).run(Job::new(&plan)).unwrap();
-            assert_ne!(run.conclusion.validity, Validity::Valid);
+            assert!(run.conclusion.sentence.contains("`cas`"), "{}", run.conclusion.sentence);
             let variation = "varied".to_owned();
             SeedResult::new(0, variation, &run.conclusion, Behavior::default()).tested_too_little
         };
-        assert!(is_excused(Some("at 1s for 1s cut n0 from n1")));
+        assert!(is_excused(Some("at 1s for 100ms pause n0")));
         assert!(!is_excused(None));
     }
 
