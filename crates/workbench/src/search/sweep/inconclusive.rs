@@ -71,7 +71,7 @@ fn was_hardly_tried(results: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::RefCell;
+    use std::cell::{Cell, RefCell};
     use std::collections::BTreeMap;
     use std::time::Duration;
 
@@ -91,21 +91,42 @@ mod tests {
         "cas" struct Cas {} => "cas_ok" struct CasOk {};
     }
 
-    type Registers = RefCell<BTreeMap<u64, u64>>;
-
-    async fn read(registers: &Registers, request: Read) -> Result<ReadOk, RpcError> {
-        let value = registers.borrow().get(&request.key).copied();
-        let missing = || RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "no such key");
-        value.map(|value| ReadOk { value }).ok_or_else(missing)
+    /// A store that refuses every `cas`, and everything else after its first ten requests.
+    #[derive(Default)]
+    struct Flaky {
+        registers: RefCell<BTreeMap<u64, u64>>,
+        served: Cell<u32>,
     }
 
-    async fn write(registers: &Registers, request: Write) -> Result<WriteOk, RpcError> {
-        registers.borrow_mut().insert(request.key, request.value);
-        Ok(WriteOk {})
-    }
+    impl Flaky {
+        fn refusal() -> RpcError {
+            RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "not the leader")
+        }
 
-    async fn refuse(_: &Registers, _: Cas) -> Result<CasOk, RpcError> {
-        Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "not the leader"))
+        fn admit(&self) -> Result<(), RpcError> {
+            if self.served.replace(self.served.get() + 1) < 10 {
+                Ok(())
+            } else {
+                Err(Self::refusal())
+            }
+        }
+
+        async fn read(&self, request: Read) -> Result<ReadOk, RpcError> {
+            self.admit()?;
+            let value = self.registers.borrow().get(&request.key).copied();
+            let missing = || RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "no such key");
+            value.map(|value| ReadOk { value }).ok_or_else(missing)
+        }
+
+        async fn write(&self, request: Write) -> Result<WriteOk, RpcError> {
+            self.admit()?;
+            self.registers.borrow_mut().insert(request.key, request.value);
+            Ok(WriteOk {})
+        }
+
+        async fn cas(&self, _: Cas) -> Result<CasOk, RpcError> {
+            Err(Self::refusal())
+        }
     }
 
     #[test]
@@ -113,7 +134,7 @@ mod tests {
         let is_excused = |script: Option<&str>| {
             let nodes = || {
                 Hosting::in_process(|_| {
-                    Router::new(Registers::default()).on(read).on(write).on(refuse)
+                    Router::new(Flaky::default()).on(Flaky::read).on(Flaky::write).on(Flaky::cas)
                 })
             };
             let mut plan = Plan::new("lin-kv", 1);
@@ -125,6 +146,7 @@ mod tests {
             let plan = CheckedPlan::new(plan).unwrap();
             let run = Executor::new(&nodes, Mode::default()).run(Job::new(&plan)).unwrap();
             assert!(run.conclusion.sentence.contains("`cas`"), "{}", run.conclusion.sentence);
+            assert!(!is_inconclusive(&run.conclusion), "the run has too few operations");
             let variation = "varied".to_owned();
             SeedResult::new(0, variation, &run.conclusion, Behavior::default()).tested_too_little
         };
