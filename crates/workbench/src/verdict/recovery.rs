@@ -4,11 +4,12 @@
 //! The run is invalid if no counted operation is served, or if a node that once served requests has
 //! sent no reply for a long time. A node that replies after the client's timeout is slow, not hung.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_check::{Finding, Operation, OperationKind, Validity, Value, Verdict};
 use glomers_node::Time;
-use glomers_protocol::NodeId;
+use glomers_protocol::{ErrorCode, NodeId};
 
 use super::phase::Phase;
 use super::run_facts::is_local;
@@ -31,6 +32,7 @@ const MIN_FAILED: u64 = 3;
 pub(super) struct Recovery {
     threads: Vec<Thread>,
     counted: Counted,
+    node_count: usize,
 }
 
 /// The outcomes of the counted operations since a fault last began or ended.
@@ -54,11 +56,14 @@ struct Thread {
     /// The time and the index of the last counted timeout.
     last_timeout: Option<(u64, u64)>,
     final_timeouts: u64,
+    /// Whether its node replied to a counted operation that it is temporarily unavailable.
+    was_turned_away: bool,
 }
 
 impl Recovery {
     pub(super) fn new(plan: &Plan) -> Self {
-        Self { threads: vec![Thread::default(); plan.concurrency], counted: Counted::default() }
+        let threads = vec![Thread::default(); plan.concurrency];
+        Self { threads, counted: Counted::default(), node_count: plan.nodes.len() }
     }
 
     /// Starts counting again, because a fault began or ended.
@@ -87,6 +92,8 @@ impl Recovery {
                 thread.final_timeouts += u64::from(phase.is_final);
             } else {
                 counted.errors += 1;
+                thread.was_turned_away |=
+                    operation.error_name() == ErrorCode::TEMPORARILY_UNAVAILABLE.name();
                 counted.first_error.get_or_insert_with(|| describe_error(operation));
             }
         }
@@ -123,6 +130,13 @@ impl Recovery {
         Some(Verdict { findings: Vec::from_iter(finding), ..Verdict::new(validity, entries) })
     }
 
+    /// Whether some nodes, but not all, turned clients away. Correct followers may do that.
+    fn may_have_missed_the_leader(&self) -> bool {
+        let threads = self.threads.iter().enumerate().filter(|(_, thread)| thread.was_turned_away);
+        let nodes: BTreeSet<usize> = threads.map(|(index, _)| index % self.node_count).collect();
+        (1..self.node_count).contains(&nodes.len())
+    }
+
     /// The finding if no node served a counted operation.
     fn cluster_is_down(
         &self,
@@ -140,7 +154,9 @@ impl Recovery {
         // before the grace period count as well.
         let has_evidence =
             timed_out + errors > 1 && errors + unanswered.max(*timed_out) >= MIN_FAILED;
-        if *served > 0 || is_slow || !has_evidence || !(is_required || is_permanent) {
+        let is_excused =
+            is_slow || (is_required && *timed_out == 0 && self.may_have_missed_the_leader());
+        if *served > 0 || is_excused || !has_evidence || !(is_required || is_permanent) {
             return None;
         }
         let (all, grace_s) = (grouped(timed_out + errors), GRACE_PERIOD.as_secs());

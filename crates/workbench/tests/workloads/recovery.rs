@@ -99,6 +99,17 @@ fn nodes_that_fail_for_good_after_a_fault_are_invalid() {
 }
 
 #[test]
+fn refusals_prove_nothing_unless_every_node_was_asked() {
+    let illness = (Symptom::Fails(ErrorCode::TEMPORARILY_UNAVAILABLE), 3);
+    let replay = run(partitioned("echo"), &[], illness).replay.to_string();
+    let to_both = replay.replacen("plan {", r#"plan {"liveness":{"secs":10,"nanos":0},"#, 1);
+    let to_n0: Vec<&str> = to_both.lines().filter(|line| !line.contains(" client 1 ")).collect();
+    let verdicts = [&to_n0.join("\n"), &to_both]
+        .map(|replay| run(Simulation::replay(replay), BOTH, illness).validity);
+    assert_eq!(verdicts, [Validity::Unknown, Validity::Invalid]);
+}
+
+#[test]
 fn slow_nodes_and_late_failures_prove_nothing() {
     let slow = run(partitioned("g-counter"), &["n1"], (Symptom::IsSlow, 3));
     let only_final_reads = run(Simulation::new("g-counter"), BOTH, (Symptom::Hangs, 25));
