@@ -286,7 +286,7 @@ pub(crate) enum After {
 /// What to do when a call of a program with a simulated network returns.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum AfterNet {
-    /// Restore the arguments. The result is a Unix socket that stands in for a network socket.
+    /// Restore the arguments. The result is a Unix socket that substitutes for a network socket.
     Created { original: Saved },
     /// Restore the arguments. The result is a connection of the listener with this inode.
     Accepted { original: Saved, listener: u64 },
