@@ -105,6 +105,8 @@ impl Tree {
             }
             let resume = match park.wait {
                 Wait::Child | Wait::Refusal => Resume::InterruptAfterCall,
+                // The call does not wait, so the kernel would complete it, with the real time.
+                Wait::Pause => Resume::Again,
                 _ => Resume::Interrupt,
             };
             let deadline_ns = park.deadline_ns;
