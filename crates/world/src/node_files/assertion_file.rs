@@ -2,7 +2,7 @@
 //! an Antithesis SDK.
 
 use std::fs::{self, File};
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use glomers_node::RawValue;
@@ -53,7 +53,10 @@ impl AssertionFile {
         };
         let before = self.unfinished.len();
         // Read errors are ignored: a node may do what it likes with its file.
-        let _ = file.take(self.left_bytes).read_to_end(&mut self.unfinished);
+        let _ = read_appended(file.take(self.left_bytes), &mut self.unfinished);
+        if self.unfinished.len() == before {
+            return Vec::new();
+        }
         self.left_bytes -= (self.unfinished.len() - before) as u64;
         let is_exhausted = self.left_bytes == 0;
         let new_end = memchr::memrchr(b'\n', &self.unfinished[before..]);
@@ -79,6 +82,18 @@ impl AssertionFile {
     pub(crate) fn exists(&self) -> bool {
         self.file.is_some()
     }
+}
+
+/// Reads to the end of a regular file. This happens after every step of a program, and mostly takes
+/// one system call.
+fn read_appended(mut file: impl Read, into: &mut Vec<u8>) -> io::Result<()> {
+    let mut start = [0; 512];
+    let count = file.read(&mut start)?;
+    into.extend_from_slice(&start[..count]);
+    if count == start.len() {
+        file.read_to_end(into)?;
+    }
+    Ok(())
 }
 
 fn parse(line: &[u8]) -> Option<Report> {

@@ -1,6 +1,7 @@
 //! The behavior of a run as a set of features, and an estimate of how many features are still
 //! unseen.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::collections::hash_map::Entry;
@@ -8,7 +9,7 @@ use std::fmt;
 use std::hash::{BuildHasher, Hash};
 use std::rc::Rc;
 
-use glomers_protocol::{Header, NodeId, RawValue};
+use glomers_protocol::NodeId;
 use glomers_world::{Connection, ConnectionEvent, MessageEnd, MessageEvent, Side, World, services};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::{Deserialize, Serialize};
@@ -34,6 +35,12 @@ struct Observer {
     features: BTreeSet<u64>,
     /// The last two messages of each node, as hashes of direction and type.
     recent: FxHashMap<NodeId, [u64; 2]>,
+}
+
+#[derive(Deserialize)]
+struct Body<'a> {
+    #[serde(borrow, rename = "type")]
+    kind: Cow<'a, str>,
 }
 
 impl Behavior {
@@ -76,9 +83,8 @@ impl Observer {
         if node.is_client() || services::find(node.as_str()).is_some() {
             return;
         }
-        let Ok(body) = serde_json::from_str::<&RawValue>(event.body) else { return };
-        let Ok(header) = Header::parse(body) else { return };
-        self.add(node, hash(&(event.end == MessageEnd::Sent, header.kind.as_bytes())));
+        let Ok(Body { kind }) = serde_json::from_str(event.body) else { return };
+        self.add(node, hash(&(event.end == MessageEnd::Sent, kind.as_bytes())));
     }
 
     fn observe_connection(&mut self, connection: &Connection, event: ConnectionEvent) {
