@@ -98,7 +98,7 @@ impl Process {
         self.tree.is_stdout_closed()
     }
 
-    /// Whether all the program's processes have closed their standard input. Costs a system call.
+    /// Whether all the program's processes had closed their standard input, as of the last step.
     pub fn is_stdin_closed(&self) -> bool {
         self.tree.is_stdin_closed()
     }

@@ -33,6 +33,7 @@ pub struct Program {
     pub(crate) has_virtual_counter: bool,
     pub(crate) has_clock_page: bool,
     pub(crate) polls_after_timeout: u64,
+    pub(crate) has_go_event_loop: bool,
     pub(crate) budget: Duration,
     pub(crate) interrupt: Option<&'static AtomicUsize>,
     pub(crate) output_limit: usize,
@@ -61,6 +62,7 @@ impl Program {
             has_virtual_counter: true,
             has_clock_page: true,
             polls_after_timeout: 0,
+            has_go_event_loop: false,
             budget: Duration::from_secs(10),
             interrupt: None,
             output_limit: 64 << 20,
@@ -203,6 +205,18 @@ impl Program {
     #[must_use]
     pub fn polls_after_timeout(mut self, count: u64) -> Program {
         self.polls_after_timeout = count;
+        self
+    }
+
+    /// Sets whether Go programs run as an event loop on one thread, which is about twice as fast.
+    /// Off by default.
+    ///
+    /// The program gets `GOMAXPROCS=1`, and each Go process gets a non-blocking standard input.
+    /// `os.Stdin` hides that, but `syscall.Read` fails with `EAGAIN`. Goroutines then run in the
+    /// order of Go's own queue, whatever the seed, and timers may fire a millisecond late.
+    #[must_use]
+    pub fn go_event_loop(mut self, is_enabled: bool) -> Program {
+        self.has_go_event_loop = is_enabled;
         self
     }
 

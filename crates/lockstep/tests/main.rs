@@ -9,6 +9,7 @@ mod containers;
 mod counter_trap;
 mod death;
 mod disks;
+mod go_event_loop;
 mod leaks;
 #[cfg(test)]
 mod machines;

@@ -1,12 +1,13 @@
 //! A program runs the same whether its frequent calls take shortcuts or are trapped.
 
+use std::fs;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use glomers_lockstep::Program;
+use glomers_lockstep::{Machine, Program};
 
 use crate::clock_page::assert_same_either_way;
-use crate::support::{compile, run, within_limit};
+use crate::support::{SECOND_NS, compile, run, within_limit};
 
 /// Both have their own code near the lower area of shortcuts. The C library of the first is near
 /// the upper area.
@@ -41,6 +42,29 @@ fn futex_waiters_wake_in_the_same_order() {
 #[test]
 fn reads_that_block_or_return_random_bytes_are_still_trapped() {
     assert_saves_traps("reads");
+}
+
+#[test]
+fn a_loop_of_empty_reads_pauses_at_the_same_read() {
+    assert_saves_traps("empty-reads");
+}
+
+#[test]
+fn only_a_programs_own_files_have_virtual_times() {
+    within_limit(|| {
+        let scratch = tempfile::tempdir().unwrap();
+        let directory = scratch.path().canonicalize().unwrap().join("n0");
+        fs::create_dir(&directory).unwrap();
+        let machine = Machine::new(scratch.path().join("machine")).alias(scratch.path(), "/nodes");
+        let program = Program::new(&PROGRAMS[1]).argument("stats").argument(&directory);
+        let program = program.directory(&directory).machine(machine);
+        let [with, without] = assert_same_either_way(&program);
+        assert!(with + 1900 < without, "{with} of {without}");
+        let virtual_time = format!("0 {}\n", program.unix_start_ns() / SECOND_NS);
+        let stdout = run(&program).stdout;
+        assert!(stdout.ends_with(&virtual_time.repeat(7)), "{stdout}");
+        assert_eq!(stdout.matches(&virtual_time).count(), 7);
+    });
 }
 
 #[test]

@@ -32,6 +32,12 @@ const INHERITED_BY_MACHINES: [&str; 4] = ["PATH", "HOME", "LD_LIBRARY_PATH", "JA
 /// would spin for a long time before blocking.
 const DEFAULTS: [(&str, &str); 2] =
     [("DOTNET_EnableDiagnostics", "0"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0")];
+/// Node.js parses these certificates at each start, which can take longer than all the rest of it.
+/// They are for TLS to hosts outside the run.
+const NODE_CERTIFICATES: &str = "NODE_EXTRA_CA_CERTS";
+/// One start of a Go node in this many gets several processors. They are half as fast as an event
+/// loop, but run goroutines in other orders.
+const STARTS_PER_THREADED_GO: u64 = 8;
 /// How many bytes beyond the longest line a program may print without waiting.
 const OUTPUT_BEYOND_LINE_BYTES: usize = 1 << 20;
 /// An idle program that wakes up more often than this per second is polling, which slows the run.
@@ -131,10 +137,11 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
+    let is_private = launch.machine == MachineModel::Private;
     // Without the shim's processes, a program gets other ids and random numbers, so the shared
     // machine keeps them. A host's own variables may select another interpreter.
     let interpreter = env::var_os("PATH")
-        .filter(|_| launch.machine == MachineModel::Private && variables.is_empty())
+        .filter(|_| is_private && variables.is_empty())
         .and_then(|search| interpreter_behind_shim(&path, &search));
     let defaults = match interpreter {
         Some(interpreter) => Program::new(interpreter).argument(&path),
@@ -160,7 +167,11 @@ pub(crate) fn start_in_lockstep(
     for (name, value) in DEFAULTS {
         program = program.variable(name, value);
     }
+    if is_private && launch.stdout == Stdout::Messages && env::var_os("GOMAXPROCS").is_none() {
+        program = program.go_event_loop(!seed.is_multiple_of(STARTS_PER_THREADED_GO));
+    }
     let is_kept = |name: &OsString| match launch.stdout {
+        Stdout::Messages if is_private && name == NODE_CERTIFICATES => false,
         Stdout::Messages => !LEFT_OUT.iter().any(|left_out| *name == **left_out),
         Stdout::Log => INHERITED_BY_MACHINES.iter().any(|inherited| *name == **inherited),
     };

@@ -5,10 +5,12 @@
 //! - `family`: fork, exec, exit and wait;
 //! - `counter`: emulates the time-stamp counter;
 //! - `shortcuts`: lets a thread make frequent calls without stopping;
-//! - `go_monitor`: skips needless wake-ups of Go's monitor thread.
+//! - `go_monitor`: skips needless wake-ups of Go's monitor thread;
+//! - `go_event_loop`: runs a Go program on one thread.
 
 mod counter;
 mod family;
+mod go_event_loop;
 mod go_monitor;
 mod shortcuts;
 pub(super) mod thread;

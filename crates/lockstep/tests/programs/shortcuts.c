@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -128,6 +129,42 @@ static void reads(void) {
   }
 }
 
+// Reads an empty pipe until time passes, and prints how many reads that took.
+static void empty_reads(void) {
+  char byte;
+  pipe2(ends, O_NONBLOCK);
+  for (int round = 0; round < 4; round++) {
+    long start_ns = now_ns(), count = 0, result;
+    for (; now_ns() == start_ns; count++) result = CALL(SYS_read, ends[0], &byte, 1, 0);
+    printf("%ld reads in %ld ns: %ld\n", count, now_ns() - start_ns, result);
+  }
+  int file = open("/proc/self/exe", O_RDONLY);
+  lseek(file, -1, SEEK_END);
+  for (int round = 0; round < ROUNDS; round++) read_twice(file);
+  write(ends[1], "x", 1);
+  read_twice(ends[0]);
+  close(ends[1]);
+  read_twice(ends[0]);
+}
+
+static __attribute__((noinline)) void print_time(int directory, const char *path) {
+  struct stat data = {0};
+  long result = CALL(SYS_newfstatat, directory, path, &data, AT_EMPTY_PATH);
+  printf("%ld %ld\n", result, (long)data.st_ctime);
+}
+
+// `directory` is the real path of the working directory, which is also `/nodes/n0`.
+static void stats(const char *directory) {
+  int library = open("/usr", O_RDONLY);
+  for (int round = 0; round < ROUNDS; round++) {
+    print_time(AT_FDCWD, round % 2 ? "/usr" : "/usr/missing");
+    print_time(library, "");
+  }
+  const char *paths[] = {"", ".", directory, "/nodes/n0", "//nodes/n0", "/dev/shm"};
+  for (int index = 0; index < 6; index++) print_time(AT_FDCWD, paths[index]);
+  print_time(open(".", O_RDONLY), "");
+}
+
 static __attribute__((noinline)) long poll_for(int epoll, int timeout_ms) {
   struct epoll_event event;
   return CALL(SYS_epoll_wait, epoll, &event, 1, timeout_ms);
@@ -164,6 +201,8 @@ int main(int count, char **arguments) {
   if (strcmp(arguments[1], "ids") == 0) ids();
   if (strcmp(arguments[1], "wakes") == 0) wakes();
   if (strcmp(arguments[1], "reads") == 0) reads();
+  if (strcmp(arguments[1], "empty-reads") == 0) empty_reads();
+  if (strcmp(arguments[1], "stats") == 0) stats(arguments[2]);
   if (strcmp(arguments[1], "polls") == 0) polls();
   return 0;
 }

@@ -177,6 +177,9 @@ impl Tree {
 
     pub(crate) fn nanosleep(&mut self, id: Id, registers: &Registers) -> CallResult {
         let length_ns = read_timespec(self.thread(id).tid, registers.argument(0))?;
+        if let Some(length_ns) = self.monitor_sleep_ns(id, registers, length_ns) {
+            return Ok(self.sleep(id, self.now_ns + length_ns, None));
+        }
         let tick = self.tick(id, registers, length_ns);
         let deadline_ns = tick.map_or(self.now_ns.saturating_add(length_ns), |tick| tick.end_ns());
         Ok(self.sleep(id, deadline_ns, tick))

@@ -113,7 +113,10 @@ impl Tree {
                 Ok(Action::Execute)
             }
             Call::Clone3 => self.clone3(id, registers),
-            Call::Exec => Ok(Action::Exec),
+            Call::Exec => {
+                self.leave_go(id);
+                Ok(Action::Exec)
+            }
             Call::Exit => Ok(Action::Exit),
             Call::ExitGroup => Ok(Action::ExitProcess),
             Call::SetTidAddress => {

@@ -105,7 +105,8 @@ impl Tree {
         mask_address: u64,
     ) -> CallResult {
         let tid = self.thread(id).tid;
-        let timeout = timeout_from_ms(registers.argument(3));
+        let timeout = timeout_from_ms(registers.argument(3))
+            .map(|timeout_ns| self.epoll_timeout_ns(id, registers, timeout_ns));
         let mask = optional(mask_address, |address| Ok(read_u64(tid, address)?))?;
         Ok(self.wait_for_epoll(id, registers, timeout, mask))
     }

@@ -37,6 +37,7 @@ impl Tree {
 
     /// Reports that the thread may run on all of the program's configured CPUs.
     pub(crate) fn get_affinity(&mut self, id: Id, registers: &Registers) -> CallResult {
+        self.detect_go(id);
         let [size, address] = [registers.argument(1), registers.argument(2)];
         let count = self.program.cpu_count;
         let needed = count.div_ceil(64) * 8;

@@ -41,7 +41,10 @@ impl Tree {
         let Some(call) = arch::machine_call(registers.call_number()) else {
             return handler(self, id, registers);
         };
-        self.private_machine().may_be_modified |= registers.may_modify_files(call);
+        if registers.may_modify_files(call) {
+            let machine = self.private_machine();
+            (machine.may_be_modified, machine.may_have_own_descriptors) = (true, true);
+        }
         let (tid, original) = (self.thread(id).tid, Saved::of(registers));
         let mut changed =
             ChangedCall { call, original, overwritten: None, substitute: None, file_time: None };

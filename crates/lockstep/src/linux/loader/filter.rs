@@ -65,12 +65,7 @@ fn allow_shortcuts() -> BpfProgram {
     let skip = |value, if_equal, otherwise| {
         instruction(libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K, value, if_equal, otherwise)
     };
-    let [first, second, third] = arch::SHORTCUT_CALLS.map(|number| number as u32);
-    vec![
-        load(NUMBER),
-        skip(first, 2, 0),
-        skip(second, 1, 0),
-        skip(third, 0, 7),
+    let check_area = [
         load(LOWER_HALF),
         instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, !(AREA_BYTES as u32 - 1), 0, 0),
         skip(AREAS[0] as u32, 0, 4),
@@ -78,5 +73,11 @@ fn allow_shortcuts() -> BpfProgram {
         skip((AREAS[0] >> 32) as u32, 1, 0),
         skip((AREAS[1] >> 32) as u32, 0, 1),
         instruction(libc::BPF_RET | libc::BPF_K, libc::SECCOMP_RET_ALLOW, 0, 0),
-    ]
+    ];
+    let remaining = (0..arch::SHORTCUT_CALLS.len() as u8).rev();
+    let check_number =
+        arch::SHORTCUT_CALLS.into_iter().zip(remaining).map(|(number, remaining)| {
+            skip(number as u32, remaining, if remaining == 0 { check_area.len() as u8 } else { 0 })
+        });
+    [vec![load(NUMBER)], check_number.collect(), check_area.to_vec()].concat()
 }

@@ -354,6 +354,9 @@ fn environment(program: &Program) -> Vec<std::ffi::OsString> {
     } else {
         Default::default()
     };
+    if program.has_go_event_loop {
+        variables.insert("GOMAXPROCS".into(), "1".into());
+    }
     variables.extend(program.environment.iter().cloned());
     variables
         .into_iter()

@@ -16,7 +16,7 @@ use crate::linux::kernel::memory::read_bytes;
 use crate::linux::kernel::sys::{Gone, Tid};
 
 /// The size and alignment of an area.
-pub(super) const AREA_BYTES: u64 = 16 << 10;
+pub(super) const AREA_BYTES: u64 = 32 << 10;
 /// The addresses of the areas. Their lower halves are equal, which the seccomp filter relies on.
 pub(super) const AREAS: [u64; 2] =
     [PAGE_ADDRESS + AREA_BYTES, RESERVED_FROM + PAGE_ADDRESS + AREA_BYTES];

@@ -24,6 +24,8 @@ pub(crate) struct PrivateMachine {
     pub(crate) objects: Objects,
     /// Whether the program has opened a file for writing, or changed one by its path.
     pub(crate) may_be_modified: bool,
+    /// Whether the program may have opened one of its own files, whose times are virtual.
+    pub(crate) may_have_own_descriptors: bool,
     scratch: PathBuf,
 }
 
@@ -43,7 +45,13 @@ impl PrivateMachine {
             None => None,
         };
         let paths = Paths::new(alias, shared_memory.canonicalize()?, directory.canonicalize()?);
-        Ok(PrivateMachine { paths, objects: Objects::default(), may_be_modified: false, scratch })
+        Ok(PrivateMachine {
+            paths,
+            objects: Objects::default(),
+            may_be_modified: false,
+            may_have_own_descriptors: false,
+            scratch,
+        })
     }
 
     /// Creates a file for the program to open in place of one of the machine's. The caller removes

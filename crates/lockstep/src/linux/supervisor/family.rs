@@ -6,7 +6,8 @@ use std::process::ExitStatus;
 use nix::libc;
 
 use super::thread::{
-    Action, After, CallResult, EndedProcess, FutexKey, Resume, State, Thread, TracedProcess, Wait,
+    Action, After, CallResult, EndedProcess, FutexKey, GoLoop, Resume, Runtime, State, Thread,
+    TracedProcess, Wait,
 };
 use super::tree::Tree;
 use super::turn::Flow;
@@ -65,7 +66,11 @@ impl Tree {
             };
             let parent =
                 if has(libc::CLONE_PARENT) { self.processes[&creator].parent } else { creator };
-            self.processes.insert(child, TracedProcess::new(new_tid, pidfd, parent, memory));
+            let mut process = TracedProcess::new(new_tid, pidfd, parent, memory);
+            if let Runtime::Go(_) = self.processes[&creator].runtime {
+                process.runtime = Runtime::Go(GoLoop::default());
+            }
+            self.processes.insert(child, process);
         }
         let clear_tid = if has(libc::CLONE_CHILD_CLEARTID) { arguments.child_tid } else { 0 };
         self.threads.insert(child, Thread::new(new_tid, process, clear_tid));
@@ -178,7 +183,7 @@ impl Tree {
     fn after_exec(&mut self, process: Id) {
         let memory = self.new_memory();
         if let Some(process) = self.processes.get_mut(&process) {
-            process.memory = memory;
+            (process.memory, process.runtime) = (memory, Runtime::Unknown);
         }
         if let Some(thread) = self.threads.get_mut(&process) {
             thread.clear_tid = 0;

@@ -21,8 +21,9 @@ use super::tree::Tree;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Registers;
 
-/// The shortest tick and the longest.
-const TICK_NS: RangeInclusive<u64> = 20_000..=10_000_000;
+/// The monitor's first tick, which is also its shortest.
+pub(super) const SHORTEST_TICK_NS: u64 = 20_000;
+const TICK_NS: RangeInclusive<u64> = SHORTEST_TICK_NS..=10_000_000;
 /// The number of idle ticks that run before ticks are skipped. The first notes which threads are
 /// blocked, the second acts on that.
 const IDLE_TICKS: u32 = 2;
@@ -92,7 +93,7 @@ impl Tick {
 /// Whether a `nanosleep` comes from `runtime.usleep`. That function keeps the duration at the top
 /// of the stack, where a function called from C or Go code has its return address. So a program's
 /// own sleeps are unaffected.
-fn is_monitor(registers: &Registers) -> bool {
+pub(super) fn is_monitor(registers: &Registers) -> bool {
     registers.call_number() == libc::SYS_nanosleep
         && registers.argument(0) == registers.stack()
         && registers.argument(1) == 0

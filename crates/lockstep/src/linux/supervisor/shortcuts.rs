@@ -4,7 +4,8 @@
 //! |---|---|
 //! | `getpid`, `gettid` | reads the id from the shared page |
 //! | a private `FUTEX_WAKE` | looks for a waiter in the page, and records the wake-up there |
-//! | `read` | reads if bytes are queued |
+//! | `read` | reads if that can't block, and records an empty read as a clock read |
+//! | `stat`, `fstat` | asks the kernel, unless a private machine may change the answer |
 //! | `epoll_wait` with a timeout of 0 | polls, and records an empty poll as a clock read |
 //!
 //! Before a thread resumes, the supervisor writes what its shortcuts need to know. When the thread
@@ -31,7 +32,6 @@ impl Tree {
     /// Writes what the shortcuts of a thread need to know. Call it before the thread resumes.
     pub(super) fn permit_shortcuts(&mut self, id: Id) {
         let may_use_files = self.may_skip_file_calls();
-        let may_read = may_use_files && self.may_skip_reads();
         let empty_polls = if may_use_files { self.empty_polls_left(id) } else { 0 };
         let Some(page) = &mut self.clock_page else { return };
         let thread = &self.threads[&id];
@@ -50,11 +50,18 @@ impl Tree {
         });
         let mut waiters = waiters.collect::<Vec<_>>();
         waiters.sort_unstable();
+        let machine = self.machine.as_ref();
         page.permit(Permits {
             thread: id,
             process: thread.process,
             waiters: waiters.into_iter().map(|(_, address)| address),
-            may_read,
+            may_read: may_use_files,
+            // The first read of the input must be seen, since it changes the limits on spinning.
+            may_read_input: self.has_read_input,
+            // A simulated socket may have an error that the kernel does not know.
+            may_read_empty: self.net.is_none(),
+            private_prefixes: machine.and_then(|machine| machine.paths.private_prefixes),
+            may_stat_descriptors: machine.is_some_and(|machine| !machine.may_have_own_descriptors),
             empty_polls,
         });
     }
@@ -62,12 +69,6 @@ impl Tree {
     /// Whether the kernel alone knows the result of a read or a poll that doesn't block.
     fn may_skip_file_calls(&self) -> bool {
         self.read_signals == 0
-    }
-
-    /// The first read of the input must be seen, since it changes the limits on spinning. A server
-    /// never gets any input.
-    fn may_skip_reads(&self) -> bool {
-        self.has_read_input || (self.net.is_some() && !self.streams.has_input())
     }
 
     /// Applies what the shortcuts of a thread have recorded. Call it when the thread has stopped.
@@ -90,8 +91,9 @@ impl Tree {
             Some(Call::Futex) => {
                 registers.argument(1) as i32 == libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG
             }
+            None => arch::SHORTCUT_CALLS.contains(&registers.call_number()),
             _ if !self.may_skip_file_calls() => false,
-            Some(Call::Read) => matches!(action, Action::Execute) && self.may_skip_reads(),
+            Some(Call::Read) => matches!(action, Action::Execute),
             Some(Call::EpollWait | Call::EpollPwait) => registers.argument(3) as i32 == 0,
             _ => false,
         };

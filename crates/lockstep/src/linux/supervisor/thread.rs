@@ -68,15 +68,6 @@ impl Thread {
             is_exiting: false,
         }
     }
-
-    /// Whether it waits for the program's own input, and for nothing else.
-    pub(crate) fn awaits_input(&self) -> bool {
-        matches!(
-            &self.state,
-            State::Parked(Park { wait: Wait::Files(files), .. })
-                if matches!(files[..], [Awaited::Input])
-        )
-    }
 }
 
 #[derive(Debug)]
@@ -89,12 +80,31 @@ pub(crate) struct TracedProcess {
     pub(crate) memory: u32,
     /// The part of its CPU time that has been added to that of the ended processes.
     pub(crate) recorded_cpu_time: Duration,
+    pub(crate) runtime: Runtime,
 }
 
 impl TracedProcess {
     pub(crate) fn new(tid: Tid, pidfd: OwnedFd, parent: Id, memory: u32) -> TracedProcess {
-        TracedProcess { tid, pidfd, parent, memory, recorded_cpu_time: Duration::ZERO }
+        let (recorded_cpu_time, runtime) = (Duration::ZERO, Runtime::Unknown);
+        TracedProcess { tid, pidfd, parent, memory, recorded_cpu_time, runtime }
     }
+}
+
+/// What a process runs. It is determined only if Go programs are to run as event loops.
+#[derive(Debug)]
+pub(crate) enum Runtime {
+    Unknown,
+    Go(GoLoop),
+    Other,
+}
+
+/// The state of a Go program that runs as an event loop.
+#[derive(Debug, Default)]
+pub(crate) struct GoLoop {
+    /// Its monitor thread, once that has slept.
+    pub(crate) monitor: Option<Id>,
+    /// The number of short sleeps before the monitor may rest again.
+    pub(crate) ticks_due: u32,
 }
 
 /// A process that has ended, and that its parent has not reaped yet.

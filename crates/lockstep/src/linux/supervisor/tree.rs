@@ -211,7 +211,7 @@ impl Tree {
 
     /// Whether all processes of the program have closed stdin.
     pub(crate) fn is_stdin_closed(&self) -> bool {
-        !self.threads.values().any(Thread::awaits_input) && self.streams.is_stdin_closed()
+        self.streams.is_stdin_closed()
     }
 
     /// How much of its input the program has not read.
@@ -329,6 +329,7 @@ impl Tree {
             self.thread_mut(id).empty_polls = 0;
         }
         self.thread_mut(id).state = State::Parked(park);
+        self.wake_monitor_if_needed(id);
         if self.has_new_signals {
             return;
         }

@@ -229,6 +229,7 @@ impl Tree {
             thread.after = written.map(After::Written);
             if is_waiting {
                 thread.state = State::InKernel { call_number: Registers::of(tid)?.call_number() };
+                self.wake_monitor_if_needed(id);
             }
             sys::resume(tid, Until::CallBoundary, 0)?;
             return Ok(if is_waiting { Flow::Stopped } else { Flow::Runs(id) });

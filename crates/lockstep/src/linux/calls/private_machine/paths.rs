@@ -56,6 +56,8 @@ impl Tree {
         if path.starts_with(CONTROL_GROUPS) {
             return Err(CallError::Errno(libc::ENOENT));
         }
+        let machine = self.private_machine();
+        machine.may_have_own_descriptors |= machine.paths.may_be_own(&path);
         let real = match self.substitute_content(id, &path) {
             Some(content) => {
                 let file = self.private_machine().substitute(&content);

@@ -5,8 +5,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::ClockPage;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::{
-    MAX_WAITERS, MAY_GET_IDS, MAY_READ, MAY_WAKE, PERMITS, POLLS_LEFT, PROCESS, TURN, WAITER_COUNT,
-    WAITERS, WAKE_COUNT, WAKES,
+    MAX_WAITERS, MAY_GET_IDS, MAY_READ, MAY_READ_EMPTY, MAY_READ_INPUT, MAY_STAT_DESCRIPTORS,
+    MAY_STAT_PATHS, MAY_WAKE, PERMITS, POLLS_LEFT, PRIVATE_PREFIX_COUNT, PRIVATE_PREFIXES, PROCESS,
+    TURN, WAITER_COUNT, WAITERS, WAKE_COUNT, WAKES,
 };
 
 /// What the running thread may do without stopping.
@@ -17,16 +18,35 @@ pub(crate) struct Permits<W> {
     /// The futex address of each waiting thread in its address space, in order of arrival.
     pub(crate) waiters: W,
     pub(crate) may_read: bool,
+    /// Whether it may also read a non-blocking file without queued bytes.
+    pub(crate) may_read_empty: bool,
+    /// Whether it may also read descriptor 0.
+    pub(crate) may_read_input: bool,
+    /// It may `stat` an absolute path that begins with none of these. With `None`, it may not.
+    pub(crate) private_prefixes: Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]>,
+    pub(crate) may_stat_descriptors: bool,
     /// How many of its polls may be empty.
     pub(crate) empty_polls: u64,
 }
 
 impl ClockPage {
     pub(crate) fn permit(&mut self, permits: Permits<impl ExactSizeIterator<Item = u64>>) {
-        let Permits { thread, process, waiters, may_read, empty_polls } = permits;
-        let may_wake = waiters.len() <= MAX_WAITERS;
-        let bits =
-            MAY_GET_IDS | (MAY_WAKE * u64::from(may_wake)) | (MAY_READ * u64::from(may_read));
+        let Permits { thread, process, waiters, private_prefixes, empty_polls, .. } = permits;
+        let bits = [
+            (MAY_GET_IDS, true),
+            (MAY_WAKE, waiters.len() <= MAX_WAITERS),
+            (MAY_READ, permits.may_read),
+            (MAY_READ_EMPTY, permits.may_read_empty),
+            (MAY_READ_INPUT, permits.may_read_input),
+            (MAY_STAT_PATHS, private_prefixes.is_some()),
+            (MAY_STAT_DESCRIPTORS, permits.may_stat_descriptors),
+        ];
+        let bits = bits.into_iter().map(|(bit, is_set)| bit * u64::from(is_set)).sum();
+        for (word, prefix) in
+            self.page[PRIVATE_PREFIXES..].iter().zip(private_prefixes.into_iter().flatten())
+        {
+            word.store(u32::from_ne_bytes(prefix).into(), Relaxed);
+        }
         self.page[PERMITS].store(bits, Relaxed);
         self.page[TURN].store(thread as u64, Relaxed);
         self.page[PROCESS].store(process as u64, Relaxed);

@@ -12,6 +12,9 @@ use nix::fcntl::AT_FDCWD;
 use nix::sys::stat::{UtimensatFlags, utimensat};
 use nix::sys::time::TimeSpec;
 
+use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
+
+const PROCESSES: &str = "/proc";
 const SHARED_MEMORY: &str = "/dev/shm";
 /// A modification time that is at most this much before a file's change time, which is always real,
 /// was set by the kernel.
@@ -25,6 +28,9 @@ pub(crate) struct Paths {
     shared_memory: PathBuf,
     /// The program's own directory.
     directory: PathBuf,
+    /// The first bytes of every absolute path that is translated or has a virtual time, unless it
+    /// begins with two slashes. `None` if one of those directories has a shorter name.
+    pub(crate) private_prefixes: Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]>,
 }
 
 impl Paths {
@@ -34,7 +40,25 @@ impl Paths {
         shared_memory: PathBuf,
         directory: PathBuf,
     ) -> Paths {
-        Paths { alias, shared_memory, directory }
+        let visible = alias.as_ref().map_or(&directory, |(_, visible)| visible);
+        let private: [&Path; PRIVATE_PREFIX_COUNT] =
+            [PROCESSES.as_ref(), SHARED_MEMORY.as_ref(), visible, &shared_memory, &directory];
+        let prefixes = private.map(|path| path.as_os_str().as_bytes().first_chunk().copied());
+        let private_prefixes =
+            prefixes.iter().all(Option::is_some).then(|| prefixes.map(Option::unwrap_or_default));
+        Paths { alias, shared_memory, directory, private_prefixes }
+    }
+
+    /// Whether a path that the program uses may lead to one of its own files.
+    pub(crate) fn may_be_own(&self, path: &[u8]) -> bool {
+        as_path(path).is_relative()
+            || self.real(path).is_some()
+            || self.is_own(as_path(path))
+            || as_path(path).starts_with(PROCESSES)
+    }
+
+    fn is_own(&self, real: &Path) -> bool {
+        real.starts_with(&self.directory) || real.starts_with(&self.shared_memory)
     }
 
     /// The real path for one that the program uses, if they differ.
@@ -61,15 +85,12 @@ impl Paths {
     /// Writes are not trapped, so the kernel stamps a file with the real time. This replaces such a
     /// stamp with `now`, which the file then keeps until its next change.
     pub(crate) fn file_time(&self, path: &Path, now: Duration) -> Option<Duration> {
-        let is_own = |path: &Path| {
-            path.starts_with(&self.directory) || path.starts_with(&self.shared_memory)
-        };
-        if !is_own(path) {
+        if !self.is_own(path) {
             return None;
         }
         // It may be an open file that has been removed.
         let Ok(path) = path.canonicalize() else { return Some(now) };
-        let metadata = fs::metadata(&path).ok().filter(|_| is_own(&path))?;
+        let metadata = fs::metadata(&path).ok().filter(|_| self.is_own(&path))?;
         if !(0..KERNEL_TIME_SPAN_S).contains(&(metadata.ctime() - metadata.mtime())) {
             let seconds = u64::try_from(metadata.mtime()).ok()?;
             return Some(Duration::new(seconds, metadata.mtime_nsec() as u32));

@@ -25,6 +25,8 @@ pub(crate) struct Streams {
     /// Whether the pipe had something in it when no thread was ready, or has been written to since.
     has_unread_input: bool,
     is_closing_input: bool,
+    /// Whether the program had closed stdin when its output was last read.
+    is_stdin_closed: bool,
     /// Input that the program can no longer read, because it closed stdin.
     lost_input_bytes: usize,
     stdout: OwnedFd,
@@ -51,6 +53,7 @@ impl Streams {
             input: Vec::new(),
             has_unread_input: false,
             is_closing_input: false,
+            is_stdin_closed: false,
             lost_input_bytes: 0,
             stdout,
             is_stdout_closed: false,
@@ -93,7 +96,7 @@ impl Streams {
                 // No process will ever read it.
                 Err(Errno::EPIPE) => {
                     self.lost_input_bytes += sys::unread_bytes(stdin);
-                    self.stdin = None;
+                    (self.stdin, self.is_stdin_closed) = (None, true);
                     self.lose_input();
                 }
                 Err(error) => return Err(StepError::Io(error.into())),
@@ -118,9 +121,7 @@ impl Streams {
 
     /// Whether the program has closed its end of stdin.
     pub(super) fn is_stdin_closed(&self) -> bool {
-        let Some(stdin) = &self.stdin else { return !self.is_closing_input };
-        let mut streams = [PollFd::new(stdin.as_fd(), PollFlags::empty())];
-        poll_now(&mut streams).is_ok_and(|ready| ready > 0)
+        self.is_stdin_closed
     }
 
     pub(super) fn unread_input_bytes(&self) -> usize {
@@ -138,15 +139,18 @@ impl Streams {
         self.stdin.is_none() || self.has_unread_input
     }
 
-    /// Reads what the program has printed.
+    /// Reads what the program has printed, and notes which streams it has closed.
     pub(crate) fn drain(&mut self) -> Result<(), StepError> {
         let mut streams = [
             PollFd::new(self.stdout.as_fd(), PollFlags::POLLIN),
             PollFd::new(self.stderr.as_fd(), PollFlags::POLLIN),
+            PollFd::new(self.stdin.as_ref().unwrap_or(&self.stderr).as_fd(), PollFlags::empty()),
         ];
-        if poll_now(&mut streams).map_err(io::Error::from)? == 0 {
+        let count = if self.stdin.is_some() { 3 } else { 2 };
+        if poll_now(&mut streams[..count]).map_err(io::Error::from)? == 0 {
             return Ok(());
         }
+        self.is_stdin_closed |= streams[2].any() == Some(true);
         // Hung up, with nothing left to read.
         self.is_stdout_closed = streams[0].revents() == Some(PollFlags::POLLHUP);
         let has_data = |stream: &PollFd<'_>| {

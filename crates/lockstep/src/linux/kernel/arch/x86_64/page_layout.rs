@@ -20,10 +20,17 @@ pub(crate) const PERMITS: usize = PROCESS + 1;
 pub(crate) const MAY_GET_IDS: u64 = 1;
 pub(crate) const MAY_WAKE: u64 = 2;
 pub(crate) const MAY_READ: u64 = 4;
+pub(crate) const MAY_READ_EMPTY: u64 = 8;
+pub(crate) const MAY_READ_INPUT: u64 = 16;
+pub(crate) const MAY_STAT_PATHS: u64 = 32;
+pub(crate) const MAY_STAT_DESCRIPTORS: u64 = 64;
 /// The number of empty polls left that the thread may make through a shortcut.
 pub(crate) const POLLS_LEFT: usize = PERMITS + 1;
+/// The first four bytes of the paths that a private machine changes, one prefix per word.
+pub(crate) const PRIVATE_PREFIXES: usize = POLLS_LEFT + 1;
+pub(crate) const PRIVATE_PREFIX_COUNT: usize = 5;
 /// Three words in which a shortcut saves registers.
-pub(super) const SCRATCH: usize = POLLS_LEFT + 1;
+pub(super) const SCRATCH: usize = PRIVATE_PREFIXES + PRIVATE_PREFIX_COUNT;
 /// The capacity of each of the next two lists.
 pub(crate) const MAX_WAITERS: usize = 48;
 /// The futex address of each waiting thread, in order of arrival.

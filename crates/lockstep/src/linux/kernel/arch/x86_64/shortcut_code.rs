@@ -18,15 +18,21 @@ use std::slice;
 use nix::libc;
 
 use super::page_layout::{
-    CALL_SITES, MAY_GET_IDS, MAY_READ, MAY_WAKE, PAGE_ADDRESS, PERMITS, POLLS_LEFT, PROCESS,
-    READS_LEFT, SCRATCH, TURN, WAITER_COUNT, WAITERS, WAKE_COUNT, WAKES,
+    CALL_SITES, MAY_GET_IDS, MAY_READ, MAY_READ_EMPTY, MAY_READ_INPUT, MAY_STAT_DESCRIPTORS,
+    MAY_STAT_PATHS, MAY_WAKE, PAGE_ADDRESS, PERMITS, POLLS_LEFT, PRIVATE_PREFIX_COUNT,
+    PRIVATE_PREFIXES, PROCESS, READS_LEFT, SCRATCH, TURN, WAITER_COUNT, WAITERS, WAKE_COUNT, WAKES,
 };
 
 /// The calls that the code makes itself, and that must not be trapped there.
-pub(crate) const SHORTCUT_CALLS: [libc::c_long; 3] =
-    [libc::SYS_read, libc::SYS_epoll_wait, libc::SYS_epoll_pwait];
+pub(crate) const SHORTCUT_CALLS: [libc::c_long; 5] = [
+    libc::SYS_read,
+    libc::SYS_epoll_wait,
+    libc::SYS_epoll_pwait,
+    libc::SYS_newfstatat,
+    libc::SYS_fstat,
+];
 /// The size of a slot.
-pub(crate) const SLOT_BYTES: usize = 512;
+pub(crate) const SLOT_BYTES: usize = 1024;
 /// How many bytes before a `syscall` are examined.
 pub(crate) const PRELUDE_BYTES: usize = 14;
 
@@ -53,6 +59,10 @@ global_asm!(
     "je 41f",
     "cmp rax, {epoll_pwait}",
     "je 40f",
+    "cmp rax, {newfstatat}",
+    "je 60f",
+    "cmp rax, {fstat}",
+    "je 61f",
     // getpid and gettid.
     "test byte ptr [{permits}], {may_get_ids}",
     "jz 8f",
@@ -88,11 +98,15 @@ global_asm!(
     "jmp 9f",
     "3: xor eax, eax",
     "jmp 9f",
-    // read(file edi, buffer rsi, count rdx): reads if bytes are queued. The random devices don't
-    // support FIONREAD, so they are declined.
+    // read(file edi, buffer rsi, count rdx): reads if bytes are queued, at the end of a regular
+    // file, or if the file is non-blocking. The random devices don't support FIONREAD, so they are declined.
     "30: test byte ptr [{permits}], {may_read}",
     "jz 8f",
-    "mov qword ptr [{scratch}], rsi",
+    "test rdi, rdi",
+    "jnz 2f",
+    "test byte ptr [{permits}], {may_read_input}",
+    "jz 8f",
+    "2: mov qword ptr [{scratch}], rsi",
     "mov qword ptr [{scratch} + 8], rdx",
     "mov edx, {scratch} + 16",
     "mov dword ptr [rdx], 0",
@@ -100,11 +114,62 @@ global_asm!(
     "mov eax, {ioctl}",
     "syscall",
     "cmp dword ptr [rdx], 0",
-    "mov rsi, qword ptr [{scratch}]",
+    "jg 3f",
+    "test eax, eax",
+    "js 2f",
+    "xor esi, esi",
+    "mov edx, {seek_current}",
+    "mov eax, {lseek}",
+    "syscall",
+    "test rax, rax",
+    "jg 3f",
+    "test byte ptr [{permits}], {may_read_empty}",
+    "jz 2f",
+    "mov esi, {get_flags}",
+    "mov eax, {fcntl}",
+    "syscall",
+    "test eax, {non_blocking}",
+    "jnz 3f",
+    // The flags tell the two cases apart: zero declines.
+    "2: xor eax, eax",
+    "3: mov rsi, qword ptr [{scratch}]",
     "mov rdx, qword ptr [{scratch} + 8]",
     "mov eax, {read}",
-    "jle 8f",
+    "jz 8f",
     "syscall",
+    "cmp rax, -{again}",
+    "jne 9f",
+    "cmp qword ptr [{reads_left}], 0",
+    "jne 50f",
+    "mov eax, {read}",
+    "jmp 8f",
+    // newfstatat(directory edi, path rsi, …): asks about an absolute path without a private prefix.
+    // Four bytes of the path are read, so they must be in one page.
+    "60: test byte ptr [{permits}], {may_stat_paths}",
+    "jz 8f",
+    "test rsi, rsi",
+    "jz 8f",
+    "lea ecx, [rsi + 4]",
+    "test ecx, 0xffc",
+    "jz 8f",
+    "mov r11d, dword ptr [rsi]",
+    "test r11b, r11b",
+    "jz 62f",
+    "cmp r11b, '/'",
+    "jne 8f",
+    "cmp r11w, '/' * 0x101",
+    "je 8f",
+    "mov ecx, {prefix_count}",
+    "2: cmp r11d, dword ptr [8 * rcx + {prefixes} - 8]",
+    "je 8f",
+    "loop 2b",
+    "jmp 3f",
+    // With an empty path, it is fstat(file edi, …), unless it asks about the working directory.
+    "62: test edi, edi",
+    "js 8f",
+    "61: test byte ptr [{permits}], {may_stat_descriptors}",
+    "jz 8f",
+    "3: syscall",
     "jmp 9f",
     // epoll_pwait and epoll_wait(…, timeout r10d, mask r8): polls if the call can't block.
     "40: test r8, r8",
@@ -118,12 +183,13 @@ global_asm!(
     "test rax, rax",
     "jg 9f",
     "js 2f",
-    // An empty poll counts as a clock read. Without a granted read, the supervisor polls again.
-    "mov rcx, qword ptr [{reads_left}]",
-    "sub rcx, 1",
-    "jb 2f",
-    "mov qword ptr [{reads_left}], rcx",
+    // Without a granted clock read, the supervisor polls again.
+    "cmp qword ptr [{reads_left}], 0",
+    "je 2f",
     "dec qword ptr [{polls_left}]",
+    // An empty poll or read counts as a clock read.
+    "50: dec qword ptr [{reads_left}]",
+    "mov rcx, qword ptr [{reads_left}]",
     "shl rcx, 4",
     "mov r11, qword ptr [rip + glomers_shortcut_code_end + 8]",
     "mov qword ptr [rcx + {call_sites}], r11",
@@ -149,6 +215,20 @@ global_asm!(
     may_get_ids = const MAY_GET_IDS,
     may_wake = const MAY_WAKE,
     may_read = const MAY_READ,
+    may_read_input = const MAY_READ_INPUT,
+    may_read_empty = const MAY_READ_EMPTY,
+    may_stat_paths = const MAY_STAT_PATHS,
+    may_stat_descriptors = const MAY_STAT_DESCRIPTORS,
+    prefixes = const word(PRIVATE_PREFIXES),
+    prefix_count = const PRIVATE_PREFIX_COUNT,
+    newfstatat = const libc::SYS_newfstatat,
+    fstat = const libc::SYS_fstat,
+    lseek = const libc::SYS_lseek,
+    seek_current = const libc::SEEK_CUR,
+    again = const libc::EAGAIN,
+    non_blocking = const libc::O_NONBLOCK,
+    get_flags = const libc::F_GETFL,
+    fcntl = const libc::SYS_fcntl,
     wake = const libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG,
     fionread = const libc::FIONREAD,
     futex = const libc::SYS_futex,
@@ -173,8 +253,8 @@ fn code() -> &'static [u8] {
     unsafe { slice::from_raw_parts(start, (&raw const END).addr() - start.addr()) }
 }
 
-/// The instructions that lead up to a `syscall`. The first is long enough to hold a jump. The
-/// others stay intact, in case the program jumps to them.
+/// The instructions that lead up to a `syscall`. A jump replaces the first, or the first two of a
+/// function without branches. The others stay intact, in case the program jumps to them.
 #[derive(Debug)]
 pub(crate) struct Prelude<'a> {
     bytes: &'a [u8],
@@ -196,6 +276,10 @@ impl<'a> Prelude<'a> {
             [.., 0xb8, low, high, 0, 0] if is_number(low, high) => (5, false),
             // mov eax, NUMBER; mov edi, [rsp + ?]
             [.., 0xb8, low, high, 0, 0, 0x8b, 0x7c, 0x24, _] if is_number(low, high) => (9, false),
+            // Go's `Syscall6`: mov r10, rsi; mov rdx, rdi; mov rsi, rcx; mov rdi, rbx
+            [.., 0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf] => {
+                (12, false)
+            }
             // The C library's `syscall`: mov r9, [rsp + 8]
             [.., 0x4c, 0x8b, 0x4c, 0x24, 8] => (5, false),
             // `read` with threads: mov rsi, [rsp + ?]; mov r8d, eax; mov edi, [rsp + ?];
