@@ -1,12 +1,14 @@
 //! Regression tests: a folder of replays of failed runs, which pass once the bug is fixed.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{fs, io};
 
-use glomers_check::Validity;
+use glomers_check::{Operation, Validity};
+use glomers_protocol::ErrorCode;
 use glomers_world::Latency;
 
-use crate::executor::{ExecuteError, Executor, Job};
+use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
@@ -17,6 +19,10 @@ use crate::verdict::{Conclusion, recovery};
 pub const FOLDER: &str = "regressions";
 /// The file extension of replays. Other files in the folder are ignored.
 const EXTENSION: &str = "txt";
+/// A run of this length and rate leaves time for an election, and gives the leader operations of
+/// every kind.
+const CONTROL_TIME: Duration = Duration::from_secs(20);
+const CONTROL_HZ_PER_NODE: f64 = 5.0;
 
 /// A regression test.
 #[derive(Debug, Clone)]
@@ -41,42 +47,74 @@ pub struct RegressionResult {
 impl Regression {
     /// Runs the test.
     ///
-    /// A shrunk run has few operations, and correct nodes may fail all of them because of its
-    /// faults. Such a run is replayed without faults or delays, and passes only if the nodes then
-    /// serve its operations. Nodes that never reply therefore can't pass.
+    /// A shrunk run has few operations, and correct nodes may fail all of them: because of its
+    /// faults, or because they now reach a follower that refuses them. Such a run passes only if
+    /// the nodes serve operations without faults or delays. Nodes that never reply, or that refuse
+    /// everything, therefore can't pass.
     ///
     /// # Errors
     /// As [`Executor::run`].
     pub fn run(&self, executor: &Executor<'_>) -> Result<RegressionResult, ExecuteError> {
         let plan = self.replay.checked();
-        let run = executor.run(Job::new(plan))?.conclusion;
+        let finished = executor.run(Job::new(plan).with_history())?;
+        let (is_turned_away, run) = (is_turned_away(&finished), finished.conclusion);
         let result = |validity, sentence| Ok(RegressionResult { validity, sentence });
-        if fails(&run) {
-            return result(Validity::Invalid, run.sentence);
-        }
         if passes(&run) {
             return result(Validity::Valid, run.sentence);
         }
+        let validity = if fails(&run) { Validity::Invalid } else { Validity::Unknown };
         // These failures come after the faults, which therefore don't excuse them.
         let is_unrecovered = lacks_final_reads(&run)
             || run.all_findings().any(|finding| finding.kind.as_deref() == Some(recovery::KIND));
-        if !plan.has_faults() || !is_inconclusive(&run) || is_unrecovered {
-            return result(Validity::Unknown, run.sentence);
+        let is_starved = plan.has_faults() && is_inconclusive(&run) && !run.is_aborted;
+        if is_unrecovered || !(is_starved || is_turned_away) {
+            return result(validity, run.sentence);
         }
-        let control = Plan {
+        let control = self.run_without_faults(executor)?;
+        match validity {
+            _ if passes(&control) => result(Validity::Valid, run.sentence),
+            Validity::Invalid => result(validity, run.sentence),
+            _ => result(validity, format!("Even without faults: {}", control.sentence)),
+        }
+    }
+
+    /// Replays the operations without faults. If they only reach followers, runs the workload's own
+    /// operations on all nodes instead.
+    fn run_without_faults(&self, executor: &Executor<'_>) -> Result<Conclusion, ExecuteError> {
+        let run = |plan| executor.run(Job::new(&CheckedPlan::new(plan)?).with_history());
+        let calm = Plan {
             nemesis_script: None,
             delays: None,
             latency: Latency::NONE,
             ..self.replay.plan().clone()
         };
-        let control = executor.run(Job::new(&CheckedPlan::new(control)?))?.conclusion;
-        match passes(&control) {
-            true => result(Validity::Valid, run.sentence),
-            false => {
-                result(Validity::Unknown, format!("Even without faults: {}", control.sentence))
-            }
+        let finished = run(calm.clone())?;
+        if !is_turned_away(&finished) {
+            return Ok(finished.conclusion);
         }
+        let count = calm.nodes.len();
+        let on_all_nodes = Plan {
+            operations: None,
+            concurrency: 2 * count,
+            rate_hz: CONTROL_HZ_PER_NODE * count as f64,
+            time_limit: CONTROL_TIME,
+            ..calm
+        };
+        Ok(run(on_all_nodes)?.conclusion)
     }
+}
+
+/// Whether nothing is wrong with a run, except that nodes refused operations as temporarily
+/// unavailable.
+fn is_turned_away(Finished { conclusion, history, .. }: &Finished) -> bool {
+    let is_unavailable = |operation: &&Operation| {
+        operation.error_name() == ErrorCode::TEMPORARILY_UNAVAILABLE.name()
+    };
+    let (unavailable, counts) = (history.iter().filter(is_unavailable).count(), conclusion.counts);
+    unavailable > 0
+        && counts.ok + counts.refused + unavailable as u64 == counts.invoked
+        && !conclusion.is_aborted
+        && conclusion.failure.as_ref().is_none_or(|failure| failure.signs() == ["stats"])
 }
 
 /// Why the regressions in a folder can't be loaded.

@@ -4,7 +4,7 @@ use std::future::pending;
 use std::path::PathBuf;
 
 use glomers_check::{Mode, Validity};
-use glomers_node::{Node, Router, RpcError, messages};
+use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
 use glomers_workbench::executor::Executor;
 use glomers_workbench::plan::{Plan, numbered_nodes};
 use glomers_workbench::regressions::Regression;
@@ -22,6 +22,8 @@ enum Behavior {
     Silent,
     /// Correct, but unavailable while it is cut off from its peer.
     NeedsQuorum,
+    /// Refuses requests as temporarily unavailable, unless it is this node.
+    Leader(&'static str),
 }
 
 async fn echo(state: &(Node, Behavior), Echo { echo }: Echo) -> Result<EchoOk, RpcError> {
@@ -30,6 +32,10 @@ async fn echo(state: &(Node, Behavior), Echo { echo }: Echo) -> Result<EchoOk, R
         (_, Behavior::Wrong) => return Ok(EchoOk { echo: String::new() }),
         (_, Behavior::Silent) => pending::<()>().await,
         (node, Behavior::NeedsQuorum) => _ = node.rpc("n1", Ping {}).await?,
+        (node, Behavior::Leader(leader)) if node.id().as_str() == *leader => {}
+        (_, Behavior::Leader(_)) => {
+            return Err(RpcError::new(ErrorCode::TEMPORARILY_UNAVAILABLE, "not the leader"));
+        }
     }
     Ok(EchoOk { echo })
 }
@@ -56,6 +62,16 @@ fn only_nodes_that_serve_requests_pass() {
     let with_fault = format!("at 0s for 9s cut n0 from n1\n{operation}");
     assert_eq!(all.map(|nodes| result(&with_fault, nodes)), [Valid, Invalid, Unknown, Valid]);
     assert_eq!(all.map(|nodes| result(operation, nodes)), [Valid, Invalid, Invalid, Valid]);
+}
+
+#[test]
+fn a_follower_may_refuse_the_operations_if_another_node_serves_them() {
+    let operation = "at 1s client 0 echo \"a\"\n";
+    let with_fault = format!("at 0s for 9s cut n0 from n1\n{operation}");
+    for lines in [operation, &with_fault] {
+        assert_eq!(result(lines, Behavior::Leader("n1")), Validity::Valid);
+        assert_ne!(result(lines, Behavior::Leader("no node")), Validity::Valid);
+    }
 }
 
 #[test]
