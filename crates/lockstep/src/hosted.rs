@@ -192,6 +192,10 @@ impl Tree {
         false
     }
 
+    pub(crate) fn file_creations(&self) -> Option<u64> {
+        None
+    }
+
     pub(crate) fn may_have_written(&self) -> bool {
         self.may_have_written
     }

@@ -120,6 +120,12 @@ impl Process {
         self.tree.may_have_written()
     }
 
+    /// The number of the program's calls that may have created a file, or opened one for writing.
+    /// `None` where that can't be known.
+    pub fn file_creations(&self) -> Option<u64> {
+        self.tree.file_creations()
+    }
+
     /// Whether the program has called `fsync` or `fdatasync` on a file of its own.
     pub fn has_synced(&self) -> bool {
         self.tree.has_synced

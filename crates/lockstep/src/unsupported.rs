@@ -70,6 +70,10 @@ impl Tree {
         match self.never {}
     }
 
+    pub(crate) fn file_creations(&self) -> Option<u64> {
+        match self.never {}
+    }
+
     pub(crate) fn is_stdout_closed(&self) -> bool {
         match self.never {}
     }

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
-use std::{env, io};
+use std::{env, io, mem};
 
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Output, Process, Program, StartError, StepError};
@@ -51,6 +51,8 @@ const HANDLED_AFTER: Duration = Duration::from_millis(10);
 struct Lockstep {
     process: Process,
     assertions: AssertionFile,
+    /// The process's count when the assertion file was last looked for.
+    file_creations: Option<u64>,
     /// What its files lose when it is killed.
     kill_loss: CrashLoss,
     started_at: Time,
@@ -198,6 +200,7 @@ pub(crate) fn start_in_lockstep(
     Ok(Box::new(Lockstep {
         process,
         assertions,
+        file_creations: None,
         kill_loss,
         started_at: starts_at,
         start_ns,
@@ -238,13 +241,13 @@ impl Lockstep {
 impl SteppedProgram for Lockstep {
     fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
         self.output.clear();
-        std::mem::swap(&mut self.output.stdout, stdout);
+        mem::swap(&mut self.output.stdout, stdout);
         let result = self.process.step(
             self.start_ns + now.since(self.started_at).as_nanos() as u64,
             input,
             &mut self.output,
         );
-        std::mem::swap(&mut self.output.stdout, stdout);
+        mem::swap(&mut self.output.stdout, stdout);
         let has_messages = self.stdout == Stdout::Messages;
         if !has_messages {
             self.output.stderr.splice(..0, stdout.drain(..));
@@ -281,7 +284,13 @@ impl SteppedProgram for Lockstep {
     }
 
     fn take_reports(&mut self) -> Vec<Report> {
-        if self.process.may_have_written() { self.assertions.read_new() } else { Vec::new() }
+        let creations = self.process.file_creations();
+        let is_unchanged =
+            creations.is_some() && creations == mem::replace(&mut self.file_creations, creations);
+        if !self.process.may_have_written() || (is_unchanged && !self.assertions.exists()) {
+            return Vec::new();
+        }
+        self.assertions.read_new()
     }
 
     fn has_network_news(&self) -> Option<bool> {

@@ -78,7 +78,6 @@ impl AssertionFile {
     }
 
     /// Whether the program has created the file.
-    #[cfg(unix)]
     pub(crate) fn exists(&self) -> bool {
         self.file.is_some()
     }

@@ -193,7 +193,11 @@ impl Tree {
 
     /// Writes are not trapped, but a private machine sees every call that takes a path.
     pub(crate) fn may_have_written(&self) -> bool {
-        self.machine.as_ref().is_none_or(|machine| machine.may_be_modified)
+        self.file_creations() != Some(0)
+    }
+
+    pub(crate) fn file_creations(&self) -> Option<u64> {
+        self.machine.as_ref().map(|machine| machine.modifications)
     }
 
     /// Whether the program, which is idle, would run if it were stepped now.

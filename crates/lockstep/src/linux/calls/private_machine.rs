@@ -43,7 +43,8 @@ impl Tree {
         };
         if registers.may_modify_files(call) {
             let machine = self.private_machine();
-            (machine.may_be_modified, machine.may_have_own_descriptors) = (true, true);
+            machine.modifications += 1;
+            machine.may_have_own_descriptors = true;
         }
         let (tid, original) = (self.thread(id).tid, Saved::of(registers));
         let mut changed =

@@ -22,8 +22,8 @@ use crate::machine::Machine;
 pub(crate) struct PrivateMachine {
     pub(crate) paths: Paths,
     pub(crate) objects: Objects,
-    /// Whether the program has opened a file for writing, or changed one by its path.
-    pub(crate) may_be_modified: bool,
+    /// How often the program has opened a file for writing, or changed one by its path.
+    pub(crate) modifications: u64,
     /// Whether the program may have opened one of its own files, whose times are virtual.
     pub(crate) may_have_own_descriptors: bool,
     scratch: PathBuf,
@@ -48,7 +48,7 @@ impl PrivateMachine {
         Ok(PrivateMachine {
             paths,
             objects: Objects::default(),
-            may_be_modified: false,
+            modifications: 0,
             may_have_own_descriptors: false,
             scratch,
         })

@@ -46,7 +46,8 @@ pub(super) fn update_copy(path: &Path, copy: &Path) -> io::Result<Undo> {
     let metadata = source.metadata()?;
     let mut undo = Undo { length: target.metadata()?.len(), blocks: Vec::new() };
     let longest = metadata.len().max(undo.length);
-    let (mut new, mut old) = (ZEROS.to_vec(), ZEROS.to_vec());
+    let mut buffers = vec![0; 2 * CHUNK_BYTES.min(longest) as usize];
+    let (new, old) = buffers.split_at_mut(CHUNK_BYTES.min(longest) as usize);
     let mut zero_chunks: Vec<Range<u64>> = Vec::new();
     let mut offset = 0;
     while let Some(data) = next_data(&source, &target, offset)? {
