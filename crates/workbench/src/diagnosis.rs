@@ -7,8 +7,9 @@
 //! - `recording`: the journal in memory, with requests, replies and operations linked.
 //! - `question`: what a finding is about; `case`: its values and operations in the recording.
 //! - `carried`: a literal search for a value in a message.
-//! - Three analyses: `reach` (which nodes could have learned of an event), `flow` (which messages
-//!   carried which `values`), and `store` (the contents of the key-value services).
+//! - Four analyses: `reach` (which nodes could have learned of an event), `flow` (which messages
+//!   carried which `values`), `store` (the contents of the key-value services), and `takeovers`
+//!   (when the leader changed).
 //! - `detectors`: one function per known mistake. Each returns `evidence`, or nothing.
 //! - `story`: each `step` of a case; `log_lines`: steps from the logs of servers; `wording`:
 //!   shared phrases.
@@ -28,6 +29,7 @@ mod recording;
 mod step;
 mod store;
 mod story;
+mod takeovers;
 pub mod trail;
 mod values;
 mod wording;

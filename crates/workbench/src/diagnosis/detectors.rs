@@ -7,6 +7,7 @@
 mod counters;
 mod crashes;
 mod delivery;
+mod elections;
 mod handlers;
 mod latency;
 mod missed_writes;
@@ -54,6 +55,7 @@ const DETECTORS: &[&[Detector]] = &[
     &[delivery::forwarded_twice, delivery::received_twice, counters::counted_twice],
     &[counters::merged_by_maximum],
     &[delivery::reordered],
+    &[elections::change_of_leader],
     &[
         missed_writes::lost_in_crash,
         missed_writes::forgotten,

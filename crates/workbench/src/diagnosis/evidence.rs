@@ -99,6 +99,12 @@ pub enum EvidenceKind {
     Truncated,
     /// Servers crashed or were paused, their connections were held, or their machines had faults.
     Disruption,
+    /// A node began to lead on a reply that was older than its request.
+    LateReply,
+    /// Two nodes began to lead on equal replies from one peer.
+    SameReplyTwice,
+    /// When the last two leaders began to lead, and on which replies.
+    Takeovers,
 }
 
 /// A statement about the nodes' messages on which a trail relies. Periods are ranges of sequence

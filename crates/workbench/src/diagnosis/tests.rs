@@ -1,6 +1,7 @@
 //! Diagnoses of hand-written journals. `tests/trails` has those of simulated nodes.
 
 mod counters;
+mod elections;
 mod replies;
 mod servers;
 mod services;

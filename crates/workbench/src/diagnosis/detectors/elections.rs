@@ -1,0 +1,122 @@
+//! How the leader changed before a failure. The sentences state only what was sent, and when.
+
+use glomers_check::{Text, text};
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use serde_json::Value as Json;
+
+use crate::diagnosis::case::Case;
+use crate::diagnosis::evidence::{Evidence, EvidenceKind};
+use crate::diagnosis::recording::{Incident, Recording};
+use crate::diagnosis::step::Step;
+use crate::diagnosis::takeovers::{self, REACTION, Takeover};
+use crate::diagnosis::wording::{crashed, kind, name, seconds};
+
+/// Only this many of the last takeovers may be the cause of a failure.
+const RECENT: usize = 3;
+
+/// A node took over on a reply that it should not have counted, or else the last two takeovers.
+pub(super) fn change_of_leader(case: &Case<'_>) -> Option<Evidence> {
+    let (run, end) = (case.run, failure_time(case)?);
+    let mut takeovers = takeovers::find(run);
+    takeovers.retain(|takeover| takeover.round.sent.time <= end);
+    let suspicious = (0..takeovers.len()).rev().find_map(|index| {
+        let (earlier, takeover) = (&takeovers[..index], takeovers[index]);
+        let evidence = late_reply(run, takeover).or_else(|| same_reply(run, earlier, takeover))?;
+        Some(evidence.only_if(index + RECENT >= takeovers.len()))
+    });
+    suspicious.or_else(|| {
+        let last = *takeovers.last()?;
+        let previous = *takeovers.iter().rfind(|other| other.node() != last.node())?;
+        let sentence = text!("{} {}", previous.describe(), last.describe());
+        let steps = run.show(&[previous.campaign, previous.reply, last.campaign, last.reply]);
+        Some(Evidence::fact(EvidenceKind::Takeovers, sentence).steps(steps))
+    })
+}
+
+/// When the failure showed, if it is of a kind that two leaders could cause.
+fn failure_time(case: &Case<'_>) -> Option<Time> {
+    if let Some(sentence) = &case.question.assertion {
+        let mut incidents = case.run.incidents.iter();
+        return Some(incidents.find(|it| it.event.text() == Some(sentence))?.at.time + REACTION);
+    }
+    let request = case.last_request().filter(|_| case.question.kind.is_some())?;
+    let is_ordered = case.question.is_about_register() || request.kind() == Some("txn");
+    let reply = case.run.reply_to(request)?;
+    (is_ordered && !case.question.is_about_liveness()).then_some(reply.sent.time)
+}
+
+/// The reply was sent before the campaign that it seems to have won.
+fn late_reply(run: &Recording, takeover: Takeover<'_>) -> Option<Evidence> {
+    let Takeover { campaign, reply, round, .. } = takeover;
+    if reply.sent > campaign.sent || !takeover.is_prompt {
+        return None;
+    }
+    let sentence = text!(
+        "{} began to send `{}` right after a `{}` from {}. That reply is older than {}'s latest \
+         `{}`, so it answers an earlier round.",
+        name(takeover.node()),
+        kind(round),
+        kind(reply),
+        name(&reply.src),
+        name(takeover.node()),
+        kind(campaign)
+    );
+    let evidence = Evidence::cause(EvidenceKind::LateReply, sentence)
+        .hint("count a vote only if it belongs to the current term or ballot.");
+    Some(evidence.steps(run.show(&[reply, campaign])).steps(vec![takeover.step()]))
+}
+
+/// Two nodes took over on equal replies from one peer. A number in them is most likely the term.
+fn same_reply(run: &Recording, earlier: &[Takeover<'_>], last: Takeover<'_>) -> Option<Evidence> {
+    let (voter, payload) = (&last.reply.src, last.reply.payload());
+    if !last.is_prompt || !payload.values().any(Json::is_number) {
+        return None;
+    }
+    let first = *earlier.iter().rfind(|first| {
+        first.node() != last.node()
+            && first.is_prompt
+            && (&first.reply.src, first.reply.kind()) == (voter, last.reply.kind())
+            && first.reply.payload() == payload
+    })?;
+    let crash = run.crash(voter, first.reply.sequence()..last.reply.sequence());
+    let sentence = text!(
+        "{} sent the same `{}` to {} and {}{}. Each of them began to send `{}` right after it.",
+        name(voter),
+        kind(last.reply),
+        name(first.node()),
+        name(last.node()),
+        crash.map(|crash| format!(", and {} in between", crashed(crash))).unwrap_or_default(),
+        kind(last.round)
+    );
+    let hint = match crash {
+        Some(_) => "sync a vote to disk before you send it, and load it after a restart.",
+        None => "a node may vote for only one candidate in each term.",
+    };
+    let mut steps = run.show(&[first.reply, last.reply]);
+    steps.extend(crash.map(Incident::step).into_iter().chain([first.step(), last.step()]));
+    Some(Evidence::cause(EvidenceKind::SameReplyTwice, sentence).hint(hint).steps(steps))
+}
+
+impl Takeover<'_> {
+    fn node(&self) -> &NodeId {
+        &self.round.src
+    }
+
+    fn describe(&self) -> Text {
+        text!(
+            "{} began to send `{}` at {}, after its `{}` and a `{}` from {}.",
+            name(self.node()),
+            kind(self.round),
+            seconds(self.round.sent.time),
+            kind(self.campaign),
+            kind(self.reply),
+            name(&self.reply.src)
+        )
+    }
+
+    fn step(&self) -> Step {
+        let text = text!("{} begins to send `{}`", name(self.node()), kind(self.round));
+        Step::event(self.round.sent, Some(self.node()), text)
+    }
+}

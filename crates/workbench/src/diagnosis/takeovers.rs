@@ -1,0 +1,149 @@
+//! Finds the changes of the leader, in a protocol that is not known.
+//!
+//! - A *round* is a request that a node sends to several peers at once.
+//! - A *campaign* is a round of the type with which the nodes begin, such as `request_vote`.
+//! - A *takeover* is a node's first other round after a campaign, such as `append_entries`.
+//!
+//! These are guesses, so they only select the messages that a report describes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use super::recording::{Recording, Transfer};
+use crate::trace::Position;
+
+/// Messages that are this close together count as simultaneous.
+const INSTANT: Duration = Duration::from_millis(2);
+/// How long a node may take to act on a message. It may have to sync a file first.
+pub(super) const REACTION: Duration = Duration::from_millis(25);
+
+/// A node begins to lead. Each round is represented by its first message.
+#[derive(Clone, Copy)]
+pub(super) struct Takeover<'a> {
+    pub(super) campaign: &'a Transfer,
+    /// The reply that seems to have decided the campaign. It is older than the campaign only if
+    /// the newer replies make no majority.
+    pub(super) reply: &'a Transfer,
+    pub(super) round: &'a Transfer,
+    /// Whether the round directly followed the reply.
+    pub(super) is_prompt: bool,
+}
+
+/// The messages that each host received, in the order of their arrival.
+struct Inboxes<'a>(BTreeMap<&'a NodeId, Vec<(Position, &'a Transfer)>>);
+
+impl<'a> Inboxes<'a> {
+    fn new(run: &'a Recording) -> Self {
+        let mut inboxes: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for sent in &run.transfers {
+            inboxes.entry(&sent.dest).or_default().extend(sent.arrival().map(|at| (at, sent)));
+        }
+        inboxes.values_mut().for_each(|inbox| inbox.sort_by_key(|(at, _)| *at));
+        Self(inboxes)
+    }
+
+    /// What the sender of a message had received before it sent that, the latest first.
+    fn before(&self, sent: &Transfer) -> impl Iterator<Item = (Position, &'a Transfer)> {
+        let inbox = self.0.get(&sent.src).map_or(&[][..], Vec::as_slice);
+        inbox[..inbox.partition_point(|(at, _)| *at < sent.sent)].iter().rev().copied()
+    }
+
+    /// Likewise, but only what it may be reacting to.
+    fn just_before(&self, sent: &Transfer, limit: Duration) -> impl Iterator<Item = &'a Transfer> {
+        let time = sent.sent.time;
+        self.before(sent).take_while(move |(at, _)| time.since(at.time) <= limit).map(|(_, it)| it)
+    }
+}
+
+/// The rounds of a run, in order.
+fn find_rounds<'a>(run: &'a Recording, inboxes: &Inboxes<'a>) -> Vec<&'a Transfer> {
+    // Each node's last message that may begin a round, and whether it has.
+    let mut last: BTreeMap<&NodeId, (&Transfer, bool)> = BTreeMap::new();
+    let mut rounds: Vec<[&Transfer; 2]> = Vec::new();
+    let is_request = |sent: &&Transfer| sent.is_between_nodes() && sent.in_reply_to().is_none();
+    for sent in run.transfers.iter().filter(is_request) {
+        let continues = |first: &Transfer| {
+            first.kind() == sent.kind()
+                && first.dest != sent.dest
+                && sent.sent.time.since(first.sent.time) <= INSTANT
+        };
+        match last.get_mut(&sent.src).filter(|(first, _)| continues(first)) {
+            Some((_, true)) => {}
+            Some((first, is_round)) => {
+                *is_round = true;
+                rounds.push([first, sent]);
+            }
+            None => _ = last.insert(&sent.src, (sent, false)),
+        }
+    }
+    // Replies without `in_reply_to` look like a round if two peers have asked at once.
+    let mut counts: BTreeMap<Option<&str>, usize> = BTreeMap::new();
+    rounds.iter().for_each(|[first, _]| *counts.entry(first.kind()).or_default() += 1);
+    let is_reply = |sent: &Transfer| {
+        let request = inboxes.just_before(sent, REACTION).find(|it| it.src == sent.dest);
+        request.is_some_and(|request| counts.get(&request.kind()) > counts.get(&sent.kind()))
+    };
+    rounds.retain(|messages| !messages.iter().all(|sent| is_reply(sent)));
+    rounds.into_iter().map(|[first, _]| first).collect()
+}
+
+/// The types of campaigns. `None` if the nodes do not seem to elect a leader.
+fn campaign_types<'a>(
+    rounds: &[&'a Transfer],
+    inboxes: &Inboxes<'_>,
+) -> Option<BTreeSet<Option<&'a str>>> {
+    let firsts: BTreeMap<_, _> = rounds.iter().rev().map(|it| (&it.src, it.kind())).collect();
+    let count = |kind: &&Option<&str>| firsts.values().filter(|other| other == kind).count();
+    let opening = *firsts.values().max_by_key(count)?;
+    let openings = rounds.iter().filter(|round| round.kind() == opening);
+    let serves_client = |round: &&&Transfer| {
+        let last = inboxes.just_before(round, INSTANT).next();
+        last.is_some_and(|last| last.src.is_client() && last.kind() != Some("init"))
+    };
+    if 2 * openings.clone().filter(serves_client).count() > openings.count() {
+        return None;
+    }
+    // A vote that follows a pre-vote is still a campaign.
+    let is_vote = |kind: &Option<&str>| kind.is_some_and(|it| it.to_lowercase().contains("vote"));
+    Some(rounds.iter().map(|round| round.kind()).filter(is_vote).chain([opening]).collect())
+}
+
+/// The takeovers of a run, in order.
+pub(super) fn find(run: &Recording) -> Vec<Takeover<'_>> {
+    let inboxes = Inboxes::new(run);
+    let rounds = find_rounds(run, &inboxes);
+    let Some(campaign_types) = campaign_types(&rounds, &inboxes) else { return Vec::new() };
+    let round_types: BTreeSet<_> = rounds.iter().map(|round| round.kind()).collect();
+    let may_be_vote = |sent: &&Transfer| {
+        sent.is_between_nodes()
+            && !sent.is_error()
+            && !round_types.contains(&sent.kind())
+            && !sent.payload().values().any(|value| *value == false)
+    };
+    let mut campaigns: BTreeMap<&NodeId, &Transfer> = BTreeMap::new();
+    let mut takeovers = Vec::new();
+    for round in rounds {
+        if campaign_types.contains(&round.kind()) {
+            // A campaign that repeats the last one is only a retry.
+            let last = campaigns.entry(&round.src).or_insert(round);
+            if (last.kind(), last.payload()) != (round.kind(), round.payload()) {
+                *last = round;
+            }
+        } else if let Some(campaign) = campaigns.remove(&round.src) {
+            let since_campaign = inboxes.before(round).take_while(|(at, _)| *at > campaign.sent);
+            let votes = since_campaign.map(|(_, sent)| sent).filter(may_be_vote);
+            let timely: Vec<&Transfer> = votes.filter(|vote| vote.sent > campaign.sent).collect();
+            let voters: BTreeSet<&NodeId> = timely.iter().map(|vote| &vote.src).collect();
+            let has_majority = 2 * (voters.len() + 1) > run.nodes.len();
+            let recent: Vec<&Transfer> = inboxes.just_before(round, REACTION).collect();
+            let is_late = |vote: &&Transfer| vote.sent < campaign.sent && !has_majority;
+            let late = recent.iter().copied().filter(may_be_vote).find(is_late);
+            let Some(reply) = late.or(timely.first().copied()) else { continue };
+            let is_prompt = recent.iter().any(|sent| sent.index == reply.index);
+            takeovers.push(Takeover { campaign, reply, round, is_prompt });
+        }
+    }
+    takeovers
+}
