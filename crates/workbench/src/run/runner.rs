@@ -1,12 +1,13 @@
 //! One run, from the first node's start to the last operation. [`Runner`] has a function for each
-//! of its phases, in their order.
+//! of its phases, in their order. Those before the first operation are in `startup`.
 //!
 //! Real and virtual time differ only in the hosts of the nodes.
+
+mod startup;
 
 use std::borrow::Cow;
 use std::mem;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::Time;
@@ -15,14 +16,12 @@ use glomers_world::{ClockKind, DeliveryOrder, ExitReport, ViolationKind, World};
 
 use super::cancel::Cancel;
 use super::clients::Clients;
-use super::cluster::{Cluster, Hosting, INIT_TIMEOUT};
+use super::cluster::{Cluster, Hosting};
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis, Step};
 use super::preparation::why_not_ready;
-use super::servers::Progress;
-use super::servers::exit::Exit;
 use super::{CheckedPlan, operation_record};
 use crate::plan::Plan;
 use crate::workloads::Workload;
@@ -194,44 +193,6 @@ impl<'a> Runner<'a> {
         self.finish()
     }
 
-    /// Starts every node, and waits until each has answered init.
-    fn start_nodes(&mut self) -> Result<(), Stop> {
-        self.world.add_services();
-        self.world.set_machine_model(self.plan.machine_model());
-        self.cluster.configure(&self.plan, &mut self.world)?;
-        for (index, node) in self.plan.nodes.iter().enumerate() {
-            self.observer.event(&Event::Launching { node });
-            self.cluster.launch(&mut self.world, index)?;
-        }
-        self.await_servers()?;
-        self.cluster.launch_clients(&mut self.world)?;
-        for index in 0..self.plan.nodes.len() {
-            self.cluster.send_init(&mut self.world, index);
-        }
-        self.await_answers()
-    }
-
-    /// Sends every node the workload's setup, if it has one. Then the first operation may start.
-    fn set_up_nodes(&mut self) -> Result<(), Stop> {
-        if self.cluster.set_up(&mut self.world) {
-            self.await_answers()?;
-        }
-        self.origin = self.world.now();
-        self.world.set_origin(self.origin);
-        if let Some(order) = self.order.take() {
-            self.world.set_delivery_order(order);
-        }
-        let just_after = Duration::from_nanos(1);
-        self.reseeding = self
-            .plan
-            .fresh_chance
-            .map(|chance| (self.origin + chance.after + just_after, chance.seed));
-        self.observer.event(&Event::Ready { after: self.origin });
-        self.clients.open(&mut self.cluster, &mut self.world);
-        self.nemesis = Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind());
-        Ok(())
-    }
-
     /// Runs the generator's operations and the nemesis until the generator is done.
     fn operate(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
         loop {
@@ -300,61 +261,6 @@ impl<'a> Runner<'a> {
             Box::new(Idle)
         };
         TimeLimit::new(self.plan.time_limit, spread)
-    }
-
-    /// Waits until the servers of a cluster file are ready.
-    fn await_servers(&mut self) -> Result<(), Stop> {
-        let Some(servers) = self.cluster.real_servers() else { return Ok(()) };
-        let mut readiness = servers.readiness(self.world.now());
-        loop {
-            if let Some(ending) = self.early_ending().or_else(|| self.exit_at_start()) {
-                return Err(Stop::Early(ending));
-            }
-            match readiness.check(self.world.now()) {
-                Progress::Ready => return Ok(()),
-                Progress::Waiting(until) => self.turn(until)?,
-                Progress::TimedOut { node, reason } => {
-                    return Err(Stop::Early(Ending::NotStarted { node, reason }));
-                }
-            }
-            self.observer.turn(&self.world, Time::ZERO);
-        }
-    }
-
-    /// The ending, if a host has exited before the first operation.
-    fn exit_at_start(&self) -> Option<Ending> {
-        let exit = self.exits.first()?;
-        let reason = match self.plan.cluster {
-            Some(_) => Exit::of(exit).with_hint(),
-            None => exit.to_string(),
-        };
-        Some(Ending::NotStarted { node: exit.node.clone(), reason })
-    }
-
-    /// Waits until every node has replied to init or to the setup request.
-    fn await_answers(&mut self) -> Result<(), Stop> {
-        let not_started = |node, reason| Stop::Early(Ending::NotStarted { node, reason });
-        let mut ready = 0;
-        loop {
-            if let Some(ending) = self.early_ending() {
-                return Err(Stop::Early(ending));
-            }
-            while let Some((node, preparation)) = self.cluster.preparation(&mut self.world) {
-                match why_not_ready(&node, &preparation, &self.cluster, &mut self.world) {
-                    Some(reason) => return Err(not_started(node, reason)),
-                    None => ready += 1,
-                }
-            }
-            if let Some(ending) = self.exit_at_start() {
-                return Err(Stop::Early(ending));
-            }
-            if ready == self.plan.nodes.len() {
-                return Ok(());
-            }
-            self.observer.turn(&self.world, Time::ZERO);
-            // Every request has its own, shorter timeout.
-            self.turn(self.world.now() + 2 * INIT_TIMEOUT)?;
-        }
     }
 
     /// Processes the results of the last turn, unless the run must end early.

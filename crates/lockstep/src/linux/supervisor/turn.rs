@@ -1,16 +1,20 @@
 //! One turn: a thread runs until it waits, yields or ends.
+//!
+//! - `returns`: what happens when a call that the kernel executed returns;
+//! - `signals`: the program's signals, and the watchdog's nudges.
+
+mod returns;
+mod signals;
 
 use nix::libc;
 
-use super::thread::{Action, After, KeptDeadline, Resume, Saved, State, Wait, Wake, Written};
+use super::thread::{Action, Resume, State, Wake};
 use super::tree::Tree;
 use crate::error::StepError;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::call::Call;
-use crate::linux::kernel::memory::write_timespec;
-use crate::linux::kernel::sys::{Gone, SignalInfo, Status, Tid, Until};
+use crate::linux::kernel::sys::{Gone, Status, Until};
 use crate::linux::kernel::{CallError, Id, arch, sys, watchdog};
-use crate::outcome::Notice;
 
 /// The kernel's internal results of a call that a signal interrupted: ERESTARTSYS, ERESTARTNOINTR,
 /// ERESTARTNOHAND, ERESTART_RESTARTBLOCK.
@@ -218,259 +222,6 @@ impl Tree {
         Ok(Flow::Runs(id))
     }
 
-    fn on_call_boundary(&mut self, id: Id) -> Result<Flow, Gone> {
-        let tid = self.thread(id).tid;
-        let Some(after) = self.thread_mut(id).after.take() else {
-            sys::resume(tid, Until::Trap, 0)?;
-            return Ok(Flow::Runs(id));
-        };
-        if let After::MakeAgain { is_waiting, written } = after {
-            let thread = self.thread_mut(id);
-            thread.after = written.map(After::Written);
-            if is_waiting {
-                thread.state = State::InKernel { call_number: Registers::of(tid)?.call_number() };
-                self.wake_monitor_if_needed(id);
-            }
-            sys::resume(tid, Until::CallBoundary, 0)?;
-            return Ok(if is_waiting { Flow::Stopped } else { Flow::Runs(id) });
-        }
-        let mut registers = Registers::of(tid)?;
-        if let After::Written(_) = after
-            && is_cut_short(&registers)
-        {
-            // The signal that interrupted it is reported next.
-            self.thread_mut(id).after = Some(after);
-            sys::resume(tid, Until::Trap, 0)?;
-            return Ok(Flow::Runs(id));
-        }
-        let wait = self.finish_call(id, after, &mut registers);
-        self.finish_machine_call(id, &mut registers);
-        registers.store(tid)?;
-        if let Some((wait, deadline_ns)) = wait {
-            self.park(id, wait, deadline_ns, None);
-            return Ok(Flow::Stopped);
-        }
-        sys::resume(tid, Until::Trap, 0)?;
-        Ok(Flow::Runs(id))
-    }
-
-    /// Finishes a call that has returned. If a non-blocking call must now wait, returns the wait
-    /// and its optional deadline.
-    fn finish_call(
-        &mut self,
-        id: Id,
-        after: After,
-        registers: &mut Registers,
-    ) -> Option<(Wait, Option<u64>)> {
-        let result = registers.result();
-        match after {
-            After::Restore { original } => original.restore(registers),
-            After::RestoreAndTranslate { original } => {
-                original.restore(registers);
-                registers.set_result(self.id_of(result));
-            }
-            After::Wait4 { original } => {
-                original.restore(registers);
-                if result == 0 && original.argument(2) as i32 & libc::WNOHANG == 0 {
-                    return Some((Wait::Child, None));
-                }
-                registers.set_result(self.id_of(result));
-                self.forget_collected();
-            }
-            After::Waitid { original } => {
-                original.restore(registers);
-                return self.finish_waitid(id, &original, result).then_some((Wait::Child, None));
-            }
-            After::Tried { original, deadline_ns } => {
-                original.restore(registers);
-                if is_refused(result) {
-                    return Some((Wait::Refusal, deadline_ns));
-                }
-                // A lock or a message may be what another thread waits for.
-                self.turn += 1;
-            }
-            After::SignalSent { original, is_kill } => {
-                original.restore(registers);
-                self.has_new_signals = true;
-                if is_kill && result == 0 {
-                    self.collect_killed(self.thread(id).process);
-                }
-            }
-            After::Written(Written { original, count }) => {
-                original.restore(registers);
-                // After a partial write, return the count instead of the error.
-                registers.set_result(count as i64 + result.max(0));
-            }
-            After::TimerDescriptor { original } => {
-                original.restore(registers);
-                if let Ok(number) = i32::try_from(result)
-                    && number >= 0
-                {
-                    self.created_timerfd(id, original.argument(0), number);
-                }
-            }
-            After::OpenedNetworkSocket => {
-                if let Ok(descriptor) = i32::try_from(result)
-                    && let Ok(socket) = self.copy_descriptor(id, descriptor)
-                {
-                    sys::set_tcp_option(&socket, libc::TCP_NODELAY, true);
-                }
-            }
-            After::Net(after) => self.finish_net_call(id, after, registers),
-            After::AddressedUnixSocket => {
-                if result == 0 {
-                    self.notice(Notice::OpenedNetworkSocket);
-                }
-            }
-            After::OpenedWrittenThrough => self.opened_written_through(id, result),
-            After::Cloned { child } => registers.set_result(i64::from(child)),
-            After::Usage { address } => self.hide_usage(id, address),
-            After::MakeAgain { .. } => unreachable!("handled before"),
-        }
-        None
-    }
-
-    fn on_signal(&mut self, id: Id, signal: i32) -> Result<Flow, StepError> {
-        let flow = match signal {
-            libc::SIGSTOP if self.is_nudge(id) => return self.on_nudge(id),
-            libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
-                self.notice(Notice::IgnoredStopSignal);
-                sys::resume(self.thread(id).tid, Until::Trap, 0)
-            }
-            libc::SIGSEGV => return Ok(self.on_fault(id).unwrap_or(Flow::Runs(id))),
-            _ => self.deliver(id, signal),
-        };
-        // If it was killed meanwhile, the next wait reports that.
-        let (Ok(()) | Err(Gone)) = flow;
-        Ok(Flow::Runs(id))
-    }
-
-    /// Delivers a signal, with the sender's id translated.
-    fn deliver(&mut self, id: Id, signal: i32) -> Result<(), Gone> {
-        let tid = self.thread(id).tid;
-        self.leave_remaining_sleep(id)?;
-        if self.thread(id).kept.is_some() && self.is_caught(id, signal) {
-            // After a handler has run, no wait continues with its old deadline.
-            self.thread_mut(id).kept = None;
-        }
-        if let Some(after @ After::Written(_)) = self.thread_mut(id).after.take() {
-            // One of the program's own signals may legitimately cut the write short.
-            let mut registers = Registers::of(tid)?;
-            self.finish_call(id, after, &mut registers);
-            registers.store(tid)?;
-        }
-        let mut info = SignalInfo::of(tid)?;
-        if let Some(sender) = info.sender() {
-            let known = self.id_of(i64::from(sender)) as Tid;
-            if known != sender {
-                info.set_sender(tid, known)?;
-            }
-        }
-        sys::resume(tid, Until::Trap, signal)
-    }
-
-    /// Writes how much is left of a sleep that this signal interrupts. The kernel's value is based
-    /// on the real clock.
-    fn leave_remaining_sleep(&mut self, id: Id) -> Result<(), Gone> {
-        let thread = self.thread(id);
-        let Some(KeptDeadline { number, deadline_ns: Some(deadline_ns) }) = thread.kept else {
-            return Ok(());
-        };
-        let registers = Registers::of(thread.tid)?;
-        let address = match arch::call(number) {
-            Some(Call::Nanosleep) => registers.argument(1),
-            Some(Call::ClockNanosleep)
-                if registers.argument(1) & libc::TIMER_ABSTIME as u64 == 0 =>
-            {
-                registers.argument(3)
-            }
-            _ => 0,
-        };
-        if address != 0 && RESTART_RESULTS.contains(&registers.result()) {
-            // The kernel has already reported a bad address.
-            let _fault =
-                write_timespec(thread.tid, address, deadline_ns.saturating_sub(self.now_ns));
-        }
-        Ok(())
-    }
-
-    /// Whether a SIGSTOP comes from the watchdog of this process.
-    fn is_nudge(&self, id: Id) -> bool {
-        let own_pid = std::process::id() as Tid;
-        SignalInfo::of(self.thread(id).tid).is_ok_and(|info| info.sender() == Some(own_pid))
-    }
-
-    /// The watchdog found this thread asleep in the kernel, or over its budget, when it sent
-    /// SIGSTOP.
-    fn on_nudge(&mut self, id: Id) -> Result<Flow, StepError> {
-        let tid = self.thread(id).tid;
-        let Ok(mut registers) = Registers::of(tid) else { return Ok(Flow::Runs(id)) };
-        let (number, result) = (registers.call_number(), registers.result());
-        let was_in_call =
-            number >= 0 && (RESTART_RESULTS.contains(&result) || result == -i64::from(libc::EINTR));
-        if let Err(error) = self.check_budget(Some(id)) {
-            self.spinner = (number < 0).then_some(id);
-            // The thread may be inside a shortcut, whose state another thread would overwrite.
-            self.has_shortcuts = false;
-            self.make_ready(id, Resume::Go);
-            return Err(error);
-        }
-        let printed_before = self.streams.output_length();
-        self.streams.drain()?;
-        let written = match self.thread_mut(id).after.take() {
-            Some(After::Written(written)) => Some(written),
-            after => {
-                self.thread_mut(id).after = after;
-                None
-            }
-        };
-        if result > 0 && is_cut_short(&registers) {
-            let _gone = self.write_rest(id, &mut registers, written, result as u64);
-            return Ok(Flow::Runs(id));
-        }
-        let has_printed = self.streams.output_length() > printed_before;
-        // `fork` does not begin while a signal is pending. Only a futex waits with this result.
-        let had_not_begun =
-            result == RESTART_ALWAYS && !matches!(arch::call(number), Some(Call::Futex));
-        if !was_in_call || had_not_begun || has_printed && written.is_none() {
-            // The thread is computing, or was blocked on its full output pipe.
-            let _gone = sys::resume(tid, Until::Trap, 0);
-            return Ok(Flow::Runs(id));
-        }
-        if result == -i64::from(libc::EINTR) {
-            // The kernel never restarts this call, so the program would see a spurious `EINTR`.
-            registers.rewind_call(number);
-            let _gone = registers.store(tid);
-        }
-        if !has_printed {
-            self.counters.kernel_waits += 1;
-            self.notice(Notice::WaitedInKernel { call_number: number });
-        }
-        self.thread_mut(id).after = Some(After::MakeAgain { is_waiting: !has_printed, written });
-        let _gone = sys::resume(tid, Until::CallBoundary, 0);
-        Ok(Flow::Runs(id))
-    }
-
-    /// A nudge cut a write short, which the program cannot expect: the thread writes the rest.
-    fn write_rest(
-        &mut self,
-        id: Id,
-        registers: &mut Registers,
-        before: Option<Written>,
-        count: u64,
-    ) -> Result<(), Gone> {
-        let before = before.unwrap_or(Written { original: Saved::of(registers), count: 0 });
-        let written = Written { count: before.count + count, ..before };
-        self.thread_mut(id).after =
-            Some(After::MakeAgain { is_waiting: false, written: Some(written) });
-        registers.set_argument(1, registers.argument(1) + count);
-        registers.set_argument(2, registers.argument(2) - count);
-        registers.rewind_call(registers.call_number());
-        let tid = self.thread(id).tid;
-        registers.store(tid)?;
-        sys::resume(tid, Until::CallBoundary, 0)
-    }
-
     /// Handles a status of a thread that was blocked in the kernel.
     pub(crate) fn on_kernel_return(&mut self, id: Id, status: Status) {
         match status {
@@ -496,11 +247,6 @@ fn is_cut_short(registers: &Registers) -> bool {
     let result = registers.result();
     let is_partial = result > 0 && (result as u64) < registers.argument(2);
     registers.call_number() == arch::WRITE && (is_partial || RESTART_RESULTS.contains(&result))
-}
-
-/// Whether the result of a non-blocking call says that it would have blocked.
-fn is_refused(result: i64) -> bool {
-    [libc::EAGAIN, libc::ENOMSG].map(|error| -i64::from(error)).contains(&result)
 }
 
 /// Whether a call restarts after a handled signal, if the handler asks for that. System V calls
