@@ -124,11 +124,12 @@
 //! a trap costs up to twice as much.
 //!
 //! Most calls that don't end a turn are not trapped. Clocks are read from the shared page. Frequent
-//! call sites are patched in memory, so that `getpid`, `gettid`, futex wake-ups, reads of queued
-//! bytes and `epoll_wait` with a timeout of 0 are answered inside the program. Only known
+//! call sites are patched in memory, so that `getpid`, `gettid`, futex wake-ups, most calls of
+//! `stat`, and reads and polls that can't block are answered inside the program. Only known
 //! instruction sequences of Go and the GNU C library are patched, and the run is the same either
-//! way. That leaves about one trap per turn: one for a message to Python or Node.js, and one to
-//! four for Go, which hands work to other threads. Waiting costs nothing.
+//! way. That leaves about one trap per turn: one for a message to Python or Node.js, and up to four
+//! for Go, which hands work to other threads unless it [runs as an event
+//! loop](Program::go_event_loop). Waiting costs nothing.
 //!
 //! # Threads
 //!

@@ -37,7 +37,7 @@ const DEFAULTS: [(&str, &str); 2] =
 const NODE_CERTIFICATES: &str = "NODE_EXTRA_CA_CERTS";
 /// One start of a Go node in this many gets several processors. They are half as fast as an event
 /// loop, but run goroutines in other orders.
-const STARTS_PER_THREADED_GO: u64 = 8;
+const STARTS_PER_THREADED_GO: u64 = 16;
 /// How many bytes beyond the longest line a program may print without waiting.
 const OUTPUT_BEYOND_LINE_BYTES: usize = 1 << 20;
 /// An idle program that wakes up more often than this per second is polling, which slows the run.

@@ -11,6 +11,9 @@ use crate::linux::supervisor::tree::Tree;
 impl Tree {
     /// Decides how to handle a trapped call that has not run yet.
     pub(crate) fn dispatch(&mut self, id: Id, registers: &mut Registers) -> CallResult {
+        if arch::call(registers.call_number()) == Some(Call::Exec) {
+            self.leave_go(id);
+        }
         self.on_private_machine(id, registers, Tree::dispatch_by_number)
     }
 
@@ -113,10 +116,7 @@ impl Tree {
                 Ok(Action::Execute)
             }
             Call::Clone3 => self.clone3(id, registers),
-            Call::Exec => {
-                self.leave_go(id);
-                Ok(Action::Exec)
-            }
+            Call::Exec => Ok(Action::Exec),
             Call::Exit => Ok(Action::Exit),
             Call::ExitGroup => Ok(Action::ExitProcess),
             Call::SetTidAddress => {

@@ -36,7 +36,7 @@ const REST_NS: u64 = 1_000_010_000;
 const MILLISECOND_NS: u64 = 1_000_000;
 /// Shorter timeouts are not extended. A timer without a remainder fires a millisecond late, which
 /// must not distort it much.
-const SHORTEST_EXTENDED_NS: u64 = 10 * MILLISECOND_NS;
+const SHORTEST_EXTENDED_NS: u64 = 5 * MILLISECOND_NS;
 
 impl Tree {
     /// Finds out whether a thread's process is a Go program, and if so makes it an event loop. Call
@@ -92,7 +92,7 @@ impl Tree {
 
     /// Call it when a thread begins to wait. If the thread holds the processor of an event loop,
     /// the monitor must hand that to another thread.
-    pub(super) fn wake_monitor_if_needed(&mut self, id: Id) {
+    pub(crate) fn wake_monitor_if_needed(&mut self, id: Id) {
         let is_idle = self.thread(id).registers.as_ref().is_some_and(is_idle_wait);
         let process = self.processes.get_mut(&self.threads[&id].process);
         let Some(Runtime::Go(go)) = process.map(|process| &mut process.runtime) else { return };

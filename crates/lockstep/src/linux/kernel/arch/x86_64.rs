@@ -31,6 +31,8 @@ use crate::linux::kernel::sys::{Gone, Tid};
 /// The architecture that the seccomp filter accepts; a call of another instruction set kills the
 /// program (see `filter`).
 pub(crate) const SECCOMP_ARCHITECTURE: TargetArch = TargetArch::x86_64;
+/// The kernel's number for it, `AUDIT_ARCH_X86_64`.
+pub(crate) const AUDIT_ARCHITECTURE: u32 = 0xc000_003e;
 
 /// Length in bytes of the `syscall` instruction, and of `int 0x80`.
 const SYSCALL_LENGTH: u64 = 2;
