@@ -3,7 +3,7 @@
 use glomers_lockstep::Program;
 
 use crate::clock_page::assert_same_either_way;
-use crate::support::{SECOND_NS, go_program, run_with, within_limit};
+use crate::support::{SECOND_NS, enter_container, go_program, run_with, within_limit};
 
 const INPUTS: [(u64, &str); 2] = [(SECOND_NS * 5 / 4, "one\n"), (SECOND_NS * 15 / 4, "two\n")];
 
@@ -49,5 +49,20 @@ fn other_programs_keep_a_blocking_input() {
         // `nproc` asks for its CPUs, as Go does.
         let program = Program::new("sh").arguments(["-c", "nproc; head -n 1"]).go_event_loop(true);
         assert_eq!(run_with(&program, &INPUTS).stdout, "4\none\n");
+    });
+}
+
+#[test]
+fn a_container_changes_nothing() {
+    within_limit(|| {
+        let Some(program) = go_program("event_loop") else { return };
+        let runs = || {
+            ["sleep", "system-call", "child"].map(|activity| {
+                run_with(&program.clone().argument(activity).go_event_loop(true), &INPUTS)
+            })
+        };
+        let outside = runs();
+        enter_container(false);
+        assert_eq!(runs(), outside);
     });
 }

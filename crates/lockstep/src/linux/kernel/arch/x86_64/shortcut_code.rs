@@ -143,8 +143,8 @@ global_asm!(
     "jne 50f",
     "mov eax, {read}",
     "jmp 8f",
-    // newfstatat(directory edi, path rsi, …): asks about an absolute path without a private prefix.
-    // Four bytes of the path are read, so they must be in one page.
+    // newfstatat(directory edi, path rsi, …): asks about an absolute path without a private
+    // prefix. Four bytes of the path are read, so they must be in one page.
     "60: test byte ptr [{permits}], {may_stat_paths}",
     "jz 8f",
     "test rsi, rsi",
