@@ -3,7 +3,6 @@
 use glomers_check::{Text, text};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use serde_json::Value as Json;
 
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
@@ -67,17 +66,22 @@ fn late_reply(run: &Recording, takeover: Takeover<'_>) -> Option<Evidence> {
     Some(evidence.steps(run.show(&[reply, campaign])).steps(vec![takeover.step()]))
 }
 
-/// Two nodes took over on equal replies from one peer. A number in them is most likely the term.
+/// Two nodes took over on equal replies from one peer. Both requests have a number in common with
+/// the replies, which is most likely the term.
 fn same_reply(run: &Recording, earlier: &[Takeover<'_>], last: Takeover<'_>) -> Option<Evidence> {
     let (voter, payload) = (&last.reply.src, last.reply.payload());
-    if !last.is_prompt || !payload.values().any(Json::is_number) {
-        return None;
-    }
+    let has_same_term = |first: &Takeover<'_>| {
+        let requests = [first.campaign.payload(), last.campaign.payload()];
+        let mut numbers = payload.iter().filter(|(_, value)| value.is_number());
+        numbers.any(|(name, value)| requests.iter().all(|request| request.get(name) == Some(value)))
+    };
     let first = *earlier.iter().rfind(|first| {
         first.node() != last.node()
             && first.is_prompt
+            && last.is_prompt
             && (&first.reply.src, first.reply.kind()) == (voter, last.reply.kind())
             && first.reply.payload() == payload
+            && has_same_term(first)
     })?;
     let crash = run.crash(voter, first.reply.sequence()..last.reply.sequence());
     let sentence = text!(

@@ -84,6 +84,15 @@ fn a_late_vote_beside_a_timely_majority_is_not_blamed() {
 }
 
 #[test]
+fn equal_votes_for_requests_of_different_terms_are_not_called_a_double_vote() {
+    let trail = stale_read(|script| {
+        campaign(script, "n2", 2);
+        script.pass("n1", "n2", &vote(1));
+    });
+    assert_eq!(trail.evidence(), [EvidenceKind::Takeovers]);
+}
+
+#[test]
 fn equal_replies_to_the_rounds_of_operations_are_no_evidence() {
     let mut script = Script::new();
     let operations = ["n0", "n2"].map(|node| {

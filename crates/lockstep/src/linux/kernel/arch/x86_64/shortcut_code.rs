@@ -99,7 +99,8 @@ global_asm!(
     "3: xor eax, eax",
     "jmp 9f",
     // read(file edi, buffer rsi, count rdx): reads if bytes are queued, at the end of a regular
-    // file, or if the file is non-blocking. The random devices don't support FIONREAD, so they are declined.
+    // file, or if the file is non-blocking. The random devices don't support FIONREAD, so they are
+    // declined.
     "30: test byte ptr [{permits}], {may_read}",
     "jz 8f",
     "test rdi, rdi",
