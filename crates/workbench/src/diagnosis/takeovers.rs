@@ -18,6 +18,8 @@ use crate::trace::Position;
 const INSTANT: Duration = Duration::from_millis(2);
 /// How long a node may take to act on a message. It may have to sync a file first.
 pub(super) const REACTION: Duration = Duration::from_millis(25);
+/// How many of the messages that a node has just received are searched for a request.
+const MAX_RECENT: usize = 16;
 
 /// A node begins to lead. Each round is represented by its first message.
 #[derive(Clone, Copy)]
@@ -61,7 +63,7 @@ impl<'a> Inboxes<'a> {
 fn find_rounds<'a>(run: &'a Recording, inboxes: &Inboxes<'a>) -> Vec<&'a Transfer> {
     // Each node's last message that may begin a round, and whether it has.
     let mut last: BTreeMap<&NodeId, (&Transfer, bool)> = BTreeMap::new();
-    let mut rounds: Vec<[&Transfer; 2]> = Vec::new();
+    let mut rounds: Vec<&Transfer> = Vec::new();
     let is_request = |sent: &&Transfer| sent.is_between_nodes() && sent.in_reply_to().is_none();
     for sent in run.transfers.iter().filter(is_request) {
         let continues = |first: &Transfer| {
@@ -73,20 +75,33 @@ fn find_rounds<'a>(run: &'a Recording, inboxes: &Inboxes<'a>) -> Vec<&'a Transfe
             Some((_, true)) => {}
             Some((first, is_round)) => {
                 *is_round = true;
-                rounds.push([first, sent]);
+                rounds.push(first);
             }
             None => _ = last.insert(&sent.src, (sent, false)),
         }
     }
-    // Replies without `in_reply_to` look like a round if two peers have asked at once.
+    let replies = reply_types(run, inboxes, &rounds);
+    rounds.retain(|round| !replies.contains(&round.kind()));
+    rounds
+}
+
+/// Replies without `in_reply_to` look like a round if two peers have asked at once. Their type
+/// mostly answers a message whose own type forms more rounds.
+fn reply_types<'a>(
+    run: &'a Recording,
+    inboxes: &Inboxes<'_>,
+    rounds: &[&Transfer],
+) -> BTreeSet<Option<&'a str>> {
     let mut counts: BTreeMap<Option<&str>, usize> = BTreeMap::new();
-    rounds.iter().for_each(|[first, _]| *counts.entry(first.kind()).or_default() += 1);
-    let is_reply = |sent: &Transfer| {
-        let request = inboxes.just_before(sent, REACTION).find(|it| it.src == sent.dest);
-        request.is_some_and(|request| counts.get(&request.kind()) > counts.get(&sent.kind()))
-    };
-    rounds.retain(|messages| !messages.iter().all(|sent| is_reply(sent)));
-    rounds.into_iter().map(|[first, _]| first).collect()
+    rounds.iter().for_each(|round| *counts.entry(round.kind()).or_default() += 1);
+    let mut balances: BTreeMap<Option<&str>, i64> = BTreeMap::new();
+    for sent in run.transfers.iter().filter(|sent| sent.is_between_nodes()) {
+        let Some(count) = counts.get(&sent.kind()) else { continue };
+        let mut recent = inboxes.just_before(sent, REACTION).take(MAX_RECENT);
+        let is_reply = recent.any(|it| it.src == sent.dest && counts.get(&it.kind()) > Some(count));
+        *balances.entry(sent.kind()).or_default() += if is_reply { 1 } else { -1 };
+    }
+    balances.into_iter().filter(|(_, balance)| *balance > 0).map(|(kind, _)| kind).collect()
 }
 
 /// The types of campaigns. `None` if the nodes do not seem to elect a leader.

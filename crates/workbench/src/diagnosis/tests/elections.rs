@@ -84,6 +84,20 @@ fn a_late_vote_beside_a_timely_majority_is_not_blamed() {
 }
 
 #[test]
+fn votes_for_two_peers_at_once_are_not_a_round() {
+    let trail = stale_read(|script| {
+        for (node, other) in [("n0", "n2"), ("n2", "n0")] {
+            let request = json!({"type": "request_vote", "term": 1});
+            script.pass(node, "n1", &request);
+            script.send(node, other, &request);
+        }
+        let votes = ["n0", "n2"].map(|node| script.send("n1", node, &vote(1)));
+        script.deliver(votes[1]);
+    });
+    assert_eq!(trail.cause_kind(), Some(EvidenceKind::SameReplyTwice), "{trail}");
+}
+
+#[test]
 fn equal_votes_for_requests_of_different_terms_are_not_called_a_double_vote() {
     let trail = stale_read(|script| {
         campaign(script, "n2", 2);
