@@ -208,8 +208,8 @@ impl Program {
         self
     }
 
-    /// Sets whether Go programs run as an event loop on one thread, which is about twice as fast.
-    /// Off by default.
+    /// Sets whether Go programs run as an event loop on one thread, which saves most of their
+    /// turns. Off by default.
     ///
     /// The program gets `GOMAXPROCS=1`, and each Go process gets a non-blocking standard input.
     /// `os.Stdin` hides that, but `syscall.Read` fails with `EAGAIN`. Goroutines then run in the

@@ -35,7 +35,7 @@ const DEFAULTS: [(&str, &str); 2] =
 /// Node.js parses these certificates at each start, which can take longer than all the rest of it.
 /// They are for TLS to hosts outside the run.
 const NODE_CERTIFICATES: &str = "NODE_EXTRA_CA_CERTS";
-/// One start of a Go node in this many gets several processors. They are half as fast as an event
+/// One start of a Go node in this many gets several processors. They are slower than an event
 /// loop, but run goroutines in other orders.
 const STARTS_PER_THREADED_GO: u64 = 16;
 /// How many bytes beyond the longest line a program may print without waiting.

@@ -1,4 +1,4 @@
-//! Runs a Go program as an event loop on one thread, which takes a third of the turns.
+//! Runs a Go program as an event loop on one thread, which saves most of its turns.
 //!
 //! By default, Go hands each message and each timer from one thread to another, and every handover
 //! is a turn. With one processor and a non-blocking standard input, a single thread waits for both
