@@ -88,6 +88,8 @@ impl Wire {
     /// Raises an error at the near end.
     pub(super) fn reset(self) {
         let _guard = forking();
+        // A child that other code in this process has just forked would delay the close.
+        sockets::shut_down(&self.far, libc::SHUT_RDWR);
         drop(self.far);
     }
 }
