@@ -1,6 +1,6 @@
 //! A Go program that runs as an event loop behaves as it does with several threads.
 
-use glomers_lockstep::Program;
+use glomers_lockstep::{Notice, Program};
 
 use crate::clock_page::assert_same_either_way;
 use crate::support::{SECOND_NS, enter_container, go_program, run_with, within_limit};
@@ -64,5 +64,17 @@ fn a_container_changes_nothing() {
         let outside = runs();
         enter_container(false);
         assert_eq!(runs(), outside);
+    });
+}
+
+#[test]
+fn a_program_that_bypasses_the_poller_gets_a_notice() {
+    within_limit(|| {
+        let Some(program) = go_program("event_loop") else { return };
+        let notices = |activity| {
+            run_with(&program.clone().argument(activity).go_event_loop(true), &INPUTS).notices
+        };
+        assert_eq!(notices("raw"), [Notice::DidNotAwaitInput]);
+        assert_eq!([notices("sleep"), notices("child")], [[], []]);
     });
 }

@@ -25,6 +25,10 @@ func main() {
 		fmt.Println(child.Run())
 		return
 	}
+	if os.Args[1] == "raw" {
+		fmt.Println(syscall.Read(0, make([]byte, 1)))
+		return
+	}
 	go echo()
 	for start := time.Now(); time.Since(start) < 5*time.Second; {
 		switch os.Args[1] {

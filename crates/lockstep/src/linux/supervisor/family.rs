@@ -19,6 +19,7 @@ use crate::linux::kernel::sys::{Gone, Status, Tid, Until};
 use crate::linux::kernel::{CallError, Id, arch, sys, watchdog};
 use crate::linux::loader::addresses;
 use crate::linux::loader::boundary::run_to_call_boundary;
+use crate::linux::loader::stack::prepare_stack;
 use crate::outcome::Notice;
 
 impl Tree {
@@ -260,6 +261,7 @@ impl Tree {
     /// Handles `exit_group`, which ends a process with all its threads.
     pub(crate) fn exit_process(&mut self, id: Id) -> Result<(), Gone> {
         let process = self.thread(id).process;
+        self.notice_unawaited_input(id);
         sys::resume(self.thread(id).tid, Until::Trap, 0)?;
         self.reap_process(process);
         Ok(())
@@ -475,28 +477,5 @@ fn clone_arguments(tid: Tid, registers: &Registers) -> CloneArguments {
         }
         // `fork` and `vfork`, which take no arguments.
         _ => arch::clone_arguments_of_old_call(registers.call_number()),
-    }
-}
-
-/// Replaces the random bytes of a freshly loaded program. Returns the address of the vDSO's entry
-/// in the auxiliary vector, and the vDSO's address.
-fn prepare_stack(tid: Tid, stack: u64, random: [u8; 16]) -> Result<Option<[u64; 2]>, sys::Fault> {
-    let argument_count = read_u64(tid, stack)?;
-    let mut address = stack + 8 * (argument_count + 2);
-    // The environment ends with a null pointer.
-    while read_u64(tid, address)? != 0 {
-        address += 8;
-    }
-    address += 8;
-    let mut vdso = None;
-    loop {
-        let [kind, value] = read_words(tid, address)?;
-        match kind {
-            libc::AT_NULL => return Ok(vdso),
-            libc::AT_SYSINFO_EHDR => vdso = Some([address, value]),
-            libc::AT_RANDOM => sys::write_memory(tid, value, &random)?,
-            _ => {}
-        }
-        address += 16;
     }
 }

@@ -23,6 +23,7 @@ use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{Id, arch};
+use crate::outcome::Notice;
 
 /// The type and the name of the ELF note with Go's build id, and how far into a file Go's own tools
 /// look for it.
@@ -56,6 +57,15 @@ impl Tree {
     pub(crate) fn leave_go(&mut self, id: Id) {
         if let Runtime::Go(_) = self.runtime(id) {
             self.set_input_blocking(id, true);
+        }
+    }
+
+    /// Call it before a thread ends its process. An event loop that has read its input, but never
+    /// waited for it, may have failed on `EAGAIN`.
+    pub(super) fn notice_unawaited_input(&mut self, id: Id) {
+        let has_never_polled = matches!(self.runtime(id), Runtime::Go(go) if !go.has_polled);
+        if has_never_polled && self.has_read_input && !self.streams.has_input() {
+            self.notice(Notice::DidNotAwaitInput);
         }
     }
 
@@ -93,9 +103,12 @@ impl Tree {
     /// Call it when a thread begins to wait. If the thread holds the processor of an event loop,
     /// the monitor must hand that to another thread.
     pub(crate) fn wake_monitor_if_needed(&mut self, id: Id) {
-        let is_idle = self.thread(id).registers.as_ref().is_some_and(is_idle_wait);
+        let registers = self.thread(id).registers.as_ref();
+        let is_idle = registers.is_some_and(is_idle_wait);
+        let is_poll = registers.is_some_and(|it| it.call_number() == libc::SYS_epoll_pwait);
         let process = self.processes.get_mut(&self.threads[&id].process);
         let Some(Runtime::Go(go)) = process.map(|process| &mut process.runtime) else { return };
+        go.has_polled |= is_poll;
         if is_idle || go.monitor == Some(id) {
             return;
         }

@@ -105,6 +105,8 @@ pub(crate) struct GoLoop {
     pub(crate) monitor: Option<Id>,
     /// The number of short sleeps before the monitor may rest again.
     pub(crate) ticks_due: u32,
+    /// Whether it has waited in `epoll`.
+    pub(crate) has_polled: bool,
 }
 
 /// A process that has ended, and that its parent has not reaped yet.
