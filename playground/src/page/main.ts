@@ -126,5 +126,6 @@ manageWork(workspace, () => {
 });
 letDividerMove();
 open();
-// Before this point, a click would submit the form, which the content security policy forbids.
+// Before this point, a click would submit the form, which the content security policy forbids. The form has
+// `autocomplete="off"` because Firefox would otherwise restore the enabled button on a reload.
 part<HTMLButtonElement>("run").disabled = false;

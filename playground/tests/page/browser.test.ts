@@ -264,6 +264,22 @@ function visitorsOf(browser: BrowserName): void {
       await report(page).locator(".cause").waitFor();
     }));
 
+  test("a reload during a download is harmless, and disables Run until the script has loaded", () =>
+    site.visit(async (page) => {
+      await page.addInitScript(`addEventListener("DOMContentLoaded", () => {
+        window.wasDisabled = document.getElementById("run")?.disabled;
+      })`);
+      await page.goto(site.address);
+      await page.waitForFunction(() => navigator.serviceWorker.controller !== null);
+      for (let reloads = 0; reloads < 3; reloads++) {
+        // The page starts its largest downloads before it fills this field.
+        await commandField(page);
+        await page.reload();
+        assert.equal(await page.evaluate("wasDisabled"), true);
+      }
+      assert.equal(await run(page), "Invalid");
+    }));
+
   test("a new version replaces the old one as a whole, when the user accepts it", () =>
     site.visit(async (page) => {
       const versions = () => page.evaluate(() => caches.keys());

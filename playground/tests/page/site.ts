@@ -18,6 +18,14 @@ const TYPES: Record<string, string> = {
   svg: "image/svg+xml",
 };
 
+/** What Firefox reports as an error of the page, although nothing failed. */
+const HARMLESS = [
+  // Pyodide probes its Worker type with an empty script, which the policy blocks.
+  /at data:text\/javascript, from being executed/,
+  // A reload or a closed tab canceled a download. If the service worker itself fails, the message is a different one.
+  /A ServiceWorker intercepted the request and encountered an unexpected error/,
+];
+
 /** The browsers that the page is tested in, with the names of their programs. */
 const PROGRAMS = { Chromium: ["chromium", "google-chrome"], Firefox: ["firefox-esr", "firefox"] };
 export type BrowserName = keyof typeof PROGRAMS;
@@ -105,8 +113,7 @@ export class Site {
     const page = await context.newPage();
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => {
-      // Pyodide probes its Worker type with an empty script. The policy blocks it, and Firefox reports an error.
-      if (!/at data:text\/javascript, from being executed/.test(String(error))) errors.push(String(error));
+      if (!HARMLESS.some((pattern) => pattern.test(String(error)))) errors.push(String(error));
     });
     page.on("console", (message) => {
       if (message.type() === "error") errors.push(message.text());
