@@ -79,9 +79,6 @@ pub enum Notice {
     LookedAtClockWithoutWaiting,
     /// A process received a stop signal such as SIGSTOP, which was ignored.
     IgnoredStopSignal,
-    /// A Go program that ran [as an event loop](crate::Program::go_event_loop) read its
-    /// non-blocking input, and exited without waiting for it.
-    DidNotAwaitInput,
     /// A process died of SIGSYS: it made a system call of another instruction set, such as `int
     /// 0x80`, or one that its own filter forbids.
     ForeignCall,
@@ -133,10 +130,6 @@ impl fmt::Display for Notice {
             Notice::IgnoredStopSignal => {
                 formatter.write_str("it received a stop signal, which was ignored")
             }
-            Notice::DidNotAwaitInput => formatter.write_str(
-                "it exited without waiting for its input, which virtual time makes non-blocking \
-                 for Go; if it got EAGAIN, read from os.Stdin or set GOMAXPROCS=4",
-            ),
             Notice::ForeignCall => formatter.write_str(
                 "one of its processes died of SIGSYS: it made a 32-bit system call, which virtual \
                  time does not support, or a call that its own filter forbids",

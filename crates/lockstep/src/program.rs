@@ -211,9 +211,9 @@ impl Program {
     /// Sets whether Go programs run as an event loop on one thread, which saves most of their
     /// turns. Off by default.
     ///
-    /// The program gets `GOMAXPROCS=1`, and each Go process gets a non-blocking standard input.
-    /// `os.Stdin` hides that, but `syscall.Read` fails with `EAGAIN`. Goroutines then run in the
-    /// order of Go's own queue, whatever the seed, and timers may fire a millisecond late.
+    /// The program gets `GOMAXPROCS=1`, and each Go process that reads `os.Stdin` gets a
+    /// non-blocking input. Goroutines then run in the order of Go's own queue, whatever the seed,
+    /// and timers may fire a millisecond late.
     #[must_use]
     pub fn go_event_loop(mut self, is_enabled: bool) -> Program {
         self.has_go_event_loop = is_enabled;

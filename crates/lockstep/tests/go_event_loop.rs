@@ -1,6 +1,6 @@
 //! A Go program that runs as an event loop behaves as it does with several threads.
 
-use glomers_lockstep::{Notice, Program};
+use glomers_lockstep::Program;
 
 use crate::clock_page::assert_same_either_way;
 use crate::support::{SECOND_NS, enter_container, go_program, run_with, within_limit};
@@ -68,13 +68,16 @@ fn a_container_changes_nothing() {
 }
 
 #[test]
-fn a_program_that_bypasses_the_poller_gets_a_notice() {
+fn a_read_that_bypasses_the_poller_behaves_as_usual() {
     within_limit(|| {
         let Some(program) = go_program("event_loop") else { return };
-        let notices = |activity| {
-            run_with(&program.clone().argument(activity).go_event_loop(true), &INPUTS).notices
-        };
-        assert_eq!(notices("raw"), [Notice::DidNotAwaitInput]);
-        assert_eq!([notices("sleep"), notices("child")], [[], []]);
+        for (reader, result) in [
+            ("raw", "4 <nil>\n"),
+            ("raw-copy", "4 <nil>\n"),
+            ("raw-nonblocking", "-1 resource temporarily unavailable\n"),
+        ] {
+            let run = run_with(&program.clone().argument(reader).go_event_loop(true), &INPUTS);
+            assert_eq!(run.stdout, result.repeat(2), "{reader}");
+        }
     });
 }

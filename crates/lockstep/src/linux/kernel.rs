@@ -3,13 +3,14 @@
 //! - `sys`: safe wrappers for `ptrace` and related requests; `poll`: nonblocking polls;
 //! - `arch`: registers, call numbers and machine code of one processor; `call`: the trapped system
 //!   calls by meaning, on any processor; `net_call`: those that a simulated network adds;
-//! - `memory`: reads and writes a traced program's memory;
+//! - `memory`: reads and writes a traced program's memory; `elf`: reads its executable;
 //! - `affinity`: the CPUs of the supervising threads;
 //! - `watchdog`: the only code that measures real time and CPU time.
 
 pub(super) mod affinity;
 pub(super) mod arch;
 pub(super) mod call;
+pub(super) mod elf;
 pub(super) mod memory;
 pub(super) mod net_call;
 pub(super) mod poll;

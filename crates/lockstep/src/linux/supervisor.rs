@@ -6,12 +6,13 @@
 //! - `counter`: emulates the time-stamp counter;
 //! - `shortcuts`: lets a thread make frequent calls without stopping;
 //! - `go_monitor`: skips needless wake-ups of Go's monitor thread;
-//! - `go_event_loop`: runs a Go program on one thread.
+//! - `go_event_loop`: runs a Go program on one thread; `go_stack`: finds the callers of its calls.
 
 mod counter;
 mod family;
 mod go_event_loop;
 mod go_monitor;
+mod go_stack;
 mod shortcuts;
 pub(super) mod thread;
 pub(super) mod tree;

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -18,6 +19,20 @@ func echo() {
 	}
 }
 
+// Reads two lines without os.Stdin.
+func readRaw(variant string) {
+	descriptor := 0
+	switch variant {
+	case "raw-copy":
+		descriptor, _ = syscall.Dup(0)
+	case "raw-nonblocking":
+		_ = syscall.SetNonblock(0, true)
+	}
+	for i := 0; i < 2; i++ {
+		fmt.Println(syscall.Read(descriptor, make([]byte, 4)))
+	}
+}
+
 func main() {
 	if os.Args[1] == "child" {
 		child := exec.Command("head", "-n", "1")
@@ -25,8 +40,8 @@ func main() {
 		fmt.Println(child.Run())
 		return
 	}
-	if os.Args[1] == "raw" {
-		fmt.Println(syscall.Read(0, make([]byte, 1)))
+	if strings.HasPrefix(os.Args[1], "raw") {
+		readRaw(os.Args[1])
 		return
 	}
 	go echo()

@@ -73,6 +73,10 @@ impl Tree {
             Call::EpollWait => self.epoll_wait(id, registers, 0),
             Call::EpollPwait => self.epoll_wait(id, registers, registers.argument(4)),
             Call::EpollPwait2 => self.epoll_pwait2(id, registers),
+            Call::WatchInput => {
+                self.register_go_input(id);
+                Ok(Action::Execute)
+            }
             Call::SyncFile => self.sync_file(id, registers),
             Call::SyncAll => self.sync_all(id),
             Call::SyncRange => Ok(self.sync_range(id, registers)),

@@ -44,6 +44,7 @@ enum Readiness {
 impl Tree {
     pub(crate) fn read(&mut self, id: Id, registers: &Registers) -> CallResult {
         self.has_read_input |= registers.argument(0) == 0;
+        self.check_go_reader(id, registers);
         match self.readiness(id, registers, false) {
             Readiness::Random => {
                 self.return_random(id, &[[registers.argument(1), registers.argument(2)]])
@@ -53,6 +54,7 @@ impl Tree {
     }
 
     pub(crate) fn readv(&mut self, id: Id, registers: &Registers) -> CallResult {
+        self.check_go_reader(id, registers);
         match self.readiness(id, registers, false) {
             Readiness::Random => {
                 let tid = self.thread(id).tid;

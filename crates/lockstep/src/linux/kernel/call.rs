@@ -40,6 +40,8 @@ pub(crate) enum Call {
     EpollWait,
     EpollPwait,
     EpollPwait2,
+    /// `epoll_ctl` for descriptor 0.
+    WatchInput,
 
     /// Makes one file durable.
     SyncFile,

@@ -35,6 +35,10 @@ pub(crate) fn compile(program: &Program) -> BpfProgram {
             arch::NETWORK_REQUESTS.map(|(mask, value)| Bits { argument: 1, mask, value });
         conditions.extend(requests.map(|bits| (arch::IOCTL, bits)));
     }
+    if program.has_go_event_loop {
+        let (number, _, bits) = arch::TRAPPED_FOR_GO;
+        conditions.push((number, bits));
+    }
     if program.machine.is_some() {
         always.extend(arch::MACHINE_CALLS.iter().map(|&(number, _)| number));
     }

@@ -261,7 +261,6 @@ impl Tree {
     /// Handles `exit_group`, which ends a process with all its threads.
     pub(crate) fn exit_process(&mut self, id: Id) -> Result<(), Gone> {
         let process = self.thread(id).process;
-        self.notice_unawaited_input(id);
         sys::resume(self.thread(id).tid, Until::Trap, 0)?;
         self.reap_process(process);
         Ok(())

@@ -11,24 +11,27 @@
 
 use std::fs::File;
 use std::io::Read;
+use std::mem;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
 use nix::sys::stat::fstat;
 
 use super::go_monitor::{SHORTEST_TICK_NS, is_monitor};
-use super::thread::{GoLoop, Park, Runtime, State, Wait};
+use super::go_stack::is_called_by;
+use super::thread::{GoInput, GoLoop, Park, Runtime, State, Wait};
 use super::tree::Tree;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::sys::Tid;
 use crate::linux::kernel::{Id, arch};
-use crate::outcome::Notice;
 
 /// The type and the name of the ELF note with Go's build id, and how far into a file Go's own tools
 /// look for it.
 const GO_NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
 const GO_NOTE_WITHIN_BYTES: u64 = 32 << 10;
+/// The function behind `os.Stdin.Read`, which waits in `epoll` if a read would block.
+const POLLING_READ: &str = "internal/poll.(*FD).Read";
 /// The monitor notes a blocked thread in one tick, and takes its processor in the next.
 const TICKS_PER_HANDOVER: u32 = 2;
 /// The monitor's other duties, such as a collection every two minutes, can wait this long. The
@@ -60,13 +63,32 @@ impl Tree {
         }
     }
 
-    /// Call it before a thread ends its process. An event loop that has read its input, but never
-    /// waited for it, may have failed on `EAGAIN`.
-    pub(super) fn notice_unawaited_input(&mut self, id: Id) {
-        let has_never_polled = matches!(self.runtime(id), Runtime::Go(go) if !go.has_polled);
-        if has_never_polled && self.has_read_input && !self.streams.has_input() {
-            self.notice(Notice::DidNotAwaitInput);
+    /// Call it when a thread adds its input to an `epoll` set.
+    pub(crate) fn register_go_input(&mut self, id: Id) {
+        if let Runtime::Go(GoLoop { input: input @ GoInput::Offered, .. }) = self.runtime(id) {
+            *input = GoInput::Registered;
+            self.set_input_blocking(id, true);
         }
+    }
+
+    /// Call it before a thread reads. Only Go's poller hides `EAGAIN` from the program, so a read
+    /// by `syscall.Read` or from C leaves the input as it is.
+    pub(crate) fn check_go_reader(&mut self, id: Id, registers: &Registers) {
+        if registers.argument(0) != 0 || !self.awaits_go_reader(id) {
+            return;
+        }
+        let Runtime::Go(go) = self.runtime(id) else { return };
+        if mem::replace(&mut go.input, GoInput::Read) == GoInput::Offered {
+            self.set_input_blocking(id, true);
+        } else if is_called_by(POLLING_READ, self.thread(id).tid, registers) {
+            self.set_input_blocking(id, false);
+        }
+    }
+
+    /// Whether a thread belongs to an event loop that has not read its input yet.
+    pub(super) fn awaits_go_reader(&self, id: Id) -> bool {
+        let runtime = &self.processes[&self.thread(id).process].runtime;
+        matches!(runtime, Runtime::Go(go) if go.input != GoInput::Read)
     }
 
     fn set_input_blocking(&self, id: Id, is_blocking: bool) {
@@ -105,10 +127,8 @@ impl Tree {
     pub(crate) fn wake_monitor_if_needed(&mut self, id: Id) {
         let registers = self.thread(id).registers.as_ref();
         let is_idle = registers.is_some_and(is_idle_wait);
-        let is_poll = registers.is_some_and(|it| it.call_number() == libc::SYS_epoll_pwait);
         let process = self.processes.get_mut(&self.threads[&id].process);
         let Some(Runtime::Go(go)) = process.map(|process| &mut process.runtime) else { return };
-        go.has_polled |= is_poll;
         if is_idle || go.monitor == Some(id) {
             return;
         }

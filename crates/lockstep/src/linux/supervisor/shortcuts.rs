@@ -33,6 +33,9 @@ impl Tree {
     pub(super) fn permit_shortcuts(&mut self, id: Id) {
         let may_use_files = self.may_skip_file_calls();
         let empty_polls = if may_use_files { self.empty_polls_left(id) } else { 0 };
+        // The first read of the input must be seen: it changes the limits on spinning, and shows
+        // how a Go program reads.
+        let may_read_input = self.has_read_input && !self.awaits_go_reader(id);
         let Some(page) = &mut self.clock_page else { return };
         let thread = &self.threads[&id];
         // The thread's next call must be seen, since it discards a kept deadline.
@@ -56,8 +59,7 @@ impl Tree {
             process: thread.process,
             waiters: waiters.into_iter().map(|(_, address)| address),
             may_read: may_use_files,
-            // The first read of the input must be seen, since it changes the limits on spinning.
-            may_read_input: self.has_read_input,
+            may_read_input,
             // A simulated socket may have an error that the kernel does not know.
             may_read_empty: self.net.is_none(),
             private_prefixes: machine.and_then(|machine| machine.paths.private_prefixes),

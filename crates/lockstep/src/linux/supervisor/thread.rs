@@ -105,8 +105,19 @@ pub(crate) struct GoLoop {
     pub(crate) monitor: Option<Id>,
     /// The number of short sleeps before the monitor may rest again.
     pub(crate) ticks_due: u32,
-    /// Whether it has waited in `epoll`.
-    pub(crate) has_polled: bool,
+    pub(crate) input: GoInput,
+}
+
+/// How far an event loop has got with its standard input.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum GoInput {
+    /// It is non-blocking, so that Go's `os` package registers it with the poller.
+    #[default]
+    Offered,
+    /// It is registered, and blocks again, as the program's own code expects.
+    Registered,
+    /// It has been read. If the poller read it, it is non-blocking from now on.
+    Read,
 }
 
 /// A process that has ended, and that its parent has not reaped yet.

@@ -172,6 +172,10 @@ pub(crate) const TRAPPED_WHERE: &[(libc::c_long, Call, Bits)] = &[
     (libc::SYS_getsockopt, Call::GetSocketOption, Bits::equal(2, !0, libc::TCP_NODELAY)),
 ];
 
+/// A call that stops a thread only if Go programs run as event loops.
+pub(crate) const TRAPPED_FOR_GO: (libc::c_long, Call, Bits) =
+    (libc::SYS_epoll_ctl, Call::WatchInput, Bits::equal(2, !0, libc::STDIN_FILENO));
+
 /// Some bits of an argument of a call, and their value.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bits {
@@ -201,7 +205,8 @@ pub(crate) fn call(number: i64) -> Option<Call> {
     static TABLE: LazyLock<Vec<Option<Call>>> = LazyLock::new(|| {
         let mut table = vec![None; 512];
         let whole = TRAPPED.iter().map(|&(number, call)| (number, call));
-        let in_part = TRAPPED_WHERE.iter().map(|&(number, call, _)| (number, call));
+        let in_part = TRAPPED_WHERE.iter().chain([&TRAPPED_FOR_GO]);
+        let in_part = in_part.map(|&(number, call, _)| (number, call));
         for (number, call) in whole.chain(in_part) {
             table[number as usize] = Some(call);
         }
@@ -316,6 +321,11 @@ impl Registers {
     /// The stack pointer. In a freshly loaded program, it points to the argument count.
     pub(crate) fn stack(&self) -> u64 {
         self.0.rsp
+    }
+
+    /// The frame pointer, if the code keeps one.
+    pub(crate) fn frame(&self) -> u64 {
+        self.0.rbp
     }
 
     pub(crate) fn is_32_bit(&self) -> bool {

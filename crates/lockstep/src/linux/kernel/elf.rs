@@ -1,0 +1,96 @@
+//! Reads the sections of a process's executable, a 64-bit little-endian ELF file.
+//!
+//! Executables can have a hundred megabytes, and are inspected at every start. So only the parts
+//! that are asked for are read. Each function returns `None` if the file is malformed.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
+use super::sys::Tid;
+
+const SECTION_HEADER_BYTES: usize = 64;
+
+pub(crate) struct Executable {
+    file: File,
+    sections: Vec<Section>,
+    /// The index of the section that has the names of all sections.
+    names: usize,
+}
+
+/// The fields of an `Elf64_Shdr`.
+#[derive(Clone, Copy)]
+pub(crate) struct Section {
+    name: u32,
+    kind: u32,
+    link: u32,
+    offset: u64,
+    pub(crate) address: u64,
+    pub(crate) size: u64,
+}
+
+impl Executable {
+    pub(crate) fn of(tid: Tid) -> Option<Executable> {
+        let file = File::open(format!("/proc/{tid}/exe")).ok()?;
+        // Elf64_Ehdr: e_shoff, e_shnum and e_shstrndx.
+        let header = read(&file, 0, 64)?;
+        let offset = u64::from_le_bytes(field(&header, 40)?);
+        let count = usize::from(u16::from_le_bytes(field(&header, 60)?));
+        let names = usize::from(u16::from_le_bytes(field(&header, 62)?));
+        let table = read(&file, offset, count * SECTION_HEADER_BYTES)?;
+        let sections = table.chunks_exact(SECTION_HEADER_BYTES).map(Section::parse);
+        Some(Executable { sections: sections.collect::<Option<_>>()?, file, names })
+    }
+
+    /// The first section of a type, such as `SHT_DYNSYM`.
+    pub(crate) fn section_of_type(&self, kind: u32) -> Option<Section> {
+        self.sections.iter().copied().find(|section| section.kind == kind)
+    }
+
+    pub(crate) fn section_named(&self, name: &str) -> Option<Section> {
+        let names = *self.sections.get(self.names)?;
+        self.sections.iter().copied().find(|it| self.has_string(names, it.name.into(), name))
+    }
+
+    /// The section that another refers to, such as the names of its symbols.
+    pub(crate) fn linked_to(&self, section: Section) -> Option<Section> {
+        self.sections.get(section.link as usize).copied()
+    }
+
+    pub(crate) fn bytes(&self, section: Section, offset: u64, length: usize) -> Option<Vec<u8>> {
+        read(&self.file, section.offset.checked_add(offset)?, length)
+    }
+
+    pub(crate) fn u32(&self, section: Section, offset: u64) -> Option<u32> {
+        field(&self.bytes(section, offset, 4)?, 0).map(u32::from_le_bytes)
+    }
+
+    /// Whether a section has exactly this zero-terminated string at an offset.
+    pub(crate) fn has_string(&self, section: Section, offset: u64, string: &str) -> bool {
+        self.bytes(section, offset, string.len() + 1)
+            .is_some_and(|bytes| bytes.strip_suffix(&[0]) == Some(string.as_bytes()))
+    }
+}
+
+impl Section {
+    fn parse(header: &[u8]) -> Option<Section> {
+        let word = |offset| field(header, offset).map(u32::from_le_bytes);
+        let long = |offset| field(header, offset).map(u64::from_le_bytes);
+        Some(Section {
+            name: word(0)?,
+            kind: word(4)?,
+            address: long(16)?,
+            offset: long(24)?,
+            size: long(32)?,
+            link: word(40)?,
+        })
+    }
+}
+
+fn read(file: &File, offset: u64, length: usize) -> Option<Vec<u8>> {
+    let mut bytes = vec![0; length];
+    file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
+}
+
+fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+    bytes.get(offset..)?.first_chunk().copied()
+}
