@@ -71,7 +71,7 @@ pub fn has_trail(finding: &Finding) -> bool {
 /// Whether two findings have the same trail, as a finding and its follow-up lines do.
 pub fn have_one_trail(one: &Finding, other: &Finding) -> bool {
     let is_by_kind = |finding: &Finding| {
-        finding.limit.is_some() || Question::of_finding(finding).assertion.is_some()
+        finding.limit.is_some() || Question::of_finding(finding).assertion().is_some()
     };
     if is_by_kind(one) || is_by_kind(other) || !one.names_something() {
         return one.kind == other.kind;

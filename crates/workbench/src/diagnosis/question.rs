@@ -29,8 +29,8 @@ pub(super) struct Question {
     invocations: Vec<u64>,
     pub(super) node: Option<NodeId>,
     pub(super) limit: Option<Limit>,
-    /// The finding's sentence, if a node violated one of its own assertions.
-    pub(super) assertion: Option<String>,
+    /// The finding's sentence. For a node that exited, it quotes the node's last output.
+    pub(super) sentence: String,
 }
 
 /// A missed limit that the journal can explain.
@@ -50,8 +50,6 @@ impl Question {
         let is_present = |subject: &&Subject| {
             !subject.value.is_nil() && subject.value.as_sequence() != Some(&[])
         };
-        let is_assertion =
-            finding.kind.as_ref().is_some_and(|kind| kind.starts_with("assertion: "));
         let subjects = || finding.subjects.iter().filter(is_present);
         Self {
             kind: finding.kind.as_deref().map(str::to_owned),
@@ -60,7 +58,7 @@ impl Question {
             operations: finding.operations.clone(),
             invocations: Vec::new(),
             node: finding.node.as_deref().map(NodeId::from),
-            assertion: is_assertion.then(|| finding.sentence.clone()),
+            sentence: finding.sentence.clone(),
             limit: finding.limit.as_deref().and_then(Limit::parse),
         }
     }
@@ -102,6 +100,11 @@ impl Question {
                 self.invocations.extend(open.get(&client));
             }
         }
+    }
+
+    /// The finding's sentence, if a node violated one of its own assertions.
+    pub(super) fn assertion(&self) -> Option<&str> {
+        self.kind.as_ref()?.starts_with("assertion: ").then_some(&self.sentence)
     }
 
     pub(super) fn is_about(&self, invocation: &Operation) -> bool {

@@ -41,7 +41,7 @@ impl Story {
         for index in 0..case.values.len() {
             story.add_value(case, index);
         }
-        if let Some(sentence) = &case.question.assertion {
+        if let Some(sentence) = case.question.assertion() {
             story.steps.extend(assertion::steps(case.run, sentence));
         }
         if let Some(node) = &case.question.node {

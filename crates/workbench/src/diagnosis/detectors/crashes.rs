@@ -14,6 +14,10 @@ use crate::trace::{HostEvent, Position};
 const EXIT_DELAY: Duration = Duration::from_millis(100);
 /// The longest plausible timeout of a request.
 const MAX_TIMEOUT: Duration = Duration::from_secs(11);
+/// How much the intervals of a timer may vary.
+const JITTER: Duration = Duration::from_millis(3);
+/// Words with which a program's last output reports a timeout.
+const TIMEOUT_WORDS: [&str; 4] = ["timeout", "timed out", "timedout", "deadline"];
 
 /// The first exit of the case's node.
 fn exit<'a>(case: &Case<'a>) -> Option<&'a Incident> {
@@ -71,6 +75,11 @@ pub(super) fn uncaught_timeout(case: &Case<'_>) -> Option<Evidence> {
         };
         sent.deliveries.iter().any(is_just_before)
     });
+    // Whatever a periodic timer does happens a round number after each of its heartbeats.
+    let output = case.question.sentence.to_lowercase();
+    let is_timeout = is_round
+        && !has_other_trigger
+        && (!is_periodic(earlier, request) || TIMEOUT_WORDS.iter().any(|it| output.contains(it)));
     let (node, kind, peer) = (name(&exit.node), kind(request), name(&request.dest));
     let subject = match dropped.index == request.index {
         true => text!("{}'s `{kind}` to {}", node.clone(), peer),
@@ -79,7 +88,19 @@ pub(super) fn uncaught_timeout(case: &Case<'_>) -> Option<Evidence> {
     let (fate, waited) = (fate(dropped), duration(waited));
     let sentence = text!("{} was {fate}, and {} exited {waited} after the request.", subject, node);
     let evidence = Evidence::cause(EvidenceKind::UncaughtTimeout, sentence)
-        .only_if(is_round && !has_other_trigger)
-        .hint("a request can time out. Catch the error, and retry.");
+        .only_if(is_timeout)
+        .hint_if(is_timeout, "a request can time out. Catch the error, and retry.");
     Some(evidence.steps(run.show(&[request, dropped])).steps(vec![exit.step()]))
+}
+
+/// Whether a request is one of three alike that were sent at equal intervals.
+fn is_periodic(all: &[Transfer], request: &Transfer) -> bool {
+    let is_alike = |other: &&Transfer| {
+        (&other.src, &other.dest, other.kind()) == (&request.src, &request.dest, request.kind())
+    };
+    let alike: Vec<&Transfer> = all.iter().filter(is_alike).collect();
+    alike.windows(3).filter(|three| three.iter().any(|it| it.index == request.index)).any(|three| {
+        let [first, second] = [1, 2].map(|at| three[at].sent.time.since(three[at - 1].sent.time));
+        first > JITTER && first.abs_diff(second) <= JITTER
+    })
 }

@@ -35,7 +35,7 @@ pub(super) fn change_of_leader(case: &Case<'_>) -> Option<Evidence> {
 
 /// When the failure showed, if it is of a kind that two leaders could cause.
 fn failure_time(case: &Case<'_>) -> Option<Time> {
-    if let Some(sentence) = &case.question.assertion {
+    if let Some(sentence) = case.question.assertion() {
         let mut incidents = case.run.incidents.iter();
         return Some(incidents.find(|it| it.event.text() == Some(sentence))?.at.time + REACTION);
     }

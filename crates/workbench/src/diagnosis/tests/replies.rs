@@ -76,9 +76,13 @@ fn a_deadlock_is_distinguished_from_a_handler_that_never_replies() {
     assert_eq!(cause(300), Some(EvidenceKind::PeerNeverReplies));
 }
 
-fn exit_of_n0(mut script: Script) -> Option<EvidenceKind> {
+fn exit_of_n0(script: Script) -> Option<EvidenceKind> {
+    exit_of_n0_with_output(script, "")
+}
+
+fn exit_of_n0_with_output(mut script: Script, output: &str) -> Option<EvidenceKind> {
     script.push(Entry::ProcessExited { host: "n0".into(), status: "exited with status 1".into() });
-    script.explain(&Finding::of("node-exited", "", []).of_node("n0")).cause_kind()
+    script.explain(&Finding::of("node-exited", output, []).of_node("n0")).cause_kind()
 }
 
 #[test]
@@ -104,6 +108,20 @@ fn an_exit_on_the_timeout_of_a_dropped_request() {
     };
     assert_eq!(cause(998), Some(EvidenceKind::UncaughtTimeout));
     assert_eq!(cause(371), None, "a timeout is a round number");
+}
+
+#[test]
+fn a_dropped_heartbeat_explains_an_exit_only_if_the_output_reports_a_timeout() {
+    let cause = |output| {
+        let mut script = Script::new();
+        for msg_id in 1..=10 {
+            script.lose("n0", "n1", &json!({"type": "heartbeat", "msg_id": msg_id}));
+            script.wait(98);
+        }
+        exit_of_n0_with_output(script, output)
+    };
+    assert_eq!(cause("Error: RPC request Timed Out"), Some(EvidenceKind::UncaughtTimeout));
+    assert_eq!(cause("panic: index out of range [-1]"), None);
 }
 
 #[test]
