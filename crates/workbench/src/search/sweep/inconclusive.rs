@@ -9,6 +9,9 @@ use crate::verdict::{Conclusion, recovery};
 
 /// The minimum number of operations for judging a function, or a whole run.
 const ENOUGH: u64 = 10;
+/// A function that never succeeded is called broken only if bad luck is less likely than this. That
+/// is far stricter than for a single run, because a sweep has thousands of seeds.
+const UNLIKELY: f64 = 1e-9;
 
 /// Whether too few operations were tried, or succeeded, for the verdict to mean anything.
 pub(crate) fn is_inconclusive(conclusion: &Conclusion) -> bool {
@@ -29,10 +32,15 @@ pub(crate) fn is_inconclusive(conclusion: &Conclusion) -> bool {
     }
 }
 
-/// Whether the only reason that a run has no verdict is that some function never succeeded under
-/// its faults. A function that never works fails in every seed, so the sweep still notices it.
+/// Whether a run is not valid only because some function never succeeded, which its faults may
+/// explain. A function that never works fails in every seed, so the sweep still notices it.
 pub(super) fn is_starved_by_faults(conclusion: &Conclusion) -> bool {
-    conclusion.validity == Validity::Unknown
+    let is_unproven = match conclusion.validity {
+        Validity::Valid => false,
+        Validity::Unknown => true,
+        Validity::Invalid => may_be_bad_luck(&conclusion.results),
+    };
+    is_unproven
         && !conclusion.faults.text().is_empty()
         && conclusion.headline.is_some()
         && conclusion.all_findings().all(|finding| finding.kind.as_deref() == Some("stats"))
@@ -55,18 +63,31 @@ fn is_scarce(ok: u64, invoked: u64) -> bool {
 
 /// Whether some functions never succeeded, and each of them was tried only a few times.
 fn was_hardly_tried(results: &Value) -> bool {
+    let tried = attempts_without_success(results);
+    !tried.is_empty() && tried.iter().all(|count| *count < i128::from(ENOUGH))
+}
+
+/// Whether the other functions succeeded so rarely that chance may explain those that never did.
+fn may_be_bad_luck(results: &Value) -> bool {
+    let tried = attempts_without_success(results);
+    let total = |key| results.get("stats")?.get(key)?.as_int();
+    let (Some(ok @ 1..), Some(all)) = (total("ok-count"), total("count")) else { return false };
+    let failure_rate = 1.0 - ok as f64 / (all - tried.iter().sum::<i128>()) as f64;
+    !tried.is_empty() && tried.iter().all(|count| failure_rate.powf(*count as f64) >= UNLIKELY)
+}
+
+/// The number of operations of each function that should have succeeded, but never did.
+fn attempts_without_success(results: &Value) -> Vec<i128> {
     let Some(Value::Map(by_f)) = results.get("stats").and_then(|stats| stats.get("by-f")) else {
-        return false;
+        return Vec::new();
     };
-    let tried: Vec<i128> = by_f
-        .iter()
+    by_f.iter()
         .filter(|(f, counts)| {
             let is_meant_to = f.as_keyword().is_none_or(is_meant_to_succeed);
             is_meant_to && counts.get("valid?") != Some(&Value::Bool(true))
         })
         .filter_map(|(_, counts)| counts.get("count")?.as_int())
-        .collect();
-    !tried.is_empty() && tried.iter().all(|count| *count < i128::from(ENOUGH))
+        .collect()
 }
 
 #[cfg(test)]
@@ -152,6 +173,21 @@ mod tests {
         };
         assert!(is_excused(Some("at 1s for 100ms pause n0")));
         assert!(!is_excused(None));
+    }
+
+    #[test]
+    fn failures_of_one_function_count_only_if_the_others_mostly_succeed() {
+        let judge = |ok: u64, writes: u64| {
+            let by_f = format!(":read {{:valid? true}}, :write {{:count {writes}, :valid? false}}");
+            let count = 267 + writes;
+            let results =
+                format!("{{:stats {{:count {count}, :ok-count {ok}, :by-f {{{by_f}}}}}}}");
+            may_be_bad_luck(&edn::read(&results).expect("valid EDN"))
+        };
+        assert!(judge(33, 40), "the followers of a correct cluster may refuse most requests");
+        assert!(!judge(33, 400));
+        assert!(!judge(240, 10));
+        assert!(!judge(0, 40), "nothing works");
     }
 
     #[test]
