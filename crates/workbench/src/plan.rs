@@ -138,8 +138,8 @@ pub struct Plan {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Load {
-    /// Whether most operations go to the node that the adversary is attacking, and every write to a
-    /// register has a unique value.
+    /// Whether most operations go to the node that the adversary is attacking, and every change of
+    /// a register has a unique value.
     pub is_aimed: bool,
     /// Whether the rate rises to thousands of operations per second in short bursts.
     pub has_bursts: bool,

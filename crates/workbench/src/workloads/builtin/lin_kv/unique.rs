@@ -3,6 +3,9 @@
 //! With Maelstrom's five values, any write that timed out explains most wrong reads. Here every
 //! change has a new value, and a compare-and-set expects the value that was last observed. All
 //! clients share two keys, so that each stale node soon serves a key that has changed elsewhere.
+//!
+//! Even a unique write hides a lost update if it times out, since it may have taken effect later.
+//! So most keys are *chains*: once they have a value, only compare-and-sets change them.
 
 use glomers_check::OperationKind;
 
@@ -11,6 +14,8 @@ use crate::workloads::prelude::*;
 /// A key is retired after this many operations with an unknown outcome, because each of them makes
 /// the key harder to check.
 const MAX_UNKNOWN: u32 = 12;
+/// One key in this many is not a chain, beginning with the first.
+const KEYS_PER_OVERWRITTEN: u64 = 4;
 
 pub(super) struct UniqueValues {
     registers: [Register; 2],
@@ -21,13 +26,17 @@ pub(super) struct UniqueValues {
 
 struct Register {
     key: u64,
-    last_observed: Value,
+    last_observed: Option<Value>,
     unknown_count: u32,
 }
 
 impl Register {
     fn new(key: u64) -> Self {
-        Self { key, last_observed: Value::from(0_u64), unknown_count: 0 }
+        Self { key, last_observed: None, unknown_count: 0 }
+    }
+
+    fn is_chain(&self) -> bool {
+        !self.key.is_multiple_of(KEYS_PER_OVERWRITTEN)
     }
 }
 
@@ -47,9 +56,14 @@ impl Generator for UniqueValues {
         };
         let (f, argument) = match context.random.below(6) {
             0..3 => ("read", Value::Nil),
-            3 if context.random.chance(self.deletes) => ("delete", Value::Nil),
-            3 => ("write", new_value()),
-            _ => ("cas", Value::Vector(vec![register.last_observed.clone(), new_value()])),
+            3 if !register.is_chain() && context.random.chance(self.deletes) => {
+                ("delete", Value::Nil)
+            }
+            3 if !register.is_chain() || register.last_observed.is_none() => ("write", new_value()),
+            _ => {
+                let from = register.last_observed.clone().unwrap_or(Value::from(0_u64));
+                ("cas", Value::Vector(vec![from, new_value()]))
+            }
         };
         let value = Value::Vector(vec![Value::from(register.key), argument]);
         Next::Operation(OperationRequest::new(thread, f, value))
@@ -60,9 +74,9 @@ impl Generator for UniqueValues {
         let is_current = |register: &&mut Register| Value::from(register.key) == *key;
         let Some(register) = self.registers.iter_mut().find(is_current) else { return };
         match (operation.kind, argument.as_sequence()) {
-            (OperationKind::Ok, Some([_, to])) => register.last_observed = to.clone(),
+            (OperationKind::Ok, Some([_, to])) => register.last_observed = Some(to.clone()),
             (OperationKind::Ok, _) if argument.as_int().is_some() => {
-                register.last_observed = argument.clone();
+                register.last_observed = Some(argument.clone());
             }
             (OperationKind::Info, _) if register.unknown_count == MAX_UNKNOWN => {
                 *register = Register::new(register.key + 2);
@@ -70,5 +84,42 @@ impl Generator for UniqueValues {
             (OperationKind::Info, _) => register.unknown_count += 1,
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use glomers_node::{Random, Time};
+
+    use super::*;
+    use crate::workloads::generator::FreeThreads;
+
+    #[test]
+    fn a_chain_is_written_once_and_then_only_compared_and_set() {
+        let (mut random, free) = (Random::derive(1, "workload"), FreeThreads::all(1));
+        let mut context =
+            Context { now: Time::ZERO, free: &free, processes: &[0], random: &mut random };
+        let mut generator = UniqueValues::new(0.0);
+        let (mut values, mut writes, mut swaps) = ([Value::Nil, Value::Nil], [0; 2], [0; 2]);
+        for _ in 0..600 {
+            let Next::Operation(request) = generator.next(&mut context) else {
+                panic!("a thread is free")
+            };
+            let Some([key, argument]) = request.value.as_sequence() else { panic!("no key") };
+            let index = usize::from(*key == Value::from(1_u64));
+            match argument.as_sequence() {
+                Some([_, _]) if values[index].is_nil() => continue,
+                Some([from, to]) => {
+                    assert_eq!(*from, values[index]);
+                    (values[index], swaps[index]) = (to.clone(), swaps[index] + 1);
+                }
+                _ if argument.is_nil() => continue,
+                _ => (values[index], writes[index]) = (argument.clone(), writes[index] + 1),
+            }
+            let invocation = Operation::invoke(0, request.f.clone(), request.value.clone());
+            generator.observe(0, &invocation.completed(OperationKind::Ok, request.value));
+        }
+        assert!(writes[0] > 20 && writes[1] == 1, "{writes:?}");
+        assert!(swaps.iter().all(|count| *count > 50), "{swaps:?}");
     }
 }
