@@ -37,7 +37,7 @@ in, and scales all further timing to that. It then attacks each new coordinator 
 one returns, and backs off if no operation succeeds for a while.
 
 Each seed adds one tactic: restart a node right after it replies, hold a reply until the next round,
-or silence a node as it receives a reply. It kills only nodes that have synced a file, unless you
+or isolate a new leader in its first steps. It kills only nodes that have synced a file, unless you
 also name the fault `kill`. All attacks are recorded in faults.txt.
 
 It finds stale reads, votes that are forgotten or counted in the wrong term, and committed entries
@@ -98,7 +98,7 @@ pub(super) struct Adversary {
 /// The choices that a seed makes once. Tactics are not combined, because they spoil each other.
 struct Style {
     tactic: Tactic,
-    /// The probability that the tactic is applied to a novel reply.
+    /// The probability that the tactic is applied at an opportunity.
     eagerness: f64,
     /// This seed's factor on [`PACE`].
     pace: f64,
@@ -108,7 +108,7 @@ struct Style {
     max_victims: usize,
 }
 
-/// The reaction to a novel reply, such as a vote.
+/// The reaction to a novel reply, such as a vote, or to a follow-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Tactic {
     None,
@@ -116,8 +116,9 @@ enum Tactic {
     Restart,
     /// Hold the reply until its receiver begins the same kind of round again.
     Hold,
-    /// Let the reply arrive, but drop whatever its receiver sends next.
-    Silence,
+    /// Isolate a node while its follow-up is in flight. Successive leaders thus stop at different
+    /// stages of replicating their logs, as in Figure 8 of the Raft paper.
+    Interrupt,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -225,6 +226,10 @@ impl Adversary {
         self.active.iter().filter(|(_, attack)| attack.has_victim())
     }
 
+    fn is_victim(&self, node: usize) -> bool {
+        self.victims().any(|(_, attack)| attack.node == node)
+    }
+
     /// Takes the phase's next step.
     fn advance(&mut self, now: Time, context: &FaultContext<'_>) {
         let has_stalled = now.since(self.last_success) > self.units(MAX_STALL);
@@ -259,8 +264,7 @@ impl Adversary {
         lasts: Duration,
         context: &FaultContext<'_>,
     ) -> usize {
-        let is_free = |node| self.victims().all(|(_, attack)| attack.node != node);
-        let (node, peer) = self.traffic.borrow().coordinator(is_free);
+        let (node, peer) = self.traffic.borrow().coordinator(|node| !self.is_victim(node));
         let may_kill = self.arsenal.may_kill(node, context);
         let delay = self.random_units(DELAY);
         let action = match self.phase {
@@ -299,7 +303,22 @@ impl Adversary {
                     self.apply_tactic(now + TICK, src, dest, request, context);
                 }
             }
-            (Signal::Reply { .. }, _) => {}
+            (Signal::FollowUp { node }, Phase::Attacking)
+                if self.style.tactic == Tactic::Interrupt && !self.is_victim(node) =>
+            {
+                if self.random.chance(self.style.eagerness) {
+                    self.interrupt(now + TICK, node, context);
+                }
+            }
+            (Signal::Reply { .. } | Signal::FollowUp { .. }, _) => {}
+        }
+    }
+
+    /// Isolates a node, normally until the next attack hands over.
+    fn interrupt(&mut self, at: Time, node: usize, context: &FaultContext<'_>) {
+        let lasts = self.units(ATTACK_LENGTH.1);
+        if let Some(action) = self.arsenal.isolation(self.arsenal.may_kill(node, context), lasts) {
+            self.plan(at, Step::Begin(Attack { action, node, peer: node, lasts }));
         }
     }
 
@@ -312,22 +331,21 @@ impl Adversary {
         request: Kind,
         context: &FaultContext<'_>,
     ) {
-        let mut is_silenced = self.style.tactic == Tactic::Silence;
-        if self.style.tactic == Tactic::Restart && self.arsenal.may_kill(src, context) {
-            let lasts = Duration::from_millis(2);
-            self.plan(
-                at,
-                Step::Begin(Attack { action: Move::Restart, node: src, peer: dest, lasts }),
-            );
-            is_silenced = self.random.chance(0.5);
-        }
-        if self.style.tactic == Tactic::Hold && self.arsenal.allows(Move::Hold(request)) {
-            let (action, lasts) = (Move::Hold(request), self.units(MAX_HOLD));
-            self.plan(at, Step::Begin(Attack { action, node: src, peer: dest, lasts }));
-        }
-        if is_silenced && self.arsenal.allows(Move::Mute) {
-            let lasts = self.random_units(SILENCE_LENGTH);
-            self.plan(at, Step::Begin(Attack { action: Move::Mute, node: dest, peer: src, lasts }));
+        match self.style.tactic {
+            Tactic::Restart if self.arsenal.may_kill(src, context) => {
+                let (action, lasts) = (Move::Restart, Duration::from_millis(2));
+                self.plan(at, Step::Begin(Attack { action, node: src, peer: dest, lasts }));
+                // If the receiver then stays silent, a rival can get the same promise.
+                if self.random.chance(0.5) && self.arsenal.allows(Move::Mute) {
+                    let (action, lasts) = (Move::Mute, self.random_units(SILENCE_LENGTH));
+                    self.plan(at, Step::Begin(Attack { action, node: dest, peer: src, lasts }));
+                }
+            }
+            Tactic::Hold if self.arsenal.allows(Move::Hold(request)) => {
+                let (action, lasts) = (Move::Hold(request), self.units(MAX_HOLD));
+                self.plan(at, Step::Begin(Attack { action, node: src, peer: dest, lasts }));
+            }
+            _ => {}
         }
     }
 
@@ -377,18 +395,22 @@ impl Adversary {
 
 impl Style {
     fn new(node_count: usize, random: &mut Random) -> Self {
-        const TACTICS: [Tactic; 4] = [Tactic::None, Tactic::Restart, Tactic::Hold, Tactic::Silence];
+        const TACTICS: [Tactic; 4] =
+            [Tactic::None, Tactic::Restart, Tactic::Hold, Tactic::Interrupt];
         let tactic = TACTICS[random.below(TACTICS.len() as u64) as usize];
         let eagerness = match tactic {
             Tactic::Hold => 0.7,
+            Tactic::Interrupt => 0.5,
             _ if random.chance(0.5) => 0.5,
             _ => 0.2,
         };
+        // An attack between two interruptions would spoil their sequence.
+        let slowdown = if tactic == Tactic::Interrupt { 2.0 } else { 1.0 };
         let minority = (node_count.saturating_sub(1) / 2).max(1);
         Self {
             tactic,
             eagerness,
-            pace: skewed(random, (0.5, 2.0)),
+            pace: slowdown * skewed(random, (0.5, 2.0)),
             memory: skewed(random, (0.5, 2.0)),
             max_victims: minority + usize::from(random.chance(0.25)),
         }

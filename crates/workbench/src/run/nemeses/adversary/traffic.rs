@@ -4,6 +4,8 @@
 //! - A *reply* has `in_reply_to`, or goes back to a peer whose request has just arrived.
 //! - A message is *novel* if its sender has not sent its [`Kind`] for a while. Heartbeats are not
 //!   novel; a request for votes is, and so is each vote.
+//! - A *follow-up* is a request that a node sends in reaction to a reply, early after a novel
+//!   round: each step by which a new leader establishes itself.
 //!
 //! Each write to a TCP connection counts as a message, of which only the size is known.
 //!
@@ -21,19 +23,22 @@ use serde::de::{Deserializer, MapAccess, Visitor};
 
 /// Messages that are this close together count as simultaneous.
 const INSTANT: Duration = Duration::from_millis(2);
-/// How long a server may take to reply on a connection. It may have to sync a file first.
+/// How long a node may take to react to a message. It may have to sync a file first.
 const REPLY_TIME: Duration = Duration::from_millis(15);
+/// The number of follow-ups that a novel round can have.
+const MAX_FOLLOW_UPS: u32 = 4;
 
 /// A hash of a message's type and its true flags, such as `granted`. If the types seen so far don't
 /// tell messages apart, it includes the approximate size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Kind(u64);
 
-/// A novel message. Nodes are given by their index.
+/// A novel message or a follow-up. Nodes are given by their index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Signal {
     Round { node: usize, kind: Kind },
     Reply { src: usize, dest: usize, request: Kind },
+    FollowUp { node: usize },
 }
 
 pub(super) struct Traffic {
@@ -62,6 +67,9 @@ struct Node {
     last_request: Option<(Time, Kind, usize)>,
     /// The last request that it received from each peer.
     received: Vec<Option<(Time, Kind)>>,
+    /// When it received a reply, unless it has sent a request since.
+    answered: Option<Time>,
+    follow_ups_left: u32,
     /// When it last sent each kind.
     sent: FxHashMap<u64, Time>,
 }
@@ -73,6 +81,8 @@ impl Traffic {
             activity: 0.0,
             last_request: None,
             received: vec![None; ids.len()],
+            answered: None,
+            follow_ups_left: 0,
             sent: FxHashMap::default(),
         };
         Self {
@@ -148,8 +158,9 @@ impl Traffic {
     }
 
     fn delivered(&mut self, now: Time, (src, dest): (usize, usize), carrier: Carrier) {
-        if let Some(kind) = self.requests.remove(&carrier) {
-            self.nodes[dest].received[src] = Some((now, kind));
+        match self.requests.remove(&carrier) {
+            Some(kind) => self.nodes[dest].received[src] = Some((now, kind)),
+            None => self.nodes[dest].answered = Some(now),
         }
     }
 
@@ -171,6 +182,11 @@ impl Traffic {
             }
             return;
         }
+        let is_reaction = node.answered.take().is_some_and(|at| now.since(at) <= REPLY_TIME);
+        if is_reaction && node.follow_ups_left > 0 {
+            node.follow_ups_left -= 1;
+            self.signals.push(Signal::FollowUp { node: src });
+        }
         let previous = node.last_request.replace((now, kind, dest));
         let is_repeated =
             previous.is_some_and(|(at, same, to)| is_recent(at) && same == kind && to != dest);
@@ -179,6 +195,7 @@ impl Traffic {
         self.nodes.iter_mut().for_each(|node| node.activity *= 0.9);
         self.nodes[src].activity += if is_round { 1.0 } else { 0.1 };
         if is_round && self.is_novel(src, kind.0, now) {
+            self.nodes[src].follow_ups_left = MAX_FOLLOW_UPS;
             self.signals.push(Signal::Round { node: src, kind });
         }
     }
@@ -327,6 +344,21 @@ mod tests {
             r#"{"type":"vote","msg_id":1}"#,
             r#"{"type":"vote_ok","granted":true,"in_reply_to":1}"#,
         );
+    }
+
+    #[test]
+    fn only_the_first_reactions_to_replies_are_follow_ups() {
+        let mut cluster = Cluster::new();
+        let (append, ack) = (r#"{"type":"append"}"#, r#"{"type":"append_ok","in_reply_to":1}"#);
+        cluster.send(0, 0, &[1, 2], append);
+        cluster.send(5, 1, &[0], ack);
+        assert_eq!(cluster.send(100, 0, &[1], append), [], "a timer caused this request");
+        for step in 0..2 * MAX_FOLLOW_UPS {
+            let ms = u64::from(110 + 10 * step);
+            cluster.send(ms, 1, &[0], ack);
+            let expected = (step < MAX_FOLLOW_UPS).then_some(Signal::FollowUp { node: 0 });
+            assert_eq!(cluster.send(ms + 1, 0, &[1], append), expected.as_slice(), "step {step}");
+        }
     }
 
     #[test]
