@@ -1,6 +1,6 @@
 //! Log replication (§5.3, §5.4.2), snapshots (§7) and reads (§8).
 
-use glomers_node::{ErrorCode, NodeId, RpcError, assert_always, assert_reachable};
+use glomers_node::{ErrorCode, NodeId, RpcError, assert_always, assert_reachable, assert_same};
 
 use super::{Follower, Raft, Read, Request, Role, Sent};
 use crate::log::{Command, DiskError, Log, Promise};
@@ -211,6 +211,10 @@ impl Raft {
         while self.applied.last_included_index < commit_index {
             let index = self.applied.last_included_index + 1;
             let entry = self.state.log.get(index).expect("what is committed is in the log");
+            // State Machine Safety (§5.4.3) is at risk only for entries of earlier terms.
+            if entry.term < self.state.current_term {
+                assert_same!(index, entry.term, "all servers apply the same entry at an index");
+            }
             let outcome = match &entry.command {
                 Command::NoOp => None,
                 Command::Members(members) => {
