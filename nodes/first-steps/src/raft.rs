@@ -315,6 +315,7 @@ impl Raft {
 
     /// Brings a follower's log up to date for as long as this server leads (section 5.3).
     async fn replicate(self, peer: NodeId, term: u64) {
+        let mut step = 1;
         while self.is_leader(term) {
             let request = {
                 let state = self.state.borrow();
@@ -346,10 +347,12 @@ impl Raft {
                     drop(state);
                     self.advance_commit_index();
                 }
-                // The follower's log does not match at `prev_log_index`, so retry one entry
-                // earlier.
+                // The follower's log does not match at `prev_log_index`, so retry earlier. The step
+                // doubles, because the follower may be hundreds of entries behind.
                 Ok(_) => {
-                    self.state.borrow_mut().next_index.insert(peer.clone(), prev_log_index.max(1));
+                    let next_index = prev_log_index.saturating_sub(step) + 1;
+                    self.state.borrow_mut().next_index.insert(peer.clone(), next_index);
+                    step = step.saturating_mul(2);
                     continue;
                 }
                 Err(_) => {}

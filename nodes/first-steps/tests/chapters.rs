@@ -265,3 +265,13 @@ fn raft_is_linearizable_under_all_faults() {
     // would prove nothing.
     assert!(ok_count > 20.0 * seeds(10).count() as f64, "only {ok_count} operations succeeded");
 }
+
+#[test]
+fn a_raft_follower_that_is_far_behind_catches_up_quickly() {
+    // After 10 s, every majority needs n2, and the new leader does not know what n2 lacks.
+    let script = "at 0s for 10s cut n2 from n0, n1\nat 10s for 20s kill n0\nat 10s for 1ms kill n1";
+    let simulation = Simulation::new("lin-kv").node_count(3).concurrency(30).rate_hz(50.0);
+    let simulation = simulation.latency(40.0, LatencyDistribution::Constant).nemesis_script(script);
+    let limited = simulation.time_limit(18 * SECOND).expect("availability.longest-outage<5s");
+    limited.seed(1).run(Raft::router).assert_valid();
+}

@@ -82,6 +82,9 @@ This challenge is not part of Gossip Glomers.",
         "Any reply may arrive in a later term. Before you count a vote or an acknowledgment, check \
          that the term is still that of your request. A delayed `append_entries` must not truncate \
          entries that match. If you use your own library, don't reuse message IDs after a restart.",
+        "A follower can be hundreds of entries behind. A leader that goes back one entry per round \
+         trip then takes too long to recover. Double the step after each rejection, or let the \
+         follower report its commit index.",
         "A leader may commit only an entry of its own term by counting copies (Figure 8 of the \
          Raft paper). To find such bugs sooner, assert that all nodes commit the same entry at \
          each index.",
