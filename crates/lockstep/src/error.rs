@@ -129,6 +129,25 @@ pub enum StepError {
     /// A program that a web page runs has exceeded its budget.
     #[error("the program exceeded its computation budget without ever waiting")]
     Endless,
+    /// A thread is in a loop that is proven never to end: it keeps returning to the same state, and
+    /// nothing else in the program can run again.
+    #[error("{thread} is in an endless loop")]
+    #[non_exhaustive]
+    EndlessLoop {
+        /// The thread, with its name and id.
+        thread: String,
+    },
+    /// The kernel denies access to a process's memory, as it does when root lacks the capability
+    /// `CAP_SYS_PTRACE` and the process changes its user. The program can only be killed.
+    #[error(
+        "virtual time may not access {process}, which has changed its user; in a container, add \
+         `--cap-add=SYS_PTRACE`, or run as an ordinary user with `--user`"
+    )]
+    #[non_exhaustive]
+    NotPermitted {
+        /// The process, with its id.
+        process: String,
+    },
     /// The program exceeded its output limit in one step.
     #[error("the program printed more than {limit} bytes without waiting for anything")]
     OutputLimit {

@@ -10,11 +10,12 @@ use std::ffi::OsString;
 use std::io;
 use std::net::SocketAddrV4;
 use std::path::Path;
+use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
-use crate::outcome::{Counters, Notice, Output};
+use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
 #[link(wasm_import_module = "glomers_programs")]
@@ -232,6 +233,13 @@ impl Tree {
     pub(crate) fn preempt_spinning_thread(&mut self) -> Option<String> {
         None
     }
+
+    pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {
+        Vec::new()
+    }
+
+    /// The host has a budget of its own.
+    pub(crate) fn set_budget(&mut self, _budget: Duration) {}
 
     pub(crate) fn kill(&mut self) {
         if let Some(number) = self.number.take() {

@@ -166,7 +166,7 @@ mod unsupported;
 pub use error::{StartError, StepError};
 pub use imp::ExitStatus;
 pub use machine::{Machine, SyncMode};
-pub use outcome::{Counters, Notice, Output};
+pub use outcome::{Activity, Counters, Impact, Notice, Output, StuckThread};
 pub use process::{Process, bind_this_thread, bind_worker_thread, share_counter_trap};
 pub use program::Program;
 #[cfg(not(any(all(target_os = "linux", target_arch = "x86_64"), target_os = "wasi")))]

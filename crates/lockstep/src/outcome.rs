@@ -109,6 +109,100 @@ pub enum Notice {
         /// The number of killed processes.
         count: usize,
     },
+    /// A thread ran for long without waiting, and its state never repeated. It was preempted so
+    /// that other threads could run and time could pass, at a point that depends on CPU time.
+    Preempted {
+        /// The thread, with its name and id, and the function that it was in.
+        thread: String,
+    },
+    /// The program made a call that would change the real machine, so the call failed.
+    RefusedCall {
+        /// The system call, and in parentheses what it would have changed.
+        name: String,
+    },
+    /// The program read and changed a file that is not its own, and that existed before it started.
+    EarlierState {
+        /// The file.
+        path: String,
+    },
+    /// The real disk that holds the program's files is full, although its machine reports free
+    /// space.
+    HostDiskFull,
+}
+
+/// What a [`Notice`] may have changed, compared with a run on Linux.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Impact {
+    /// Nothing.
+    None,
+    /// The run is one that Linux could produce, but its seed may produce another one next time.
+    Repeatability,
+    /// A call failed or a thread was delayed where Linux would not have done so. That can explain a
+    /// crash, an error or a timeout, but not a wrong answer.
+    Progress,
+    /// After a power failure, the program's files may not be those that a disk would have kept.
+    Durability,
+}
+
+impl Notice {
+    /// What this may have changed.
+    pub fn impact(&self) -> Impact {
+        match self {
+            Notice::LookedAtClockWithoutWaiting | Notice::KilledRemainingProcesses { .. } => {
+                Impact::None
+            }
+            Notice::WaitedInKernel { .. }
+            | Notice::OpenedNetworkSocket
+            | Notice::DrawnAddresses
+            | Notice::EarlierState { .. } => Impact::Repeatability,
+            Notice::IgnoredStopSignal
+            | Notice::ForeignCall
+            | Notice::TooManyProcesses
+            | Notice::TooManyConnections
+            | Notice::LostDatagram
+            | Notice::UnsupportedCall { .. }
+            | Notice::Preempted { .. }
+            | Notice::RefusedCall { .. }
+            | Notice::HostDiskFull => Impact::Progress,
+            Notice::UnknownDisk { .. } => Impact::Durability,
+        }
+    }
+}
+
+/// A thread that makes no progress, and where it is.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StuckThread {
+    /// The thread, with its id and name: `thread 5000001 (etcd)`.
+    pub name: String,
+    /// What it is doing.
+    pub activity: Activity,
+    /// Its function, followed by as many callers as can be found. A function without a symbol is
+    /// a file and an offset: `server+0x11a4`. Control characters are escaped.
+    pub stack: Vec<String>,
+    /// The names of its last trapped system calls, oldest first.
+    pub last_calls: Vec<&'static str>,
+}
+
+/// What a [`StuckThread`] is doing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Activity {
+    /// It was running when the last step failed.
+    Running,
+    /// It runs in a loop without ever waiting. A correct program may do that while it polls.
+    Spinning {
+        /// The time since which the program has always had such a thread.
+        since_ns: u64,
+        /// When the program last printed to standard output, if it has.
+        printed_ns: Option<u64>,
+    },
+    /// It is blocked in a system call that the supervisor does not intercept.
+    Blocked {
+        /// The name of the call.
+        call: &'static str,
+    },
 }
 
 impl fmt::Display for Notice {
@@ -157,6 +251,24 @@ impl fmt::Display for Notice {
                 "its synced data could not be tracked, so a kill will not discard unsynced writes: \
                  {reason}"
             ),
+            Notice::Preempted { thread } => write!(
+                formatter,
+                "{thread} ran for long without waiting and was preempted, so the seed may not \
+                 repeat"
+            ),
+            Notice::RefusedCall { name } => write!(
+                formatter,
+                "it called {name}, which was refused because it would change the real machine"
+            ),
+            Notice::EarlierState { path } => write!(
+                formatter,
+                "it read and changed {path}, which is outside its directory and existed before it \
+                 started, so the run may depend on earlier runs"
+            ),
+            Notice::HostDiskFull => formatter.write_str(
+                "the real disk that holds its files is full; free some space, or set TMPDIR to a \
+                 directory on another disk",
+            ),
             Notice::KilledRemainingProcesses { count } => {
                 write!(
                     formatter,
@@ -169,7 +281,14 @@ impl fmt::Display for Notice {
 
 /// Describes a system call of x86-64 Linux that may block, for a sentence.
 pub(crate) fn call_name(number: i64) -> String {
-    let name = match number {
+    match bare_call_name(number) {
+        Some(name) => format!("the system call `{name}`"),
+        None => format!("system call {number}"),
+    }
+}
+
+pub(crate) fn bare_call_name(number: i64) -> Option<&'static str> {
+    Some(match number {
         0 => "read",
         1 => "write",
         2 => "open",
@@ -201,7 +320,6 @@ pub(crate) fn call_name(number: i64) -> String {
         328 => "pwritev2",
         333 => "io_pgetevents",
         437 => "openat2",
-        _ => return format!("system call {number}"),
-    };
-    format!("the system call `{name}`")
+        _ => return None,
+    })
 }

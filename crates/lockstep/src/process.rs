@@ -4,11 +4,12 @@ mod network;
 
 use std::io;
 use std::marker::PhantomData;
+use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::imp::{self, ExitStatus, Tree};
 use crate::machine::SyncMode;
-use crate::outcome::{Counters, Notice, Output};
+use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
 /// A running program with all its threads and child processes. It runs only inside
@@ -152,6 +153,18 @@ impl Process {
     /// is one: ``the system call `openat` ``. See [`Notice::WaitedInKernel`].
     pub fn uncontrolled_call(&self) -> Option<String> {
         self.tree.uncontrolled_call()
+    }
+
+    /// The threads that make no progress: the one that was running when the last step failed, and
+    /// those that spin or are blocked outside the supervisor's control. Reads the program's
+    /// symbols if there is one, which may take tens of milliseconds.
+    pub fn stuck_threads(&self) -> Vec<StuckThread> {
+        self.tree.stuck_threads()
+    }
+
+    /// Replaces the program's [budget](Program::budget), for example while it starts.
+    pub fn set_budget(&mut self, budget: Duration) {
+        self.tree.set_budget(budget);
     }
 
     /// Tests whether the last step exceeded the [budget](Program::budget) only because threads are

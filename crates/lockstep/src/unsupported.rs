@@ -3,11 +3,12 @@
 use std::io;
 use std::net::SocketAddrV4;
 pub use std::process::ExitStatus;
+use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
-use crate::outcome::{Counters, Notice, Output};
+use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
 /// Uninhabited, so its methods are never called.
@@ -103,6 +104,14 @@ impl Tree {
     }
 
     pub(crate) fn preempt_spinning_thread(&mut self) -> Option<String> {
+        match self.never {}
+    }
+
+    pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {
+        match self.never {}
+    }
+
+    pub(crate) fn set_budget(&mut self, _budget: Duration) {
         match self.never {}
     }
 

@@ -15,6 +15,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::ExitStatus;
 use std::rc::Rc;
+use std::time::Duration;
 
 use nix::libc;
 
@@ -36,7 +37,7 @@ use crate::linux::models::memory_files::MemoryFiles;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::syncs::Syncs;
 use crate::linux::net::stack::Stack;
-use crate::outcome::{Counters, Notice, Output, call_name};
+use crate::outcome::{Activity, Counters, Notice, Output, StuckThread, bare_call_name, call_name};
 use crate::program::Program;
 
 /// No kernel gives out ids this high (the limit is 2^22), so an id that the program sees cannot be
@@ -399,6 +400,25 @@ impl Tree {
             State::InKernel { call_number } => Some(call_name(call_number)),
             _ => None,
         })
+    }
+
+    pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {
+        let stuck = self.threads.iter().filter_map(|(&id, thread)| {
+            let activity = match thread.state {
+                State::InKernel { call_number } => {
+                    Activity::Blocked { call: bare_call_name(call_number).unwrap_or("unknown") }
+                }
+                _ if self.spinner == Some(id) => Activity::Running,
+                _ => return None,
+            };
+            let name = self.describe(id);
+            Some(StuckThread { name, activity, stack: Vec::new(), last_calls: Vec::new() })
+        });
+        stuck.collect()
+    }
+
+    pub(crate) fn set_budget(&mut self, budget: Duration) {
+        self.program.budget = budget;
     }
 
     /// Whether a thread that was blocked in the kernel has returned. Waits while one may be about
