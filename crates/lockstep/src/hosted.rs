@@ -128,6 +128,10 @@ impl Tree {
         Vec::new()
     }
 
+    pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {
+        Vec::new()
+    }
+
     pub(crate) fn accept_connection(
         &mut self,
         _local: SocketAddrV4,

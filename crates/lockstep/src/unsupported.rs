@@ -47,6 +47,10 @@ impl Tree {
         match self.never {}
     }
 
+    pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {
+        match self.never {}
+    }
+
     pub(crate) fn accept_connection(
         &mut self,
         _local: SocketAddrV4,

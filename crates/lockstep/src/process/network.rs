@@ -19,6 +19,12 @@ impl Process {
         self.tree.take_socket_events()
     }
 
+    /// The addresses on which the program listens for TCP connections, in ascending order. There
+    /// are none once it has ended. The cost is linear in the number of its sockets.
+    pub fn listeners(&self) -> Vec<SocketAddrV4> {
+        self.tree.listeners()
+    }
+
     /// Adds a connection from `remote` to the backlog of the socket that listens on `local`. This
     /// end is then established.
     ///

@@ -1,5 +1,6 @@
 //! Local addresses: binding, ephemeral ports, and finding the listeners of an address.
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::ops::RangeInclusive;
 
@@ -87,6 +88,15 @@ impl Stack {
             listeners.extend(group.into_iter().map(|(_, inode)| inode));
         }
         listeners
+    }
+
+    /// The addresses of the open listeners, in ascending order. Empty if the supervisor has no
+    /// descriptor left to find out which are open.
+    pub(crate) fn listening_addresses(&self) -> Vec<SocketAddrV4> {
+        let open = self.wiring.open_sockets().unwrap_or_default();
+        let sockets = open.iter().filter_map(|inode| self.sockets.get(inode));
+        let addresses = sockets.filter(|socket| socket.is_listening()).map(|socket| socket.local);
+        addresses.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// Binds a socket that is about to send to `remote`, and returns the addresses of both ends.

@@ -20,6 +20,11 @@ impl Tree {
         stack.take_events()
     }
 
+    pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {
+        let stack = self.net.as_ref().filter(|_| self.exit.is_none());
+        stack.map(Stack::listening_addresses).unwrap_or_default()
+    }
+
     pub(crate) fn accept_connection(
         &mut self,
         local: SocketAddrV4,
