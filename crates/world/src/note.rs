@@ -1,6 +1,7 @@
 //! Notes on legal but unusual behavior of nodes, each reported once.
 
 use std::fmt;
+use std::net::SocketAddrV4;
 
 use glomers_node::NodeId;
 use glomers_protocol::text::{escape, excerpt, grouped};
@@ -46,6 +47,11 @@ pub enum NoteKind {
         /// The statement.
         statement: String,
     },
+    /// The node refused a connection, because it listens on that port only at a loopback address.
+    LoopbackListener {
+        /// The address on which it listens.
+        address: SocketAddrV4,
+    },
     /// The node showed a state that is not in the journal.
     IgnoredState {
         /// Why, as a clause that calls the state "it".
@@ -75,6 +81,11 @@ impl fmt::Display for Note {
             NoteKind::IgnoredState { reason } => {
                 write!(formatter, "Node {node} showed a state that was not recorded: {reason}.")
             }
+            NoteKind::LoopbackListener { address } => write!(
+                formatter,
+                "Node {node} refused a connection, because it listens on {address}, which other \
+                 hosts can't reach. Make it listen on 0.0.0.0, or on `{{ip}}` in a cluster file."
+            ),
             NoteKind::ExitAfterFailedSync => write!(
                 formatter,
                 "Node {node} exited after an injected sync failure, which is allowed, and was \

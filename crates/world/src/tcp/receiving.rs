@@ -1,11 +1,15 @@
 //! Hands a segment that has arrived to its socket.
 
+use std::net::SocketAddrV4;
+
 use glomers_lockstep::Process;
 use glomers_lockstep::net::ConnectionError;
 
 use super::Stack;
 use super::stream::{EndState, Payload, Stream};
 use crate::connection::{ConnectionEvent, ResetCause, Side};
+use crate::ids::HostIndex;
+use crate::note::NoteKind;
 
 impl Stack<'_> {
     /// Handles a segment at the end `side`. Returns the segment if that end drops it, so that it
@@ -60,9 +64,10 @@ impl Stack<'_> {
     /// Handles the SYN. A listener with a full backlog drops it.
     fn accept(&mut self, stream: &mut Stream) -> Result<(), Payload> {
         let (end, remote) = (stream.end(Side::Acceptor), stream.end(Side::Initiator).address);
+        let local = end.address;
         let outcome = self.tcp.machines[end.machine].host.and_then(|host| {
             let process = self.hosts[host.slot()].lockstep_mut()?;
-            Some((host, process.accept_connection(end.address, remote)))
+            Some((host, process.accept_connection(local, remote)))
         });
         match outcome {
             Some((host, Ok(id))) => {
@@ -71,9 +76,26 @@ impl Stack<'_> {
                 self.send(stream, Side::Acceptor, Payload::SynAck);
             }
             Some((_, Err(ConnectionError::TimedOut))) => return Err(Payload::Syn),
-            Some((_, Err(_))) | None => self.send(stream, Side::Acceptor, Payload::Refusal),
+            Some((host, Err(_))) => {
+                self.note_loopback_listener(host, local);
+                self.send(stream, Side::Acceptor, Payload::Refusal);
+            }
+            None => self.send(stream, Side::Acceptor, Payload::Refusal),
         }
         Ok(())
+    }
+
+    /// Explains why `host` refused a connection to `local`, if it listens on the same port of
+    /// another address. All its other addresses are loopback addresses.
+    fn note_loopback_listener(&mut self, host: HostIndex, local: SocketAddrV4) {
+        let listeners = self.hosts[host.slot()].lockstep().map(Process::listeners);
+        let is_loopback = |other: &SocketAddrV4| {
+            other.port() == local.port() && *other != local && !other.ip().is_unspecified()
+        };
+        if let Some(address) = listeners.into_iter().flatten().find(is_loopback) {
+            let kind = NoteKind::LoopbackListener { address };
+            self.records.note(self.now, self.network.endpoint(host), kind);
+        }
     }
 
     /// Ends one end's socket with an error, and records `event`.

@@ -2,7 +2,9 @@
 //! clients of those machines.
 
 use std::io;
+use std::net::SocketAddrV4;
 
+use glomers_lockstep::Process;
 use glomers_lockstep::net::Network;
 use glomers_node::{CrashLoss, NodeId, Time};
 
@@ -66,6 +68,11 @@ impl World {
             self.start_lockstep(client_name(node), spec, CrashLoss::Nothing, Stdout::Messages)?;
         self.network.set_alias(host, node.clone());
         Ok(host)
+    }
+
+    /// The addresses on which a host listens for simulated TCP connections, in ascending order.
+    pub fn listeners(&self, host: HostIndex) -> Vec<SocketAddrV4> {
+        self.hosts[host.slot()].lockstep().map(Process::listeners).unwrap_or_default()
     }
 
     /// Resets each open connection for which `select(initiator, acceptor)` is true, at both ends

@@ -18,6 +18,9 @@ impl Runner<'_> {
     pub(super) fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services();
         self.world.set_machine_model(self.plan.machine_model());
+        if let Some(date) = self.plan.date {
+            self.world.set_date(date.unix_time());
+        }
         self.cluster.configure(&self.plan, &mut self.world)?;
         for (index, node) in self.plan.nodes.iter().enumerate() {
             self.observer.event(&Event::Launching { node });
@@ -60,7 +63,7 @@ impl Runner<'_> {
             if let Some(ending) = self.early_ending().or_else(|| self.exit_at_start()) {
                 return Err(Stop::Early(ending));
             }
-            match readiness.check(self.world.now()) {
+            match readiness.check(&self.world) {
                 Progress::Ready => return Ok(()),
                 Progress::Waiting(until) => self.turn(until)?,
                 Progress::TimedOut { node, reason } => {
@@ -90,6 +93,12 @@ impl Runner<'_> {
                 return Err(Stop::Early(ending));
             }
             while let Some((node, preparation)) = self.cluster.preparation(&mut self.world) {
+                if preparation.is_timeout() {
+                    self.kill_if_spinning(&node);
+                }
+                if let Some(ending) = self.exceeded.take() {
+                    return Err(Stop::Early(ending));
+                }
                 match why_not_ready(&node, &preparation, &self.cluster, &mut self.world) {
                     Some(reason) => return Err(not_started(node, reason)),
                     None => ready += 1,
