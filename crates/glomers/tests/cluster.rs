@@ -136,6 +136,8 @@ fn a_cluster_that_can_not_run_is_refused_with_the_reason() {
     for (servers, options, expected) in [
         ("[server.a]\nrun = 'no-such-server'", "", "set.toml, line 3, column 7: `no-such-server`"),
         ("[server.a]\nrun = 'set_server'", "", "Did you mean `./set_server`?"),
+        ("[server.a]\nrun = 'exec ./set_server'", "", "`exec` needs a shell"),
+        ("[server.a]\nrun = './set_server # a'", "", "line 3, column 21: a `#` comment needs"),
         ("[server.a]\nrun = './set_server.c'", "", "not an executable file"),
         (&prepare, "", "`set` exited with status 3.\nThe end of its log:\n    no space"),
         (SET, "--nemesis membership", "must be fixed"),
@@ -164,6 +166,36 @@ fn only_a_server_that_exits_after_the_start_makes_a_run_invalid() {
         assert!(report.contains("n0's server `b`") && report.contains(expected), "{report}");
         assert!(!report.contains("noise"), "{report}");
     }
+}
+
+#[test]
+fn a_server_that_listens_on_the_wrong_address_is_told_so() {
+    let Some(sandbox) = project() else { return };
+    let loopback = "listens on 127.0.0.1:7000, which other hosts can't reach";
+    for (address, ready, expected) in [
+        ("127.0.0.1", "port = 7000", &[loopback, "listen on `{ip}`"][..]),
+        ("127.0.0.1", "log = 'serving'", &["n0 refused a connection", loopback, "`{ip}`"]),
+        ("{first.ip}", "port = 7001", &["port 7001", "The node listens on 127.0.1.0:7000."]),
+    ] {
+        let server = format!(
+            "[server.set]\nfirst.run = './set_server serve {address}'\n\
+             first.ready = {{ {ready}, timeout = '2s' }}"
+        );
+        let report = report(test(&sandbox, &server, "").expect_code(2));
+        assert!(expected.iter().all(|text| report.contains(text)), "{report}");
+    }
+}
+
+#[test]
+fn shell_syntax_gets_a_warning_but_never_prevents_a_replay() {
+    let Some(sandbox) = project() else { return };
+    let ended = test(&sandbox, &SET.replace("{ip}", "{ip} >log"), "");
+    ended.expect_code(0).expect_noted(&["set.toml, line 3, column 32: `>log` is passed literally"]);
+    assert_eq!(ended.stderr.matches("passed literally").count(), 1, "{}", ended.stderr);
+    // Earlier versions stored runs whose commands had comments.
+    let commented = sandbox.read("run.json").replace("{ip} >log", "{ip} # log");
+    fs::write(sandbox.run_directory().join("run.json"), commented).expect("it is ours");
+    sandbox.glomers("replay").expect_code(0).expect_noted(&["has changed since the run"]);
 }
 
 #[test]

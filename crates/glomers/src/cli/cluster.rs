@@ -17,7 +17,7 @@ use crate::platform::{signals, system};
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::shell;
 
-/// Reads a cluster file, without checking it. `arguments` are for its client.
+/// Reads a cluster file and lints it. `arguments` are for its client.
 pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, CliError> {
     if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
         let problem = "a cluster runs under virtual time, which requires x86-64 Linux.";
@@ -31,7 +31,13 @@ pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, Cli
     if path.to_str().is_none() {
         return Err(unreadable(&"its path is not valid UTF-8"));
     }
-    Ok(ClusterFile::new(path, text, arguments.to_vec()))
+    let file = ClusterFile::new(path, text, arguments.to_vec());
+    for warning in
+        file.lint().map_err(|mistake| CliError::Arguments(located(&file.path, &mistake)))?
+    {
+        output::note(&format!("warning: {}", located(&file.path, &warning)));
+    }
+    Ok(file)
 }
 
 /// Checks a file for the nodes of `plan`, and runs its `prepare` commands.
@@ -40,9 +46,8 @@ pub(super) fn prepare(
     plan: &Plan,
     is_quiet: bool,
 ) -> Result<ClusterFile, CliError> {
-    let name = shown(&file.path);
-    let invalid =
-        |mistake: Mistake| CliError::Arguments(format!("{name}, {}", escape(&mistake.to_string())));
+    let path = file.path.clone();
+    let invalid = |mistake: Mistake| CliError::Arguments(located(&path, &mistake));
     servers::check(&file, &plan.nodes).map_err(invalid)?;
     let scratch = virtual_run::scratch_directory(plan).map_err(TestError::Run)?;
     let launcher = virtual_run::launcher(plan).map_err(TestError::Run)?;
@@ -58,7 +63,7 @@ pub(super) fn prepare(
         Err(PrepareError::File(mistake)) => Err(invalid(mistake)),
         Err(PrepareError::Interrupted) => Err(ExecuteError::Canceled.into()),
         Err(PrepareError::Run(error)) => Err(TestError::Run(error).into()),
-        Err(error) => Err(CliError::Arguments(format!("{name}: {error}"))),
+        Err(error) => Err(CliError::Arguments(format!("{}: {error}", shown(&path)))),
     }
 }
 
@@ -98,6 +103,11 @@ pub(super) fn for_regression(file: &ClusterFile, folder: &Path) -> ClusterFile {
     let up = folder.components().skip(shared).map(|_| Component::ParentDir);
     let path: PathBuf = up.chain(file.path.components().skip(shared)).collect();
     ClusterFile::new(path, "", file.arguments.clone())
+}
+
+/// A mistake, after the name of its file.
+fn located(path: &Path, mistake: &Mistake) -> String {
+    format!("{}, {}", shown(path), escape(&mistake.to_string()))
 }
 
 fn shown(path: &Path) -> String {

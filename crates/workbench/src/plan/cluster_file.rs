@@ -2,7 +2,8 @@
 //!
 //! `docs/src/cluster-file.md` describes the format. [`crate::run::servers`] runs it.
 //!
-//! - `template`: texts with placeholders, and their splitting into words;
+//! - `template`: texts with placeholders;
+//! - `words`: splits a command into words, and finds shell syntax in it;
 //! - `definition`: what a file says about each node;
 //! - `parse`: reads a file, and reports mistakes with line and column;
 //! - `image`: the files that the `prepare` commands have created.
@@ -11,14 +12,17 @@ pub(crate) mod definition;
 pub(crate) mod image;
 mod parse;
 pub(crate) mod template;
+mod words;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
 use self::definition::Definition;
 use self::image::Image;
+use super::date::Date;
 use super::document::Mistake;
 
 /// A cluster file as text. [`servers::check`](crate::run::servers::check) validates it.
@@ -44,6 +48,26 @@ impl ClusterFile {
     /// A file that has not been checked yet.
     pub fn new(path: impl Into<PathBuf>, text: impl Into<String>, arguments: Vec<String>) -> Self {
         Self { path: path.into(), text: text.into(), arguments, image: None }
+    }
+
+    /// Looks for shell syntax that the commands would pass on as arguments, and returns a warning
+    /// for each command that has some. Don't lint the text of a stored run, which must replay as it
+    /// is.
+    ///
+    /// # Errors
+    /// The first mistake in the file, or else the first `#` comment in a command.
+    pub fn lint(&self) -> Result<Vec<Mistake>, Mistake> {
+        let definition = self.parse()?;
+        let commands = definition.commands();
+        match commands.iter().find_map(|command| command.comment.clone()) {
+            Some(comment) => Err(comment),
+            None => Ok(commands.iter().filter_map(|command| command.warning.clone()).collect()),
+        }
+    }
+
+    /// The date that the file sets, if it is valid and sets one. `now` resolves `today`.
+    pub fn date(&self, now: SystemTime) -> Option<Date> {
+        Date::resolve(&self.parse().ok()?.date?, now).ok()
     }
 
     /// The value of `{here}`.

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::template::Template;
+use crate::plan::document::Mistake;
 
 /// How long a server may take to become ready, unless its file says otherwise.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -12,6 +13,8 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A parsed cluster file.
 #[derive(Debug)]
 pub(crate) struct Definition {
+    /// A text that [`Date::resolve`](crate::plan::Date::resolve) accepts.
+    pub(crate) date: Option<String>,
     /// In the order of the file.
     pub(crate) servers: Vec<Server>,
     pub(crate) client: Command,
@@ -49,6 +52,10 @@ pub(crate) struct Settings {
 pub(crate) struct Command {
     pub(crate) line: Template,
     pub(crate) span: Range<usize>,
+    /// Its first `#` comment, whose words are arguments like any others.
+    pub(super) comment: Option<Mistake>,
+    /// Its first word that may be meant for a shell.
+    pub(super) warning: Option<Mistake>,
 }
 
 /// When a server is ready.
@@ -71,6 +78,18 @@ impl Default for Ready {
 }
 
 impl Definition {
+    /// Every command once, in the order of the file.
+    pub(super) fn commands(&self) -> Vec<&Command> {
+        let of_servers = self
+            .servers
+            .iter()
+            .flat_map(|server| [&server.prepare, &server.first.run, &server.others.run]);
+        let mut commands: Vec<&Command> = of_servers.flatten().chain([&self.client]).collect();
+        commands.sort_by_key(|command| command.span.start);
+        commands.dedup_by_key(|command| command.span.start);
+        commands
+    }
+
     /// The servers that run on the node with this index.
     pub(crate) fn servers_on(
         &self,

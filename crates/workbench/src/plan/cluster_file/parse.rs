@@ -2,12 +2,14 @@
 
 use std::ops::Range;
 use std::path::{Component, Path};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use toml::de::{DeTable, DeValue};
 
 use super::definition::{Command, Definition, Ready, Server, Settings, Templates};
 use super::template::{Scope, Template};
+use super::words::{ShellSyntax, Split, SyntaxKind};
+use crate::plan::date::{self, Date};
 use crate::plan::document::{Item, Key, Mistake, advice, entries};
 use crate::plan::numbered_nodes;
 use crate::plan::span::Span;
@@ -33,10 +35,11 @@ impl Reader<'_> {
     fn definition(&self, document: &DeTable<'_>) -> Result<Definition, Mistake> {
         // First, because a later version may have keys that this one would call mistakes.
         self.check_version(document)?;
-        let (mut servers, mut client) = (Vec::new(), None);
+        let (mut servers, mut client, mut date) = (Vec::new(), None, None);
         for (key, value) in entries(document) {
             match key.get_ref().as_ref() {
                 "version" => {}
+                "date" => date = Some(self.date(value)?),
                 "server" => {
                     for (name, server) in entries(self.table(value)?) {
                         let server = self.server(name, server, &servers)?;
@@ -48,7 +51,7 @@ impl Reader<'_> {
                     return Err(self.unknown(
                         key,
                         "a cluster file",
-                        &["version", "server", "client"],
+                        &["version", "date", "server", "client"],
                     ));
                 }
             }
@@ -60,7 +63,7 @@ impl Reader<'_> {
             return Err(missing("[server.NAME]"));
         }
         let (client, client_variables) = client.ok_or_else(|| missing("[client]"))?;
-        Ok(Definition { servers, client, client_variables })
+        Ok(Definition { date, servers, client, client_variables })
     }
 
     fn check_version(&self, document: &DeTable<'_>) -> Result<(), Mistake> {
@@ -226,8 +229,31 @@ impl Reader<'_> {
     fn command(&self, value: &Item<'_>) -> Result<Command, Mistake> {
         let line = self.template(value)?;
         let example = Scope { nodes: &numbered_nodes(2), index: 0, here: Path::new("/") };
-        line.words(example).map_err(|problem| self.error(value.span(), problem))?;
-        Ok(Command { line, span: value.span() })
+        let Split { words, syntax } = line.split(example);
+        let first_of = |kinds: &[SyntaxKind]| {
+            let found = syntax.iter().find(|found| kinds.contains(&found.kind))?;
+            Some(self.shell_syntax(value, found))
+        };
+        let comment = first_of(&[SyntaxKind::Comment]);
+        let unsplit = words.err().map(|problem| self.error(value.span(), problem));
+        if let Some(mistake) = first_of(&[SyntaxKind::Operator, SyntaxKind::Assignment]).or(unsplit)
+        {
+            // The mistake may be a part of the comment, such as an apostrophe.
+            return Err(comment.unwrap_or(mistake));
+        }
+        let warning = first_of(&[SyntaxKind::Ambiguous]);
+        Ok(Command { line, span: value.span(), comment, warning })
+    }
+
+    /// A mistake at the special character of `syntax`, in the command `value`.
+    fn shell_syntax(&self, value: &Item<'_>, syntax: &ShellSyntax) -> Mistake {
+        // Escape sequences shift the offsets in a string, so count the character's occurrences.
+        let (before, rest) = value.get_ref().as_str().unwrap_or_default().split_at(syntax.offset);
+        let found = rest.chars().next().and_then(|special| {
+            self.text[value.span()].match_indices(special).nth(before.matches(special).count())
+        });
+        let start = value.span().start + found.map_or(0, |(index, _)| index);
+        self.error(start..start, syntax.to_string())
     }
 
     fn template(&self, value: &Item<'_>) -> Result<Template, Mistake> {
@@ -237,6 +263,17 @@ impl Reader<'_> {
                 value.span().start + self.text[value.span()].find(&error.found).unwrap_or(0);
             self.error(start..start, error.problem)
         })
+    }
+
+    fn date(&self, value: &Item<'_>) -> Result<String, Mistake> {
+        let text = match value.get_ref() {
+            DeValue::Datetime(date) => date.to_string(),
+            other => other.as_str().unwrap_or_default().to_owned(),
+        };
+        match Date::resolve(&text, SystemTime::UNIX_EPOCH) {
+            Ok(_) => Ok(text),
+            Err(_) => Err(self.expected(value, date::EXPECTED)),
+        }
     }
 
     fn duration(&self, value: &Item<'_>) -> Result<Duration, Mistake> {

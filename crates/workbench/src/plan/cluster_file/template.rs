@@ -1,5 +1,4 @@
-//! Texts with placeholders, such as `--peers {each:{node}={ip}:2380}`, and their splitting into
-//! words.
+//! Texts with placeholders, such as `--peers {each:{node}={ip}:2380}`.
 //!
 //! Configuration files have braces of their own, so only a lowercase word in braces is a
 //! placeholder.
@@ -9,6 +8,7 @@ use std::path::Path;
 use glomers_protocol::NodeId;
 use glomers_world::node_address;
 
+use super::words::{Split, Splitter};
 use crate::plan::document::advice;
 
 /// The placeholders that take no text.
@@ -22,8 +22,6 @@ const PLACEHOLDERS: [(&str, Placeholder); 8] = [
     ("first.ip", Placeholder::FirstIp),
     ("here", Placeholder::Here),
 ];
-/// Words that only a shell understands.
-const OPERATORS: [&str; 9] = ["&&", "||", "|", ";", "&", ">", ">>", "<", "2>&1"];
 
 /// A text with placeholders.
 #[derive(Debug, Clone)]
@@ -31,7 +29,8 @@ pub(crate) struct Template(Vec<Piece>);
 
 #[derive(Debug, Clone)]
 enum Piece {
-    Text(String),
+    /// A text, and its byte offset in the template.
+    Text(String, usize),
     Value(Placeholder),
     /// A text that is repeated for each node, or for each other node.
     List {
@@ -71,19 +70,27 @@ pub(super) struct TemplateError {
 }
 
 impl Template {
-    pub(super) fn parse(mut text: &str) -> Result<Self, TemplateError> {
-        Self::parse_until(&mut text, None)
+    pub(super) fn parse(text: &str) -> Result<Self, TemplateError> {
+        Self::parse_until(text, &mut &*text, None)
     }
 
-    /// Consumes `rest`, up to the brace that closes `list` if there is one.
-    fn parse_until(rest: &mut &str, list: Option<&str>) -> Result<Self, TemplateError> {
+    /// Consumes `rest`, the end of `whole`, up to the brace that closes `list` if there is one.
+    fn parse_until(
+        whole: &str,
+        rest: &mut &str,
+        list: Option<&str>,
+    ) -> Result<Self, TemplateError> {
         let (mut pieces, mut text, mut depth) = (Vec::new(), String::new(), 0_usize);
+        let mut offset = whole.len() - rest.len();
         loop {
             if let Some((word, after)) = enclosed(rest, "{{", "}}") {
                 text += &format!("{{{word}}}");
                 *rest = after;
-            } else if let Some(piece) = Piece::parse(rest, text.ends_with('$'), list)? {
-                pieces.extend([Piece::Text(std::mem::take(&mut text)), piece]);
+                pieces.push(Piece::Text(std::mem::take(&mut text), offset));
+                offset = whole.len() - rest.len();
+            } else if let Some(piece) = Piece::parse(whole, rest, text.ends_with('$'), list)? {
+                pieces.extend([Piece::Text(std::mem::take(&mut text), offset), piece]);
+                offset = whole.len() - rest.len();
             } else {
                 let mut characters = rest.chars();
                 let next = characters.next();
@@ -99,13 +106,15 @@ impl Template {
                 text.extend(next);
             }
         }
-        pieces.push(Piece::Text(text));
+        pieces.push(Piece::Text(text, offset));
         Ok(Self(pieces))
     }
 
     /// Whether its value is the same for all nodes and all sizes of the cluster.
     pub(crate) fn is_constant(&self) -> bool {
-        self.0.iter().all(|piece| matches!(piece, Piece::Text(_) | Piece::Value(Placeholder::Here)))
+        self.0
+            .iter()
+            .all(|piece| matches!(piece, Piece::Text(..) | Piece::Value(Placeholder::Here)))
     }
 
     /// The text, with the placeholders replaced.
@@ -119,30 +128,37 @@ impl Template {
     /// placeholder is never split.
     ///
     /// # Errors
-    /// If the line is empty, has an unclosed quote, or needs a shell.
+    /// If the line is empty, has an unclosed quote, or ends in a backslash.
     pub(crate) fn words(&self, scope: Scope<'_>) -> Result<Vec<String>, String> {
+        self.split(scope).words
+    }
+
+    /// The [words](Self::words), and the shell syntax among them.
+    pub(super) fn split(&self, scope: Scope<'_>) -> Split {
         let mut splitter = Splitter::default();
-        self.expand(scope, &mut |part, is_value| match is_value {
-            true => splitter.word.get_or_insert_default().push_str(part),
-            false => part.chars().for_each(|character| splitter.push(character)),
+        self.expand(scope, &mut |part, offset| match offset {
+            Some(offset) => {
+                part.char_indices().for_each(|(index, next)| splitter.push(offset + index, next))
+            }
+            None => splitter.push_literal(part),
         });
         splitter.finish()
     }
 
-    /// Passes each part of the text to `output`, with whether it is the value of a placeholder.
-    fn expand(&self, scope: Scope<'_>, output: &mut dyn FnMut(&str, bool)) {
+    /// Passes each part of the text to `output`, with its offset if it is from the template itself.
+    fn expand(&self, scope: Scope<'_>, output: &mut dyn FnMut(&str, Option<usize>)) {
         for piece in &self.0 {
             match piece {
-                Piece::Text(text) => output(text, false),
-                Piece::Value(placeholder) => output(&placeholder.value(scope), true),
+                Piece::Text(text, offset) => output(text, Some(*offset)),
+                Piece::Value(placeholder) => output(&placeholder.value(scope), None),
                 Piece::List { includes_self, item } => {
                     let is_separated = matches!(item.0.last(),
-                        Some(Piece::Text(end)) if end.ends_with(char::is_whitespace));
+                        Some(Piece::Text(end, _)) if end.ends_with(char::is_whitespace));
                     let indexes = 0..scope.nodes.len();
                     let indexes = indexes.filter(|index| *includes_self || *index != scope.index);
                     for (position, index) in indexes.enumerate() {
                         if position > 0 && !is_separated {
-                            output(",", false);
+                            output(",", None);
                         }
                         item.expand(Scope { index, ..scope }, output);
                     }
@@ -156,6 +172,7 @@ impl Piece {
     /// Consumes the placeholder at the start of `rest`, if there is one. After a dollar sign,
     /// braces belong to a shell's variable.
     fn parse(
+        whole: &str,
         rest: &mut &str,
         is_after_dollar: bool,
         list: Option<&str>,
@@ -183,7 +200,7 @@ impl Piece {
             return Err(error(outer, "can't contain another list of nodes"));
         }
         *rest = &rest[start.len()..];
-        let item = Template::parse_until(rest, Some(start))?;
+        let item = Template::parse_until(whole, rest, Some(start))?;
         Ok(Some(Self::List { includes_self: start == "{each:", item }))
     }
 }
@@ -215,68 +232,4 @@ fn enclosed<'a>(text: &'a str, open: &str, close: &str) -> Option<(&'a str, &'a 
 
 fn error(found: &str, problem: &str) -> TemplateError {
     TemplateError { found: found.to_owned(), problem: format!("`{found}` {problem}") }
-}
-
-/// Splits a command line into words, one character at a time.
-#[derive(Debug, Default)]
-struct Splitter {
-    words: Vec<String>,
-    /// The current word, if one has begun. A pair of quotes begins an empty one.
-    word: Option<String>,
-    /// Whether the current word has quotes or backslashes.
-    is_quoted: bool,
-    /// The quote that is open.
-    quote: Option<char>,
-    is_after_backslash: bool,
-    /// The first word that is an operator of shells.
-    operator: Option<String>,
-}
-
-impl Splitter {
-    fn push(&mut self, character: char) {
-        if std::mem::take(&mut self.is_after_backslash) {
-            if character == '\n' {
-                return;
-            }
-            let word = self.word.get_or_insert_default();
-            if self.quote.is_some() && !"\"\\$`".contains(character) {
-                word.push('\\');
-            }
-            self.is_quoted = true;
-            return word.push(character);
-        }
-        match (self.quote, character) {
-            (None | Some('"'), '\\') => self.is_after_backslash = true,
-            (Some(quote), _) if character == quote => self.quote = None,
-            (None, '"' | '\'') => {
-                (self.quote, self.is_quoted) = (Some(character), true);
-                self.word.get_or_insert_default();
-            }
-            (None, _) if character.is_ascii_whitespace() => self.end_word(),
-            _ => self.word.get_or_insert_default().push(character),
-        }
-    }
-
-    fn end_word(&mut self) {
-        let Some(word) = self.word.take() else { return };
-        if !std::mem::take(&mut self.is_quoted) && OPERATORS.contains(&word.as_str()) {
-            self.operator.get_or_insert_with(|| word.clone());
-        }
-        self.words.push(word);
-    }
-
-    fn finish(mut self) -> Result<Vec<String>, String> {
-        self.end_word();
-        if let Some(quote) = self.quote {
-            Err(format!("the command has an unclosed {quote}"))
-        } else if self.is_after_backslash {
-            Err("the command ends in a backslash".to_owned())
-        } else if let Some(operator) = self.operator {
-            Err(format!("`{operator}` needs a shell, but commands run without one. Use sh -c '…'."))
-        } else if self.words.is_empty() {
-            Err("the command is empty".to_owned())
-        } else {
-            Ok(self.words)
-        }
-    }
 }

@@ -45,6 +45,59 @@ fn commands_are_split_as_in_a_shell_but_values_are_not() {
     }
 }
 
+/// Lints a file whose server has the command `line`, which starts at line 4, column 1.
+fn lint(line: &str) -> Result<Vec<Mistake>, Mistake> {
+    let text = format!("version = 1\n[server.a]\nrun = '''\n{line} '''\n{CLIENT}");
+    ClusterFile::new("a.toml", text, Vec::new()).lint()
+}
+
+#[test]
+fn a_comment_in_a_command_is_an_error() {
+    for (line, position) in [
+        ("a\n  # --serializable\n  --b", (5, 3)),
+        ("a '# b' c#d #e", (4, 13)),
+        ("a {each:{node}#1 }{{ip}} é # b", (4, 28)),
+    ] {
+        let mistake = lint(line).expect_err(line);
+        assert!(mistake.problem.contains("comment needs a shell"), "{line}: {mistake}");
+        assert_eq!((mistake.line, mistake.column), position, "{line}");
+    }
+}
+
+#[test]
+fn shell_syntax_that_may_be_an_argument_gets_one_warning() {
+    for (line, word, column) in [
+        ("a >log", ">log", 3),
+        ("a 2>/dev/null <input", "2>/dev/null", 4),
+        ("a &> log", "&>", 3),
+        ("a b; c", "b;", 4),
+        ("a b&&c", "b&&c", 4),
+        ("a b|c", "b|c", 4),
+        ("a ~/data", "~/data", 3),
+        ("a --dir=$HOME", "--dir=$HOME", 9),
+        (r#"a '$b' "${HOME}/c""#, "${HOME}/c", 9),
+        ("a $(hostname)", "$(hostname)", 3),
+        ("a `hostname`", "`hostname`", 3),
+    ] {
+        let warnings = lint(line).expect(line);
+        let [warning] = &warnings[..] else { panic!("{line}: {warnings:?}") };
+        assert!(warning.problem.starts_with(&format!("`{word}` is passed literally")), "{warning}");
+        assert_eq!((warning.line, warning.column), (4, column), "{line}");
+    }
+}
+
+#[test]
+fn quoted_shell_syntax_and_ordinary_arguments_get_no_warning() {
+    for line in [
+        r#"a '#' \# "b #" c#d '>e' "f;g" \$h '$i' '~' j~ "^k$""#,
+        r#"sh -ec "echo $HOME `date` >log""#,
+        "env A=b c -cp lib/* listen_addresses=*",
+        "./a=b",
+    ] {
+        assert_eq!(lint(line), Ok(Vec::new()), "{line}");
+    }
+}
+
 #[test]
 fn the_first_node_has_overrides_and_servers_of_its_own() {
     let definition = parse(
@@ -73,7 +126,11 @@ fn mistakes_have_a_line_and_a_column() {
         ("run = '''a\n  --name {nod}'''", (4, 10), "Did you mean `node`?"),
         ("run = 'a {each:{ip}'", (3, 10), "no closing"),
         ("run = 'a {each:{others:x}}'", (3, 10), "another list"),
-        ("run = 'a && b'", (3, 7), "needs a shell"),
+        ("run = 'a && b'", (3, 10), "`&&` needs a shell"),
+        ("run = 'a 2>&1'", (3, 11), "`2>&1` needs a shell"),
+        ("run = 'RUST_LOG=debug a'", (3, 16), "the key `env.RUST_LOG`"),
+        ("prepare = 'A={here}/b c'", (3, 13), "the key `env.A`"),
+        ("run = '''a\n  # don't'''", (4, 3), "comment needs a shell"),
         ("run = 'a \"b'", (3, 7), "unclosed \""),
         ("run = ' '", (3, 7), "is empty"),
         ("prepare = 'a {node}'", (3, 11), "only placeholder"),

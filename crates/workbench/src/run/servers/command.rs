@@ -13,6 +13,9 @@ use crate::plan::cluster_file::definition::{Command, Definition, Server, Templat
 use crate::plan::cluster_file::template::Scope;
 use crate::plan::document::Mistake;
 
+/// The commands of a shell that often precede a program, and are not programs themselves.
+const SHELL_BUILTINS: [&str; 8] = [".", "cd", "exec", "export", "set", "source", "ulimit", "umask"];
+
 /// How the launcher starts one server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -123,6 +126,9 @@ fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String>
         let mut candidates = candidates.filter_map(|path| std::path::absolute(path).ok());
         candidates.find(|path| is_executable(path)).ok_or_else(|| match beside.is_file() {
             true => format!("`{name}` is not in the PATH. Did you mean `./{name}`?"),
+            false if SHELL_BUILTINS.contains(&name) => {
+                format!("`{name}` needs a shell, but commands run without one. Use sh -c '…'.")
+            }
             false => format!("`{name}` is not in the PATH. Install it, or use its full path."),
         })?
     };
