@@ -80,7 +80,7 @@ impl Header {
 #[derive(Debug, thiserror::Error)]
 pub enum SweepFileError {
     /// An I/O error.
-    #[error("{}: {source}", path.display())]
+    #[error("can't access {}: {source}.", path.display())]
     Io {
         /// The file.
         path: PathBuf,
@@ -129,9 +129,11 @@ impl SweepFileError {
         Self::Io { path: path.to_owned(), source }
     }
 
-    /// Whether another attempt might succeed.
+    /// Whether the system failed, and not the choice of the file.
     pub(crate) fn is_of_system(&self) -> bool {
-        matches!(self, Self::Io { .. })
+        use io::ErrorKind::{IsADirectory, NotADirectory, NotFound};
+        let Self::Io { source, .. } = self else { return false };
+        !matches!(source.kind(), NotFound | NotADirectory | IsADirectory)
     }
 }
 

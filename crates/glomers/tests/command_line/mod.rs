@@ -88,6 +88,36 @@ fn mistakes_in_the_arguments_exit_with_254_and_say_what_was_meant() {
     }
 }
 
+#[test]
+fn a_path_that_does_not_exist_exits_with_254_and_is_named() {
+    let (sandbox, echo) = (Sandbox::new(), program("echo"));
+    for line in [
+        "challenge 1 --bin absent",
+        "challenge 1 --nodes absent",
+        "check absent",
+        "diff -w echo absent absent",
+        "doc --workload-file absent",
+        "export absent --to shiviz",
+        "keep absent",
+        "merge absent",
+        "replay absent",
+        "serve absent.zip",
+        "shrink absent",
+        "store show absent",
+        &format!("sweep -w echo --bin {echo} --seeds 0..1 --out absent/seeds.jsonl"),
+        &format!("test -w echo --bin {echo} --nemesis-script absent"),
+        &format!("test -w echo --bin {echo} --nodes-file absent"),
+        &format!("test --bin {echo} --workload-file absent"),
+        "why absent",
+    ] {
+        sandbox.glomers(line).expect_code(254).expect_noted(&["absent"]);
+    }
+    sandbox.write("directory/file", "");
+    for line in ["merge directory", "merge directory/file/seeds.jsonl"] {
+        sandbox.glomers(line).expect_code(254).expect_noted(&["directory"]);
+    }
+}
+
 /// What people type by habit: the line, its exit status, and its output. `…` stands for options
 /// that make a run short.
 const TYPED: [(&str, i32, &str); 28] = [

@@ -223,7 +223,6 @@ fn files_of_different_tests_are_not_mixed() {
     refused.expect_code(254).expect_noted(&["a.jsonl, line 1, belongs to a different test"]);
     let refused = shell(&sandbox, "glomers merge my-node", &[]);
     refused.expect_code(254).expect_noted(&["it has no header"]);
-    shell(&sandbox, "glomers merge none.jsonl", &[]).expect_code(255);
     // The seeds of another generation give other runs, so its results can only be read alone.
     let current = fs::read_to_string(sandbox.path().join("a.jsonl")).expect("it was written");
     let generation = format!("\"generation\":{GENERATION},");
