@@ -1,6 +1,8 @@
 //! Checks that inserts and full reads are strictly serializable, with results as in Jepsen's
 //! `comments` test.
 
+use std::sync::{Mutex, PoisonError};
+
 use rustc_hash::FxHashMap;
 
 use crate::checker::jepsen_finding;
@@ -20,7 +22,8 @@ use crate::{Checker, Finding, Mode, Name, Operation, Validity, Value, Verdict, t
 #[derive(Debug)]
 pub struct Comments {
     mode: Mode,
-    set: Linearizability<Set>,
+    /// Never locked: the mutex only makes this type `Sync` and unwind safe.
+    set: Mutex<Linearizability<Set>>,
     /// The number of each insert, by value.
     numbers: FxHashMap<Value, u32>,
     inserts: Vec<Insert>,
@@ -51,7 +54,7 @@ struct Lacking<'a> {
 impl Comments {
     /// A checker in this mode.
     pub fn new(mode: Mode) -> Self {
-        let set = Linearizability::new(Set);
+        let set = Mutex::new(Linearizability::new(Set));
         Self {
             mode,
             set,
@@ -61,6 +64,10 @@ impl Comments {
             has_unreadable: false,
             clock: 0,
         }
+    }
+
+    fn set(&mut self) -> &mut Linearizability<Set> {
+        self.set.get_mut().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lacking(&self) -> Vec<Lacking<'_>> {
@@ -130,16 +137,15 @@ impl Checker for Comments {
         }
         match operation.f.as_str() {
             "write" => {
-                self.set.observe(&Operation { f: Name::from_static("add"), ..operation.clone() });
+                self.set().observe(&Operation { f: Name::from_static("add"), ..operation.clone() });
             }
-            "read" => self.set.observe(operation),
+            "read" => self.set().observe(operation),
             _ => {}
         }
     }
 
     fn finish(mut self: Box<Self>) -> Verdict {
-        let mut set =
-            Box::new(std::mem::replace(&mut self.set, Linearizability::new(Set))).finish();
+        let mut set = Box::new(std::mem::replace(self.set(), Linearizability::new(Set))).finish();
         if self.reads.is_empty() {
             set = Verdict::unknown("No read succeeded, so nothing was checked.");
         }

@@ -85,8 +85,8 @@ impl fmt::Display for Validity {
 
 /// One fact for the user, in one sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Finding {
+    // Every field is public, so that `Finding { sentence, ..finding }` compiles in other crates.
     /// The kind of finding: `lost`, `node-exited`, `G1c`. Failures are grouped by it. `None` for a
     /// remark, which is not a reason for the verdict by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -96,7 +96,8 @@ pub struct Finding {
     pub sentence: String,
     /// The same sentence in pieces, unless it is plain.
     #[serde(default, skip_serializing_if = "Text::is_plain")]
-    pieces: Text,
+    #[doc(hidden)]
+    pub pieces: Text,
     /// The indices of the operations that the sentence is about, in the history's order.
     pub operations: Vec<u64>,
     /// The values that the sentence is about, such as a lost element or a duplicated id.
@@ -117,7 +118,8 @@ pub struct Finding {
     pub errors: Vec<String>,
     /// The verdict that a remark of the kind [`RemarkKind::Upstream`] reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    upstream: Option<Validity>,
+    #[doc(hidden)]
+    pub upstream: Option<Validity>,
 }
 
 /// What a remark contains.

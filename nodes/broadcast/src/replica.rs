@@ -149,7 +149,8 @@ impl Replica {
     }
 
     /// Handles gossip from another node.
-    pub fn receive(&mut self, now: Time, src: &NodeId, gossip: &Gossip) {
+    pub fn receive(&mut self, now: Time, src: &NodeId, gossip: impl AsRef<Gossip>) {
+        let gossip = gossip.as_ref();
         let relay_due = self.relay_due();
         let Some(index) = self.involve(src) else { return };
         let peer = &mut self.peers[index];

@@ -84,7 +84,8 @@ impl Store {
 
     /// Adds the values that are new to this store. Skips a piece of a log that would leave a gap:
     /// the sender overestimated what this node holds, and resends everything once it learns that.
-    pub fn join(&mut self, news: &News) {
+    pub fn join(&mut self, news: impl AsRef<News>) {
+        let news = news.as_ref();
         // Most pieces were sent before, and are skipped without a search.
         let before = self.summary.clone();
         let mut held = before.cursor();

@@ -135,7 +135,7 @@ impl CliError {
             | Self::Config(_)
             | Self::Plan(_)
             | Self::Archive(_)
-            | Self::Project(ProjectError::Exists(_))
+            | Self::Project(ProjectError::Exists(_) | ProjectError::Name(_))
             | Self::Export(ExportError::Run { .. })
             | Self::History(_)
             | Self::Test(TestError::Run(RunError::Plan(_))) => ExitStatus::BadArguments,

@@ -87,6 +87,10 @@ pub enum ProjectError {
         .0.display()
     )]
     Exists(PathBuf),
+    /// The name is not a valid package name. No longer returned: any name can be written.
+    #[doc(hidden)]
+    #[error("{0:?} is not a valid package name.")]
+    Name(String),
     /// A file can't be written.
     #[error("can't write {}: {source}", path.display())]
     Write {

@@ -8,3 +8,4 @@ mod first_worlds;
 mod later_histories;
 mod later_nodes;
 mod later_simulations;
+mod later_types;

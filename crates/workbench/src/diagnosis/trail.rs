@@ -39,6 +39,17 @@ pub struct Trail {
     pub left_out: u64,
     /// The [cause](Self::cause), if there is one, followed by other relevant facts.
     pub conclusions: Vec<String>,
+    /// Public, so that `Trail { subject, ..trail }` compiles in other crates.
+    #[serde(flatten)]
+    #[doc(hidden)]
+    pub details: Details,
+}
+
+/// The private fields of a [`Trail`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[doc(hidden)]
+pub struct Details {
     /// The conclusions as structured text, which the run page turns into links. Stored in the
     /// results, but omitted from output for scripts.
     #[serde(default, skip_serializing)]
@@ -68,14 +79,16 @@ impl Trail {
             steps: Vec::new(),
             left_out: 0,
             conclusions: Vec::new(),
-            conclusion_pieces: Vec::new(),
-            cause: cause.map(|cause| cause.sentence.clone()),
-            hint: cause.and_then(|cause| cause.hint.clone()),
-            experiment: None,
-            evidence: Vec::new(),
-            claims: story.claims,
-            suspect: cause.and_then(|cause| cause.suspect.clone()),
-            logs: None,
+            details: Details {
+                conclusion_pieces: Vec::new(),
+                cause: cause.map(|cause| cause.sentence.clone()),
+                hint: cause.and_then(|cause| cause.hint.clone()),
+                experiment: None,
+                evidence: Vec::new(),
+                claims: story.claims,
+                suspect: cause.and_then(|cause| cause.suspect.clone()),
+                logs: None,
+            },
         };
         for (index, found) in evidence.into_iter().enumerate() {
             let importance =
@@ -85,12 +98,13 @@ impl Trail {
                 step.of(importance)
             };
             trail.steps.extend(found.steps.into_iter().map(raise));
-            trail.conclusion_pieces.push(found.sentence);
-            trail.conclusion_pieces.extend(found.details);
-            trail.evidence.push(found.kind);
-            trail.claims.extend(found.claims);
+            trail.details.conclusion_pieces.push(found.sentence);
+            trail.details.conclusion_pieces.extend(found.details);
+            trail.details.evidence.push(found.kind);
+            trail.details.claims.extend(found.claims);
         }
-        trail.conclusions = trail.conclusion_pieces.iter().map(ToString::to_string).collect();
+        trail.conclusions =
+            trail.details.conclusion_pieces.iter().map(ToString::to_string).collect();
         trail.steps.extend(story.steps);
         trail.left_out = step::arrange(&mut trail.steps, MAX_STEPS);
         trail
@@ -100,7 +114,8 @@ impl Trail {
     /// history, and their room goes to log lines.
     pub(super) fn of_servers(mut self, logs: LogSources) -> Self {
         self.steps.retain(|step| step.importance() > Importance::Minor);
-        Self { logs: Some(logs), ..self }
+        self.details.logs = Some(logs);
+        self
     }
 
     /// Adds a few lines that the servers logged between the first key step and the last: the
@@ -111,7 +126,7 @@ impl Trail {
         let Some((first, last)) = key.first().zip(key.last()) else { return };
         let (period, importance) = (first.time..=last.time, first.importance());
         let room = KEY_STEPS.saturating_sub(key.len()).min(KEY_LOG_LINES);
-        let Some(LogSources { nodes, origin }) = self.logs.take() else { return };
+        let Some(LogSources { nodes, origin }) = self.details.logs.take() else { return };
         let of_node = |node| Some(steps_of_log(node, &mut open(node)?, origin, &period));
         let mut lines = nodes.iter().filter_map(of_node).find(|lines| !lines.is_empty());
         let Some(lines) = &mut lines else { return };
@@ -160,46 +175,46 @@ impl Trail {
     /// in the run contradicts. `None` if the evidence is insufficient. It is also the first of the
     /// [`conclusions`](Self::conclusions).
     pub fn cause(&self) -> Option<&Text> {
-        self.cause.as_ref()
+        self.details.cause.as_ref()
     }
 
     /// The kind of the [cause](Self::cause). `None` for a trail that was read from stored results.
     pub fn cause_kind(&self) -> Option<EvidenceKind> {
-        self.cause.as_ref().and(self.evidence.first().copied())
+        self.details.cause.as_ref().and(self.details.evidence.first().copied())
     }
 
     /// The kinds of all evidence behind the conclusions. Not stored in the results.
     pub fn evidence(&self) -> &[EvidenceKind] {
-        &self.evidence
+        &self.details.evidence
     }
 
     /// What the conclusions and steps assert about the nodes' messages, in a form that a test can
     /// verify. Not stored in the results.
     pub fn claims(&self) -> &[Claim] {
-        &self.claims
+        &self.details.claims
     }
 
     /// Advice from experience, without the prefix `hint:`. There is a hint only if this run shows a
     /// sign of the mistake.
     pub fn hint(&self) -> Option<&Text> {
-        self.hint.as_ref()
+        self.details.hint.as_ref()
     }
 
     /// What happened when the run was replayed with one change; see
     /// [`run_experiment`](crate::search::run_experiment).
     pub fn experiment(&self) -> Option<&Text> {
-        self.experiment.as_ref()
+        self.details.experiment.as_ref()
     }
 
     /// The number of the dropped message that the cause blames, if it blames one.
     pub(crate) fn dropped_message(&self) -> Option<u64> {
-        self.suspect.as_ref().map(|suspect| suspect.number)
+        self.details.suspect.as_ref().map(|suspect| suspect.number)
     }
 
     /// Describes a replay that delivered the [dropped message](Self::dropped_message). `None`
     /// unless that made a difference.
     pub(crate) fn describe_delivery(&self, journal: &[u8], validity: Validity) -> Option<Text> {
-        experiment::describe_delivery(self.suspect.as_ref()?, journal, validity)
+        experiment::describe_delivery(self.details.suspect.as_ref()?, journal, validity)
     }
 
     /// The most important steps, at most `limit`, in order. Print each as its time, its
@@ -220,14 +235,18 @@ impl Trail {
 
     /// The conclusions as structured text; see [`Step::pieces`].
     pub fn conclusion_pieces(&self) -> impl Iterator<Item = Text> {
-        let pieces =
-            self.conclusion_pieces.iter().cloned().chain(std::iter::repeat(Text::default()));
+        let pieces = self
+            .details
+            .conclusion_pieces
+            .iter()
+            .cloned()
+            .chain(std::iter::repeat(Text::default()));
         self.conclusions.iter().zip(pieces).map(|(sentence, pieces)| pieces.or_plain(sentence))
     }
 
     /// The trail as the results store it under `:trail`.
     pub fn to_value(&self) -> Value {
-        let pieces = self.conclusion_pieces.iter().map(Text::to_value).collect();
+        let pieces = self.details.conclusion_pieces.iter().map(Text::to_value).collect();
         let mut value = Value::record([
             ("subject", Value::from(self.subject.as_str())),
             ("steps", Value::Vector(self.steps.iter().map(Step::to_value).collect())),
@@ -235,9 +254,11 @@ impl Trail {
             ("conclusions", self.conclusions.clone().into()),
             ("conclusion-pieces", Value::Vector(pieces)),
         ]);
-        for (key, text) in
-            [("cause", &self.cause), ("hint", &self.hint), ("experiment", &self.experiment)]
-        {
+        for (key, text) in [
+            ("cause", &self.details.cause),
+            ("hint", &self.details.hint),
+            ("experiment", &self.details.experiment),
+        ] {
             if let Some(text) = text {
                 value.insert(key, text.to_value());
             }
@@ -261,7 +282,7 @@ impl fmt::Display for Trail {
             writeln!(formatter, "                ({} omitted)", count(self.left_out, "step"))?;
         }
         self.conclusions.iter().try_for_each(|conclusion| writeln!(formatter, "  {conclusion}"))?;
-        self.experiment.iter().try_for_each(|result| writeln!(formatter, "  {result}"))?;
-        self.hint.iter().try_for_each(|hint| writeln!(formatter, "  hint: {hint}"))
+        self.details.experiment.iter().try_for_each(|result| writeln!(formatter, "  {result}"))?;
+        self.details.hint.iter().try_for_each(|hint| writeln!(formatter, "  hint: {hint}"))
     }
 }

@@ -29,7 +29,7 @@ pub fn run_experiment(conclusion: &mut Conclusion, plan: &CheckedPlan, executor:
         return;
     }
     let delivered = deliver(trail, plan, executor);
-    trail.experiment = delivered.or_else(|| {
+    trail.details.experiment = delivered.or_else(|| {
         let replay = executor.run(Job::new(&without_faults(plan)?)).ok()?.conclusion;
         match &replay.failure {
             Some(other) => failure

@@ -2,8 +2,8 @@
 use crate::*;
 const _: () = {
 // Broken: { fn f() -> broadcast::ReadOk { broadcast::ReadOk { messages: any::<Vec<broadcast::Value>>() } } }
-// Broken: { fn f(a0: &mut broadcast::Replica, a1: node::Time, a2: &protocol::NodeId, a3: broadcast::Gossip) { <broadcast::Replica>::receive(a0, a1, a2, a3) } }
-// Broken: { fn f(a0: &mut broadcast::Store, a1: broadcast::News) { <broadcast::Store>::join(a0, a1) } }
+{ fn f(a0: &mut broadcast::Replica, a1: node::Time, a2: &protocol::NodeId, a3: broadcast::Gossip) { <broadcast::Replica>::receive(a0, a1, a2, a3) } }
+{ fn f(a0: &mut broadcast::Store, a1: broadcast::News) { <broadcast::Store>::join(a0, a1) } }
 { fn f(v: Box<broadcast::Gossip>) -> Box<impl ?Sized + Clone + Debug + Eq + PartialEq + RefUnwindSafe + Unpin + UnwindSafe + protocol::Body + serde::ser::Serialize> { v } }
 { fn f(v: Box<broadcast::News>) -> Box<impl ?Sized + Clone + Debug + Default + Eq + PartialEq + RefUnwindSafe + Unpin + UnwindSafe + serde::ser::Serialize> { v } }
 { fn f(v: Box<broadcast::Replica>) -> Box<impl ?Sized + Debug + RefUnwindSafe + Unpin + UnwindSafe> { v } }

@@ -4,7 +4,7 @@ const _: () = {
 // Broken: { fn f() -> glomers::challenges::Advice { glomers::challenges::Advice { asks: any::<&'static str>(), first: any::<&'static str>(), further: any::<&'static str>() } } }
 // Broken: { fn f() -> glomers::cli::CliError { glomers::cli::CliError::Junit(any::<quick_junit::SerializeError>()) } }
 { fn f() -> glomers::execution::TestError { glomers::execution::TestError::Publish(any::<glomers::run_directory::publish::PublishError>()) } }
-// Broken: { fn f() -> glomers::new::ProjectError { glomers::new::ProjectError::Name(any::<String>()) } }
+{ fn f() -> glomers::new::ProjectError { glomers::new::ProjectError::Name(any::<String>()) } }
 // Broken: { fn f() -> glomers::report::raster::RasterError { glomers::report::raster::RasterError::Encode(any::<png::EncodingError>()) } }
 // Broken: { fn f() -> glomers::report::raster::RasterError { glomers::report::raster::RasterError::Parse(any::<usvg::Error>()) } }
 // Broken: { fn f() -> glomers::run_directory::manifest::NodeProgram { glomers::run_directory::manifest::NodeProgram { program: any::<std::path::PathBuf>(), arguments: any::<Vec<String>>() } } }

@@ -6,7 +6,7 @@ const _: () = {
 { fn f(v: Box<workbench::run::RunError>) -> Box<impl ?Sized + Debug + Display + From<world::JournalError> + From<world::SpawnError> + Send + Sync + Unpin + std::error::Error> { v } }
 { fn f(v: Box<workbench::trail::CarriedValue>) -> Box<impl ?Sized + RefUnwindSafe + Send + Sync + Unpin + UnwindSafe> { v } }
 { fn f(v: Box<workbench::verdict::Failure>) -> Box<impl ?Sized + Clone + Debug + Display + Eq + Hash + Ord + PartialEq + PartialOrd + RefUnwindSafe + Send + Sync + Unpin + UnwindSafe + serde::ser::Serialize> { v } }
-// Broken: { fn f(v: workbench::trail::Trail) -> workbench::trail::Trail { workbench::trail::Trail { ..v } } }
+{ fn f(v: workbench::trail::Trail) -> workbench::trail::Trail { workbench::trail::Trail { ..v } } }
 { fn f<'a>() -> workbench::verdict::RunFacts<'a> { workbench::verdict::RunFacts { network: any::<&'a world::NetworkStatistics>(), violations: any::<&'a world::ProtocolViolations>(), properties: any::<&'a world::Properties>(), exits: any::<&'a [world::ExitReport]>(), replies: any::<&'a workbench::clients::ReplyLog>(), lateness: any::<&'a workbench::run::Lateness>(), notes: any::<&'a [String]>(), failures: any::<&'a [(protocol::NodeId, String)]>(), not_started: any::<Option<&'a str>>() } } }
 { fn f<'a>(v: workbench::verdict::RunFacts<'a>) { let _: &'a world::ProtocolViolations = v.violations; } }
 { struct Mine<T>(T); impl<Any> workbench::clients::Client for Mine<(Any,)> { fn invoke(self: &Self, _: workbench::clients::Connection, _: check::Operation) -> workbench::clients::Completion { any() } fn is_reusable(self: &Self) -> bool { any() } } }
