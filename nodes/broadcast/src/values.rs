@@ -424,7 +424,7 @@ mod tests {
     fn what_one_lacks_the_other_sends() {
         let full = store(&[("n1", &["1", "2", "3"]), ("n2", &["4"])]);
         let mut part = store(&[("n1", &["1"]), ("n3", &["9"])]);
-        part.join(&full.news_for(part.summary()));
+        part.join(full.news_for(part.summary()));
         assert_eq!(format!("{:?}", part.messages()), "[1, 9, 2, 3, 4]");
         assert!(part.summary().covers(full.summary()));
         assert!(!full.summary().covers(part.summary()), "n3's value is only here");
@@ -435,8 +435,8 @@ mod tests {
     fn news_may_come_twice_and_overlap() {
         let full = store(&[("n1", &["1", "2", "3"])]);
         let mut part = store(&[("n1", &["1", "2"])]);
-        part.join(&full.news_for(&Summary::default()));
-        part.join(&full.news_for(&Summary::default()));
+        part.join(full.news_for(&Summary::default()));
+        part.join(full.news_for(&Summary::default()));
         assert_eq!(format!("{:?}", part.messages()), "[1, 2, 3]");
     }
 
@@ -444,12 +444,8 @@ mod tests {
     fn pieces_may_come_in_any_order() {
         let mut part = store(&[("n1", &["1"]), ("n2", &["3"])]);
         let pieces = [("n2", ["3", "4"]), ("n1", ["1", "2"]), ("n2", ["3", "4"])];
-        part.join(
-            &pieces
-                .map(|(node, values)| (life(node), 0, values.map(value).to_vec()))
-                .to_vec()
-                .into(),
-        );
+        let pieces = pieces.map(|(node, values)| (life(node), 0, values.map(value).to_vec()));
+        part.join(News::from(pieces.to_vec()));
         assert_eq!(part.summary(), store(&[("n1", &["1", "2"]), ("n2", &["3", "4"])]).summary());
     }
 
@@ -458,7 +454,7 @@ mod tests {
         let full = store(&[("n1", &["1", "2", "3"])]);
         let believed = store(&[("n1", &["1", "2"])]);
         let mut empty = Store::default();
-        empty.join(&full.news_for(believed.summary()));
+        empty.join(full.news_for(believed.summary()));
         assert!(empty.messages().is_empty());
         assert_eq!(empty.summary(), &Summary::default());
     }
