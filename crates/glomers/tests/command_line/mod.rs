@@ -103,7 +103,7 @@ fn a_path_that_does_not_exist_exits_with_254_and_is_named() {
         "replay absent",
         "serve absent.zip",
         "shrink absent",
-        "store show absent",
+        "store list --store absent",
         &format!("sweep -w echo --bin {echo} --seeds 0..1 --out absent/seeds.jsonl"),
         &format!("test -w echo --bin {echo} --nemesis-script absent"),
         &format!("test -w echo --bin {echo} --nodes-file absent"),

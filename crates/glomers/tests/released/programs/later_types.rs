@@ -47,9 +47,8 @@ fn a_broadcast_replica_takes_gossip_by_value_or_through_a_pointer() {
     use glomers_node::{NodeId, RawValue, Time};
 
     let ids = ["n1", "n2"].map(NodeId::from);
-    let replica = |index: usize| {
-        Replica::new(&ids[index], &ids, Life::new(index as u64), Settings::default())
-    };
+    let settings = Settings::from_arguments([""; 0]).unwrap();
+    let replica = |index: usize| Replica::new(&ids[index], &ids, Life::new(index as u64), settings);
     let mut sender = replica(0);
     sender.broadcast(RawValue::from_string("7".to_owned()).unwrap().into());
     let (_, gossip) = sender.poll(Time::ZERO).remove(0);

@@ -138,7 +138,7 @@ impl Template {
         let mut splitter = Splitter::default();
         self.expand(scope, &mut |part, offset| match offset {
             Some(offset) => {
-                part.char_indices().for_each(|(index, next)| splitter.push(offset + index, next))
+                part.char_indices().for_each(|(index, next)| splitter.push(offset + index, next));
             }
             None => splitter.push_literal(part),
         });

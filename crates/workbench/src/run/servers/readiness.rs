@@ -110,8 +110,8 @@ enum Condition {
 impl Condition {
     /// Why the condition is not met on a node with these listeners, and a hint.
     fn explain(&self, listeners: &[SocketAddrV4]) -> (String, &'static str) {
-        const CHECK_READY: &str = "check `ready` in the cluster file. If the server needs more time, \
-            raise `ready.timeout`.";
+        const CHECK_READY: &str = "check `ready` in the cluster file. If the server needs more \
+            time, raise `ready.timeout`.";
         const USE_IP: &str = "make the server listen on `{ip}`, the address of its node.";
         let port = match self {
             Self::Log(text) => {
