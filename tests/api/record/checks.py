@@ -188,7 +188,8 @@ def member(syntax: Syntax, generics: Generics, owner: str, item: Json) -> str:
         case "function", function:
             return call(syntax, generics, path, function)
         case "assoc_const", constant:
-            return generics.function(f"() -> {syntax.type(constant['type'])}", path)
+            type_ = replace(syntax, elided="'static").type(constant["type"])
+            return generics.function(f"() -> {type_}", path)
     bounds = ["Sized", *map(syntax.bound, item["inner"]["assoc_type"]["bounds"])]
     return generics.function(f"(v: {path}) -> impl {' + '.join(bounds)}", "v")
 

@@ -4,7 +4,6 @@ import json
 import os
 import subprocess
 from collections import defaultdict
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -67,6 +66,19 @@ class Crate:
         self.alias = self.name.removeprefix("glomers_")
 
 
+# A name in a module, with the crate that defines the item, and the item unless it is foreign.
+Child = tuple[str, Crate, Json | None]
+
+
+def name_and_namespace(child: Child) -> tuple[str, str]:
+    """A function, a macro and a module may have the same name without shadowing each other."""
+    name, _, item = child
+    kind = kind_and_data(item["inner"])[0] if item else ""
+    if kind in ("constant", "function", "static"):
+        return name, "value"
+    return name, "macro" if kind in ("macro", "proc_macro") else "type"
+
+
 class Workspace:
     """The published crates, and the public paths of their items."""
 
@@ -81,7 +93,7 @@ class Workspace:
         }
         # For each crate: every public path, with the crate that defines the item and the item.
         # Foreign items, and the contents of other crates' modules, have only their paths.
-        self.exports: dict[str, list[tuple[str, Crate, Json | None]]] = defaultdict(list)
+        self.exports: dict[str, list[Child]] = defaultdict(list)
         self.paths: dict[tuple[str, int], list[str]] = defaultdict(list)
         for crate in self.crates.values():
             self.walk(crate, crate.root, crate.alias)
@@ -95,18 +107,22 @@ class Workspace:
         at = crate.definitions[id]
         return self.by_definition.get((at["kind"], *at["path"]))
 
-    def children(self, crate: Crate, module: Json) -> Iterator[tuple[str, Crate, Json | None]]:
-        """The names in a module, each with the crate and the item unless the item is foreign."""
+    def children(self, crate: Crate, module: Json) -> list[Child]:
+        """The names in a module, except for glob imports that another name shadows."""
+        explicit: list[Child] = []
+        from_globs: list[Child] = []
         for id in module["inner"]["module"]["items"]:
             item = crate.items[id]
             if not (use := item["inner"].get("use")):
-                yield item["name"], crate, item
+                explicit.append((item["name"], crate, item))
             elif not (target := self.resolve(crate, use["id"])):
-                yield use["name"], crate, None
+                explicit.append((use["name"], crate, None))
             elif use["is_glob"]:
-                yield from self.children(*target)
+                from_globs.extend(self.children(*target))
             else:
-                yield use["name"], *target
+                explicit.append((use["name"], *target))
+        shadowed = {name_and_namespace(child) for child in explicit}
+        return explicit + [each for each in from_globs if name_and_namespace(each) not in shadowed]
 
     def walk(self, exporter: Crate, module: Json, prefix: str) -> None:
         """Records the contents of one of the modules of `exporter`, whose path is `prefix`."""
@@ -123,7 +139,7 @@ class Workspace:
 
     def walk_names(self, exporter: Crate, crate: Crate, module: Json, prefix: str) -> None:
         """Records only the names in a re-exported module: its own crate's record has the rest."""
-        children = list(self.children(crate, module))
+        children = self.children(crate, module)
         names = ", ".join(sorted({name for name, _, _ in children}))
         self.exports[exporter.name].append((f"{prefix}::{{{names}}}", crate, None))
         for name, owner, item in children:
