@@ -7,12 +7,15 @@
 //! change breaks programs: restore the item in its crate's `released.rs`, and leave the line as is.
 //!
 //! A line that begins with `// Broken:` is a check that a later release has already broken, and
-//! that can't hold for both releases. CHANGELOG.md has the upgrade step for each.
+//! CHANGELOG.md has the upgrade step for it. Those of 4ed5946 can't be restored: either a later
+//! record requires other fields, types or bounds of the same item, or the check names an error type
+//! of `png`, `quick_junit` or `usvg`, which are no longer dependencies.
 
 // The records are made on x86-64 Linux, the only platform that has every item.
 #![cfg(all(target_os = "linux", target_arch = "x86_64", not(test)))]
 #![allow(warnings, clippy::all, reason = "the checks are generated, and never run")]
 
+extern crate glomers_canvas as canvas;
 extern crate glomers_check as check;
 extern crate glomers_lockstep as lockstep;
 extern crate glomers_node as node;
@@ -31,6 +34,8 @@ mod release_46833b5;
 mod release_4ed5946;
 #[rustfmt::skip]
 mod release_5216ec8;
+#[rustfmt::skip]
+mod release_c3093399;
 
 /// A value of any type.
 const fn any<T>() -> T {
