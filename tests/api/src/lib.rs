@@ -7,9 +7,9 @@
 //! change breaks programs: restore the item in its crate's `released.rs`, and leave the line as is.
 //!
 //! A line that begins with `// Broken:` is a check that a later release has already broken, and
-//! CHANGELOG.md has the upgrade step for it. Those of 4ed5946 can't be restored: either a later
-//! record requires other fields, types or bounds of the same item, or the check names an error type
-//! of `png`, `quick_junit` or `usvg`, which are no longer dependencies.
+//! CHANGELOG.md has the upgrade step for it. Those of 4ed5946 remain because a later record
+//! requires other fields, types or bounds of the same item, because they name an error type of a
+//! former dependency (`png`, `quick_junit`, `usvg`), or because `Results` has private fields.
 
 // The records are made on x86-64 Linux, the only platform that has every item.
 #![cfg(all(target_os = "linux", target_arch = "x86_64", not(test)))]
