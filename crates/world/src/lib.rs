@@ -65,6 +65,8 @@
 //!   [`Properties`], the results of assertions; `states`, the limits on nodes' states;
 //!   `message_event`: [`MessageEvent`], for a log of the
 //!   network.
+//! - `model_limit`: [`ModelLimit`], a difference between virtual time and Linux; `stuck_thread`:
+//!   [`StuckThread`]; `world::stuck`: finds threads that spin or are blocked.
 //! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
 //!   `world::storm`: ends the storm.
 //! - `wake`: [`WakeHandle`], to end a wait from outside.
@@ -83,6 +85,7 @@ mod lockstep;
 mod log_line;
 mod machine;
 mod message_event;
+mod model_limit;
 mod network;
 mod node_files;
 mod note;
@@ -97,6 +100,7 @@ mod released;
 mod schedule;
 pub mod services;
 mod states;
+mod stuck_thread;
 mod tcp;
 mod traffic;
 mod violation;
@@ -112,6 +116,7 @@ pub use journal::{Journal, JournalError};
 pub use log_line::LogLine;
 pub use machine::{MachineModel, visible_directory};
 pub use message_event::{MessageEnd, MessageEvent};
+pub use model_limit::{Deviation, ModelLimit};
 pub use network::{
     ConnectionStatistics, DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold,
     Latency, LatencyDistribution, LinkDelay, LinkOrder, Links, Loss, MessageCounts,
@@ -129,6 +134,7 @@ pub use program::{
 pub use properties::{Properties, Property, PropertyViolation};
 #[doc(hidden)]
 pub use released::*;
+pub use stuck_thread::StuckThread;
 pub use tcp::{MAX_TCP_NODES, TcpOptions, client_name, machine_of_client, node_address};
 pub use traffic::{MessageStorm, Traffic};
 pub use violation::{ProtocolViolation, ProtocolViolations, ViolationKind};

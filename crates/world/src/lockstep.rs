@@ -1,16 +1,18 @@
 //! A real program under virtual time. It runs only during the world's steps.
 
 use std::ffi::OsString;
+use std::path::{self, Path, PathBuf};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
 use glomers_lockstep::net::Network;
-use glomers_lockstep::{Output, Process, Program, StartError, StepError};
+use glomers_lockstep::{Activity, Impact, Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
 use crate::machine::{self, MachineModel};
+use crate::model_limit::{Deviation, ModelLimit};
 use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, VirtualLog};
 use crate::note::NoteKind;
 use crate::options::Limits;
@@ -18,12 +20,15 @@ use crate::preparation::{
     DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, interpreter_behind_shim, prepare,
 };
 use crate::program::{ExitStatus, HostSpec, SpawnError, StepOutcome, SteppedProgram};
+use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
 
 /// Variables that nodes don't inherit. They describe where and how this program was started, and
 /// would make runs from different directories or shells differ.
 const LEFT_OUT: [&str; 7] =
     ["PWD", "OLDPWD", "SHLVL", "_", SEED_VARIABLE, DATA_VARIABLE, ASSERTION_VARIABLE];
+/// Variables that nodes on a private machine don't inherit, because each has its own `/tmp`.
+const TEMPORARY_DIRECTORIES: [&str; 3] = ["TMPDIR", "TMP", "TEMP"];
 /// The only variables that a machine inherits. The size of the environment alone changes the
 /// schedule of a server such as etcd, so a seed would give another run in each shell.
 const INHERITED_BY_MACHINES: [&str; 4] = ["PATH", "HOME", "LD_LIBRARY_PATH", "JAVA_HOME"];
@@ -49,6 +54,7 @@ const HANDLED_AFTER: Duration = Duration::from_millis(10);
 /// A program in lock step with the virtual clock.
 #[derive(Debug)]
 struct Lockstep {
+    node: NodeId,
     process: Process,
     assertions: AssertionFile,
     /// The process's count when the assertion file was last looked for.
@@ -60,7 +66,7 @@ struct Lockstep {
     start_ns: u64,
     cpu_limit: Duration,
     log: VirtualLog,
-    stdout: Stdout,
+    purpose: Purpose,
     /// After a step, `stderr` holds everything that the program logged in it.
     output: Output,
     /// How many of its notices have been taken.
@@ -101,12 +107,16 @@ impl IdleMeter {
     }
 }
 
-/// What a program's standard output carries.
+/// What a program is in its run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stdout {
-    Messages,
-    /// Its log, as standard error does. Such a program may close its standard streams.
-    Log,
+pub(crate) enum Purpose {
+    /// A node, which prints messages.
+    Node,
+    /// The servers of a node. Their standard output is a log, and they may close their standard
+    /// streams.
+    Machine,
+    /// The client of a machine, which prints messages.
+    Client,
 }
 
 /// How a program is started.
@@ -122,9 +132,11 @@ pub(crate) struct Launch {
     /// How far all its clocks are ahead of the world's. With `None`, its time of day follows the
     /// world's clock, and its other clocks count from its own start.
     pub(crate) clock_offset_ns: Option<u64>,
+    /// How far the date of the run is ahead of the default one.
+    pub(crate) date_shift_ns: i64,
     pub(crate) limits: Limits,
     pub(crate) interrupt: Option<&'static AtomicUsize>,
-    pub(crate) stdout: Stdout,
+    pub(crate) purpose: Purpose,
     /// The simulated network. Without one, it uses the real machine's.
     pub(crate) network: Option<Network>,
 }
@@ -149,10 +161,12 @@ pub(crate) fn start_in_lockstep(
         Some(interpreter) => Program::new(interpreter).argument(&path),
         None => Program::new(&path),
     };
+    let date_ns = defaults.unix_start_ns().saturating_add_signed(launch.date_shift_ns);
     let (unix_time_ns, start_ns) = match clock_offset_ns {
-        Some(offset_ns) => (defaults.unix_start_ns(), offset_ns + starts_at.as_ns()),
-        None => (defaults.unix_start_ns() + starts_at.as_ns(), 0),
+        Some(offset_ns) => (date_ns, offset_ns + starts_at.as_ns()),
+        None => (date_ns + starts_at.as_ns(), 0),
     };
+    let (data_directory, assertion_file) = own_paths(&spec.directory, launch.machine);
     let keeps_synced = is_power_failure(kill_loss);
     let mut program = machine::configure(defaults, &spec.directory, launch.machine, keeps_synced)
         .arguments(&spec.arguments)
@@ -162,25 +176,27 @@ pub(crate) fn start_in_lockstep(
         .unix_time_ns(unix_time_ns)
         .budget(limits.cpu_time)
         .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)
-        // Not the absolute path, which may differ between runs.
-        .variable(DATA_VARIABLE, ".")
-        .variable(ASSERTION_VARIABLE, ASSERTION_FILE)
+        .variable(DATA_VARIABLE, data_directory)
+        .variable(ASSERTION_VARIABLE, assertion_file)
         .variable(SEED_VARIABLE, node_seed.to_string());
     for (name, value) in DEFAULTS {
         program = program.variable(name, value);
     }
-    if is_private && launch.stdout == Stdout::Messages && env::var_os("GOMAXPROCS").is_none() {
+    if is_private && launch.purpose == Purpose::Node && env::var_os("GOMAXPROCS").is_none() {
         program = program.go_event_loop(!seed.is_multiple_of(STARTS_PER_THREADED_GO));
     }
-    let is_kept = |name: &OsString| match launch.stdout {
-        Stdout::Messages if is_private && name == NODE_CERTIFICATES => false,
-        Stdout::Messages => !LEFT_OUT.iter().any(|left_out| *name == **left_out),
-        Stdout::Log => INHERITED_BY_MACHINES.iter().any(|inherited| *name == **inherited),
+    let is_kept = |name: &OsString| {
+        let is_among = |names: &[&str]| names.iter().any(|known| name == known);
+        match launch.purpose {
+            Purpose::Machine => is_among(&INHERITED_BY_MACHINES),
+            _ if name == NODE_CERTIFICATES || is_among(&TEMPORARY_DIRECTORIES) => !is_private,
+            Purpose::Node | Purpose::Client => !is_among(&LEFT_OUT),
+        }
     };
     for (name, value) in env::vars_os().filter(|(name, _)| is_kept(name)) {
         program = program.variable(name, value);
     }
-    if launch.stdout == Stdout::Log {
+    if launch.purpose == Purpose::Machine {
         program = program.variable("LANG", "C.UTF-8");
     }
     for (name, value) in variables {
@@ -198,6 +214,7 @@ pub(crate) fn start_in_lockstep(
         source => SpawnError::Lockstep { node: node.clone(), source: Box::new(source) },
     })?;
     Ok(Box::new(Lockstep {
+        node: node.clone(),
         process,
         assertions,
         file_creations: None,
@@ -206,7 +223,7 @@ pub(crate) fn start_in_lockstep(
         start_ns,
         cpu_limit: limits.cpu_time,
         log: VirtualLog::of(log, spec.log_file.clone()),
-        stdout: launch.stdout,
+        purpose: launch.purpose,
         output: Output::default(),
         taken_notices: 0,
         idle: launch.network.is_none().then(|| IdleMeter {
@@ -217,24 +234,69 @@ pub(crate) fn start_in_lockstep(
     }))
 }
 
+/// The paths at which a program finds its directory and its assertion file, wherever it is.
+fn own_paths(directory: &Path, model: MachineModel) -> (PathBuf, PathBuf) {
+    let directory = match model {
+        // A program in a web page sees no other directory.
+        _ if cfg!(target_os = "wasi") => return (".".into(), ASSERTION_FILE.into()),
+        MachineModel::Private => machine::visible_directory(directory),
+        MachineModel::Shared => path::absolute(directory).unwrap_or_else(|_| directory.into()),
+    };
+    let assertion_file = directory.join(ASSERTION_FILE);
+    (directory, assertion_file)
+}
+
 /// Whether a kill with this loss stands for a power failure of the whole machine.
 pub(crate) fn is_power_failure(kill_loss: CrashLoss) -> bool {
     matches!(kill_loss, CrashLoss::Unsynced | CrashLoss::Torn)
 }
 
 impl Lockstep {
-    /// The notes since the last call: behavior that virtual time doesn't cover, or that makes it
-    /// slow.
-    fn take_notes(&mut self, now: Time, has_input: bool) -> Vec<NoteKind> {
+    /// The limits of virtual time that the program has reached since the last call.
+    fn take_model_limits(&mut self, now: Time) -> Vec<ModelLimit> {
         let notices = self.process.notices();
-        let new = notices.iter().skip(self.taken_notices);
-        let mut notes: Vec<NoteKind> =
-            new.map(|notice| NoteKind::Lockstep { notice: notice.to_string() }).collect();
-        self.taken_notices = notices.len();
-        let wakeups = self.process.counters().wakeups;
-        let per_s = self.idle.as_mut().and_then(|idle| idle.observe(now, has_input, wakeups));
-        notes.extend(per_s.map(|per_s| NoteKind::BusyTimer { per_s }));
-        notes
+        let new = &notices[mem::replace(&mut self.taken_notices, notices.len())..];
+        let limit = |notice| {
+            ModelLimit::new(self.node.clone(), now, Deviation::of(notice), notice.to_string())
+        };
+        new.iter().map(limit).collect()
+    }
+
+    /// Adds the reason why a step has failed to its outcome.
+    fn explain_failure(&self, error: &StepError, now: Time, outcome: &mut StepOutcome) {
+        match error {
+            // The program continues at the next step, if there is one.
+            StepError::Interrupted => {}
+            StepError::OverBudget { .. } => {
+                outcome.exceeded = Some(ViolationKind::CpuLimit { limit: self.cpu_limit });
+                outcome.busy_thread = self.busy_thread();
+            }
+            StepError::EndlessLoop { .. } => {
+                outcome.exceeded = Some(ViolationKind::EndlessLoop);
+                outcome.busy_thread = self.busy_thread();
+            }
+            StepError::Endless | StepError::OutputLimit { .. } => {
+                outcome.restless = Some(error.to_string());
+            }
+            _ => {
+                let description = format!("it had to be killed, because {error}");
+                let limit = ModelLimit::new(self.node.clone(), now, Deviation::Killed, description);
+                outcome.model_limits.push(limit);
+            }
+        }
+    }
+
+    /// The thread that was running when the last step failed, or else one that spins.
+    fn busy_thread(&self) -> Option<StuckThread> {
+        let threads = self.process.stuck_threads();
+        let running = threads.iter().find(|thread| thread.activity == Activity::Running);
+        let spinning = threads.iter().find(|it| matches!(it.activity, Activity::Spinning { .. }));
+        running.or(spinning).map(StuckThread::of)
+    }
+
+    /// Converts the world's time to the process's.
+    fn own_time_ns(&self, time: Time) -> u64 {
+        self.start_ns + time.since(self.started_at).as_nanos() as u64
     }
 }
 
@@ -242,53 +304,44 @@ impl SteppedProgram for Lockstep {
     fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
         self.output.clear();
         mem::swap(&mut self.output.stdout, stdout);
-        let result = self.process.step(
-            self.start_ns + now.since(self.started_at).as_nanos() as u64,
-            input,
-            &mut self.output,
-        );
+        let result = self.process.step(self.own_time_ns(now), input, &mut self.output);
         mem::swap(&mut self.output.stdout, stdout);
-        let has_messages = self.stdout == Stdout::Messages;
+        let has_messages = self.purpose != Purpose::Machine;
         if !has_messages {
             self.output.stderr.splice(..0, stdout.drain(..));
         }
         let log_end = self.log.write(now, &self.output.stderr);
-        let (restless, exceeded) = match result {
-            // An interrupted program continues at the next step, if there is one.
-            Ok(()) | Err(StepError::Interrupted) => (None, None),
-            Err(StepError::OverBudget { .. }) => {
-                let kind = match self.process.kill_and_explain_spin() {
-                    Some(thread) => ViolationKind::NotPreempted { thread },
-                    None => ViolationKind::CpuLimit { limit: self.cpu_limit },
-                };
-                (None, Some(kind))
-            }
-            Err(StepError::Restless { .. }) => (None, Some(ViolationKind::Overloaded)),
-            Err(error) => (Some(error.to_string()), None),
-        };
-        StepOutcome {
+        let wakeups = self.process.counters().wakeups;
+        let per_s = self.idle.as_mut().and_then(|it| it.observe(now, !input.is_empty(), wakeups));
+        let mut outcome = StepOutcome {
             deadline: self
                 .process
                 .deadline_ns()
                 .map(|ns| self.started_at + Duration::from_nanos(ns.saturating_sub(self.start_ns))),
             exit: self.process.exit_status().map(ExitStatus::from),
-            restless,
-            exceeded,
             unread_input_bytes: self.process.unread_input_bytes(),
             is_stdin_closed: has_messages && self.process.is_stdin_closed(),
             is_stdout_closed: has_messages && self.process.is_stdout_closed(),
-            assertions: Vec::new(),
+            model_limits: self.take_model_limits(now),
             violations: log_end.into_iter().collect(),
-            notes: self.take_notes(now, !input.is_empty()),
+            notes: per_s.map(|per_s| NoteKind::BusyTimer { per_s }).into_iter().collect(),
+            ..StepOutcome::default()
+        };
+        if let Err(error) = result {
+            self.explain_failure(&error, now, &mut outcome);
         }
+        outcome
     }
 
     fn take_reports(&mut self) -> Vec<Report> {
         let creations = self.process.file_creations();
         let is_unchanged =
             creations.is_some() && creations == mem::replace(&mut self.file_creations, creations);
-        if !self.process.may_have_written() || (is_unchanged && !self.assertions.exists()) {
+        if !self.process.may_have_written() {
             return Vec::new();
+        }
+        if !is_unchanged {
+            self.assertions.open_current();
         }
         self.assertions.read_new()
     }
@@ -313,13 +366,30 @@ impl SteppedProgram for Lockstep {
         Some(&mut self.process)
     }
 
+    fn set_cpu_limit(&mut self, limit: Duration) {
+        self.cpu_limit = limit;
+        self.process.set_budget(limit);
+    }
+
+    fn silent_spin(&self, now: Time) -> Option<(StuckThread, Duration)> {
+        self.process.stuck_threads().iter().find_map(|thread| match thread.activity {
+            Activity::Spinning { since_ns, printed_ns } if printed_ns <= Some(since_ns) => {
+                let duration_ns = self.own_time_ns(now).saturating_sub(since_ns);
+                Some((StuckThread::of(thread), Duration::from_nanos(duration_ns)))
+            }
+            _ => None,
+        })
+    }
+
     fn kill(&mut self) -> io::Result<()> {
         self.process.kill();
-        match self.kill_loss {
-            CrashLoss::Unsynced | CrashLoss::Torn => {
-                self.process.lose_power(self.kill_loss == CrashLoss::Torn)
-            }
-            CrashLoss::Nothing | CrashLoss::Everything => Ok(()),
+        if !is_power_failure(self.kill_loss) {
+            return Ok(());
+        }
+        self.process.lose_power(self.kill_loss == CrashLoss::Torn)?;
+        match self.process.notices().iter().any(|notice| notice.impact() == Impact::Durability) {
+            true => Err(io::Error::other("its synced data was not tracked")),
+            false => Ok(()),
         }
     }
 

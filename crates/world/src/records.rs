@@ -10,6 +10,7 @@ use crate::connection::{Connection, ConnectionEvent};
 use crate::journal::{Extension, JournalWriter, Name, WireEntry};
 use crate::log_line::LogLine;
 use crate::message_event::{MessageEnd, MessageEvent, Watcher};
+use crate::model_limit::ModelLimit;
 use crate::network::{Addressee, ConnectionStatistics, DropReason, Endpoint, Message, Trace};
 use crate::note::{Note, NoteKind};
 use crate::program::{Line, LineSplitter};
@@ -25,6 +26,7 @@ pub(crate) struct Records {
     pub(crate) journal: JournalWriter,
     pub(crate) violations: ProtocolViolations,
     pub(crate) notes: Vec<Note>,
+    pub(crate) model_limits: Vec<ModelLimit>,
     pub(crate) properties: Properties,
     pub(crate) comparisons: Comparisons,
     pub(crate) states: States,
@@ -96,6 +98,15 @@ impl Records {
         let text = note.to_string();
         self.notes.push(note);
         self.host_entry(now, host, |host| WireEntry::Note { host, text: &text });
+    }
+
+    /// Keeps a limit and journals its note, unless the node has reached that limit before.
+    pub(crate) fn model_limit(&mut self, host: &Endpoint, limit: ModelLimit) {
+        let note = limit.note();
+        if !self.notes.contains(&note) {
+            self.note(limit.time, host, note.kind);
+            self.model_limits.push(limit);
+        }
     }
 
     /// Records a node's reports, and journals those that add anything new. Of several states, only

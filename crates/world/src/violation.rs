@@ -10,6 +10,8 @@ use glomers_node::NodeId;
 use glomers_protocol::EnvelopeError;
 use glomers_protocol::text::excerpt;
 
+use crate::stuck_thread::StuckThread;
+
 /// How much of an offending line is kept, in characters.
 pub(crate) const EXCERPT_CHARS: usize = 240;
 /// How many violations of one node are kept. After that only the first of each new kind is kept;
@@ -97,29 +99,17 @@ pub enum ViolationKind {
     /// Under virtual time, the node exceeded [`Limits::cpu_time`](crate::Limits::cpu_time), and was
     /// killed.
     CpuLimit {
-        /// The limit per second of virtual time.
+        /// The limit that applied.
         limit: Duration,
     },
-    /// Under virtual time, the node got too little CPU time to finish a step, and was killed. The
-    /// machine is at fault, not the node.
-    Overloaded,
-    /// Under virtual time, a thread spun until the CPU limit only because threads are never
-    /// preempted, and the node was killed. Virtual time is at fault, not the node.
-    NotPreempted {
-        /// The thread, with its id and name.
-        thread: String,
-    },
-    /// At the end of a run under virtual time, the node was blocked in a system call that virtual
-    /// time does not control. If the node stalled, it is not at fault.
-    Blocked {
-        /// The call, as words for a sentence.
-        call: String,
-    },
-    /// The simulated network could not carry some of the node's traffic. If the nodes stalled or
-    /// diverged, they are not at fault.
-    TrafficNotCarried {
-        /// Which traffic, as a sentence that calls the node "it".
-        reason: String,
+    /// Under virtual time, the node was in a loop that is proven never to end, and was killed.
+    EndlessLoop,
+    /// Under virtual time, a thread of the node spun while the node printed nothing and a request
+    /// timed out. The node was killed.
+    #[non_exhaustive]
+    Spinning {
+        /// For how much virtual time it had spun.
+        duration: Duration,
     },
     /// Under virtual time, the node was the busiest sender in a
     /// [`MessageStorm`](crate::MessageStorm).
@@ -133,6 +123,18 @@ pub enum ViolationKind {
     /// No longer reported.
     #[doc(hidden)]
     GuardStopped,
+    /// No longer reported.
+    #[doc(hidden)]
+    Overloaded,
+    /// No longer reported.
+    #[doc(hidden)]
+    NotPreempted { thread: String },
+    /// No longer reported.
+    #[doc(hidden)]
+    Blocked { call: String },
+    /// No longer reported.
+    #[doc(hidden)]
+    TrafficNotCarried { reason: String },
 }
 
 impl ProtocolViolation {
@@ -179,12 +181,19 @@ impl ViolationKind {
             || self.excuses_stall()
     }
 
-    /// Whether this is a limit of the simulation that may have kept the node from making progress.
+    /// Whether the node was killed because it kept the CPU busy.
+    pub fn is_loop(&self) -> bool {
+        matches!(self, Self::CpuLimit { .. } | Self::EndlessLoop | Self::Spinning { .. })
+    }
+
+    /// Never true for a reported violation: see [`ModelLimit`](crate::ModelLimit).
+    #[doc(hidden)]
     pub fn excuses_stall(&self) -> bool {
         matches!(self, Self::Blocked { .. } | Self::TrafficNotCarried { .. })
     }
 
-    /// Whether the node was killed through no fault of its own, so that the run is inconclusive.
+    /// Never true for a reported violation: see [`ModelLimit`](crate::ModelLimit).
+    #[doc(hidden)]
     pub fn is_inconclusive_kill(&self) -> bool {
         matches!(self, Self::Overloaded | Self::NotPreempted { .. })
     }
@@ -219,6 +228,7 @@ impl ViolationKind {
 pub struct ProtocolViolations {
     kept: Vec<ProtocolViolation>,
     count_by_node: BTreeMap<NodeId, u64>,
+    busy_threads: BTreeMap<NodeId, StuckThread>,
     dropped_count: u64,
 }
 
@@ -238,6 +248,11 @@ impl ProtocolViolations {
     /// paused.
     pub fn dropped_count(&self) -> u64 {
         self.dropped_count
+    }
+
+    /// The thread that was busy when a node was killed [in a loop](ViolationKind::is_loop).
+    pub fn busy_thread(&self, node: &NodeId) -> Option<&StuckThread> {
+        self.busy_threads.get(node)
     }
 
     /// Whether there were no violations and no warnings.
@@ -262,6 +277,10 @@ impl ProtocolViolations {
         let count = self.count_by_node.get_mut(node).expect("it was inserted just now");
         *count += 1;
         *count <= KEPT_PER_NODE as u64 || !self.kept.iter().any(is_like)
+    }
+
+    pub(crate) fn keep_busy_thread(&mut self, node: &NodeId, thread: StuckThread) {
+        self.busy_threads.entry(node.clone()).or_insert(thread);
     }
 
     pub(crate) fn count_dropped(&mut self) {

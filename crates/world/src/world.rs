@@ -9,6 +9,7 @@ mod programs;
 mod real_time;
 mod reports;
 mod storm;
+mod stuck;
 mod turn;
 
 use std::fmt;
@@ -27,6 +28,7 @@ use crate::ids::{HostIndex, HostRole};
 use crate::journal::{Journal, JournalError, JournalWriter, Name, WireEntry};
 use crate::log_line::LogLine;
 use crate::message_event::{MessageEvent, Watcher};
+use crate::model_limit::ModelLimit;
 use crate::network::{
     ConnectionStatistics, DeliveryOrder, DropReason, EndpointKind, LinkDelay, LinkOrder, Network,
     NetworkOptions, NetworkStatistics, Presence, Rule, RuleId,
@@ -54,6 +56,8 @@ pub const NETWORK: &str = "network";
 pub struct World {
     pub(crate) options: WorldOptions,
     pub(crate) clock: Clock,
+    /// How far the date of the run is ahead of the default one.
+    date_shift_ns: i64,
     /// The host behind each of the network's endpoints, by [`HostIndex`].
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: Network,
@@ -114,6 +118,7 @@ impl World {
         };
         let mut world = Self {
             clock: Clock::new(options.clock),
+            date_shift_ns: 0,
             hosts: Vec::new(),
             network: Network::new(network, order.clone()),
             tcp: None,
@@ -125,6 +130,7 @@ impl World {
                 journal: JournalWriter::new(journal),
                 violations: ProtocolViolations::default(),
                 notes: Vec::new(),
+                model_limits: Vec::new(),
                 properties: Properties::default(),
                 comparisons: Comparisons::default(),
                 states: States::default(),
@@ -189,8 +195,11 @@ impl World {
     ///
     /// # Panics
     /// If a host with that name is alive. The caller must keep names unique.
-    pub fn add_local(&mut self, id: NodeId, role: HostRole, core: NodeCore) -> HostIndex {
+    pub fn add_local(&mut self, id: NodeId, role: HostRole, mut core: NodeCore) -> HostIndex {
         assert!(!self.is_taken(&id), "a host named {id} is already running");
+        if self.date_shift_ns != 0 {
+            core.set_clock_offset_ns(self.date_shift_ns);
+        }
         let is_ready = role != HostRole::Node || core.id().is_some();
         let host =
             self.add_host(id, role, EndpointKind::Local, is_ready, Host::Local(Box::new(core)));
@@ -370,6 +379,12 @@ impl World {
     /// Legal but unusual behavior of the nodes.
     pub fn notes(&self) -> &[Note] {
         &self.records.notes
+    }
+
+    /// The limits of virtual time that the nodes have reached. Each is also among the
+    /// [notes](Self::notes).
+    pub fn model_limits(&self) -> &[ModelLimit] {
+        &self.records.model_limits
     }
 
     /// The results of the nodes' assertions, as far as they have been read.

@@ -1,8 +1,8 @@
 //! Opens regular files, and nothing else.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, Metadata, OpenOptions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
 use nix::libc;
@@ -20,6 +20,11 @@ pub(super) fn open_regular(path: &Path, options: &mut OpenOptions) -> io::Result
         _ => error,
     })?;
     if file.metadata()?.is_file() { Ok(file) } else { Err(not_regular(path)) }
+}
+
+/// Distinguishes the files that have had one path, as long as they are open.
+pub(super) fn identity(metadata: &Metadata) -> u64 {
+    metadata.ino()
 }
 
 fn not_regular(path: &Path) -> io::Error {

@@ -140,6 +140,7 @@ impl RealProcess {
 
     /// What it has reported since the last call.
     pub(crate) fn take_reports(&mut self) -> Vec<Report> {
+        self.assertions.open_current();
         self.assertions.read_new()
     }
 

@@ -1,5 +1,6 @@
 //! Programs that run only while they are stepped.
 
+use std::time::Duration;
 use std::{fmt, io};
 
 use glomers_lockstep::Process;
@@ -7,7 +8,9 @@ use glomers_node::Time;
 use glomers_node::sans_io::{Assertion, Report};
 
 use super::exit::ExitStatus;
+use crate::model_limit::ModelLimit;
 use crate::note::NoteKind;
+use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
 
 /// A program behind pipes that runs only inside [`step`](Self::step), for a [`World`](crate::World)
@@ -57,10 +60,20 @@ pub trait SteppedProgram: fmt::Debug {
         None
     }
 
+    /// Replaces the program's limit of CPU time, if it has one.
+    #[doc(hidden)]
+    fn set_cpu_limit(&mut self, _limit: Duration) {}
+
+    /// A thread that spins, and for how long, if the program has printed nothing since it began.
+    #[doc(hidden)]
+    fn silent_spin(&self, _now: Time) -> Option<(StuckThread, Duration)> {
+        None
+    }
+
     /// Ends the program, and applies the kill's data loss to its files. It is not stepped again.
     ///
     /// # Errors
-    /// If its files can't be read or written.
+    /// If that loss can't be applied, for example because its files can't be written.
     fn kill(&mut self) -> io::Result<()>;
 
     /// The last lines that it wrote to stderr, free of control characters.
@@ -87,6 +100,11 @@ pub struct StepOutcome {
     pub restless: Option<String>,
     /// If it exceeded a limit: the violation. The world then kills it.
     pub exceeded: Option<ViolationKind>,
+    /// The thread that was running when it exceeded that limit.
+    pub busy_thread: Option<StuckThread>,
+    /// The limits of virtual time that it has reached. The world kills it if one of them is
+    /// [`Deviation::Killed`](crate::Deviation::Killed).
+    pub model_limits: Vec<ModelLimit>,
     /// How many bytes of its input it has not read.
     pub unread_input_bytes: usize,
     /// Whether its stdin is closed.

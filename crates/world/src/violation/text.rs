@@ -32,9 +32,7 @@ impl ProtocolViolation {
                 "look for an endless loop or busy waiting. If this work is intended, raise \
                  --cpu-limit."
             }
-            ViolationKind::NotPreempted { .. } => {
-                "try another seed. If the loop is in your code, make it yield or sleep."
-            }
+            ViolationKind::Spinning { .. } => "look for an endless loop in that thread.",
             _ => return None,
         })
     }
@@ -116,25 +114,19 @@ impl ProtocolViolation {
                 escape(reason)
             ),
             ViolationKind::CpuLimit { limit } => format!(
-                "was killed: it used more than {} s of CPU time within one virtual second",
+                "was killed: it used more than {} s of CPU time within one virtual second or in \
+                 one busy loop",
                 limit.as_secs_f64()
             ),
-            ViolationKind::Overloaded => "was killed because it got almost no CPU time for \
-                minutes: the machine is overloaded, or a disk is not responding"
-                .to_owned(),
-            ViolationKind::NotPreempted { thread } => format!(
-                "was killed at the CPU limit: {} ran without a system call, and stopped only when \
-                 the other threads got a turn. Virtual time does not preempt threads",
-                escape(thread)
-            ),
-            ViolationKind::Blocked { call } => format!(
-                "was still blocked in {} at the end of the run. Virtual time does not control that \
-                 call",
-                escape(call)
-            ),
-            ViolationKind::TrafficNotCarried { reason } => {
-                format!("could not use the network as it intended: {}", escape(reason))
+            ViolationKind::EndlessLoop => {
+                "was killed: it is in an endless loop, and would keep the CPU busy forever"
+                    .to_owned()
             }
+            ViolationKind::Spinning { duration } => format!(
+                "was killed: it kept the CPU busy for {:.1} s without printing anything, and left \
+                 a request unanswered",
+                duration.as_secs_f64()
+            ),
             ViolationKind::EndlessExchange { message_count } => format!(
                 "was the busiest sender in a message storm: the nodes sent {} messages within one \
                  virtual second",
@@ -142,6 +134,12 @@ impl ProtocolViolation {
             ),
             ViolationKind::GuardKilled | ViolationKind::GuardStopped => {
                 "lost the process that supervises it".to_owned()
+            }
+            ViolationKind::Overloaded => "was killed because the machine is overloaded".to_owned(),
+            ViolationKind::NotPreempted { thread: detail }
+            | ViolationKind::Blocked { call: detail }
+            | ViolationKind::TrafficNotCarried { reason: detail } => {
+                format!("reached a limit of virtual time: {}", escape(detail))
             }
         }
     }

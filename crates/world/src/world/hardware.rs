@@ -1,17 +1,25 @@
-//! The clocks and disks of nodes under virtual time, and their faults.
+//! The clocks, CPUs and disks of nodes under virtual time, and their faults.
 
-use glomers_lockstep::{Notice, Process, SyncMode};
+use std::time::Duration;
 
-use crate::host::Host;
+use glomers_lockstep::{Process, Program, SyncMode};
+
+use crate::host::{Engine, Host};
 use crate::ids::HostIndex;
 use crate::machine::MachineModel;
-use crate::violation::ViolationKind;
 use crate::world::World;
 
 impl World {
     /// Selects the machine of the programs that are started in lock step after this call.
     pub fn set_machine_model(&mut self, model: MachineModel) {
         self.programs.machine = model;
+    }
+
+    /// Sets the time of day at virtual time zero, as the time since 1970, for the hosts that are
+    /// added after this call. The default is 2026-01-01T00:00:00Z. Only for virtual time.
+    pub fn set_date(&mut self, unix_time: Duration) {
+        let unix_time_ns = i64::try_from(unix_time.as_nanos()).unwrap_or(i64::MAX);
+        self.date_shift_ns = unix_time_ns.saturating_sub_unsigned(Program::new("").unix_start_ns());
     }
 
     /// Sets how the disk of a program in lock step handles syncs.
@@ -23,7 +31,7 @@ impl World {
     /// one, or behind it if negative. Its monotonic clocks are unaffected.
     pub fn set_clock_offset_ns(&mut self, host: HostIndex, offset_ns: i64) {
         if let Host::Local(core) = &mut self.hosts[host.slot()] {
-            core.set_clock_offset_ns(offset_ns);
+            core.set_clock_offset_ns(self.date_shift_ns.saturating_add(offset_ns));
         }
         self.change_process(host, |process| process.set_clock_offset_ns(offset_ns));
     }
@@ -38,24 +46,12 @@ impl World {
         self.hosts[host.slot()].lockstep().map_or(0, Process::pending_syncs)
     }
 
-    /// Records a [warning](ViolationKind::Blocked) for each program that is blocked in a system
-    /// call that virtual time does not control, and [another](ViolationKind::TrafficNotCarried) for
-    /// each whose traffic the simulated network could not carry.
-    pub fn report_blocked_programs(&mut self) {
-        for host in (0..).map(HostIndex).take(self.hosts.len()) {
-            let process = self.hosts[host.slot()].lockstep();
-            let call = process.and_then(Process::uncontrolled_call);
-            let reason = process
-                .into_iter()
-                .flat_map(Process::notices)
-                .find(|notice| matches!(notice, Notice::LostDatagram | Notice::TooManyConnections))
-                .map(Notice::to_string);
-            if let Some(call) = call {
-                self.violation(host, ViolationKind::Blocked { call });
-            }
-            if let Some(reason) = reason {
-                self.violation(host, ViolationKind::TrafficNotCarried { reason });
-            }
+    /// Replaces [`Limits::cpu_time`](crate::Limits::cpu_time) for one program under virtual time.
+    pub fn set_cpu_limit(&mut self, host: HostIndex, limit: Duration) {
+        if let Some(program) = self.hosts[host.slot()].program_mut()
+            && let Engine::Stepped(stepped) = &mut program.engine
+        {
+            stepped.set_cpu_limit(limit);
         }
     }
 

@@ -10,7 +10,7 @@ use glomers_node::{CrashLoss, NodeId, Time};
 
 use crate::connection::{Connection, ConnectionEvent};
 use crate::ids::HostIndex;
-use crate::lockstep::Stdout;
+use crate::lockstep::Purpose;
 use crate::network::ConnectionStatistics;
 use crate::program::{HostSpec, SpawnError};
 use crate::tcp::{MAX_TCP_NODES, Stack, Tcp, TcpOptions, client_name};
@@ -47,7 +47,7 @@ impl World {
         spec: &HostSpec,
         kill_loss: CrashLoss,
     ) -> Result<HostIndex, SpawnError> {
-        self.start_lockstep(id, spec, kill_loss, Stdout::Log)
+        self.start_lockstep(id, spec, kill_loss, Purpose::Machine)
     }
 
     /// Starts the client of the machine `node`: an ordinary program, which receives all messages
@@ -65,7 +65,7 @@ impl World {
         spec: &HostSpec,
     ) -> Result<HostIndex, SpawnError> {
         let host =
-            self.start_lockstep(client_name(node), spec, CrashLoss::Nothing, Stdout::Messages)?;
+            self.start_lockstep(client_name(node), spec, CrashLoss::Nothing, Purpose::Client)?;
         self.network.set_alias(host, node.clone());
         Ok(host)
     }
@@ -103,10 +103,10 @@ impl World {
     pub(crate) fn network_of(
         &self,
         id: &NodeId,
-        stdout: Stdout,
+        purpose: Purpose,
     ) -> Result<Option<Network>, SpawnError> {
         let reason = match &self.tcp {
-            None if stdout == Stdout::Messages => return Ok(None),
+            None if purpose != Purpose::Machine => return Ok(None),
             None => "a machine needs a world with TCP enabled".to_owned(),
             Some(tcp) => match tcp.machines.network_of(id) {
                 Some(network) => return Ok(Some(network)),

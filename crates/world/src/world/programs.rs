@@ -10,8 +10,9 @@ use crate::clock::ClockKind;
 use crate::host::{Engine, Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::WireEntry;
-use crate::lockstep::{Launch, Stdout, is_power_failure, start_in_lockstep};
+use crate::lockstep::{Launch, Purpose, is_power_failure, start_in_lockstep};
 use crate::machine::MachineModel;
+use crate::model_limit::{Deviation, ModelLimit};
 use crate::network::{Arrival, DropReason, EndpointKind, Presence, Startup, Trace};
 use crate::note::NoteKind;
 use crate::process::RealProcess;
@@ -83,7 +84,7 @@ impl World {
         spec: &ProcessSpec,
         kill_loss: CrashLoss,
     ) -> Result<HostIndex, SpawnError> {
-        self.start_lockstep(id, &HostSpec::new(spec.clone()), kill_loss, Stdout::Messages)
+        self.start_lockstep(id, &HostSpec::new(spec.clone()), kill_loss, Purpose::Node)
     }
 
     pub(crate) fn start_lockstep(
@@ -91,7 +92,7 @@ impl World {
         id: NodeId,
         spec: &HostSpec,
         kill_loss: CrashLoss,
-        stdout: Stdout,
+        purpose: Purpose,
     ) -> Result<HostIndex, SpawnError> {
         self.check_start(&id, ClockKind::Virtual)?;
         let starts = self.network.count_named(&id);
@@ -110,10 +111,11 @@ impl World {
             machine: self.programs.machine,
             starts_at,
             clock_offset_ns,
+            date_shift_ns: self.date_shift_ns,
             limits: self.options.limits,
             interrupt: self.programs.interrupt,
-            stdout,
-            network: self.network_of(&id, stdout)?,
+            purpose,
+            network: self.network_of(&id, purpose)?,
         };
         let program = start_in_lockstep(&id, spec, &launch)?;
         let host = self.add_stepped(id, program)?;
@@ -282,10 +284,11 @@ impl World {
             (outcome.deadline, outcome.unread_input_bytes);
         let fatal =
             outcome.exceeded.or(outcome.restless.map(|reason| ViolationKind::Restless { reason }));
-        let must_kill = fatal.is_some();
+        let must_kill = fatal.is_some()
+            || outcome.model_limits.iter().any(|limit| limit.deviation == Deviation::Killed);
         if let Some(kind) = fatal {
             // Report this before routing its output, which may cause more violations than are kept.
-            self.violation(host, kind);
+            self.report_loop(host, kind, outcome.busy_thread);
         }
         reports.extend(outcome.assertions.into_iter().map(Box::new).map(Report::Assertion));
         self.record_reports(host, reports);
@@ -297,6 +300,9 @@ impl World {
         self.programs.output = output;
         self.with_tcp(|stack| stack.collect(host));
         outcome.violations.into_iter().for_each(|violation| self.violation(host, violation));
+        for limit in outcome.model_limits {
+            self.records.model_limit(self.network.endpoint(host), limit);
+        }
         outcome.notes.into_iter().for_each(|note| self.add_note(host, note));
         if must_kill {
             return self.kill(host);
@@ -366,11 +372,14 @@ impl World {
         let Engine::Stepped(stepped) = &mut program.engine else { return self.end_process(host) };
         self.programs.has_used_network |= stepped.has_network_news().is_some();
         if let Err(error) = stepped.kill() {
-            let notice = format!(
-                "its unsynced data could not be discarded, so its files may be damaged: \
-                 {error}"
+            let description = format!(
+                "a power failure could not be simulated, so its files may not be those that a \
+                 disk would have kept: {error}"
             );
-            self.add_note(host, NoteKind::Lockstep { notice });
+            let endpoint = self.network.endpoint(host);
+            let (node, now) = (endpoint.id.clone(), self.clock.now());
+            let limit = ModelLimit::new(node, now, Deviation::WrongFiles, description);
+            self.records.model_limit(endpoint, limit);
         }
     }
 
