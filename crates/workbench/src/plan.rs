@@ -5,11 +5,12 @@
 //!
 //! - [`settings`]: the options that belong to a workload or a fault;
 //! - [`expectation`]: limits for the metrics of a run;
-//! - [`span`]: durations as text;
+//! - [`span`]: durations as text; [`Date`]: when a run begins;
 //! - [`document`]: TOML input files and their errors;
 //! - [`ClusterFile`]: real servers and their client.
 
 pub(crate) mod cluster_file;
+mod date;
 pub mod document;
 pub mod expectation;
 mod fault_script;
@@ -30,6 +31,7 @@ use glomers_world::{
 use serde::{Deserialize, Serialize};
 
 pub use self::cluster_file::ClusterFile;
+pub use self::date::{Date, DateError};
 use self::expectation::Expectation;
 pub use self::fault_script::FaultScript;
 pub use self::operations::PlannedOperation;
@@ -121,9 +123,12 @@ pub struct Plan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message_limit: Option<u64>,
     /// Under virtual time, how much CPU time a node's program may use per second. The default is
-    /// 10 s.
+    /// 10 s. A program that is starting gets six times as much.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_limit: Option<Duration>,
+    /// Under virtual time, when the run begins. The default is the start of 2026.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub date: Option<Date>,
     /// How the load differs from Maelstrom's. Only sweeps change it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub load: Load,
@@ -169,7 +174,9 @@ impl Plan {
     ///   end even if no offset is known.
     /// - 2: each program has a [private machine](MachineModel::Private), on which syncs take time,
     ///   and the first polls after a timeout don't.
-    pub const REVISION: u32 = 2;
+    /// - 3: the same rules. It marks the plans that were recorded after virtual time was corrected
+    ///   to match Linux; see [`Plan::predates_corrections`].
+    pub const REVISION: u32 = 3;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.
@@ -203,6 +210,7 @@ impl Plan {
             fresh_chance: None,
             message_limit: None,
             cpu_limit: None,
+            date: None,
             load: Load::default(),
             revision: Self::REVISION,
         }
@@ -233,6 +241,12 @@ impl Plan {
     /// The machine on which each program runs under virtual time.
     pub fn machine_model(&self) -> MachineModel {
         if self.revision < 2 { MachineModel::Shared } else { MachineModel::Private }
+    }
+
+    /// Whether the plan was recorded before the last corrections to how programs run under virtual
+    /// time. They apply to all revisions, so a replay of such a plan may take another course.
+    pub fn predates_corrections(&self) -> bool {
+        self.revision < 3
     }
 
     /// How the delays of messages between nodes are chosen, from the first operation on.

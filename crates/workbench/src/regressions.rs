@@ -111,10 +111,11 @@ fn is_turned_away(Finished { conclusion, history, .. }: &Finished) -> bool {
         operation.error_name() == ErrorCode::TEMPORARILY_UNAVAILABLE.name()
     };
     let (unavailable, counts) = (history.iter().filter(is_unavailable).count(), conclusion.counts);
+    let failure = conclusion.failure.as_ref().or(conclusion.excused.as_ref());
     unavailable > 0
         && counts.ok + counts.refused + unavailable as u64 == counts.invoked
         && !conclusion.is_aborted
-        && conclusion.failure.as_ref().is_none_or(|failure| failure.signs() == ["stats"])
+        && failure.is_none_or(|failure| failure.signs() == ["stats"])
 }
 
 /// Why the regressions in a folder can't be loaded.

@@ -2,15 +2,18 @@
 //!
 //! [`Analysis`] holds the checkers and sees every operation as it happens. [`Conclusion`] ends the
 //! run, collects the reports of the network and the nodes, and compares the metrics with the plan's
-//! limits. [`Tally`] has the rule by which a run, or any set of runs, is valid.
+//! limits. [`Tally`] has the rule by which a run, or any set of runs, is valid. `model_limits`
+//! has the rule for runs in which virtual time differs from Linux.
 
 mod analysis;
 mod conclusion;
 mod cut_short;
 mod expectations;
 mod failure;
+mod final_reads;
 mod findings;
 mod last_errors;
+mod model_limits;
 mod nodes;
 mod ordinary;
 mod outage;

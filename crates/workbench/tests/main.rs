@@ -3,5 +3,6 @@
 mod faults;
 mod limits;
 mod links;
+mod model_limits;
 mod trails;
 mod workloads;

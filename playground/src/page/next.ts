@@ -14,7 +14,7 @@ const VERDICT_COMMANDS = ["test", "sweep", "shrink", "replay", "challenge", "dif
 const OTHER_STATUSES: Record<number, string> = { 0: "Done", 254: "Invalid arguments", 255: "Failed" };
 
 /** Failures that take seconds to reproduce, however small the run is. */
-const RUNAWAY = ["cpu-limit", "never-waits", "endless-exchange", "too-many-messages"];
+const RUNAWAY = ["cpu-limit", "endless-loop", "never-waits", "endless-exchange", "too-many-messages"];
 
 export function verdictOf(line: string, status: number): string {
   const verdict = VERDICT_COMMANDS.includes(split(line)[0] ?? "") ? VERDICTS[status] : undefined;

@@ -15,7 +15,7 @@ use super::nemeses::script::{self, ScriptError, Statement};
 use super::registry::find_setting;
 use crate::plan::settings::SettingError;
 use crate::plan::span::Span;
-use crate::plan::{ClusterFile, Plan, PlannedDelay, PlannedOperation, name_problem};
+use crate::plan::{ClusterFile, Date, Plan, PlannedDelay, PlannedOperation, name_problem};
 use crate::workloads::{self, Definition, Workload, WorkloadError};
 
 /// Why a plan is invalid.
@@ -143,6 +143,19 @@ impl CheckedPlan {
     /// Replaces the delays of messages between nodes.
     pub(crate) fn with_delays(mut self, delays: Option<Vec<PlannedDelay>>) -> Self {
         self.plan.delays = delays;
+        self
+    }
+
+    /// The same plan with another supported revision.
+    pub(crate) fn with_revision(mut self, revision: u32) -> Self {
+        self.plan.revision = revision;
+        self
+    }
+
+    /// The same test on another date.
+    #[must_use]
+    pub fn with_date(mut self, date: Date) -> Self {
+        self.plan.date = Some(date);
         self
     }
 

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use glomers_check::Operation;
 use glomers_node::{Random, Time};
+use glomers_protocol::NodeId;
 use glomers_world::{HostIndex, World};
 
 use super::cluster::Cluster;
@@ -71,6 +72,11 @@ impl Clients {
     /// The context for a generator.
     pub(super) fn context(&mut self, now: Time) -> Context<'_> {
         Context { now, free: &self.free, processes: &self.processes, random: &mut self.random }
+    }
+
+    /// The node to which a thread sends its requests.
+    pub(super) fn node(&self, thread: usize) -> &NodeId {
+        self.threads[thread].connection.target()
     }
 
     /// The number of operations in progress.

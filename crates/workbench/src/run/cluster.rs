@@ -1,9 +1,11 @@
 //! The hosts of a run: starts, kills and pauses nodes, and opens clients. `membership` handles
-//! joins and leaves, `machines` the nodes that run real servers, and `hardware` clocks and disks.
+//! joins and leaves, `machines` the nodes that run real servers, `hardware` clocks and disks, and
+//! `startup` the CPU limit of a node that is starting.
 
 mod hardware;
 mod machines;
 mod membership;
+mod startup;
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -20,6 +22,7 @@ use glomers_world::{
 use self::hardware::DiskState;
 pub(crate) use self::hardware::{DiskFault, NodeKind};
 use self::membership::{Changes, Membership};
+use self::startup::Startups;
 use super::servers::Servers;
 use crate::plan::Plan;
 use crate::text::{QUOTE_CHARS, excerpt};
@@ -77,6 +80,13 @@ pub(crate) enum Preparation {
     SetUp { kind: &'static str, failure: RequestFailure },
 }
 
+impl Preparation {
+    /// Whether the node did not answer in time.
+    pub(crate) fn is_timeout(&self) -> bool {
+        matches!(self, Self::NoInit | Self::SetUp { failure: RequestFailure::TimedOut { .. }, .. })
+    }
+}
+
 /// The hosts of a run.
 pub(crate) struct Cluster {
     seed: u64,
@@ -90,6 +100,7 @@ pub(crate) struct Cluster {
     ids: Vec<NodeId>,
     servers: Vec<Server>,
     changes: Changes,
+    startups: Startups,
     next_client: u64,
     answers: Rc<RefCell<VecDeque<(NodeId, u64, Preparation)>>>,
     replies: Rc<RefCell<ReplyLog>>,
@@ -149,6 +160,7 @@ impl Cluster {
             real_servers: None,
             set_up,
             changes: Changes::new(&ids),
+            startups: Startups::default(),
             ids,
             servers,
             next_client: 0,
@@ -205,6 +217,10 @@ impl Cluster {
                 world.add_local(id, HostRole::Node, core)
             }
         };
+        match self.real_servers.is_some() && starts > 0 {
+            true => self.startups.begin_unawaited(world, host),
+            false => self.startups.begin(world, host),
+        }
         let server = &mut self.servers[node];
         (server.host, server.is_paused, server.is_ready) = (Some(host), false, false);
         server.starts = starts + 1;
@@ -272,9 +288,19 @@ impl Cluster {
             if let Some(host) = server.host.filter(|_| server.starts == start) {
                 world.end_reservation(host);
                 server.is_ready = matches!(preparation, Preparation::Ready);
+                let responder = world.find(&self.responder(&id));
+                for host in responder.into_iter().chain([host]) {
+                    self.startups.end(world, host);
+                }
                 return Some((id, preparation));
             }
         }
+    }
+
+    /// Applies the test's CPU limit to the restarted servers that have had time to start. Call it
+    /// after each turn.
+    pub(crate) fn end_due_startups(&mut self, world: &mut World) {
+        self.startups.end_due(world);
     }
 
     /// Whether the node was started and has neither been killed nor exited since. Only the world

@@ -38,8 +38,13 @@ pub enum Ending {
         /// The limit per second of virtual time.
         limit: Duration,
     },
-    /// Under virtual time, a node could not finish a step: it got too little CPU time, or one of
-    /// its threads needed to be preempted. The node is not at fault.
+    /// Under virtual time, a node was killed in an endless loop.
+    EndlessLoop {
+        /// The node.
+        node: NodeId,
+    },
+    /// Virtual time could not run a node any further, for example because it got too little CPU
+    /// time. The node is not at fault.
     Overloaded {
         /// The node.
         node: NodeId,

@@ -256,6 +256,11 @@ impl Nemesis {
         self.adversary.as_ref()?.victim()
     }
 
+    /// Whether no fault has been active within this time before `now`.
+    pub(crate) fn is_idle_for(&self, duration: Duration, now: Time) -> bool {
+        self.record.iter().all(|fault| fault.end.is_some_and(|end| end + duration <= now))
+    }
+
     /// Records that an operation has succeeded.
     pub(crate) fn observe_success(&mut self, now: Time) {
         if let Some(adversary) = &mut self.adversary {

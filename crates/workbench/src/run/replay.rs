@@ -140,6 +140,12 @@ impl Replay {
         Self { plan: self.plan.clone().with_seed(seed) }
     }
 
+    /// The same replay with the latest revision that has its rules, to be recorded again.
+    #[must_use]
+    pub fn with_latest_revision(self) -> Self {
+        if self.plan.revision == 2 { Self { plan: self.plan.with_revision(3) } } else { self }
+    }
+
     /// The text of the replay, with `comment` above it.
     pub fn to_text(&self, comment: &str) -> String {
         let comment: String = comment.lines().map(|line| format!("# {line}\n")).collect();

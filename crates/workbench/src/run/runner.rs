@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::{ClockKind, DeliveryOrder, ExitReport, ViolationKind, World};
+use glomers_world::{ClockKind, DeliveryOrder, Deviation, ExitReport, ViolationKind, World};
 
 use super::cancel::Cancel;
 use super::clients::Clients;
@@ -25,6 +25,7 @@ use super::preparation::why_not_ready;
 use super::{CheckedPlan, operation_record};
 use crate::plan::Plan;
 use crate::workloads::Workload;
+use crate::workloads::clients::{DEFAULT_TIMEOUT, is_timeout};
 use crate::workloads::generator::{
     Generator, Idle, Next, OperationRequest, Scripted, Stagger, TimeLimit,
 };
@@ -267,8 +268,7 @@ impl<'a> Runner<'a> {
     fn process_completions(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
         let has_failed = self.plan.fail_fast && self.observer.has_failed();
         if let Some(ending) = self.early_ending().or(has_failed.then_some(Ending::FailedFast)) {
-            self.heal()?;
-            return Err(Stop::Early(ending));
+            return self.stop(ending);
         }
         while let Some((thread, mut operation)) = self.clients.next_completed() {
             if self.clients.retry(thread, &operation, &*self.workload.client, &mut self.world) {
@@ -276,6 +276,10 @@ impl<'a> Runner<'a> {
             }
             self.record(&mut operation);
             generator.observe(thread, &operation);
+            // A fault can keep a correct node from answering, and it may poll meanwhile.
+            if is_timeout(&operation) && self.nemesis.is_idle_for(DEFAULT_TIMEOUT, self.elapsed()) {
+                self.kill_if_spinning(&self.clients.node(thread).clone());
+            }
             if operation.kind == OperationKind::Ok {
                 self.nemesis.observe_success(self.elapsed());
             }
@@ -289,7 +293,24 @@ impl<'a> Runner<'a> {
         }
         self.observer.turn(&self.world, self.elapsed());
         self.process_preparations();
-        Ok(())
+        self.exceeded.take().map_or(Ok(()), |ending| self.stop(ending))
+    }
+
+    /// Heals every fault, and ends the run.
+    fn stop(&mut self, ending: Ending) -> Result<(), Stop> {
+        self.heal()?;
+        Err(Stop::Early(ending))
+    }
+
+    /// Kills a node that has left a request unanswered, if it has only spun since it last printed.
+    /// That ends the run. Real servers are exempt, because their clients print the replies.
+    fn kill_if_spinning(&mut self, node: &NodeId) {
+        if self.plan.cluster.is_none()
+            && let Some(host) = self.world.find(node)
+            && self.world.kill_if_spinning(host)
+        {
+            self.report_violations();
+        }
     }
 
     /// Records the restarted nodes that failed to initialize, and advances membership changes.
@@ -327,6 +348,7 @@ impl<'a> Runner<'a> {
             self.lateness.record(self.world.now().since(until));
         }
         self.cluster.observe_disks(&self.world);
+        self.cluster.end_due_startups(&mut self.world);
         for mut exit in turn.exits {
             if self.cluster.restart_after_failed_sync(&mut self.world, &exit) {
                 continue;
@@ -356,12 +378,16 @@ impl<'a> Runner<'a> {
             let node = violation.node.clone();
             let ending = match violation.kind {
                 ViolationKind::CpuLimit { limit } => Some(Ending::CpuLimit { node, limit }),
-                ref kind if kind.is_inconclusive_kill() => Some(Ending::Overloaded { node }),
+                ref kind if kind.is_loop() => Some(Ending::EndlessLoop { node }),
                 _ => None,
             };
             self.exceeded = self.exceeded.take().or(ending);
         }
         self.reported_violations = violations.len();
+        let mut limits = self.world.model_limits().iter();
+        if let Some(limit) = limits.find(|limit| limit.deviation == Deviation::Killed) {
+            self.exceeded.get_or_insert_with(|| Ending::Overloaded { node: limit.node.clone() });
+        }
     }
 
     fn report_assertions(&mut self) {

@@ -30,7 +30,7 @@ use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, Wo
 pub use self::command::ServerCommand;
 pub use self::logs::Announcement;
 use self::logs::Logs;
-pub use self::preparation::{PrepareError, prepare};
+pub use self::preparation::{PrepareError, prepare, prepare_at};
 pub(crate) use self::readiness::{Progress, Readiness};
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::definition::Definition;

@@ -41,7 +41,7 @@ use crate::verdict::{Conclusion, Failure};
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
-pub const GENERATION: u32 = 1;
+pub const GENERATION: u32 = 2;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

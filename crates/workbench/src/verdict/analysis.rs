@@ -7,11 +7,11 @@ mod thread;
 
 use glomers_check::{Interrupt, Mode, Operation};
 use glomers_node::Time;
-use glomers_world::Traffic;
+use glomers_world::{ModelLimit, Note, Traffic};
 
 use self::checkers::{Checkers, Input};
 use self::thread::CheckerThread;
-use super::last_errors::LastError;
+use super::last_errors::{LastError, SpinningNode};
 use super::run_facts::OperationCounts;
 use crate::plan::Plan;
 use crate::run::{CheckedPlan, Ending, Event};
@@ -26,10 +26,20 @@ pub struct Analysis {
     /// When the first operation could start, by the world's clock.
     ready_at: Time,
     ending: Ending,
-    last_errors: Vec<LastError>,
-    traffic: Traffic,
+    observations: Observations,
     plan: CheckedPlan,
     mode: Mode,
+}
+
+/// What the world knows about the nodes at the end of a run, besides the
+/// [`RunFacts`](super::RunFacts).
+#[derive(Default)]
+pub(super) struct Observations {
+    pub(super) last_errors: Vec<LastError>,
+    pub(super) spinning: Vec<SpinningNode>,
+    pub(super) notes: Vec<Note>,
+    pub(super) model_limits: Vec<ModelLimit>,
+    pub(super) traffic: Traffic,
 }
 
 /// The thread on which the checkers run.
@@ -79,8 +89,7 @@ impl Analysis {
             has_violation: false,
             ready_at: Time::ZERO,
             ending: Ending::Complete,
-            last_errors: Vec::new(),
-            traffic: Traffic::default(),
+            observations: Observations::default(),
             plan: plan.clone(),
             mode,
         }
@@ -111,15 +120,9 @@ impl Analysis {
     }
 
     /// Records how the run ended. Without this call, the run counts as complete.
-    pub(crate) fn end_with(
-        &mut self,
-        ending: &Ending,
-        last_errors: Vec<LastError>,
-        traffic: Traffic,
-    ) {
+    pub(super) fn end_with(&mut self, ending: &Ending, observations: Observations) {
         self.ending = ending.clone();
-        self.last_errors = last_errors;
-        self.traffic = traffic;
+        self.observations = observations;
         if let Location::Thread(thread) = &mut self.location {
             thread.end();
         }

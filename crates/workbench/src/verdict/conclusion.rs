@@ -3,9 +3,9 @@
 use glomers_check::{Finding, Mode, Validity, Value};
 use glomers_node::Time;
 use glomers_world::journal::Record;
-use glomers_world::{JournalError, LinkDelay, NetworkStatistics, Properties};
+use glomers_world::{JournalError, LinkDelay, ModelLimit, NetworkStatistics, Properties};
 
-use super::analysis::Analysis;
+use super::analysis::{Analysis, Observations};
 use super::expectations::{self, Judgement};
 use super::failure::Failure;
 use super::perf::Perf;
@@ -30,6 +30,11 @@ pub struct Conclusion {
     pub sentence: String,
     /// The kind of failure, without the specific values. `None` unless the run is invalid.
     pub failure: Option<Failure>,
+    /// `Some` if the run is unknown because of a limit of virtual time: the failure that the limit
+    /// may have caused. It has no kinds if the limit may only have hidden one.
+    pub excused: Option<Failure>,
+    /// The limits of virtual time that the nodes have reached.
+    pub model_limits: Vec<ModelLimit>,
     /// The finding that the sentence quotes.
     pub headline: Option<Finding>,
     /// The other findings behind the verdict, the most important first.
@@ -73,7 +78,7 @@ impl Conclusion {
         let statistics = world.network_statistics();
         let connections = world.has_tcp().then(|| world.connection_statistics());
         let violations = world.protocol_violations().clone();
-        let notes: Vec<String> = world.notes().iter().map(ToString::to_string).collect();
+        let model_limits = world.model_limits().to_vec();
         let ended_at = world.now();
         let (not_ready, not_started) = match &ending {
             Ending::NotStarted { node, reason } => (Some(node), Some(reason.as_str())),
@@ -84,7 +89,14 @@ impl Conclusion {
             Some(_) => Vec::new(),
             None => last_errors::find(&world, &plan.nodes, &replies, not_ready),
         };
-        analysis.end_with(&ending, last_errors, world.traffic());
+        let observations = Observations {
+            last_errors,
+            spinning: last_errors::find_spinning(&world, &replies, not_ready),
+            notes: world.notes().to_vec(),
+            model_limits: model_limits.clone(),
+            traffic: world.traffic(),
+        };
+        analysis.end_with(&ending, observations);
         let finished = world.finish()?;
         exits.extend(finished.exits);
         exits.iter_mut().for_each(|exit| exit.time = analysis.in_run(exit.time));
@@ -94,7 +106,7 @@ impl Conclusion {
             properties: &finished.properties,
             replies: &replies,
             lateness: &lateness,
-            notes: &notes,
+            notes: &[],
             failures: &failures,
             exits: &exits,
             not_started,
@@ -120,6 +132,8 @@ impl Conclusion {
             ended_at,
             validity: results.validity,
             failure: (results.validity == Validity::Invalid).then_some(results.failure),
+            excused: results.model_limits.excused.filter(|_| results.validity == Validity::Unknown),
+            model_limits,
             sentence,
             headline,
             findings,

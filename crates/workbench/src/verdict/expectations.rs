@@ -1,7 +1,8 @@
 //! Whether the metrics of a run are within the plan's limits.
 
-use glomers_check::{Finding, Validity, Value};
+use glomers_check::{Finding, Validity, Value, Verdict};
 
+use super::model_limits::Symptom;
 use super::outage;
 use super::perf::Latencies;
 use super::results::{Results, add_entry};
@@ -56,11 +57,16 @@ pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> 
             results.validity = Validity::Unknown;
         }
     }
-    if !findings.is_empty() {
-        results.validity = Validity::Invalid;
-        results.failure.add("expectations", &findings);
+    let validity = Validity::from(findings.is_empty());
+    let mut missed = Verdict { findings, ..Verdict::bare(validity) };
+    results.model_limits.excuse("expectations", &mut missed, |_| (Symptom::Stall, None));
+    results.validity = results.validity.max(missed.validity);
+    if missed.validity == Validity::Invalid {
+        results.failure.add("expectations", &missed.findings);
         // Missed limits come after violations of the workload's guarantees.
-        results.findings.extend(findings);
+        results.findings.extend(missed.findings);
+    } else {
+        results.doubts.extend(missed.findings);
     }
     let entries = judgements.iter().map(|judgement| {
         Value::record([

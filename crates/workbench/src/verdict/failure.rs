@@ -79,6 +79,7 @@ impl Failure {
             "availability" => "too few operations succeeded",
             "cpu-limit" => "a node exceeded the CPU limit",
             "duplicate" | "duplicated" => "duplicate values",
+            "endless-loop" => "a node is in an endless loop",
             "limit" => "a limit was missed",
             "lost" | "lost-write" => "lost values",
             "malformed" => "a malformed result",

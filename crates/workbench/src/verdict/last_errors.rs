@@ -1,9 +1,13 @@
-//! Errors that nodes wrote to stderr without exiting, as when a thread dies and the process lives
-//! on without replying.
+//! Why a node that still runs may not reply: an error that it wrote to stderr, as when a thread
+//! dies and the process lives on, or a thread that spins.
+
+use std::collections::BTreeSet;
 
 use glomers_check::{Finding, RemarkKind, Validity};
 use glomers_protocol::NodeId;
-use glomers_world::{LoggedError, ProtocolViolations, ViolationKind, World};
+use glomers_world::{
+    LoggedError, ProtocolViolations, StuckThread, ViolationKind, World, client_name,
+};
 
 use super::warnings::{Warning, WarningKind};
 use crate::text::listed;
@@ -18,6 +22,9 @@ pub(crate) struct LastError {
     is_unresponsive: bool,
 }
 
+/// A node that has left requests unanswered, and has a spinning thread.
+pub(crate) type SpinningNode = (NodeId, StuckThread);
+
 /// The last error of each running node that logged one, those of unresponsive nodes first.
 pub(crate) fn find(
     world: &World,
@@ -25,17 +32,34 @@ pub(crate) fn find(
     replies: &ReplyLog,
     not_ready: Option<&NodeId>,
 ) -> Vec<LastError> {
-    let silent = replies.requests().iter().flat_map(|request| request.timed_out_by_node.keys());
-    let mut unresponsive: Vec<&NodeId> = not_ready.into_iter().chain(silent).collect();
-    unresponsive.extend(closed(world.protocol_violations()));
-    unresponsive.sort();
-    unresponsive.dedup();
+    let unresponsive = unresponsive(world, replies, not_ready);
     let others = nodes.iter().filter(|node| !unresponsive.contains(node));
     let error = |node: &NodeId| {
         let error = world.logged_error(world.find(node)?)?;
         Some(LastError { node: node.clone(), error, is_unresponsive: unresponsive.contains(&node) })
     };
     unresponsive.iter().copied().chain(others).filter_map(error).collect()
+}
+
+/// The unresponsive nodes, and their client programs, that have a spinning thread.
+pub(crate) fn find_spinning(
+    world: &World,
+    replies: &ReplyLog,
+    not_ready: Option<&NodeId>,
+) -> Vec<SpinningNode> {
+    let nodes = unresponsive(world, replies, not_ready).into_iter();
+    let hosts = nodes.flat_map(|node| [node.clone(), client_name(node)]);
+    hosts.filter_map(|id| world.spinning_thread(world.find(&id)?).map(|it| (id, it))).collect()
+}
+
+/// The nodes that left requests unanswered, did not get ready, or closed a stream.
+fn unresponsive<'a>(
+    world: &'a World,
+    replies: &'a ReplyLog,
+    not_ready: Option<&'a NodeId>,
+) -> BTreeSet<&'a NodeId> {
+    let silent = replies.requests().iter().flat_map(|request| request.timed_out_by_node.keys());
+    not_ready.into_iter().chain(silent).chain(closed(world.protocol_violations())).collect()
 }
 
 fn closed(violations: &ProtocolViolations) -> impl Iterator<Item = &NodeId> {
@@ -78,13 +102,38 @@ pub(super) fn report(
         sentence.push_str(line);
     }
     if validity == Validity::Invalid {
-        // Next to the headline, which it explains.
-        let log = Finding::remark(sentence, []).containing(RemarkKind::Log);
-        let is_attached =
-            |next: &&Finding| matches!(next.remark, Some(RemarkKind::More | RemarkKind::Hint));
-        let attached = findings.iter().skip(1).take_while(is_attached).count();
-        findings.insert(findings.len().min(1 + attached), log);
+        explain_headline(findings, Finding::remark(sentence, []).containing(RemarkKind::Log));
     } else {
         warnings.push(Warning::new(WarningKind::NodeNote, errors.len() as u64, sentence));
     }
+}
+
+/// Says where the first of the nodes spins: as a finding in an invalid run, or else as a warning.
+pub(super) fn report_spinning(
+    nodes: &[SpinningNode],
+    validity: Validity,
+    findings: &mut Vec<Finding>,
+    warnings: &mut Vec<Warning>,
+) {
+    let Some(((node, thread), others)) = nodes.split_first() else { return };
+    let mut sentence = format!(
+        "Node {node} did not respond in time, and at the end of the run it had a busy loop in \
+         {thread}."
+    );
+    if !others.is_empty() {
+        sentence += &format!(" So had {}.", listed(others.iter().map(|(node, _)| node)));
+    }
+    if validity == Validity::Invalid {
+        explain_headline(findings, Finding::remark(sentence + &thread.details(), []));
+    } else {
+        warnings.push(Warning::new(WarningKind::NodeNote, nodes.len() as u64, sentence));
+    }
+}
+
+/// Puts a remark next to the headline.
+fn explain_headline(findings: &mut Vec<Finding>, remark: Finding) {
+    let is_attached =
+        |next: &&Finding| matches!(next.remark, Some(RemarkKind::More | RemarkKind::Hint));
+    let attached = findings.iter().skip(1).take_while(is_attached).count();
+    findings.insert(findings.len().min(1 + attached), remark);
 }

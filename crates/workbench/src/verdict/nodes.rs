@@ -5,9 +5,12 @@ use std::fmt;
 
 use glomers_check::{Finding, RemarkKind, Text, Validity, Value, Verdict, text};
 use glomers_protocol::NodeId;
-use glomers_world::{ExitReport, ProtocolViolation, ProtocolViolations, Traffic, ViolationKind};
+use glomers_world::{
+    ExitReport, Note, NoteKind, ProtocolViolation, ProtocolViolations, Traffic, ViolationKind,
+};
 
 use super::findings::with_hint;
+use super::model_limits::Symptom;
 use super::overload;
 use super::run_facts::RunFacts;
 use super::warnings::{Warning, WarningKind};
@@ -41,18 +44,46 @@ pub(super) fn warnings(facts: &RunFacts<'_>) -> Vec<Warning> {
             .with_hint("if the node's library replies to `init`, your handler must not.")
     });
     let mut warnings = Vec::from_iter(second_init_reply);
-    // These are reasons for the verdict, and a blocked node already has a note.
-    let is_warning = |kind: &ViolationKind| {
-        kind.is_warning() && !kind.is_inconclusive_kill() && !kind.excuses_stall()
-    };
-    for (first, others) in by_rule(facts.violations, &is_warning) {
-        let sentence = match others.is_empty() {
-            true => format!("{first:#}"),
-            false => format!("{first:#} The same happened on {}.", listed(others.iter().copied())),
-        };
-        warnings.push(Warning::new(WarningKind::NodeNote, 1 + others.len() as u64, sentence));
+    for (first, others) in by_rule(facts.violations, &ViolationKind::is_warning) {
+        warnings.push(shared_warning(format!("{first:#}"), &others));
     }
     warnings
+}
+
+/// A warning for each note. Nodes with the same note share one.
+pub(super) fn of_notes<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Warning> {
+    let mut groups: Vec<(&Note, BTreeSet<&NodeId>)> = Vec::new();
+    for note in notes {
+        let is_like = |first: &Note| match (&first.kind, &note.kind) {
+            (NoteKind::BusyTimer { .. }, NoteKind::BusyTimer { .. }) => true,
+            (one, other) => one == other,
+        };
+        match groups.iter_mut().find(|(first, _)| is_like(first)) {
+            Some((_, others)) => _ = others.insert(&note.node),
+            None => groups.push((note, BTreeSet::new())),
+        }
+    }
+    groups.iter().map(|(first, others)| shared_warning(first.to_string(), others)).collect()
+}
+
+/// A warning about one node, which also applies to `others`.
+fn shared_warning(mut sentence: String, others: &BTreeSet<&NodeId>) -> Warning {
+    if !others.is_empty() {
+        sentence += &format!(" The same happened on {}.", listed(others.iter().copied()));
+    }
+    Warning::new(WarningKind::NodeNote, 1 + others.len() as u64, sentence)
+}
+
+/// What a finding about the nodes shows, and on which node.
+pub(super) fn symptom(finding: &Finding, facts: &RunFacts<'_>) -> (Symptom, Option<NodeId>) {
+    let symptom = match (finding.kind.as_deref(), facts.exits.first()) {
+        (Some("not-started"), Some(exit)) => return (Symptom::Crash, Some(exit.node.clone())),
+        (Some("node-exited" | "node-killed"), _) => Symptom::Crash,
+        (Some("cpu-limit" | "endless-loop" | "never-waits"), _) => Symptom::Loop,
+        (Some("not-started" | "not-ready" | "input-not-read"), _) => Symptom::Stall,
+        _ => Symptom::WrongAnswer,
+    };
+    (symptom, finding.node.clone().map(NodeId::from))
 }
 
 /// Like `judge`, by Maelstrom's rules: a run in which a node died or did not answer init has no
@@ -101,6 +132,7 @@ fn violations(violations: &ProtocolViolations, is_flood: bool) -> Vec<Finding> {
             true => text,
             false => text!("{} The same happened on {}.", text, listed(others.iter().copied())),
         };
+        let text = text!("{}{}", text, overload::busy_thread(violations, first));
         with_hint(Finding::of(kind(first), text, []).of_node(first.node.as_str()), first.hint())
     };
     let is_reported = |(first, _): &&(&ProtocolViolation, BTreeSet<&NodeId>)| {
@@ -177,6 +209,7 @@ fn kind(violation: &ProtocolViolation) -> &'static str {
         ViolationKind::NetworkOverflow { .. } => "too-many-messages",
         ViolationKind::OutputClosed => "output-closed",
         ViolationKind::CpuLimit { .. } => "cpu-limit",
+        ViolationKind::EndlessLoop | ViolationKind::Spinning { .. } => "endless-loop",
         ViolationKind::Restless { .. } => "never-waits",
         ViolationKind::EndlessExchange { .. } => "endless-exchange",
         _ => "protocol-violation",

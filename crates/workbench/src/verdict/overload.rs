@@ -2,7 +2,7 @@
 
 use glomers_check::{Finding, Validity, Verdict};
 use glomers_protocol::text::list;
-use glomers_world::{ProtocolViolation, Traffic, ViolationKind};
+use glomers_world::{ProtocolViolation, ProtocolViolations, StuckThread, Traffic, ViolationKind};
 
 use super::findings::with_hint;
 use super::run_facts::RunFacts;
@@ -52,30 +52,23 @@ pub(super) fn flood(
 pub(super) fn stopped(facts: &RunFacts<'_>, ending: &Ending) -> Option<Verdict> {
     let findings = match ending {
         Ending::MessageStorm(_) => flood(facts, ending, &Traffic::default())?,
-        Ending::CpuLimit { node, .. } | Ending::Overloaded { node } => {
-            findings_of(facts.violations.kept().iter().find(|violation| {
-                let kind = &violation.kind;
-                violation.node == *node
-                    && (matches!(kind, ViolationKind::CpuLimit { .. })
-                        || kind.is_inconclusive_kill())
-            })?)
+        Ending::CpuLimit { node, .. } | Ending::EndlessLoop { node } => {
+            let mut violations = facts.violations.kept().iter();
+            let violation = violations.find(|it| it.node == *node && it.kind.is_loop())?;
+            let sentence = format!("{violation:#}{}", busy_thread(facts.violations, violation));
+            with_hint(Finding::new(sentence, []).of_node(node.as_str()), violation.hint())
         }
         _ => return None,
     };
     Some(Verdict { findings, ..Verdict::bare(Validity::Unknown) })
 }
 
-/// An unknown verdict that names the call, if a node ended up blocked in a system call that virtual
-/// time does not control, or sent traffic that the simulated network could not carry.
-pub(super) fn blocked(facts: &RunFacts<'_>) -> Option<Verdict> {
-    let mut violations = facts.violations.kept().iter();
-    let blocked = violations.find(|it| it.kind.excuses_stall())?;
-    Some(Verdict { findings: findings_of(blocked), ..Verdict::bare(Validity::Unknown) })
-}
-
-fn findings_of(violation: &ProtocolViolation) -> Vec<Finding> {
-    let finding = Finding::new(format!("{violation:#}"), []).of_node(violation.node.as_str());
-    with_hint(finding, violation.hint())
+/// Where a node was when it was killed in a loop, as a sentence after a space, and further lines.
+/// Empty for other violations.
+pub(super) fn busy_thread(all: &ProtocolViolations, violation: &ProtocolViolation) -> String {
+    let thread = all.busy_thread(&violation.node).filter(|_| violation.kind.is_loop());
+    let describe = |thread: &StuckThread| format!(" It was running {thread}.{}", thread.details());
+    thread.map(describe).unwrap_or_default()
 }
 
 /// A warning if the nodes sent an extreme number of messages per operation.

@@ -8,6 +8,7 @@ use glomers_check::{Finding, Validity, Value};
 use glomers_world::{ConnectionStatistics, MessageCounts, NetworkStatistics};
 
 use super::failure::Failure;
+use super::model_limits::ModelLimits;
 use super::perf::Perf;
 use super::run_facts::OperationCounts;
 use super::warnings::Warning;
@@ -27,6 +28,8 @@ pub struct Results {
     pub doubts: Vec<Finding>,
     /// The kinds of the findings; empty unless the run is invalid.
     pub(crate) failure: Failure,
+    /// The limits of virtual time, for the verdicts that are added later.
+    pub(crate) model_limits: ModelLimits,
     /// Warnings, which do not affect the verdict.
     pub warnings: Vec<Warning>,
     /// With [`Mode::Compat`](glomers_check::Mode::Compat): whether Maelstrom would have ended with

@@ -6,7 +6,7 @@ use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
 use glomers_workbench::Simulation;
 use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::plan::{FaultScript, Plan, numbered_nodes};
+use glomers_workbench::plan::{Date, FaultScript, Plan, numbered_nodes};
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::journal::{Entry, JournalReader};
@@ -59,6 +59,30 @@ pub(super) fn clock_offsets_s(history: &[Operation]) -> Vec<i64> {
     let mut offsets_s: Vec<i64> = offsets_us.iter().map(in_seconds).collect();
     offsets_s.dedup();
     offsets_s
+}
+
+/// The day of the first id, counted from 1970.
+pub(super) fn first_day(history: &[Operation]) -> u64 {
+    let first = history.iter().find(|operation| operation.is_ok()).expect("an id was generated");
+    first.value.as_int().expect("an id") as u64 / 86_400_000_000
+}
+
+#[test]
+fn a_clock_starts_on_the_date_of_the_plan_and_returns_to_it_after_a_skew() {
+    let date: Date = "2040-03-01".parse().expect("a date");
+    let plan = Plan {
+        nodes: numbered_nodes(1),
+        time_limit: Duration::from_secs(4),
+        nemesis_script: Some(FaultScript::new("at 2s for 1s skew n0 by +1h")),
+        rate_hz: 20.0,
+        date: Some(date),
+        ..Plan::new("unique-ids", 1)
+    };
+    let (plan, nodes) = (CheckedPlan::new(plan), || Hosting::in_process(Timestamps::router));
+    let executor = Executor::new(&nodes, Mode::Strict);
+    let run = executor.run(Job::new(&plan.expect("it is valid")).with_history()).expect("it runs");
+    assert_eq!(first_day(&run.history), date.unix_time().as_secs() / 86_400);
+    assert_eq!(clock_offsets_s(&run.history), [0, 3600, 0]);
 }
 
 #[test]

@@ -3,7 +3,11 @@
 //   early     acknowledges an add before it syncs
 //   careless  ignores a failed sync, where a correct node exits
 //   fifo      blocks forever in a call that virtual time does not control, at its first add
+//   idle      has an idle thread that is blocked in such a call
+//   lossy     has that thread too, and drops every add
 //   spin      waits for another thread without a system call, at its first add
+//   loop      loops forever at its first add
+//   ticking   does the same, while another thread keeps waking up
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -31,12 +35,27 @@ static void *set_flag(void *unused) {
   return unused;
 }
 
+static void *block(void *unused) {
+  if (mkfifo("fifo", 0600) == 0) open("fifo", O_RDONLY);
+  return unused;
+}
+
+static void *tick(void *unused) {
+  for (;;) usleep(100000);
+}
+
+static void loop_forever(void) {
+  for (;;) {}
+}
+
 static void add(int file, const char *bug) {
   pthread_t thread;
-  if (!strcmp(bug, "fifo") && mkfifo("fifo", 0600) == 0) open("fifo", O_RDONLY);
+  if (!strcmp(bug, "fifo")) block(NULL);
+  if (!strcmp(bug, "ticking")) pthread_create(&thread, NULL, tick, NULL);
+  if (!strcmp(bug, "loop") || !strcmp(bug, "ticking")) loop_forever();
   if (!strcmp(bug, "spin") && pthread_create(&thread, NULL, set_flag, NULL) == 0) while (!flag) {}
   long value = atol(field("\"element\":"));
-  dprintf(file, ",%ld", value);
+  if (strcmp(bug, "lossy")) dprintf(file, ",%ld", value);
   fprintf(stderr, "wrote \"%ld\"; syncing\n", value);
   if (!strcmp(bug, "early")) reply("add_ok", "");
   if (fsync(file) != 0 && strcmp(bug, "careless")) exit(1);
@@ -46,6 +65,9 @@ static void add(int file, const char *bug) {
 int main(int count, char **arguments) {
   static char values[1 << 16], text[sizeof values + 20];
   int file = open("values", O_CREAT | O_RDWR | O_APPEND, 0600);
+  pthread_t thread;
+  if (!strcmp(arguments[1], "idle") || !strcmp(arguments[1], "lossy"))
+    pthread_create(&thread, NULL, block, NULL);
   while (fgets(line, sizeof line, stdin)) {
     if (strstr(line, "\"init\"")) {
       reply("init_ok", "");

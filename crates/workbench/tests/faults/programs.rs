@@ -7,13 +7,16 @@ use std::time::Duration;
 
 use glomers_check::{Mode, OperationKind, Validity};
 use glomers_workbench::executor::{Executor, Finished, Job};
-use glomers_workbench::plan::{FaultScript, KillStorage, Plan, numbered_nodes};
-use glomers_workbench::run::CheckedPlan;
+use glomers_workbench::plan::{Date, FaultScript, KillStorage, Plan, numbered_nodes};
+use glomers_workbench::regressions::Regression;
 use glomers_workbench::run::cluster::Hosting;
-use glomers_world::ProcessSpec;
+use glomers_workbench::run::replay::Replay;
+use glomers_workbench::run::{CheckedPlan, Ending};
+use glomers_workbench::verdict::Conclusion;
+use glomers_world::{Deviation, ProcessSpec};
 use tempfile::TempDir;
 
-use super::machines::clock_offsets_s;
+use super::machines::{clock_offsets_s, first_day};
 
 fn program() -> PathBuf {
     static BUILT: LazyLock<TempDir> = LazyLock::new(|| {
@@ -42,6 +45,11 @@ fn plan(workload: &str, script: &str) -> Plan {
 }
 
 fn run(bug: &'static str, plan: Plan) -> Finished {
+    let plan = CheckedPlan::new(plan).expect("the plan is valid");
+    with_executor(bug, |executor| executor.run(Job::new(&plan).with_history())).expect("it runs")
+}
+
+fn with_executor<T>(bug: &'static str, act: impl FnOnce(&Executor<'_>) -> T) -> T {
     let scratch = tempfile::tempdir().expect("a temporary directory");
     let hosting = || {
         let scratch = scratch.path().to_owned();
@@ -52,8 +60,7 @@ fn run(bug: &'static str, plan: Plan) -> Finished {
             log_file: scratch.join("log"),
         }))
     };
-    let plan = CheckedPlan::new(plan).expect("the plan is valid");
-    Executor::new(&hosting, Mode::Strict).run(Job::new(&plan).with_history()).expect("it runs")
+    act(&Executor::new(&hosting, Mode::Strict))
 }
 
 #[track_caller]
@@ -132,11 +139,52 @@ fn statements_without_an_effect_are_reported() {
 }
 
 #[test]
-fn a_node_is_not_blamed_for_the_limits_of_virtual_time() {
-    let cpu_limit = Some(Duration::from_millis(500));
-    for (bug, reason) in [("fifo", "the system call `openat`"), ("spin", "does not preempt")] {
-        let stalled = run(bug, Plan { cpu_limit, ..plan("g-set", "") });
-        assert_verdict(&stalled, Validity::Unknown);
-        assert!(stalled.conclusion.sentence.contains(reason), "{}", stalled.conclusion.sentence);
+fn a_node_is_not_blamed_for_stalling_in_an_uncontrolled_call() {
+    let stalled = run("fifo", plan("g-set", ""));
+    assert_verdict(&stalled, Validity::Unknown);
+    let Conclusion { sentence, headline, excused, .. } = stalled.conclusion;
+    assert!(headline.is_some_and(|finding| finding.kind.is_some()) && excused.is_some());
+    assert!(sentence.contains("the system call `openat`"), "{sentence}");
+}
+
+#[test]
+fn an_idle_thread_in_an_uncontrolled_call_does_not_hide_lost_values() {
+    let conclusion = run("lossy", plan("g-set", "")).conclusion;
+    assert!(conclusion.model_limits.iter().any(|it| it.deviation == Deviation::BlockedThread));
+    assert_eq!(conclusion.failure.expect("it is invalid").signs(), ["workload: lost"]);
+}
+
+#[test]
+fn a_short_regression_test_does_not_pass_because_of_a_limit() {
+    let plan = Plan { nodes: numbered_nodes(2), concurrency: 2, ..plan("g-set", "") };
+    let empty = Replay::of_run(&plan, &[], &FaultScript::new(""));
+    let replay: Replay = format!("{empty}at 0s client 0 add 1").parse().expect("it is a replay");
+    // The nodes don't replicate, but their blocked threads might have.
+    let excused = run("idle", replay.plan().clone()).conclusion.excused;
+    assert_eq!(excused.expect("it is unknown").signs(), ["workload: lost"]);
+    let test = Regression { path: PathBuf::new(), replay };
+    let result = with_executor("idle", |executor| test.run(executor)).expect("it runs");
+    assert_eq!(result.validity, Validity::Unknown, "{}", result.sentence);
+}
+
+#[test]
+fn a_thread_may_spin_until_another_one_has_run() {
+    assert_verdict(&run("spin", plan("g-set", "")), Validity::Valid);
+}
+
+#[test]
+fn an_endless_loop_ends_the_run_and_is_located() {
+    for bug in ["loop", "ticking"] {
+        let Conclusion { ending, sentence, failure, .. } = run(bug, plan("g-set", "")).conclusion;
+        assert_eq!(ending, Ending::EndlessLoop { node: "n0".into() }, "{sentence}");
+        assert_eq!(failure.expect("it is invalid").signs(), ["endless-loop"]);
+        assert!(sentence.contains("`loop_forever`"), "{sentence}");
     }
+}
+
+#[test]
+fn a_program_sees_the_date_of_the_plan() {
+    let date: Date = "2040-03-01".parse().expect("a date");
+    let history = run("none", Plan { date: Some(date), ..plan("unique-ids", "") }).history;
+    assert_eq!(first_day(&history), date.unix_time().as_secs() / 86_400);
 }

@@ -31,12 +31,14 @@ impl Cluster {
     }
 
     /// Starts the client of each node that runs real servers.
-    pub(crate) fn launch_clients(&self, world: &mut World) -> Result<(), SpawnError> {
+    pub(crate) fn launch_clients(&mut self, world: &mut World) -> Result<(), SpawnError> {
         if let (Some(servers), Hosting::Lockstep(specification)) =
             (&self.real_servers, &self.hosting)
         {
             for (index, node) in self.ids.iter().enumerate() {
-                servers.start_client(world, index, specification(&client_name(node), 0))?;
+                let spec = specification(&client_name(node), 0);
+                let host = servers.start_client(world, index, spec)?;
+                self.startups.begin(world, host);
             }
         }
         Ok(())

@@ -10,16 +10,16 @@ use std::time::Duration;
 use glomers_node::{CrashLoss, Time};
 use glomers_protocol::NodeId;
 use glomers_world::{
-    ClockKind, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
+    ClockKind, Deviation, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
 };
 
 use super::command::{self, ServerCommand};
 use super::exit::{self, Exit};
 use super::logs::{Logs, quote_end};
-use crate::plan::ClusterFile;
 use crate::plan::cluster_file::image::Image;
 use crate::plan::document::Mistake;
 use crate::plan::span::Span;
+use crate::plan::{ClusterFile, Date};
 use crate::run::ending::RunError;
 
 /// How much virtual time a command may take.
@@ -58,10 +58,24 @@ pub fn prepare(
     signal: &'static AtomicUsize,
     on_start: &mut dyn FnMut(&str),
 ) -> Result<(), PrepareError> {
+    prepare_at(None, file, launcher, signal, on_start)
+}
+
+/// Like [`prepare`], for runs with this [date](crate::plan::Plan::date).
+///
+/// # Errors
+/// As [`prepare`].
+pub fn prepare_at(
+    date: Option<Date>,
+    file: &mut ClusterFile,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    on_start: &mut dyn FnMut(&str),
+) -> Result<(), PrepareError> {
     let commands = command::preparations(file, &file.parse()?)?;
     for command in &commands {
         on_start(&command.name);
-        run(command, launcher, signal)?;
+        run(command, date, launcher, signal)?;
     }
     if !commands.is_empty() {
         let image = Image::read(&launcher.directory).map_err(|error| {
@@ -74,6 +88,7 @@ pub fn prepare(
 
 fn run(
     command: &ServerCommand,
+    date: Option<Date>,
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
 ) -> Result<(), PrepareError> {
@@ -83,6 +98,7 @@ fn run(
     let node = NodeId::from("prepare");
     world.set_interrupt(signal);
     world.set_machine_model(MachineModel::Private);
+    world.set_date(date.unwrap_or_default().unix_time());
     world.enable_tcp(TcpOptions::new(vec![node.clone()]));
     let logs = Logs::of(&mut world);
     logs.clear(&node);
@@ -100,6 +116,10 @@ fn run(
             Some(mut exit) => {
                 exit::attribute(&mut exit, &logs);
                 break (exit.status.to_string(), Exit::of(&exit).hint());
+            }
+            // The limit's note, which follows the log, has the reason.
+            None if world.model_limits().iter().any(|it| it.deviation == Deviation::Killed) => {
+                break ("could not be run under virtual time".to_owned(), None);
             }
             None if !world.is_alive(host) => {
                 break ("was killed, because it kept running without waiting".to_owned(), None);

@@ -19,14 +19,15 @@ pub(crate) fn is_inconclusive(conclusion: &Conclusion) -> bool {
     let is_hardly_tried = || was_hardly_tried(&conclusion.results);
     match conclusion.validity {
         Validity::Valid => is_scarce(counts.ok, counts.invoked),
-        Validity::Unknown => {
+        // A limit of virtual time is not a lack of operations, however short the run is.
+        Validity::Unknown if conclusion.excused.is_none() => {
             counts.invoked < ENOUGH || is_hardly_tried() || has_headline(conclusion, recovery::KIND)
         }
-        Validity::Invalid => {
+        Validity::Unknown | Validity::Invalid => {
             // Without faults, correct nodes reply from the first operation on.
             let has_faults = !conclusion.faults.text().is_empty();
-            let is_about_functions =
-                conclusion.failure.as_ref().is_some_and(|failure| failure.signs() == ["stats"]);
+            let failure = conclusion.failure.as_ref().or(conclusion.excused.as_ref());
+            let is_about_functions = failure.is_some_and(|failure| failure.signs() == ["stats"]);
             has_faults && is_about_functions && is_hardly_tried()
         }
     }

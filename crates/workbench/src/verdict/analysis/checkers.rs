@@ -5,6 +5,7 @@ use glomers_check::{
 };
 use glomers_node::Time;
 
+use super::super::final_reads::FinalReads;
 use super::super::outage::Outages;
 use super::super::overlap::Overlap;
 use super::super::perf::Perf;
@@ -55,6 +56,7 @@ pub(super) struct Observers {
     pub(super) successes: Successes,
     /// The number of invoked operations, including those that send no request.
     pub(super) invoked: u64,
+    pub(super) final_reads: FinalReads,
     pub(super) outages: Option<Outages>,
     pub(super) overlap: Overlap,
     pub(super) recovery: Recovery,
@@ -75,6 +77,7 @@ impl Checkers {
                 perf: Perf::default(),
                 successes: Successes::default(),
                 invoked: 0,
+                final_reads: FinalReads::default(),
                 outages: Outages::new(plan),
                 overlap: Overlap::default(),
                 recovery: Recovery::new(plan),
@@ -85,12 +88,22 @@ impl Checkers {
     }
 
     pub(super) fn observe(&mut self, operation: &Operation) {
-        let Observers { phase, perf, successes, invoked, outages, overlap, recovery, visibility } =
-            &mut self.observers;
+        let Observers {
+            phase,
+            perf,
+            successes,
+            invoked,
+            final_reads,
+            outages,
+            overlap,
+            recovery,
+            visibility,
+        } = &mut self.observers;
         phase.observe(operation);
         perf.observe(operation);
         successes.observe(operation);
         *invoked += u64::from(operation.is_client() && operation.is_invoke());
+        final_reads.observe(operation, phase);
         if let Some(outages) = outages {
             outages.observe(operation, phase);
         }

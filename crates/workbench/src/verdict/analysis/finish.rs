@@ -1,15 +1,17 @@
 //! Combines the verdicts of all checkers into the results of a run.
 
-use glomers_check::{Mode, RemarkKind, Validity, Value, Verdict};
+use glomers_check::{Finding, Mode, Validity, Value, Verdict};
+use glomers_protocol::NodeId;
 use glomers_world::Traffic;
 
 use super::checkers::{Checked, Observers};
-use super::{Analysis, Location};
+use super::{Analysis, Location, Observations};
 use crate::plan::expectation::SERVICE_MESSAGES;
 use crate::run::{CheckedPlan, Ending};
 use crate::text;
 use crate::verdict::cut_short::{metrics_so_far, verdict_so_far};
 use crate::verdict::findings::{Combined, MAX_SENTENCE_BYTES, bounded};
+use crate::verdict::model_limits::{ModelLimits, Symptom};
 use crate::verdict::results::{Results, add_entry, bound_errors, network};
 use crate::verdict::run_facts::{OperationCounts, RunFacts};
 use crate::verdict::warnings::{self, Warning, WarningKind};
@@ -18,8 +20,10 @@ use crate::verdict::{last_errors, nodes, overload, properties, servers};
 /// The verdicts that make up the verdict on a run.
 struct Parts {
     nodes: Verdict,
-    /// Why a limit stopped the run, unless the nodes are to blame.
+    /// Why a resource limit stopped the run, unless the nodes are to blame.
     stopped: Option<Verdict>,
+    /// Why a limit of virtual time keeps the run from being valid.
+    model: Option<Verdict>,
     assertions: Option<Verdict>,
     workload: Verdict,
     recovery: Option<Verdict>,
@@ -28,14 +32,25 @@ struct Parts {
     exceptions: Verdict,
     /// Whether `stats` shows a function that is broken regardless of faults.
     has_broken_function: bool,
+    /// Whether the rest of the run could not have undone what is wrong in `workload`.
+    is_certain: bool,
 }
 
 impl Analysis {
     /// The results, once the run has ended.
     pub fn finish(self, facts: &RunFacts<'_>) -> Results {
         let Self {
-            location, mut counts, ending, last_errors, traffic, plan, mode, has_death, ..
+            location,
+            mut counts,
+            ending,
+            observations,
+            plan,
+            mode,
+            has_death,
+            ready_at,
+            ..
         } = self;
+        let Observations { last_errors, spinning, notes, model_limits, traffic } = observations;
         let (is_early, is_strict) = (ending.is_early(), mode == Mode::Strict);
         if is_early {
             // Operations in progress at an early end had no chance to complete.
@@ -54,12 +69,16 @@ impl Analysis {
         if let Some(outages) = &observers.outages {
             outages.add_to(&mut parts.availability.results);
         }
-        let entries = parts.entries(is_strict, net);
         parts.drop_consequences(&counts);
+        let mut model_limits = ModelLimits::new(&model_limits, (counts.ok > 0).then_some(ready_at));
+        parts.excuse(&mut model_limits, facts, &observers);
+        let is_aborted = !is_strict && parts.nodes.validity == Validity::Invalid;
+        let entries = parts.entries(is_strict, net);
         let Combined { tally, mut findings, failure, mut doubts, mut warnings } =
             parts.combine(is_early || (is_strict && counts.invoked == 0));
         let mut validity = tally.validity();
         last_errors::report(&last_errors, validity, &mut findings, &mut warnings);
+        last_errors::report_spinning(&spinning, validity, &mut findings, &mut warnings);
         if matches!(ending, Ending::Interrupted { .. }) {
             // An interrupted run is always unknown, even if a violation was already found.
             validity = Validity::Unknown;
@@ -90,8 +109,10 @@ impl Analysis {
                 warnings.extend(warnings::of_lateness(facts.lateness, &plan, invoked));
             }
         }
-        let notes = facts.notes.iter();
-        warnings.extend(notes.map(|note| Warning::new(WarningKind::NodeNote, 1, note.as_str())));
+        let sentences = facts.notes.iter();
+        warnings
+            .extend(sentences.map(|note| Warning::new(WarningKind::NodeNote, 1, note.as_str())));
+        warnings.extend(nodes::of_notes(notes.iter().filter(|note| !model_limits.covers(note))));
         warnings.sort_by_key(|warning| warning.kind);
         for warning in &mut warnings {
             warning.sentence =
@@ -106,7 +127,8 @@ impl Analysis {
             doubts: bounded(doubts),
             failure,
             warnings,
-            is_aborted: !is_strict && (facts.not_started.is_some() || !facts.exits.is_empty()),
+            is_aborted,
+            model_limits,
             counts,
             perf: observers.perf,
         }
@@ -133,6 +155,7 @@ impl Parts {
                 Mode::Compat => nodes::judge_as_maelstrom(facts),
             },
             stopped: None,
+            model: None,
             assertions: None,
             workload,
             recovery: None,
@@ -140,13 +163,13 @@ impl Parts {
             stats,
             exceptions,
             has_broken_function: false,
+            is_certain: checked.has_violation || !needs_the_end,
         };
         if parts.nodes.validity == Validity::Valid {
             parts.stopped = overload::stopped(facts, ending);
         }
-        let is_certain = checked.has_violation || !needs_the_end;
         if is_early {
-            parts.workload = verdict_so_far(parts.workload, is_certain);
+            parts.workload = verdict_so_far(parts.workload, parts.is_certain);
             parts.stats = metrics_so_far(parts.stats);
             if !checked.is_unavailable {
                 parts.availability = metrics_so_far(parts.availability);
@@ -182,33 +205,38 @@ impl Parts {
                 parts.recovery = recovery.judge(plan, phase, facts.replies);
             }
         }
-        (parts.excuse_stall(facts, is_certain), observers)
+        (parts, observers)
     }
 
-    /// If a node is blocked in a call that virtual time does not control, whatever a stall explains
-    /// is unknown. `is_certain` says whether a violation of the workload is definite regardless.
-    fn excuse_stall(mut self, facts: &RunFacts<'_>, is_certain: bool) -> Self {
-        let Some(mut blocked) = overload::blocked(facts) else { return self };
-        if self.nodes.validity == Validity::Unknown {
-            // Which server of a cluster did not become ready, with its log.
-            let findings = self.nodes.findings.drain(..);
-            blocked.findings.extend(findings.filter(|it| it.remark != Some(RemarkKind::Hint)));
-            self.stopped = Some(blocked.clone());
+    /// Applies the limits of virtual time to each part, in the order in which they are combined.
+    fn excuse(&mut self, limits: &mut ModelLimits, facts: &RunFacts<'_>, observers: &Observers) {
+        limits.excuse("nodes", &mut self.nodes, |finding| nodes::symptom(finding, facts));
+        if let Some(assertions) = &mut self.assertions {
+            limits.excuse("assertions", assertions, |_| (Symptom::WrongAnswer, None));
         }
-        let has_misbehaved =
-            !facts.exits.is_empty() || !facts.violations.count_by_node().is_empty();
-        let suspects = [
-            (!has_misbehaved).then_some(&mut self.nodes),
-            (!is_certain).then_some(&mut self.workload),
-            self.recovery.as_mut(),
-            Some(&mut self.availability),
-            Some(&mut self.stats),
-        ];
-        for part in suspects.into_iter().flatten().filter(|it| it.validity != Validity::Valid) {
-            *part = metrics_so_far(std::mem::replace(part, Verdict::bare(Validity::Unknown)));
-            self.stopped.get_or_insert_with(|| blocked.clone());
+        let stall = |finding: &Finding| (Symptom::Stall, finding.node.clone().map(NodeId::from));
+        if self.has_broken_function {
+            limits.excuse("stats", &mut self.stats, stall);
         }
-        self
+        let is_certain = self.is_certain;
+        limits.excuse("workload", &mut self.workload, |finding| {
+            let symptom = match finding.kind.as_deref() {
+                Some("no-final-read") => Symptom::Stall,
+                Some("lost" | "stale" | "unseen" | "wrong-read") if !is_certain => {
+                    if observers.final_reads.agree() { Symptom::Loss } else { Symptom::Divergence }
+                }
+                _ => Symptom::WrongAnswer,
+            };
+            (symptom, None)
+        });
+        if let Some(recovery) = &mut self.recovery {
+            limits.excuse("recovery", recovery, stall);
+        }
+        limits.excuse("availability", &mut self.availability, stall);
+        if !self.has_broken_function {
+            limits.excuse("stats", &mut self.stats, stall);
+        }
+        self.model = limits.doubt_success();
     }
 
     /// The entries of the results map, in Maelstrom's order.
@@ -228,6 +256,7 @@ impl Parts {
             ("nodes", is_strict.then(|| results(&self.nodes))),
             ("assertions", self.assertions.as_ref().map(results)),
             ("recovery", self.recovery.as_ref().map(results)),
+            ("virtual-time", self.model.as_ref().map(results)),
         ];
         entries.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
     }
@@ -255,6 +284,7 @@ impl Parts {
         let parts = [
             ("nodes", Some(self.nodes)),
             ("stopped", self.stopped),
+            ("virtual-time", self.model),
             ("assertions", self.assertions),
             ("stats", cause),
             ("workload", Some(self.workload)),
