@@ -5,10 +5,11 @@
 //! - `virtual_run` executes plans without a run directory, for searches; `shard` splits a sweep;
 //! - `diff`, `determinism` and `node_replay` compare runs;
 //! - `bundled` hosts the bundled nodes, and `launcher` real servers;
-//! - `leftovers` finds files that outlive a run.
+//! - `leftovers` finds files that outlive a run, and `certificates` errors that its date causes.
 
 #[cfg_attr(not(feature = "nodes"), path = "execution/no_bundled.rs")]
 pub(crate) mod bundled;
+mod certificates;
 pub(crate) mod determinism;
 pub(crate) mod diff;
 pub mod history;
@@ -28,7 +29,7 @@ use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use glomers_check::{Finding, Mode, Validity, edn};
+use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
 use glomers_node::Time;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
@@ -243,6 +244,12 @@ fn run_in(
     }
     if let Some(remark) = leftovers::remark(&leftovers, &conclusion) {
         conclusion.add_explanation(remark);
+    }
+    if request.clock == ClockKind::Virtual && conclusion.validity != Validity::Valid {
+        let (logs, date) = (directory.file(files::NODE_LOGS), plan.date.unwrap_or_default());
+        if let Some(hint) = certificates::hint(&logs, &conclusion, date) {
+            conclusion.findings.insert(0, Finding::new(hint, []).containing(RemarkKind::Hint));
+        }
     }
     directory.write(files::RESULTS_EDN, format!("{}\n", edn::pretty(&conclusion.results)))?;
     directory.write(files::RESULTS_JSON, format!("{}\n", conclusion.results.to_json_pretty()))?;

@@ -53,11 +53,12 @@ pub(super) fn prepare(
     let launcher = virtual_run::launcher(plan).map_err(TestError::Run)?;
     let specification = virtual_run::specification(&launcher, scratch.path(), scratch.path());
     let launcher = specification(&NodeId::from("prepare"), 0);
-    let prepared = servers::prepare(&mut file, &launcher, signals::watch(), &mut |server| {
-        if !is_quiet {
-            output::note(&format!("Preparing the files of {server}"));
-        }
-    });
+    let prepared =
+        servers::prepare_at(plan.date, &mut file, &launcher, signals::watch(), &mut |server| {
+            if !is_quiet {
+                output::note(&format!("Preparing the files of {server}"));
+            }
+        });
     match prepared {
         Ok(()) => Ok(file),
         Err(PrepareError::File(mistake)) => Err(invalid(mistake)),

@@ -16,6 +16,7 @@ use super::cluster;
 use super::error::CliError;
 use super::terminal::progress::Terminal;
 use crate::execution::{self, Report, Request, virtual_run};
+use crate::platform::clock;
 use crate::store::run_directory::manifest::NodeProgram;
 
 /// The settings that all runs of a command share.
@@ -73,6 +74,10 @@ impl TestDescription {
     ) -> Result<(CheckedPlan, Settings), CliError> {
         let (program, file) = self.program.resolve()?;
         let mut plan = self.plan.resolve(seed, sources)?;
+        if let Some(date) = plan.date.or_else(|| file.as_ref()?.date(clock::time_of_day().into())) {
+            plan = plan.with_date(date);
+            sources.pin_date(date);
+        }
         if let Some(file) = file {
             // The plan is checked first, because preparing may take long.
             plan = plan.with_cluster(file.clone())?;

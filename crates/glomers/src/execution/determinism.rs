@@ -1,14 +1,16 @@
 //! Whether two runs of one plan were the same, and if not, where they first differ.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fmt, io};
 
+use glomers_check::Operation;
 use glomers_protocol::text::{escape, excerpt};
 use glomers_workbench::trace::{Event, EventKind, HostEvent, Reader};
-use glomers_world::ConnectionEvent;
 use glomers_world::journal::Record;
+use glomers_world::{ConnectionEvent, ModelLimit};
 
-use crate::store::run_directory::journal::{self, Journal};
+use crate::store::run_directory::journal::{self, Damage, Journal};
 
 /// How much of a message is shown, in characters.
 const BODY_CHARS: usize = 200;
@@ -22,8 +24,37 @@ pub(crate) struct Difference {
     pub(crate) events: [Option<String>; 2],
     /// The node that caused the event, if any.
     pub(crate) node: Option<String>,
-    /// Notes on earlier actions of the nodes that virtual time can't make deterministic.
-    pub(crate) notices: Vec<String>,
+    /// The limits of virtual time that can explain it, as sentences.
+    causes: Vec<String>,
+}
+
+impl Difference {
+    /// Lists those of the runs' limits as causes that can affect repeatability, each only once.
+    pub(crate) fn caused_by<'a>(self, limits: impl Iterator<Item = &'a ModelLimit>) -> Self {
+        let mut seen = BTreeSet::new();
+        let limits = limits.filter(|limit| limit.deviation.affects_repeatability());
+        let limits = limits.filter(|limit| seen.insert(&limit.description));
+        Self { causes: limits.map(ToString::to_string).collect(), ..self }
+    }
+}
+
+/// Whether the clients of two stored runs had the same operations, at the same times. A replay has
+/// those of its run, but describes the faults differently.
+pub(crate) fn have_same_operations(one: &Path, other: &Path) -> io::Result<bool> {
+    let (one, other) = (Journal::open(one)?, Journal::open(other)?);
+    let (are_same, damage) = journal::read_both([&one, &other], |one, other| {
+        let others = other.operations().filter(Operation::is_client);
+        one.operations().filter(Operation::is_client).eq(others)
+    });
+    unless_damaged(are_same, damage)
+}
+
+/// A damaged journal ends before the other one. That is an error, not a difference.
+fn unless_damaged<T>(result: T, damage: [Option<Damage>; 2]) -> io::Result<T> {
+    match damage.into_iter().flatten().next() {
+        Some(damage) => Err(io::Error::new(io::ErrorKind::InvalidData, damage)),
+        None => Ok(result),
+    }
 }
 
 /// Compares the journals in two run directories. `None` if they are equal.
@@ -32,27 +63,18 @@ pub(crate) fn first_difference(one: &Path, other: &Path) -> io::Result<Option<Di
     let (difference, damage) = journal::read_both([&one, &other], |one, other| {
         first_different(one.records(), other.records())
     });
-    // A damaged journal ends before the other one. That is an error, not a difference.
-    match damage.into_iter().flatten().next() {
-        Some(damage) => Err(io::Error::new(io::ErrorKind::InvalidData, damage)),
-        None => Ok(difference),
-    }
+    unless_damaged(difference, damage)
 }
 
 fn first_different(
     mut one: impl Iterator<Item = Record>,
     mut other: impl Iterator<Item = Record>,
 ) -> Option<Difference> {
-    let (mut reader, mut notices) = (Reader::default(), Vec::new());
+    let mut reader = Reader::default();
     loop {
         match [one.next(), other.next()] {
             [None, None] => return None,
-            [Some(left), Some(right)] if left == right => {
-                let kind = reader.read(left).map(|event| event.kind);
-                if let Some(EventKind::Host(_, HostEvent::Note(text))) = kind {
-                    notices.push(text);
-                }
-            }
+            [Some(left), Some(right)] if left == right => _ = reader.read(left),
             pair => {
                 let sequence = pair.iter().flatten().next()?.sequence;
                 let mut node = None;
@@ -65,7 +87,7 @@ fn first_different(
                     });
                     Some(format!("{:.6} s: {text}", record.time.as_ns() as f64 / 1e9))
                 });
-                return Some(Difference { sequence, events, node, notices });
+                return Some(Difference { sequence, events, node, causes: Vec::new() });
             }
         }
     }
@@ -130,7 +152,7 @@ impl fmt::Display for Difference {
             "file timestamps or owners, /proc, or an external service",
             "hardware random numbers (RDRAND, as in C++'s std::random_device)",
         ];
-        let mut causes = self.notices.iter().map(String::as_str).chain(usual);
+        let mut causes = self.causes.iter().map(String::as_str).chain(usual);
         causes.try_for_each(|cause| write!(formatter, "\n  - {cause}"))
     }
 }

@@ -1,5 +1,6 @@
 //! Programs under virtual time, from the command line: determinism, sweeps, shrinking and cleanup.
 
+mod machine;
 mod searches;
 mod shards;
 
@@ -255,17 +256,16 @@ fn an_endless_loop_exceeds_the_cpu_limit_even_if_the_clock_advances() {
     if !has_virtual_time() {
         return;
     }
-    for body in [":", "sleep 0.00001"] {
-        let sandbox = Sandbox::new();
-        let mut test = sandbox
-            .command("test --virtual -w echo --node-count 1 --cpu-limit 0.5 --bin /bin/sh -- -c");
-        let ended = sandbox.run(test.arg(format!("read line; while :; do {body}; done")));
-        ended.expect_code(1).expect_said(&["Node n0 ", "0.5 s of CPU time", "--cpu-limit"]);
-        assert!(sandbox.read("run.json").contains("\"cpu-limit\""));
-        // The kill is a consequence of the loop, not a crash or a fault.
-        for other_cause in ["SIGKILL", "by a fault"] {
-            assert!(!ended.stdout.contains(other_cause), "{}", ended.stdout);
-        }
+    let sandbox = Sandbox::new();
+    let mut test = sandbox
+        .command("test --virtual -w echo --node-count 1 --cpu-limit 0.1 --bin /bin/sh -- -c");
+    let ended = sandbox.run(test.arg("read line; while :; do sleep 0.00001; done"));
+    // The node has not answered init, so it has the limit for startup.
+    ended.expect_code(1).expect_said(&["Node n0 ", "0.6 s of CPU time", "--cpu-limit"]);
+    assert!(sandbox.read("run.json").contains("\"cpu-limit\""));
+    // The kill is a consequence of the loop, not a crash or a fault.
+    for other_cause in ["SIGKILL", "by a fault"] {
+        assert!(!ended.stdout.contains(other_cause), "{}", ended.stdout);
     }
 }
 

@@ -11,7 +11,7 @@ use glomers_check::AvailabilityGoal;
 use glomers_protocol::NodeId;
 use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::plan::{
-    Concurrency, FaultScript, KillStorage, Plan, Schedule, numbered_nodes,
+    Concurrency, Date, FaultScript, KillStorage, Plan, Schedule, numbered_nodes,
 };
 use glomers_workbench::run::{CheckedPlan, PlanError, nemeses};
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
@@ -140,6 +140,11 @@ pub(crate) struct PlanArguments {
     #[command(flatten)]
     limits: RunLimitArguments,
 
+    /// Date at which a run under virtual time begins, in UTC: 2030-06-15, 2030-06-15T12:00, or
+    /// `today` for the next full hour. The default is 2026-01-01.
+    #[arg(long, value_name = "DATE", value_parser = values::date)]
+    date: Option<Date>,
+
     /// Revision of the simulation's rules, for rerunning a test of an earlier version.
     #[arg(long, value_name = "NUMBER", hide = true, default_value_t = Plan::REVISION)]
     revision: u32,
@@ -217,7 +222,7 @@ impl PlanArguments {
         let is_virtual =
             ["virtual", "cluster", "simulate-tcp"].iter().any(|name| sources.has(name));
         if HAS_PROCESSES && obeys(sources, "virtual") && !is_virtual {
-            sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
+            sources.warn_unused(&["message-limit", "cpu-limit", "date"], "without --virtual");
         }
         if self.node_count.is_some() {
             sources.warn_unused(&["node", "nodes", "nodes-file"], "with --node-count");
@@ -252,6 +257,7 @@ impl PlanArguments {
             expectations: self.expect.clone(),
             message_limit: self.limits.message_limit,
             cpu_limit: self.limits.cpu_limit,
+            date: self.date,
             revision: self.revision,
             ..workload_plan
         })

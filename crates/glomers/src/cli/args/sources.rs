@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
+use glomers_workbench::plan::Date;
 
 use super::store::{DEFAULT_STORE, LimitArguments};
 use crate::cli::error::CliError;
@@ -142,6 +143,11 @@ impl Sources {
     pub(super) fn set(&mut self, name: &str, values: &[impl ToString]) {
         self.remove(name);
         self.entries.push(Entry::new(Source::Word, name, values));
+    }
+
+    /// Sets `--date` to the date of a plan, so that a stored command line has no `today`.
+    pub(crate) fn pin_date(&mut self, date: Date) {
+        self.set("date", &[date]);
     }
 
     /// Removes an option, and returns its values.

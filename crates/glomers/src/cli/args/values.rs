@@ -7,7 +7,9 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command};
 use glomers_check::{AvailabilityGoal, Value};
 use glomers_workbench::plan::span::Span;
-use glomers_workbench::plan::{KillStorage, span};
+use glomers_workbench::plan::{Date, DateError, KillStorage, span};
+
+use crate::platform::clock;
 
 /// A time in seconds unless it has a unit.
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
@@ -27,6 +29,11 @@ pub(crate) fn milliseconds(text: &str) -> Result<Duration, String> {
     duration(text, "ms").ok_or_else(|| {
         "expected a duration of at most a year, such as 100 (milliseconds), 0.5ms or 2s".to_owned()
     })
+}
+
+/// A date, a timestamp, or `today`.
+pub(crate) fn date(text: &str) -> Result<Date, DateError> {
+    Date::resolve(text, clock::time_of_day().into())
 }
 
 /// A rate: `5`, `0.5`, `100/s`, `100Hz`.

@@ -9,7 +9,7 @@ use clap::Args;
 use glomers_check::{Mode, Operation};
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
-use glomers_workbench::plan::{ClusterFile, FaultScript};
+use glomers_workbench::plan::{ClusterFile, FaultScript, Plan};
 use glomers_workbench::regressions::fails;
 use glomers_workbench::run::nemeses::script;
 use glomers_workbench::run::replay::{Replay, story};
@@ -23,12 +23,17 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::{bundled, cluster};
+use crate::execution::determinism::have_same_operations;
+use crate::platform::system::HAS_PROCESSES;
 use crate::store::run_directory::journal::Journal;
-use crate::store::run_directory::manifest::RunFile;
+use crate::store::run_directory::manifest::{NodeProgram, RunClock, RunFile};
 use crate::store::run_directory::{files, reading};
 
 /// The maximum number of seeds that are tried to reproduce a failure.
 const SEEDS: u64 = 10;
+/// Why an old recording [may differ](may_differ) from its replay, as the end of a sentence.
+pub(super) const BEFORE_CORRECTIONS: &str =
+    "because virtual time has since been corrected to behave more like Linux";
 
 /// A recorded run, and what to change about it.
 #[derive(Debug, Args)]
@@ -54,8 +59,34 @@ pub(super) struct RecordedArguments {
 }
 
 impl RecordedArguments {
-    /// The replay of the run, ready to execute, and its settings.
+    /// The replay of the run, ready to execute, and its settings. Warns if it may differ from the
+    /// recorded run.
     pub(super) fn load(&self, sources: &Sources) -> Result<(Replay, Settings), CliError> {
+        let (replay, settings) = self.load_as_recorded(sources)?;
+        self.warn_if_old(replay.plan(), &settings.program, None);
+        Ok((replay.with_latest_revision(), settings))
+    }
+
+    /// Warns if the recording is so old that its replay may take another course. If the replay has
+    /// been stored in `replayed`, and both runs have a history, warns only if they differ.
+    pub(super) fn warn_if_old(&self, plan: &Plan, program: &NodeProgram, replayed: Option<&Path>) {
+        let is_real_time = RunFile::read(&self.path).is_ok_and(|run| run.clock == RunClock::Real);
+        if !may_differ(plan, program) || is_real_time {
+            return;
+        }
+        let differs = match replayed.map(|replayed| have_same_operations(&self.path, replayed)) {
+            Some(Ok(true)) => return,
+            Some(Ok(false)) => "differs from the recorded run, possibly",
+            Some(Err(_)) | None => "may differ from the recorded run,",
+        };
+        output::note(&format!("warning: the replay {differs} {BEFORE_CORRECTIONS}."));
+    }
+
+    /// Like [`load`](Self::load), without the warning and with the recorded revision.
+    pub(super) fn load_as_recorded(
+        &self,
+        sources: &Sources,
+    ) -> Result<(Replay, Settings), CliError> {
         let mut replay = self.replay()?;
         if self.bin.is_some() && replay.plan().cluster.is_some() {
             let reason = "it tests a cluster, so it takes --cluster instead of --bin";
@@ -125,6 +156,12 @@ impl RecordedArguments {
         let text = fs::read_to_string(path).map_err(|error| cannot_replay(path, error))?;
         text.parse::<Replay>().map_err(|error| cannot_replay(path, error))
     }
+}
+
+/// Whether corrections to virtual time may have changed the run of a recorded plan. They affect
+/// only supervised programs.
+pub(super) fn may_differ(plan: &Plan, program: &NodeProgram) -> bool {
+    plan.predates_corrections() && HAS_PROCESSES && (plan.cluster.is_some() || !program.is_bundled)
 }
 
 pub(super) fn read_run_file(path: &Path) -> Result<RunFile, CliError> {

@@ -4,13 +4,13 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use glomers_check::Validity;
-use glomers_protocol::text::{count, escape};
+use glomers_protocol::text::{count, escape, list};
 use glomers_workbench::executor::Executor;
-use glomers_workbench::plan::ClusterFile;
+use glomers_workbench::plan::{ClusterFile, Date};
 use glomers_workbench::regressions::{self, FOLDER, Regression};
 use glomers_workbench::verdict::Tally;
 
-use super::recorded::{RecordedArguments, cannot_replay};
+use super::recorded::{BEFORE_CORRECTIONS, RecordedArguments, cannot_replay, may_differ};
 use crate::cli::args::Sources;
 use crate::cli::cluster;
 use crate::cli::error::CliError;
@@ -52,6 +52,13 @@ pub(super) fn run_all(
     let clusters: Option<Vec<&ClusterFile>> =
         kept.iter().map(|regression| regression.replay.plan().cluster.as_ref()).collect();
     let settings = recorded.settings(sources, clusters.unwrap_or_default().pop())?;
+    let is_old = |test: &&Regression| may_differ(test.replay.plan(), &settings.program);
+    let old = kept.iter().filter(is_old).map(|test| shell::path(&test.path));
+    if let Some(old) = Some(list(old, 3)).filter(|names| !names.is_empty()) {
+        output::note(&format!(
+            "warning: replays of {old} may differ from the recorded runs, {BEFORE_CORRECTIONS}."
+        ));
+    }
     let executor = settings.executor(None);
     let run =
         |index: usize, executor: &Executor<'_>| Ok((&kept[index], kept[index].run(executor)?));
@@ -98,17 +105,18 @@ pub(super) fn run_all(
     Ok(if kept.is_empty() { ExitStatus::Valid } else { ExitStatus::of(tally.validity()) })
 }
 
-/// Gives each test of a cluster its file. Each file is prepared once.
+/// Gives each test of a cluster its file. Each file is prepared once for each date.
 fn attach_clusters(kept: &mut [Regression], recorded: &RecordedArguments) -> Result<(), CliError> {
-    let mut prepared: Vec<ClusterFile> = Vec::new();
+    let mut prepared: Vec<(ClusterFile, Option<Date>)> = Vec::new();
     for Regression { path, replay } in kept {
         let Some(file) = recorded.cluster_of(replay, path)? else { continue };
         *replay = replay.with_cluster(file.clone())?;
-        let file = match prepared.iter().find(|known| **known == file) {
-            Some(known) => known.clone(),
+        let date = replay.plan().date;
+        let file = match prepared.iter().find(|known| known.0 == file && known.1 == date) {
+            Some((known, _)) => known.clone(),
             None => cluster::prepare(file, replay.plan(), false)?,
         };
-        prepared.push(file.clone());
+        prepared.push((file.clone(), date));
         *replay = replay.with_cluster(file)?;
     }
     Ok(())

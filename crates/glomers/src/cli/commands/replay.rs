@@ -16,7 +16,7 @@ use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::verdict::Format;
 use crate::cli::terminal::{output, verdict};
 use crate::execution::node_replay::{self, Comparison, Difference, NodeReplay, Recording};
-use crate::platform::atomic_file;
+use crate::platform::{atomic_file, system};
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::store::run_directory::{files, is_under_way};
 
@@ -66,8 +66,13 @@ impl ReplayArguments {
         if regressions::is_folder(&self.recorded.path) {
             return regressions::run_all(&self.recorded, sources);
         }
-        let (replay, settings) = self.recorded.load(sources)?;
-        let report = settings.record(replay.checked())?;
+        let (replay, settings) = self.recorded.load_as_recorded(sources)?;
+        // The path may be `store/latest`, which the replay is about to replace.
+        let path = system::canonical(&self.recorded.path);
+        let mut recorded = self.recorded;
+        recorded.path = path.unwrap_or(recorded.path);
+        let report = settings.record(replay.clone().with_latest_revision().checked())?;
+        recorded.warn_if_old(replay.plan(), &settings.program, Some(&report.directory));
         verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
         Ok(verdict::exit_status(&report))
     }

@@ -182,7 +182,10 @@ fn rerun_and_compare(
     }
     let compared = first_difference(&first.directory, &second.directory);
     let text = match compared {
-        Ok(Some(difference)) => difference.to_string(),
+        Ok(Some(difference)) => {
+            let limits = [first, &second].into_iter().flat_map(|run| &run.conclusion.model_limits);
+            difference.caused_by(limits).to_string()
+        }
         Ok(None) => {
             "The two runs have different hashes, but their journals are the same.".to_owned()
         }

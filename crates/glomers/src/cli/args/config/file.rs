@@ -185,6 +185,7 @@ impl Reader<'_> {
                 .map(|number| number.to_string())
                 .map_err(|_| self.expected(value, "a smaller number")),
             DeValue::Float(number) => Ok(number.as_str().to_owned()),
+            DeValue::Datetime(date) => Ok(date.to_string()),
             _ => Err(self.expected(value, "a string or a number")),
         };
         match value.get_ref() {
