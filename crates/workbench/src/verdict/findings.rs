@@ -55,6 +55,18 @@ pub(super) fn with_hint(finding: Finding, hint: Option<&str>) -> Vec<Finding> {
     [finding].into_iter().chain(hint).collect()
 }
 
+/// Removes the first finding, and appends the number of further cases if that follows it.
+pub(super) fn take_with_count(findings: &mut Vec<Finding>) -> Finding {
+    let first = findings.remove(0);
+    let is_count =
+        |next: &Finding| next.remark == Some(RemarkKind::More) && !next.names_something();
+    if !findings.first().is_some_and(is_count) || first.sentence.contains('\n') {
+        return first;
+    }
+    let text = glomers_check::text!("{} {}", first.text(), findings.remove(0).text());
+    first.with_text(text)
+}
+
 /// Removes duplicate findings, and limits their number and length.
 pub(super) fn bounded(findings: Vec<Finding>) -> Vec<Finding> {
     let mut seen = BTreeSet::new();

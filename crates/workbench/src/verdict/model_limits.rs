@@ -12,6 +12,7 @@ use glomers_world::{Deviation, ModelLimit, Note, StuckThread};
 
 use super::cut_short::undecided;
 use super::failure::Failure;
+use super::findings::take_with_count;
 
 /// What a run has shown, by what can cause it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,7 +109,8 @@ impl ModelLimits {
         }
         let (mut proven, mut doubtful) = (Vec::new(), Vec::new());
         let mut is_doubtful = None;
-        for mut finding in mem::take(&mut part.findings) {
+        while !part.findings.is_empty() {
+            let mut finding = part.findings.remove(0);
             // A remark belongs to the finding before it.
             if finding.kind.is_some() || is_doubtful.is_none() {
                 let (symptom, node) = diagnose(&finding);
@@ -116,7 +118,8 @@ impl ModelLimits {
                 is_doubtful = Some(cause.is_some());
                 if let Some(cause) = cause {
                     cause.circumstances.is_fatal |= symptom == Symptom::Crash;
-                    finding = cause.name_in(finding);
+                    part.findings.insert(0, finding);
+                    finding = cause.name_in(take_with_count(&mut part.findings));
                 }
             }
             if is_doubtful == Some(true) { &mut doubtful } else { &mut proven }.push(finding);

@@ -1,7 +1,8 @@
 //! The verdict in one sentence.
 
-use glomers_check::{Finding, RemarkKind, Validity, text};
+use glomers_check::{Finding, RemarkKind, Validity};
 
+use super::findings::take_with_count;
 use super::results::Results;
 use crate::plan::Plan;
 use crate::run::Ending;
@@ -16,13 +17,7 @@ pub(super) fn take_headline(findings: &mut Vec<Finding>) -> Option<Finding> {
     if findings.is_empty() {
         return None;
     }
-    let mut headline = findings.remove(0);
-    let is_count =
-        |next: &Finding| next.remark == Some(RemarkKind::More) && !next.names_something();
-    if findings.first().is_some_and(is_count) && !headline.sentence.contains('\n') {
-        let text = text!("{} {}", headline.text(), findings.remove(0).text());
-        headline = headline.with_text(text);
-    }
+    let headline = take_with_count(findings);
     let is_shortened = first_line(&headline).len() > MAX_BYTES;
     let omitted = if is_shortened { Some(headline.text()) } else { headline.text().split_line().1 };
     if let Some(text) = omitted {
