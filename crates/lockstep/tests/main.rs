@@ -5,6 +5,8 @@
 mod bad_programs;
 mod budget;
 mod clock_page;
+#[cfg(test)]
+mod conformance;
 mod containers;
 mod counter_trap;
 mod death;

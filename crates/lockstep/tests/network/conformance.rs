@@ -10,7 +10,7 @@ use glomers_lockstep::net::{ConnectionError, ConnectionId, SocketEvent};
 use glomers_lockstep::{Output, Process, Program};
 
 use super::{OTHER, OWN, network};
-use crate::support::{SECOND_NS, compile, enter_container, run, within_limit};
+use crate::support::{SECOND_NS, compile, differences, enter_container, run, within_limit};
 
 const LATENCY_NS: u64 = 100_000;
 
@@ -23,13 +23,7 @@ static ON_KERNEL: LazyLock<String> = LazyLock::new(|| {
 #[track_caller]
 fn assert_conforms(simulated: &str) {
     assert!(ON_KERNEL.ends_with("done\n"), "{}", *ON_KERNEL);
-    let lines = ON_KERNEL.lines().zip(simulated.lines().chain(["(the end)"])).enumerate();
-    let differences = lines
-        .filter(|(_, (real, simulated))| real != simulated)
-        .map(|(index, (real, simulated))| {
-            format!("line {}:\nkernel:    {real}\nsimulated: {simulated}\n", index + 1)
-        })
-        .collect::<String>();
+    let differences = differences(&ON_KERNEL, simulated);
     assert!(differences.is_empty(), "{differences}");
 }
 

@@ -1,6 +1,8 @@
 //! Builds the test programs, and drives them through virtual time.
 
 mod container;
+mod oracle;
+mod user;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -13,6 +15,8 @@ use glomers_lockstep::{Counters, Notice, Output, Process, Program, StepError};
 use tempfile::TempDir;
 
 pub(crate) use self::container::enter_container;
+pub(crate) use self::oracle::differences;
+pub(crate) use self::user::{become_ordinary_user, is_root};
 use crate::requirements::skip;
 
 pub(crate) const SECOND_NS: u64 = 1_000_000_000;
@@ -148,6 +152,15 @@ pub(crate) fn run(program: &Program) -> Run {
 }
 
 pub(crate) fn try_run(program: &Program, inputs: &[(u64, &str)]) -> Result<Run, StepError> {
+    try_run_until(program, inputs, 100 * SECOND_NS)
+}
+
+/// Like `try_run`, with another limit of virtual time.
+pub(crate) fn try_run_until(
+    program: &Program,
+    inputs: &[(u64, &str)],
+    limit_ns: u64,
+) -> Result<Run, StepError> {
     let mut process = Process::start(program).unwrap();
     let mut output = Output::default();
     let mut inputs = inputs.iter().copied().peekable();
@@ -161,7 +174,7 @@ pub(crate) fn try_run(program: &Program, inputs: &[(u64, &str)]) -> Result<Run, 
         let Some(next_ns) = process.deadline_ns().into_iter().chain(next_input_ns).min() else {
             break;
         };
-        if next_ns > 100 * SECOND_NS {
+        if next_ns > limit_ns {
             break;
         }
         now_ns = next_ns.max(now_ns);

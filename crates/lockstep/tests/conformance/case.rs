@@ -1,0 +1,220 @@
+//! Runs one case on the kernel and under virtual time, and compares the runs.
+
+use std::fs::{self, File};
+use std::net::Ipv4Addr;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::mpsc::channel;
+use std::time::Duration;
+use std::{fmt, thread};
+
+use glomers_lockstep::net::Network;
+use glomers_lockstep::{Machine, Program};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use tempfile::TempDir;
+
+use crate::requirements::skip;
+use crate::support::{Run, SECOND_NS, differences, try_run_until};
+
+/// No case takes nearly as long on the kernel, even on a busy machine.
+const KERNEL_LIMIT: Duration = Duration::from_secs(30);
+/// The longest case waits for one second.
+const VIRTUAL_LIMIT_NS: u64 = 3 * SECOND_NS;
+/// The CPU time after which a supervised case counts as an endless loop.
+const BUDGET: Duration = Duration::from_secs(3);
+/// The exit status of a case that needs a call which the kernel lacks.
+const UNSUPPORTED: i32 = 77;
+/// Where a private machine shows the parent of the working directory.
+const VISIBLE_PARENT: &str = "/glomers-nodes";
+
+/// One invocation of a test program.
+pub(super) struct Case<'a> {
+    pub(super) program: &'a Path,
+    pub(super) arguments: &'a [&'a str],
+    /// Whether to print the output of each run.
+    pub(super) prints_output: bool,
+}
+
+/// The optional parts of the supervisor, each of which traps further calls.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Setup {
+    pub(super) has_machine: bool,
+    has_network: bool,
+}
+
+impl Setup {
+    pub(super) const ALL: [Setup; 4] = [
+        Setup { has_machine: false, has_network: false },
+        Setup { has_machine: true, has_network: false },
+        Setup { has_machine: false, has_network: true },
+        Setup { has_machine: true, has_network: true },
+    ];
+}
+
+impl fmt::Display for Setup {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match (self.has_machine, self.has_network) {
+            (false, false) => "under virtual time",
+            (true, false) => "on a private machine",
+            (false, true) => "on a simulated network",
+            (true, true) => "on a private machine and a simulated network",
+        })
+    }
+}
+
+impl Case<'_> {
+    /// Compares the kernel's run with supervised runs in each setup, with the seed beside it.
+    /// Returns the first failure, as the end of a sentence that begins "The case fails".
+    pub(super) fn check(&self, runs: impl IntoIterator<Item = (Setup, u64)>) -> Result<(), String> {
+        let scratch = Scratch::new();
+        let (status, expected) = self.run_on_kernel(&scratch);
+        self.print("on the kernel", &expected);
+        if status.code() == Some(UNSUPPORTED) {
+            let call = expected.lines().last().unwrap_or_default();
+            skip(&format!("the kernel lacks a call of case {}: {call}", self.arguments.join(" ")));
+            return Ok(());
+        }
+        if !status.success() || expected.is_empty() || expected.contains("FAILED") {
+            return Err(format!("on the kernel ({status}), so the case is wrong:\n{expected}"));
+        }
+        runs.into_iter().try_for_each(|(setup, seed)| {
+            self.check_supervised(&scratch, setup, seed, &expected)
+                .map_err(|failure| format!("{setup}, with seed {seed}: {failure}"))
+        })
+    }
+
+    /// Returns the exit status and standard output. A run that hangs is killed.
+    fn run_on_kernel(&self, scratch: &Scratch) -> (ExitStatus, String) {
+        // Unlike a pipe, a file can be read to its end while a stray process has it open.
+        let output = scratch.root.join("stdout");
+        let file = File::options().create(true).append(true).open(&output).expect("it is ours");
+        let mut child = Command::new(self.program)
+            .args(self.arguments)
+            .current_dir(scratch.empty_directory())
+            .env_clear()
+            .env("UNIQUE_NAME", &scratch.unique_name)
+            .stdin(Stdio::null())
+            .stdout(file)
+            .stderr(Stdio::null())
+            .process_group(0)
+            .spawn()
+            .expect("it starts");
+        let group = Pid::from_raw(child.id().try_into().expect("an id fits"));
+        let (ended, has_ended) = channel();
+        thread::spawn(move || ended.send(child.wait().expect("it is a child")));
+        let status = has_ended.recv_timeout(KERNEL_LIMIT).unwrap_or_else(|_| {
+            // This fails only if the case has just ended.
+            let _ = killpg(group, Signal::SIGKILL);
+            has_ended.recv().expect("a killed process ends")
+        });
+        (status, fs::read_to_string(output).expect("it is text"))
+    }
+
+    fn check_supervised(
+        &self,
+        scratch: &Scratch,
+        setup: Setup,
+        seed: u64,
+        expected: &str,
+    ) -> Result<(), String> {
+        let run = || {
+            try_run_until(&self.supervised(scratch, setup).seed(seed), &[], VIRTUAL_LIMIT_NS)
+                .map_err(|error| format!("{error}\n"))
+        };
+        let first = run()?;
+        self.print(setup, &first.stdout);
+        let differences = differences(expected, &first.stdout);
+        if let Some(problem) = problem_of(&first) {
+            return Err(format!("{problem}\n{differences}"));
+        }
+        if !differences.is_empty() {
+            return Err(format!("its output differs\n{differences}"));
+        }
+        let second = run()?;
+        if second != first {
+            let [first, second] = [first, second].map(|run| Run { stdout: String::new(), ..run });
+            return Err(format!("two runs differ\n{first:?}\n{second:?}\n"));
+        }
+        Ok(())
+    }
+
+    /// Configures the program as `glomers-world` configures a node.
+    fn supervised(&self, scratch: &Scratch, setup: Setup) -> Program {
+        let mut program = Program::new(self.program)
+            .arguments(self.arguments)
+            .directory(scratch.empty_directory())
+            .clear_environment()
+            .variable("UNIQUE_NAME", &scratch.unique_name)
+            .budget(BUDGET);
+        if setup.has_machine {
+            let parent = scratch.root.join("nodes");
+            program = program
+                .machine(Machine::new(parent.join("n0.machine")).alias(parent, VISIBLE_PARENT))
+                .sync_latency(Duration::from_micros(100)..=Duration::from_millis(10))
+                .polls_after_timeout(4);
+        }
+        if setup.has_network {
+            let address = Ipv4Addr::new(127, 0, 1, 1);
+            program = program.network(Network::new(address, "n0").host("n0", address));
+        }
+        program
+    }
+
+    fn print(&self, title: impl fmt::Display, output: &str) {
+        if self.prints_output {
+            println!("{} {title}:\n{output}", self.arguments.join(" "));
+        }
+    }
+}
+
+/// What is wrong with a supervised run, apart from its output.
+fn problem_of(run: &Run) -> Option<String> {
+    match run.status {
+        _ if run.counters.kernel_waits > 0 => {
+            Some(format!("it blocked in an uncontrolled call: {:?}", run.notices))
+        }
+        None => Some("it hangs".to_owned()),
+        Some(status) if !status.success() => Some(format!("it ended with {status}")),
+        Some(_) => None,
+    }
+}
+
+/// The files of a case's runs, which are removed with it.
+struct Scratch {
+    /// The directory's path, without symbolic links.
+    root: PathBuf,
+    /// The name that the case may use in `/tmp` and `/dev/shm`.
+    unique_name: String,
+    _directory: TempDir,
+}
+
+impl Scratch {
+    fn new() -> Scratch {
+        let directory = TempDir::with_prefix("conformance-").expect("there is room");
+        let root = directory.path().canonicalize().expect("it exists");
+        let name = root.file_name().expect("it has a name").to_string_lossy();
+        Scratch { unique_name: format!("{name}-object"), root, _directory: directory }
+    }
+
+    /// Empties the working directory, whose path is the same in each run.
+    fn empty_directory(&self) -> PathBuf {
+        let directory = self.root.join("nodes/n0");
+        if directory.exists() {
+            fs::remove_dir_all(&directory).expect("it is ours");
+        }
+        fs::create_dir_all(&directory).expect("there is room");
+        directory
+    }
+}
+
+impl Drop for Scratch {
+    /// Removes what a failed case may have left elsewhere.
+    fn drop(&mut self) {
+        for prefix in ["/tmp/", "/dev/shm/", "/dev/shm/sem."] {
+            let path = format!("{prefix}{}", self.unique_name);
+            let _ = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
+        }
+    }
+}
