@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
-use std::sync::mpsc::channel;
+use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 use std::{fmt, thread};
 
@@ -16,10 +16,12 @@ use nix::unistd::Pid;
 use tempfile::TempDir;
 
 use crate::requirements::skip;
-use crate::support::{Run, SECOND_NS, differences, try_run_until};
+use crate::support::{Run, SECOND_NS, differences, named_like_the_test, try_run_until};
 
 /// No case takes nearly as long on the kernel, even on a busy machine.
 const KERNEL_LIMIT: Duration = Duration::from_secs(30);
+/// The limit for all runs of a case. The supervisor notices a hanging program much earlier.
+const CASE_LIMIT: Duration = Duration::from_secs(90);
 /// The longest case waits for one second.
 const VIRTUAL_LIMIT_NS: u64 = 3 * SECOND_NS;
 /// The CPU time after which a supervised case counts as an endless loop.
@@ -30,11 +32,20 @@ const UNSUPPORTED: i32 = 77;
 const VISIBLE_PARENT: &str = "/glomers-nodes";
 
 /// One invocation of a test program.
-pub(super) struct Case<'a> {
-    pub(super) program: &'a Path,
-    pub(super) arguments: &'a [&'a str],
+pub(super) struct Case {
+    pub(super) program: &'static Path,
+    pub(super) arguments: Vec<String>,
     /// Whether to print the output of each run.
     pub(super) prints_output: bool,
+}
+
+/// A supervised run of a case.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Trial {
+    pub(super) setup: Setup,
+    pub(super) seed: u64,
+    /// Whether to check that a second run is identical.
+    pub(super) is_repeated: bool,
 }
 
 /// The optional parts of the supervisor, each of which traps further calls.
@@ -64,10 +75,21 @@ impl fmt::Display for Setup {
     }
 }
 
-impl Case<'_> {
-    /// Compares the kernel's run with supervised runs in each setup, with the seed beside it.
-    /// Returns the first failure, as the end of a sentence that begins "The case fails".
-    pub(super) fn check(&self, runs: impl IntoIterator<Item = (Setup, u64)>) -> Result<(), String> {
+impl Case {
+    /// Compares the kernel's run with each trial. Returns the first failure, as the end of a
+    /// sentence that begins "The case fails".
+    pub(super) fn check(self, trials: Vec<Trial>) -> Result<(), String> {
+        let (done, is_done) = channel();
+        named_like_the_test().spawn(move || done.send(self.compare(trials))).expect("it starts");
+        is_done.recv_timeout(CASE_LIMIT).unwrap_or_else(|error| {
+            Err(match error {
+                RecvTimeoutError::Timeout => "because the supervisor hangs\n".to_owned(),
+                RecvTimeoutError::Disconnected => "with the panic above\n".to_owned(),
+            })
+        })
+    }
+
+    fn compare(&self, trials: Vec<Trial>) -> Result<(), String> {
         let scratch = Scratch::new();
         let (status, expected) = self.run_on_kernel(&scratch);
         self.print("on the kernel", &expected);
@@ -79,9 +101,9 @@ impl Case<'_> {
         if !status.success() || expected.is_empty() || expected.contains("FAILED") {
             return Err(format!("on the kernel ({status}), so the case is wrong:\n{expected}"));
         }
-        runs.into_iter().try_for_each(|(setup, seed)| {
-            self.check_supervised(&scratch, setup, seed, &expected)
-                .map_err(|failure| format!("{setup}, with seed {seed}: {failure}"))
+        trials.into_iter().try_for_each(|trial| {
+            self.check_trial(&scratch, trial, &expected)
+                .map_err(|failure| format!("{}, with seed {}: {failure}", trial.setup, trial.seed))
         })
     }
 
@@ -91,7 +113,7 @@ impl Case<'_> {
         let output = scratch.root.join("stdout");
         let file = File::options().create(true).append(true).open(&output).expect("it is ours");
         let mut child = Command::new(self.program)
-            .args(self.arguments)
+            .args(&self.arguments)
             .current_dir(scratch.empty_directory())
             .env_clear()
             .env("UNIQUE_NAME", &scratch.unique_name)
@@ -112,30 +134,29 @@ impl Case<'_> {
         (status, fs::read_to_string(output).expect("it is text"))
     }
 
-    fn check_supervised(
-        &self,
-        scratch: &Scratch,
-        setup: Setup,
-        seed: u64,
-        expected: &str,
-    ) -> Result<(), String> {
+    fn check_trial(&self, scratch: &Scratch, trial: Trial, expected: &str) -> Result<(), String> {
+        let Trial { setup, seed, is_repeated } = trial;
         let run = || {
             try_run_until(&self.supervised(scratch, setup).seed(seed), &[], VIRTUAL_LIMIT_NS)
                 .map_err(|error| format!("{error}\n"))
         };
         let first = run()?;
         self.print(setup, &first.stdout);
-        let differences = differences(expected, &first.stdout);
+        let wrong_lines = differences(expected, &first.stdout);
         if let Some(problem) = problem_of(&first) {
-            return Err(format!("{problem}\n{differences}"));
+            return Err(format!("{problem}\n{wrong_lines}"));
         }
-        if !differences.is_empty() {
-            return Err(format!("its output differs\n{differences}"));
+        if !wrong_lines.is_empty() {
+            return Err(format!("its output differs\n{wrong_lines}"));
+        }
+        if !is_repeated {
+            return Ok(());
         }
         let second = run()?;
         if second != first {
+            let wrong_lines = differences(expected, &second.stdout);
             let [first, second] = [first, second].map(|run| Run { stdout: String::new(), ..run });
-            return Err(format!("two runs differ\n{first:?}\n{second:?}\n"));
+            return Err(format!("a second run differs\n{first:?}\n{second:?}\n{wrong_lines}"));
         }
         Ok(())
     }
@@ -143,10 +164,11 @@ impl Case<'_> {
     /// Configures the program as `glomers-world` configures a node.
     fn supervised(&self, scratch: &Scratch, setup: Setup) -> Program {
         let mut program = Program::new(self.program)
-            .arguments(self.arguments)
+            .arguments(&self.arguments)
             .directory(scratch.empty_directory())
             .clear_environment()
             .variable("UNIQUE_NAME", &scratch.unique_name)
+            .share_cpu()
             .budget(BUDGET);
         if setup.has_machine {
             let parent = scratch.root.join("nodes");

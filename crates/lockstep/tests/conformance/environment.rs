@@ -2,11 +2,12 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
+use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use crate::requirements::{ran_in_own_process, skip};
-use crate::support::{become_ordinary_user, enter_container, is_root, within_limit};
+use crate::support::{become_ordinary_user, enter_container, is_root, named_like_the_test};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Environment {
@@ -21,7 +22,11 @@ pub(super) enum Environment {
 impl Environment {
     /// Builds `program`, and calls `test` with it in this environment. Skips the calling test if
     /// the environment can't be made.
-    pub(super) fn run(self, program: &'static LazyLock<PathBuf>, test: fn(&Path, Environment)) {
+    pub(super) fn run(
+        self,
+        program: &'static LazyLock<PathBuf>,
+        test: fn(&'static Path, Environment),
+    ) {
         match self {
             Environment::OrdinaryUser if !is_root() => {
                 return skip("only root can change its user");
@@ -33,10 +38,12 @@ impl Environment {
         }
         // Another user may be unable to read the source.
         let program = LazyLock::force(program);
-        within_limit(move || match self.enter(program) {
+        // A thread can't leave a container, so the test gets a thread of its own.
+        let thread = named_like_the_test().spawn(move || match self.enter(program) {
             Ok(()) => test(program, self),
             Err(reason) => skip(&reason),
         });
+        thread.expect("it starts").join().unwrap_or_else(|panic| resume_unwind(panic));
     }
 
     fn enter(self, program: &Path) -> Result<(), String> {

@@ -29,13 +29,11 @@ static BUILT: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap())
 /// program dies with this process.
 pub(crate) fn within_limit(test: impl FnOnce() + Send + 'static) {
     let (done, is_done) = channel();
-    // `skip` identifies the test by the name of its thread.
-    let name = thread::current().name().unwrap().to_owned();
     let run = move || {
         test();
         done.send(()).unwrap();
     };
-    let thread = thread::Builder::new().name(name).spawn(run).unwrap();
+    let thread = named_like_the_test().spawn(run).unwrap();
     match is_done.recv_timeout(HANG) {
         Ok(()) => thread.join().unwrap(),
         Err(RecvTimeoutError::Disconnected) => {
@@ -43,6 +41,11 @@ pub(crate) fn within_limit(test: impl FnOnce() + Send + 'static) {
         }
         Err(RecvTimeoutError::Timeout) => panic!("the test hangs: it has taken more than {HANG:?}"),
     }
+}
+
+/// A thread on which the calling test may continue. `skip` identifies a test by its thread's name.
+pub(crate) fn named_like_the_test() -> thread::Builder {
+    thread::Builder::new().name(thread::current().name().unwrap().to_owned())
 }
 
 pub(crate) fn source(name: &str) -> PathBuf {

@@ -39,7 +39,7 @@
 #define CASE(name) ENTRY(name, "any")
 // A case about something that only a private `Machine` makes virtual.
 #define MACHINE_CASE(name) ENTRY(name, "machine")
-// What a case runs with `execute`. It is not listed.
+// An entry that is not listed, such as one that a case runs with `execute`.
 #define PROGRAM(name) ENTRY(name, NULL)
 #define ENTRY(name, needs)                                                                         \
     static void run_##name(void);                                                                  \
