@@ -16,7 +16,7 @@ static char *pattern(void) {
     return sent;
 }
 
-// Reads up to the end of the stream, and returns whether it was the pattern.
+// Reads as many bytes as the pattern has, and returns whether they were the pattern.
 static bool receives_pattern(int descriptor) {
     size_t total = 0;
     for (long count; (count = MUST(read(descriptor, received + total, LARGE - total)));) {
@@ -55,13 +55,14 @@ static int file_with_pattern(void) {
 static long by_sendfile(int descriptor) {
     int file = file_with_pattern();
     off_t offset = 0;
-    while (MUST(sendfile(descriptor, file, &offset, LARGE)) > 0) {}
+    while (offset < LARGE) MUST(sendfile(descriptor, file, &offset, LARGE));
     return offset;
 }
 
 static long by_splice(int descriptor) {
     int file = file_with_pattern();
-    while (MUST(splice(file, NULL, descriptor, NULL, LARGE, 0)) > 0) {}
+    long total = 0;
+    while (total < LARGE) total += MUST(splice(file, NULL, descriptor, NULL, LARGE, 0));
     return lseek(file, 0, SEEK_CUR);
 }
 
