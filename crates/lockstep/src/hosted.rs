@@ -77,7 +77,7 @@ pub(crate) struct Tree {
     unread: Vec<u8>,
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) is_paused: bool,
-    pub(crate) has_synced: bool,
+    has_synced: bool,
     may_have_written: bool,
     pub(crate) counters: Counters,
     pub(crate) notices: Vec<Notice>,
@@ -233,9 +233,8 @@ impl Tree {
         None
     }
 
-    /// Always `None`: a hosted program has one thread.
-    pub(crate) fn preempt_spinning_thread(&mut self) -> Option<String> {
-        None
+    pub(crate) fn has_synced(&self) -> bool {
+        self.has_synced
     }
 
     pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {

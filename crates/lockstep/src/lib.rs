@@ -52,7 +52,10 @@
 //!   and the supervisor knows that without asking the kernel.
 //! - **Turns.** One thread of the whole process tree runs at a time, until it waits, yields or
 //!   exits. The next thread is chosen at random, so each seed selects one schedule. Time does not
-//!   advance during a turn, so threads are never preempted.
+//!   advance during a turn.
+//! - **Spinning.** A thread that keeps making calls without waiting is paused at intervals. One
+//!   that makes none is executed step by step for a moment. If it keeps returning to the same
+//!   state, it is stopped at a point that the seed chooses, until the memory that it polls changes.
 //! - **Randomness.** `getrandom`, `/dev/random`, `/dev/urandom` and the random bytes that the
 //!   kernel passes to each program (from which Go, Python and others seed their hashes) are derived
 //!   from the seed. Addresses are not randomized. The supervisor assigns process and thread ids.
@@ -67,54 +70,54 @@
 //! - **Sockets.** With [`Program::network`], the caller carries the program's TCP connections, and
 //!   nothing else is reachable; see [`net`].
 //! - **The machine.** With a [`Machine`], the program's paths, file times and statistics are the
-//!   same in every run, and its shared memory is private.
+//!   same in every run, and its shared memory and temporary files are private.
+//! - **The host.** A program that sets the clock changes only its own. Calls that would change the
+//!   real machine fail, and the program lacks the capabilities for them.
 //!
-//! If a program spins on the clock, time advances in small increments. If it exceeds its
-//! [budget](Program::budget) of CPU time per virtual second, the step fails with an error that
-//! names the thread. If a thread blocks in a call that the supervisor does not intercept, such as
-//! opening a named pipe, a watchdog detects that in about 30 ms. The program's other threads then
-//! continue, and a [`Notice`] reports it.
+//! If a program exceeds its [budget](Program::budget) of CPU time per virtual second, the step
+//! fails with an error that names the thread. If a thread blocks in a call that the supervisor does
+//! not intercept, such as opening a named pipe, a watchdog detects that in about 30 ms. The
+//! program's other threads then continue, and a [`Notice`] reports it.
 //!
 //! # Guarantees
 //!
 //! On x86-64 Linux 5.11 or newer, identical [`Program`]s, files and steps produce identical output,
-//! provided that the program's threads synchronize through system calls and that it communicates
-//! with no process outside its tree. The tests check this with racing threads in C, Go, Python,
-//! Node.js, Java and Ruby, and with programs built with a sanitizer.
+//! provided that no thread is preempted and that the program communicates with no process outside
+//! its tree. The tests check this with racing threads in C, Go, Python, Node.js, Java and Ruby, and
+//! with programs built with a sanitizer. They also compare each family of calls with the kernel.
 //!
 //! # Limitations
 //!
 //! - **Other systems.** Elsewhere, and where `ptrace` is forbidden, [`Process::start`] fails with
 //!   an error that says what to do.
-//! - **Data races.** Only one thread runs, and threads switch only at system calls, so a race
-//!   between plain memory accesses is never seen. A race detector finds those.
-//! - **Spinning on memory.** A thread that waits for another one in a loop without system calls
-//!   spins until the budget is exceeded.
-//! - **The processor's own randomness.** The RDRAND and RDSEED instructions, which
-//!   `std::random_device` of GNU C++ uses, bypass the kernel. Reading the time-stamp counter with
+//! - **Data races.** Only one thread runs, and threads switch only at system calls and in spin
+//!   loops, so a race between plain memory accesses is rarely seen. A race detector finds those.
+//! - **Spinning on memory.** A loop without system calls whose state never repeats, such as one
+//!   that counts, is [preempted](Notice::Preempted) in real time, so the run may not repeat.
+//! - **The processor's own randomness.** RDRAND and RDSEED bypass the kernel. They are hidden from
+//!   CPUID only if the processor can trap that instruction. Reading the time-stamp counter with
 //!   SIGSEGV blocked works, but makes the kernel reset the program's handler for that signal.
 //! - **The real network.** Without a simulated network, sockets are the kernel's. Data from outside
 //!   arrives in real time, and a program that waits for it appears idle. TCP, UDP and Unix sockets
 //!   work between processes of one tree, and between programs stepped by one thread, if the caller
 //!   steps each program that [has news](Process::has_news). Nagle's algorithm is always off, but
 //!   `TCP_CORK` and `MSG_MORE` hold data back in real time. Port numbers that the kernel chooses
-//!   differ from run to run. Writing to a full pipe or socket, and `connect`, wait in real time.
+//!   differ from run to run. `connect` may wait in real time.
 //! - **Stack addresses** depend on the lengths of the program's path, arguments and environment.
 //!   Some runtimes, such as Ruby's, mix a stack address into their random seeds. For identical
 //!   runs, use the same path, arguments and environment, including `PWD`.
 //! - **CPU time.** CPU-time clocks return virtual time, and CPU-time timers never fire.
 //! - **The contents of `/proc` and `/sys`**, file times, memory sizes, and `/proc` paths built from
 //!   an id, since the program's ids are not the kernel's. A [`Machine`] covers the common ones, but
-//!   not inode numbers, `/proc/self/maps`, or the listings of `/proc` and `/proc/self/task`.
+//!   not `/proc/self/maps`.
 //! - **Rare ways to sync.** `io_submit`, `openat2` with `O_SYNC`, and per-write flags (`RWF_DSYNC`)
 //!   make nothing durable here. Writes to a file opened with `O_SYNC` or `O_DSYNC` are durable, but
 //!   take no time, and neither stall nor fail.
-//! - **Rare calls.** Opening a named pipe, and passing a descriptor to a full socket, wait in real
-//!   time. Priority-inheriting mutexes, `futex_waitv` and `io_uring` fail with `ENOSYS`.
-//!   Robust mutexes do not detect that their owner died, and file locks do not detect deadlocks.
-//!   Stop signals are ignored. Set-user-id files grant no privileges. 32-bit code is rejected. The
-//!   program can't use `ptrace`, so the leak check that a sanitizer runs at exit fails; turn it off
-//!   with `LSAN_OPTIONS=detect_leaks=0`.
+//! - **Rare calls.** Opening a named pipe, and Linux AIO, wait in real time. `io_uring` fails with
+//!   `ENOSYS`. File locks do not detect deadlocks. Stop signals are ignored, with a notice.
+//!   Set-user-id files grant no privileges. 32-bit code is rejected. The program can't use
+//!   `ptrace`, so the leak check that a sanitizer runs at exit fails; turn it off with
+//!   `LSAN_OPTIONS=detect_leaks=0`.
 //!
 //! # Performance
 //!

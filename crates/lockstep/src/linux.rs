@@ -1,24 +1,26 @@
 //! Supervision on Linux. Each folder imports only from those listed after it:
 //!
-//! - `calls`: the handlers of trapped system calls;
-//! - `supervisor`: the state of the process tree, and the loop that runs its threads;
+//! - `engine`: the loop that runs one thread at a time;
+//! - `calls`: the table of trapped system calls, and their handlers;
+//! - `state`: the process tree, its threads, and what they wait for;
 //! - `net`: the sockets of a simulated network;
 //! - `loader`: starts a program and prepares it for virtual time;
-//! - `models`: randomness, disks and CPUs, as a program sees them;
-//! - `kernel`: `ptrace`, registers and memory.
+//! - `models`: clocks, timers, futexes, disks and files, as a program sees them;
+//! - `kernel`: `ptrace`, system calls and memory.
 //!
-//! Only `kernel::sys`, `kernel::arch` and `loader::launch` contain `unsafe` code. All
-//! processor-specific code is in `kernel::arch`.
+//! Only `kernel` and `loader::launch` contain `unsafe` code. Registers, call numbers, addresses and
+//! machine code are known only to `kernel::arch`.
 
 mod calls;
+mod engine;
 mod kernel;
 mod loader;
 mod models;
 mod net;
-mod supervisor;
+mod state;
 
 pub use std::process::ExitStatus;
 
 pub(crate) use kernel::affinity::{bind_this_thread, bind_worker_thread};
 pub(crate) use kernel::arch::share_counter_trap;
-pub(crate) use supervisor::tree::Tree;
+pub(crate) use state::tree::Tree;

@@ -8,8 +8,10 @@ use std::path::PathBuf;
 ///   `getrusage`. Control groups are hidden, and `/proc` accepts the program's own process ids.
 /// - System V objects and the files in `/dev/shm` are visible only to this program, and are removed
 ///   when it ends.
-/// - The files in the program's [directory](crate::Program::directory) have virtual times: that of
-///   a change is the time at which the program first observes the change with `stat`.
+/// - What the program creates in `/tmp` and `/var/tmp` is its own. The real directories there stay
+///   visible, and so do the real files, which are copied when the program changes them.
+/// - These files, and those in the program's [directory](crate::Program::directory), have virtual
+///   times and inode numbers. The seed determines the order of every directory's entries.
 /// - With an [alias](Machine::alias), those files have the same paths in every run.
 ///
 /// This needs no privileges and no namespaces, and it is not a sandbox. It costs a trap for each
@@ -22,13 +24,22 @@ use std::path::PathBuf;
 pub struct Machine {
     pub(crate) scratch: PathBuf,
     pub(crate) alias: Option<(PathBuf, PathBuf)>,
+    pub(crate) temporary_files: Option<PathBuf>,
 }
 
 impl Machine {
     /// A machine that keeps its temporary files in the directory `scratch`, which is used for
     /// nothing else. It is emptied when the program starts, and removed when the program ends.
     pub fn new(scratch: impl Into<PathBuf>) -> Machine {
-        Machine { scratch: scratch.into(), alias: None }
+        Machine { scratch: scratch.into(), alias: None, temporary_files: None }
+    }
+
+    /// Keeps what the program creates in `/tmp` and `/var/tmp` in this directory, where a later
+    /// start finds it again. The caller removes it. By default those files end with the program.
+    #[must_use]
+    pub fn temporary_files(mut self, directory: impl Into<PathBuf>) -> Machine {
+        self.temporary_files = Some(directory.into());
+        self
     }
 
     /// Makes the directory `real` appear at the path `visible`, as a bind mount would. `visible`

@@ -112,7 +112,7 @@ pub enum Notice {
     /// A thread ran for long without waiting, and its state never repeated. It was preempted so
     /// that other threads could run and time could pass, at a point that depends on CPU time.
     Preempted {
-        /// The thread, with its name and id, and the function that it was in.
+        /// The thread, with its name and id.
         thread: String,
     },
     /// The program made a call that would change the real machine, so the call failed.
@@ -120,7 +120,7 @@ pub enum Notice {
         /// The system call, and in parentheses what it would have changed.
         name: String,
     },
-    /// The program read and changed a file that is not its own, and that existed before it started.
+    /// The program read and changed a file that is not its own, and that it did not create.
     EarlierState {
         /// The file.
         path: String,
@@ -262,8 +262,8 @@ impl fmt::Display for Notice {
             ),
             Notice::EarlierState { path } => write!(
                 formatter,
-                "it read and changed {path}, which is outside its directory and existed before it \
-                 started, so the run may depend on earlier runs"
+                "it read and changed {path}, which is outside its directory and which it did not \
+                 create, so the run may depend on earlier runs"
             ),
             Notice::HostDiskFull => formatter.write_str(
                 "the real disk that holds its files is full; free some space, or set TMPDIR to a \
@@ -279,47 +279,11 @@ impl fmt::Display for Notice {
     }
 }
 
-/// Describes a system call of x86-64 Linux that may block, for a sentence.
+/// Describes a system call for a sentence.
 pub(crate) fn call_name(number: i64) -> String {
-    match bare_call_name(number) {
-        Some(name) => format!("the system call `{name}`"),
-        None => format!("system call {number}"),
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    if let Some(call) = usize::try_from(number).ok().and_then(syscalls::Sysno::new) {
+        return format!("the system call `{call}`");
     }
-}
-
-pub(crate) fn bare_call_name(number: i64) -> Option<&'static str> {
-    Some(match number {
-        0 => "read",
-        1 => "write",
-        2 => "open",
-        16 => "ioctl",
-        18 => "pwrite64",
-        19 => "readv",
-        20 => "writev",
-        40 => "sendfile",
-        42 => "connect",
-        43 => "accept",
-        44 => "sendto",
-        45 => "recvfrom",
-        46 => "sendmsg",
-        47 => "recvmsg",
-        65 => "semop",
-        85 => "creat",
-        202 => "futex",
-        208 => "io_getevents",
-        220 => "semtimedop",
-        247 => "waitid",
-        257 => "openat",
-        275 => "splice",
-        276 => "tee",
-        278 => "vmsplice",
-        288 => "accept4",
-        299 => "recvmmsg",
-        307 => "sendmmsg",
-        327 => "preadv2",
-        328 => "pwritev2",
-        333 => "io_pgetevents",
-        437 => "openat2",
-        _ => return None,
-    })
+    format!("system call {number}")
 }

@@ -129,7 +129,7 @@ impl Process {
 
     /// Whether the program has called `fsync` or `fdatasync` on a file of its own.
     pub fn has_synced(&self) -> bool {
-        self.tree.has_synced
+        self.tree.has_synced()
     }
 
     /// The number of syncs that have begun and not returned.
@@ -162,20 +162,17 @@ impl Process {
         self.tree.stuck_threads()
     }
 
-    /// Replaces the program's [budget](Program::budget), for example while it starts.
+    /// Replaces the program's [budget](Program::budget), for example while it starts. The
+    /// next step begins with all of the new one.
     pub fn set_budget(&mut self, budget: Duration) {
         self.tree.set_budget(budget);
     }
 
-    /// Tests whether the last step exceeded the [budget](Program::budget) only because threads are
-    /// never preempted: a thread spun without a system call, and the program becomes idle once the
-    /// other threads run and time passes. If so, returns the thread's name and id.
-    ///
-    /// The test is not deterministic, so it kills the program. It takes up to a second of CPU time.
+    /// Kills the program. Spinning threads are preempted, so there is never a spin to explain.
+    #[doc(hidden)]
     pub fn kill_and_explain_spin(&mut self) -> Option<String> {
-        let thread = self.tree.preempt_spinning_thread();
         self.tree.kill();
-        thread
+        None
     }
 
     /// Kills every process of the program, as SIGKILL does, and waits until they are gone. Does

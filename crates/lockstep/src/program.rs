@@ -211,9 +211,9 @@ impl Program {
     /// Sets whether Go programs run as an event loop on one thread, which saves most of their
     /// turns. Off by default.
     ///
-    /// The program gets `GOMAXPROCS=1`, and each Go process that reads `os.Stdin` gets a
-    /// non-blocking input. Goroutines then run in the order of Go's own queue, whatever the seed,
-    /// and timers may fire a millisecond late.
+    /// The program gets `GOMAXPROCS=1`. If its first process is a Go program that reads `os.Stdin`,
+    /// it gets a non-blocking input. Goroutines then run in the order of Go's own queue, whatever
+    /// the seed, and timers may fire a millisecond late.
     #[must_use]
     pub fn go_event_loop(mut self, is_enabled: bool) -> Program {
         self.has_go_event_loop = is_enabled;
@@ -225,8 +225,8 @@ impl Program {
     ///
     /// The time of all its threads and processes counts, including those that have ended, and so
     /// does the supervisor's time in its system calls. CPU time is not deterministic: a program
-    /// close to its budget may exceed it in one run and not in another. Runs that stay within the
-    /// budget do not depend on it.
+    /// close to its budget may exceed it in one run and not in another. A run that stays within the
+    /// budget depends on it only if a thread is [preempted](crate::Notice::Preempted).
     #[must_use]
     pub fn budget(mut self, budget: Duration) -> Program {
         self.budget = budget;

@@ -17,7 +17,6 @@ pub(crate) struct Tree {
     never: std::convert::Infallible,
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) is_paused: bool,
-    pub(crate) has_synced: bool,
     pub(crate) counters: Counters,
     pub(crate) notices: Vec<Notice>,
 }
@@ -107,7 +106,7 @@ impl Tree {
         match self.never {}
     }
 
-    pub(crate) fn preempt_spinning_thread(&mut self) -> Option<String> {
+    pub(crate) fn has_synced(&self) -> bool {
         match self.never {}
     }
 

@@ -26,12 +26,15 @@ fn exceed_budget(program: Program) -> (String, String) {
 #[test]
 fn the_error_names_the_thread_and_its_activity() {
     within_limit(|| {
-        for (name, expected) in [("spin", "computing"), ("spin-in-calls", "making system calls")] {
-            let (thread, activity) = exceed_budget(behavior(name));
-            assert!(thread.contains("(behaviors)"), "{thread}");
-            assert_eq!(activity, expected);
-        }
+        let (thread, activity) = exceed_budget(behavior("spin"));
+        assert!(thread.contains("(behaviors)"), "{thread}");
+        assert_eq!(activity, "computing");
     });
+}
+
+#[test]
+fn a_loop_of_system_calls_is_stopped() {
+    within_limit(|| drop(exceed_budget(behavior("spin-in-calls"))));
 }
 
 #[test]

@@ -25,6 +25,7 @@ macro_rules! test_in_each_environment {
 }
 
 mod case;
+mod differences;
 mod environment;
 mod families;
 mod sequences;

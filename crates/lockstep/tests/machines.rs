@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use glomers_lockstep::{Machine, Output, Process, Program, StepError, SyncMode};
+use glomers_lockstep::{Machine, Output, Process, Program, SyncMode};
 use tempfile::TempDir;
 
 use crate::support::{SECOND_NS, compile, within_limit};
@@ -118,7 +118,7 @@ fn files_have_a_fixed_path_and_virtual_times() {
     within_limit(|| {
         let mut node = Node::start(&["paths"]);
         let expected = "/test-nodes/n0\n/test-nodes/n0/data/new\ntimes 0 0 0\ntimes 0 0 0\n\
-            times 5 5 5\nbind 0\n";
+            times 5 5 0\nbind 0\n";
         assert_eq!(node.run_until(10 * SECOND_NS), expected);
         let directory = node.scratch.path().join("n0");
         assert_eq!(fs::read_to_string(directory.join("data/new")).unwrap(), "x");
@@ -165,19 +165,6 @@ fn marked_semaphores() -> Option<usize> {
         Some(usize::from(String::from_utf8_lossy(&about).contains(" 31999 ")))
     };
     ids.map(is_marked).sum()
-}
-
-#[test]
-fn a_spin_is_excused_only_if_preemption_ends_it() {
-    within_limit(|| {
-        for (name, is_excused) in [("spins-on-a-thread", true), ("spins-forever", false)] {
-            let Node { mut process, mut output, scratch: _scratch } = Node::start(&[name]);
-            let result = process.step(0, b"", &mut output);
-            assert!(matches!(result, Err(StepError::OverBudget { .. })), "{result:?}");
-            assert_eq!(process.kill_and_explain_spin().is_some(), is_excused, "{name}");
-            assert!(process.exit_status().is_some());
-        }
-    });
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod counter_trap;
 mod death;
 mod disks;
 mod go_event_loop;
+mod host;
 mod leaks;
 #[cfg(test)]
 mod machines;
@@ -19,6 +20,7 @@ mod network;
 mod sanitizers;
 mod shortcuts;
 mod sockets;
+mod spinning;
 #[cfg(test)]
 mod support;
 mod time;

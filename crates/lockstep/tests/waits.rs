@@ -118,7 +118,12 @@ fn an_interrupt_ends_the_step_of_a_program_that_computes() {
                 thread::sleep(Duration::from_millis(50));
                 INTERRUPT.store(2, Ordering::Relaxed);
             });
-            let error = process.step(0, b"", &mut Output::default()).unwrap_err();
+            let error = loop {
+                let now_ns = process.deadline_ns().unwrap();
+                if let Err(error) = process.step(now_ns, b"", &mut Output::default()) {
+                    break error;
+                }
+            };
             assert!(matches!(error, StepError::Interrupted), "{error}");
             interrupter.join().unwrap();
         }

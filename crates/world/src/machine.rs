@@ -60,7 +60,7 @@ pub(crate) fn configure(
     if model == MachineModel::Shared || cfg!(target_os = "wasi") {
         return program.variable("PWD", directory);
     }
-    let mut machine = Machine::new(beside(".machine"));
+    let mut machine = Machine::new(beside(".machine")).temporary_files(beside(".tmp"));
     if let Some((parent, _)) = aliased(directory) {
         machine = machine.alias(parent, VISIBLE_PARENT);
     }

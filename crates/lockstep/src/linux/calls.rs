@@ -1,28 +1,32 @@
-//! The handlers of trapped system calls, one file per family. Each handler is a method of `Tree`
-//! that returns an `Action`: execute the call, return a result instead, or park the thread.
+//! The trapped system calls. `table` lists them all, and the other modules have their handlers.
 //!
-//! - `dispatch`: routes a call to its handler;
-//! - `clock`: reading clocks and sleeping; `clock_jumps`: changing the time of day;
-//! - `futex`, `files`, `signals`: waiting for a futex, a file descriptor or a signal;
-//! - `reads`: reading files, sockets and random bytes;
-//! - `sockets`: creating sockets, and their options;
-//! - `net`: sockets on a simulated network, and writes;
-//! - `attempts`: waiting for file locks and System V objects;
-//! - `ids`, `machine`: process ids, and queries about CPUs;
-//! - `private_machine`: translates paths, statistics and System V objects;
-//! - `syncs`: making files durable.
+//! A handler gets the program's state and a request, and decides: the kernel executes the call, the
+//! call returns a result instead, or the thread waits.
+//!
+//! - `clock`, `timers`: clocks, sleeps and timers;
+//! - `futex`, `polls`, `signals`, `processes`: waiting for a futex, a file, a signal or a child;
+//! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
+//! - `attempts`: locks and System V objects;
+//! - `sockets`: real sockets; `net`: those of a simulated network;
+//! - `paths`, `open`, `status`, `directories`: the files of a private machine; `syncs`: its disk;
+//! - `machine`: CPUs and memory, and the calls that would change the real machine.
 
 mod attempts;
+pub(super) mod buffers;
 mod clock;
-mod clock_jumps;
-mod dispatch;
-mod files;
-mod futex;
-mod ids;
+mod directories;
+pub(super) mod futex;
 mod machine;
 mod net;
-mod private_machine;
+mod open;
+mod paths;
+mod polls;
+mod processes;
 mod reads;
 mod signals;
 mod sockets;
-mod syncs;
+mod status;
+pub(super) mod syncs;
+pub(super) mod table;
+mod timers;
+mod writes;

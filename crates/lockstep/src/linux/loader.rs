@@ -1,7 +1,6 @@
 //! Starts a program under `ptrace`, and prepares each executable before its first instruction.
 //!
 //! - `launch`: fork, attach and exec; `filter`: the seccomp filter that it installs;
-//! - `boundary`: runs a thread into a system call, or out of it;
 //! - `addresses`: undoes address space randomization; `sanitizers`: programs that need other
 //!   addresses;
 //! - `stack`: replaces the random bytes that the kernel gave the program;
@@ -9,12 +8,47 @@
 //! - `shortcuts`: patches call sites, so that other frequent calls need no stop either;
 //! - `inbox`: copies a program's file descriptors where `pidfd_getfd` is forbidden.
 
-pub(super) mod addresses;
-pub(super) mod boundary;
+mod addresses;
 pub(super) mod clock_page;
-mod filter;
+pub(super) mod filter;
 pub(super) mod inbox;
 pub(super) mod launch;
 mod sanitizers;
 pub(super) mod shortcuts;
-pub(super) mod stack;
+mod stack;
+
+use nix::libc;
+
+use self::clock_page::ClockPage;
+use super::kernel::arch::Registers;
+use super::kernel::injection::run_to_call_boundary;
+use super::kernel::memory::Memory;
+use super::kernel::{Result, Tid, optional};
+
+/// The result of preparing a program.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Loaded {
+    Ready,
+    /// It runs, but at addresses that differ from run to run.
+    AtRandomAddresses,
+    Not64Bit,
+}
+
+/// Makes a program that is stopped at its exec deterministic: its addresses, the random bytes that
+/// the kernel gave it, and the clocks of its vDSO.
+pub(crate) fn prepare(tid: Tid, random: [u8; 16], page: Option<&ClockPage>) -> Result<Loaded> {
+    if !Registers::of(tid)?.is_64_bit() {
+        return Ok(Loaded::Not64Bit);
+    }
+    // The call that loaded the program has not returned yet.
+    run_to_call_boundary(tid)?;
+    let is_random = optional(addresses::fix(tid))?.is_none() && addresses::are_randomized(tid);
+    let stack = Registers::of(tid)?.stack();
+    if let Some([entry, vdso]) = stack::prepare(Memory(tid), stack, random)?
+        && !page.map_or(Ok(false), |page| page.map_into(tid, vdso, stack))?
+    {
+        // The program then reads its clocks by system calls.
+        Memory(tid).write_words(entry, [libc::AT_IGNORE])?;
+    }
+    Ok(if is_random { Loaded::AtRandomAddresses } else { Loaded::Ready })
+}

@@ -1,16 +1,18 @@
-//! Deterministic models of what a program would otherwise get from the machine. They know nothing
-//! about `ptrace` or threads.
+//! Deterministic models of what a program would otherwise get from the kernel and the machine. Each
+//! has its own state, and knows nothing about `ptrace` or the scheduler.
 //!
-//! - `rng`: seeded random numbers;
-//! - `cpu_files`: the files that describe the CPUs; `memory_files`: holds such replacements;
-//! - `disk`: which data survives a power loss; `syncs`: how long syncs take;
-//! - `machine`: the paths, statistics and System V objects of a private machine;
+//! - `clock`: the clocks; `timers`: the timers that follow them; `futexes`: the queues of futexes;
+//! - `storage`: how long syncs take; `disk`: which data survives a power loss;
+//! - `machine`: the paths, files, statistics and System V objects of a private machine;
+//! - `rng`: seeded random numbers; `cpu_files`: the files that describe the CPUs;
 //! - `spin`: detects a thread that spins on the clock.
 
+pub(super) mod clock;
 pub(super) mod cpu_files;
-pub(super) mod disk;
+mod disk;
+pub(super) mod futexes;
 pub(super) mod machine;
-pub(super) mod memory_files;
 pub(super) mod rng;
 pub(super) mod spin;
-pub(super) mod syncs;
+pub(super) mod storage;
+pub(super) mod timers;

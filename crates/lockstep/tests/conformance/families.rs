@@ -11,6 +11,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::case::{Case, Setup, Trial};
+use super::differences::is_known_to_differ;
 use super::environment::Environment;
 
 macro_rules! families {
@@ -52,8 +53,11 @@ fn check_family(program: &'static Path, environment: Environment) {
         let case =
             Case { program, arguments: vec![name.to_owned()], prints_output: only.is_some() };
         let suits = |trial: &Trial| trial.setup.has_machine || needs != "machine";
-        if let Err(failure) = case.check(trials(environment).filter(suits).collect()) {
-            failures.push(format!("case {name} fails {failure}"));
+        let result = case.check(trials(environment).filter(suits).collect());
+        match (result, is_known_to_differ(name, environment)) {
+            (Err(failure), false) => failures.push(format!("case {name} fails {failure}")),
+            (Ok(()), true) => failures.push(format!("case {name} is no longer a difference")),
+            _ => {}
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));

@@ -634,8 +634,9 @@ static void two_writers(void) {
 
 // Unsupported calls and endless loops
 
+// Its state never repeats, so only the budget ends it.
 static void spin(void) {
-  for (;;) {
+  for (volatile long i = 0;; i++) {
   }
 }
 

@@ -150,21 +150,6 @@ static void deadlines(void) {
   pause();
 }
 
-static volatile int flag;
-
-static void *sets_flag(void *value) {
-  flag = value != NULL;
-  pause();
-}
-
-// Spins until another thread sets a flag, which it may never do.
-static void spins(void *value) {
-  pthread_t thread;
-  pthread_create(&thread, NULL, sets_flag, value);
-  while (!flag) {}
-  pause();
-}
-
 int main(int count, char **arguments) {
   setvbuf(stdout, NULL, _IOLBF, 0);
   const char *name = arguments[1];
@@ -173,7 +158,5 @@ int main(int count, char **arguments) {
   if (!strcmp(name, "statistics")) statistics(atoi(arguments[2]));
   if (!strcmp(name, "objects")) objects();
   if (!strcmp(name, "deadlines")) deadlines();
-  if (!strcmp(name, "spins-on-a-thread")) spins("set");
-  if (!strcmp(name, "spins-forever")) spins(NULL);
   if (!strcmp(name, "opens-a-pipe")) open((mkfifo("pipe", 0600), "pipe"), O_RDONLY);
 }

@@ -1,138 +1,219 @@
-//! Calls that wait for a file lock, a System V semaphore or a message, and that have a non-blocking
-//! form.
+//! File locks and System V objects.
 //!
-//! Each is made in that form. If it would have blocked, the thread stays stopped, and the call is
-//! retried after another thread has had a turn.
+//! A call that may wait for one is made in its non-blocking form. If it would have blocked, the
+//! thread waits, and tries again after another thread has had a turn.
 
+use std::mem::offset_of;
+
+use nix::errno::Errno;
 use nix::libc;
 
-use crate::error::StepError;
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{read_timespec, write_below_stack};
-use crate::linux::kernel::{Id, sys};
-use crate::linux::supervisor::thread::{
-    Action, After, CallResult, Park, Resume, Saved, State, Wait,
-};
-use crate::linux::supervisor::tree::Tree;
+use crate::linux::kernel::Result;
+use crate::linux::kernel::call::failure;
+use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject};
+use crate::linux::loader::filter::Condition;
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::spinning::count_query;
+use crate::linux::state::tree::Tree;
+use crate::linux::state::wait::{Event, Wait};
 
 /// `struct sembuf`: the number of a semaphore, the operation, and flags, of two bytes each.
 const OPERATION_BYTES: usize = 6;
-/// Calls with more operations are left to the kernel.
-const MAX_OPERATIONS: u64 = 16;
+/// The kernel's default limit on the operations of one call.
+const MAX_OPERATIONS: u64 = 500;
+const F_SETOWN_EX: i32 = 15;
+const F_GETOWN_EX: i32 = 16;
+const F_OWNER_PGRP: i32 = 2;
+/// The trapped commands of `fcntl`.
+pub(super) const COMMANDS: [Condition; 8] = [
+    Condition::equal(1, libc::F_SETLKW),
+    Condition::equal(1, libc::F_OFD_SETLKW),
+    Condition::equal(1, libc::F_GETLK),
+    Condition::equal(1, libc::F_OFD_GETLK),
+    Condition::equal(1, libc::F_SETOWN),
+    Condition::equal(1, libc::F_GETOWN),
+    Condition::equal(1, F_SETOWN_EX),
+    Condition::equal(1, F_GETOWN_EX),
+];
 
-impl Tree {
-    pub(crate) fn lock_file(&mut self, id: Id, registers: &mut Registers) -> CallResult {
-        self.try_with_flag(id, registers, 1, libc::LOCK_NB)
+/// The values of `Finish::number` after an attempt: whether a signal handler restarts the call.
+const NEVER_RESTARTED: u64 = 0;
+const RESTARTED: u64 = 1;
+
+pub(super) fn flock(tree: &mut Tree, request: &mut Request) -> Outcome {
+    try_with_flag(tree, request, 1, libc::LOCK_NB, RESTARTED)
+}
+
+pub(super) fn use_messages(tree: &mut Tree, request: &mut Request, flags: usize) -> Outcome {
+    translate_object(tree, request, ObjectKind::Queue)?;
+    try_with_flag(tree, request, flags, libc::IPC_NOWAIT, NEVER_RESTARTED)
+}
+
+fn try_with_flag(
+    tree: &mut Tree,
+    request: &mut Request,
+    index: usize,
+    flag: i32,
+    restart: u64,
+) -> Outcome {
+    if request.has_flag(index, flag) {
+        return Ok(count_query(tree, request, &[]).unwrap_or(Action::Execute));
     }
+    let flags = request.argument(index);
+    request.replace_argument(index, flags | flag as u64);
+    Ok(Action::finish_with(restart))
+}
 
-    /// A lock on part of a file; only the blocking calls are trapped. Deadlocks are not detected:
-    /// their threads wait forever.
-    pub(crate) fn lock_range(&mut self, id: Id, registers: &mut Registers) -> CallResult {
-        let command = match registers.argument(1) as i32 {
-            libc::F_OFD_SETLKW => libc::F_OFD_SETLK,
-            _ => libc::F_SETLK,
-        };
-        self.try_with(id, registers, 1, command as u64, None)
+pub(super) fn semop(tree: &mut Tree, request: &mut Request, timeout: u64) -> Outcome {
+    translate_object(tree, request, ObjectKind::Semaphores)?;
+    if let (Some(ns), None) = (request.memory.optional_timespec(timeout)?, request.deadline) {
+        request.deadline = Some(tree.until(request.id, tree.clock.after(ns)));
     }
-
-    pub(crate) fn use_messages(
-        &mut self,
-        id: Id,
-        registers: &mut Registers,
-        flags: usize,
-    ) -> CallResult {
-        self.try_with_flag(id, registers, flags, libc::IPC_NOWAIT)
+    let count = request.argument(2);
+    if !(1..=MAX_OPERATIONS).contains(&count) {
+        return Ok(Action::Execute);
     }
-
-    /// The operations may be in read-only memory, so a modified copy goes below the program's
-    /// stack.
-    pub(crate) fn use_semaphores(
-        &mut self,
-        id: Id,
-        registers: &mut Registers,
-        has_timeout: bool,
-    ) -> CallResult {
-        let tid = self.thread(id).tid;
-        let deadline_ns = match registers.argument(3) {
-            timeout if has_timeout && timeout != 0 => {
-                let deadline_ns = self.now_ns.saturating_add(read_timespec(tid, timeout)?);
-                Some(self.until(id, deadline_ns))
-            }
-            _ => None,
-        };
-        let count = registers.argument(2);
-        if !(1..=MAX_OPERATIONS).contains(&count) {
+    let mut operations =
+        request.memory.vec(request.argument(1), count as usize * OPERATION_BYTES)?;
+    for operation in operations.chunks_exact_mut(OPERATION_BYTES) {
+        let flags = i16::from_ne_bytes([operation[4], operation[5]]);
+        if flags & libc::IPC_NOWAIT as i16 != 0 {
+            // The result would not say which of the operations was refused.
             return Ok(Action::Execute);
         }
-        let mut operations = vec![0; count as usize * OPERATION_BYTES];
-        sys::read_memory(tid, registers.argument(1), &mut operations)?;
-        for operation in operations.chunks_exact_mut(OPERATION_BYTES) {
-            let flags = i16::from_ne_bytes([operation[4], operation[5]]);
-            if flags & libc::IPC_NOWAIT as i16 != 0 {
-                // We couldn't tell which of the operations was refused.
-                return Ok(Action::Execute);
-            }
-            operation[4..].copy_from_slice(&(flags | libc::IPC_NOWAIT as i16).to_ne_bytes());
+        operation[4..].copy_from_slice(&(flags | libc::IPC_NOWAIT as i16).to_ne_bytes());
+    }
+    request.replace_data(1, &operations)?;
+    Ok(Action::finish_with(NEVER_RESTARTED))
+}
+
+pub(super) fn tried(tree: &mut Tree, request: &mut Request, restart: &Finish) -> Outcome {
+    let has_waited = std::mem::replace(&mut request.has_been_refused, true);
+    if has_waited && restart.number == NEVER_RESTARTED && request.result() == failure(Errno::EINVAL)
+    {
+        // The same call was valid before, so its object has been removed.
+        return Err(Errno::EIDRM.into());
+    }
+    if ![Errno::EAGAIN, Errno::ENOMSG].map(failure).contains(&request.result()) {
+        // A lock or a message may be what another thread waits for.
+        tree.scheduler.epoch += 1;
+        return request.as_executed();
+    }
+    let wait = Wait::for_event(Event::Change).until(request.deadline, failure(Errno::EAGAIN));
+    Ok(if restart.number == RESTARTED { wait.restartable() } else { wait }.into())
+}
+
+/// Deadlocks of locks are not detected: their threads wait forever.
+pub(super) fn fcntl(tree: &mut Tree, request: &mut Request) -> Outcome {
+    match request.int(1) {
+        libc::F_SETLKW => request.replace_argument(1, libc::F_SETLK as u64),
+        libc::F_OFD_SETLKW => request.replace_argument(1, libc::F_OFD_SETLK as u64),
+        libc::F_SETOWN => {
+            let owner = tree.tasks.tid_of(request.int(2));
+            request.replace_argument(2, owner as u64);
         }
-        let Ok(address) = write_below_stack(tid, registers, &operations) else {
-            return Ok(Action::Execute);
-        };
-        self.try_with(id, registers, 1, address, deadline_ns)
-    }
-
-    fn try_with_flag(
-        &mut self,
-        id: Id,
-        registers: &mut Registers,
-        argument: usize,
-        flag: i32,
-    ) -> CallResult {
-        let flags = registers.argument(argument);
-        if flags & flag as u64 != 0 {
-            return Ok(Action::Execute);
+        F_SETOWN_EX => {
+            let [kind, id] = [0, 4].map(|offset| request.memory.i32(request.argument(2) + offset));
+            let (kind, id) = (kind?, id?);
+            let tid =
+                if kind == F_OWNER_PGRP { tree.tasks.group_of(id) } else { tree.tasks.tid_of(id) };
+            request.replace_data(2, [kind, tid].map(i32::to_ne_bytes).as_flattened())?;
         }
-        self.try_with(id, registers, argument, flags | flag as u64, None)
+        _ => {}
     }
+    Ok(Action::finish_with(RESTARTED))
+}
 
-    /// Makes the call with one argument replaced, so that it does not block.
-    fn try_with(
-        &mut self,
-        id: Id,
-        registers: &mut Registers,
-        argument: usize,
-        value: u64,
-        deadline_ns: Option<u64>,
-    ) -> CallResult {
-        let original = Saved::of(registers);
-        registers.set_argument(argument, value);
-        registers.store(self.thread(id).tid)?;
-        Ok(Action::ExecuteThen(After::Tried { original, deadline_ns }))
+pub(super) fn controlled(tree: &mut Tree, request: &mut Request, restart: &Finish) -> Outcome {
+    let (memory, address, result) = (request.memory, request.argument(2), request.result());
+    match request.int(1) {
+        libc::F_SETLKW | libc::F_OFD_SETLKW => return tried(tree, request, restart),
+        libc::F_GETOWN => {
+            return Ok(Action::Return(result.signum() * tree.tasks.id_of(result.abs())));
+        }
+        _ if result < 0 => {}
+        libc::F_SETOWN | F_SETOWN_EX => tree.signals.come_from_files = true,
+        F_GETOWN_EX => tree.tasks.translate_id_at(memory, address + 4)?,
+        _ if i16::from_ne_bytes(memory.bytes(address)?) == libc::F_UNLCK as i16 => {}
+        _ => tree.tasks.translate_id_at(memory, address + offset_of!(libc::flock, l_pid) as u64)?,
     }
+    request.as_executed()
+}
 
-    /// Retries the refused calls for which something may have changed, until one succeeds.
-    pub(crate) fn try_refused(&mut self) -> Result<bool, StepError> {
-        let turn = self.turn;
-        let refused = self.threads.iter().filter_map(|(&id, thread)| match &thread.state {
-            State::Parked(Park { wait: Wait::Refusal, checked_at_turn, .. })
-                if *checked_at_turn < turn =>
-            {
-                Some(id)
+/// Returns the id of an existing object, or lets the kernel create one without a key.
+pub(super) fn get(
+    tree: &mut Tree,
+    request: &mut Request,
+    kind: ObjectKind,
+    flags: usize,
+) -> Outcome {
+    let objects = &tree.private_machine().objects;
+    if let Some(id) = objects.find(kind, request.int(0), size(request, kind), request.int(flags))? {
+        return Ok(Action::Return(id));
+    }
+    request.replace_argument(0, libc::IPC_PRIVATE as u64);
+    Ok(Action::finish())
+}
+
+pub(super) fn created(tree: &mut Tree, request: &Request, kind: ObjectKind) -> Outcome {
+    let Ok(kernel_id @ 0..) = i32::try_from(request.result()) else { return request.as_executed() };
+    let objects = &mut tree.private_machine().objects;
+    Ok(Action::Return(objects.add(kind, request.int(0), size(request, kind), kernel_id)))
+}
+
+pub(super) fn control(tree: &mut Tree, request: &mut Request, kind: ObjectKind) -> Outcome {
+    translate_object(tree, request, kind).map(|()| Action::finish())
+}
+
+/// `shmctl`, `semctl` or `msgctl` has returned.
+pub(super) fn commanded(
+    tree: &mut Tree,
+    request: &Request,
+    kind: ObjectKind,
+    command: usize,
+) -> Outcome {
+    let (memory, status) = (request.memory, request.argument(2));
+    let object = tree.machine.as_mut().and_then(|it| it.objects.get_mut(kind, request.int(0)));
+    match (request.int(command), object) {
+        _ if request.result() < 0 => {}
+        (libc::GETPID, _) if kind == ObjectKind::Semaphores => {
+            return Ok(Action::Return(tree.tasks.id_of(request.result())));
+        }
+        (libc::IPC_RMID, Some(object)) => object.owned = None,
+        (libc::IPC_STAT, object) => {
+            // PostgreSQL refuses to start if another process has attached its old segment.
+            if object.and_then(|it| it.owned.as_ref()).is_some_and(OwnedObject::is_attached) {
+                let count = status + offset_of!(libc::shmid_ds, shm_nattch) as u64;
+                memory.write_words(count, [memory.u64(count)?.saturating_sub(1)])?;
             }
-            _ => None,
-        });
-        let mut refused = refused.collect::<Vec<_>>();
-        while !refused.is_empty() {
-            let id = refused.remove(self.schedule.below(refused.len()));
-            let Some(State::Parked(park)) = self.threads.get(&id).map(|thread| &thread.state)
-            else {
-                continue;
+            let ids: &[usize] = match kind {
+                ObjectKind::Memory => {
+                    &[offset_of!(libc::shmid_ds, shm_cpid), offset_of!(libc::shmid_ds, shm_lpid)]
+                }
+                ObjectKind::Queue => {
+                    &[offset_of!(libc::msqid_ds, msg_lspid), offset_of!(libc::msqid_ds, msg_lrpid)]
+                }
+                ObjectKind::Semaphores => &[],
             };
-            self.keep_deadline(id, park.deadline_ns);
-            self.run(id, Resume::Repeat)?;
-            if self.turn != turn {
-                break;
-            }
+            ids.iter()
+                .try_for_each(|&it| tree.tasks.translate_id_at(memory, status + it as u64))?;
         }
-        Ok(self.turn != turn || !self.ready.is_empty())
+        _ => {}
     }
+    request.as_executed()
+}
+
+fn translate_object(tree: &mut Tree, request: &mut Request, kind: ObjectKind) -> Result<()> {
+    if let Some(machine) = &mut tree.machine {
+        let kernel_id =
+            machine.objects.get_mut(kind, request.int(0)).ok_or(Errno::EINVAL)?.kernel_id;
+        request.replace_argument(0, kernel_id as u64);
+    }
+    Ok(())
+}
+
+/// The size argument of `shmget`, or that of `semget`, which is an `int`.
+fn size(request: &Request, kind: ObjectKind) -> u64 {
+    let size = request.argument(1);
+    if kind == ObjectKind::Memory { size } else { u64::from(size as u32) }
 }

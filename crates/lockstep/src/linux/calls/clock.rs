@@ -1,219 +1,140 @@
-//! Calls that read a clock or sleep. Time does not advance while a program computes.
+//! Calls that read or set a clock, or sleep.
 
+use std::mem::offset_of;
+
+use nix::errno::Errno;
 use nix::libc;
 
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{read_timespec, write_timespec, write_timeval, write_words};
-use crate::linux::kernel::{CallError, Id, sys};
-use crate::linux::models::spin::{
-    Pause, SPIN_LIMITS, SPIN_LIMITS_AT_START, SpinDetector, SpinLimits,
-};
-use crate::linux::supervisor::thread::{Action, CallResult, Tick, Wait};
-use crate::linux::supervisor::tree::Tree;
-use crate::outcome::Notice;
+use super::machine::refuse;
+use crate::linux::kernel::Result;
+use crate::linux::kernel::call::Call;
+use crate::linux::state::request::{Action, Outcome, Request};
+use crate::linux::state::spinning::count_clock_read;
+use crate::linux::state::tree::Tree;
+use crate::linux::state::wait::{Ending, Event, Wait};
+use crate::linux::state::{go_event_loop, go_monitor};
 
-/// The value of the monotonic clocks at virtual time 0. Some runtimes treat 0 as "not set".
-const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;
 /// The length of a tick of `times`, matching `sysconf(_SC_CLK_TCK)` on every Linux.
 const NS_PER_TICK: u64 = 10_000_000;
 
-/// The length of a wait whose deadline has passed, if the thread has already made such a wait at
-/// this instant.
-pub(crate) const SHORTEST_WAIT_NS: u64 = 1000;
-impl Tree {
-    pub(crate) fn monotonic_ns(&self) -> u64 {
-        MONOTONIC_AT_START_NS + self.now_ns
+/// Answers a clock read, unless the thread must pause first.
+fn read(tree: &mut Tree, request: &Request, answer: impl FnOnce(&Tree) -> Result<u64>) -> Outcome {
+    match count_clock_read(tree, request) {
+        Some(pause) => Ok(pause),
+        None => Ok(Action::Return(answer(tree)? as i64)),
     }
+}
 
-    pub(crate) fn unix_time_ns(&self) -> u64 {
-        let true_ns = self.program.unix_time_ns.saturating_add(self.now_ns);
-        true_ns.saturating_add_signed(self.clock_offset_ns)
-    }
+pub(super) fn clock_gettime(tree: &mut Tree, request: &mut Request) -> Outcome {
+    read(tree, request, |tree| {
+        let ns = tree.clock.read(request.int(0))?;
+        request.memory.write_timespec(request.argument(1), ns).map(|()| 0)
+    })
+}
 
-    /// A clock's value. CPU-time clocks return the virtual time since the program started.
-    fn clock_ns(&self, clock: u64) -> Result<u64, CallError> {
-        match clock as i32 {
-            libc::CLOCK_REALTIME
-            | libc::CLOCK_REALTIME_COARSE
-            | libc::CLOCK_TAI
-            | libc::CLOCK_REALTIME_ALARM => Ok(self.unix_time_ns()),
-            libc::CLOCK_MONOTONIC
-            | libc::CLOCK_MONOTONIC_RAW
-            | libc::CLOCK_MONOTONIC_COARSE
-            | libc::CLOCK_BOOTTIME
-            | libc::CLOCK_BOOTTIME_ALARM => Ok(self.monotonic_ns()),
-            libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => Ok(self.now_ns),
-            // The CPU time of a specific thread or process, or a clock device.
-            clock if clock < 0 => Ok(self.now_ns),
-            _ => Err(CallError::Errno(libc::EINVAL)),
-        }
-    }
-
-    /// The virtual time at which a clock reaches `ns`.
-    pub(crate) fn time_of_clock(&self, clock: u64, ns: u64) -> Result<u64, CallError> {
-        let value_ns = self.clock_ns(clock)?;
-        Ok(if ns >= value_ns {
-            self.now_ns.saturating_add(ns - value_ns)
-        } else {
-            self.now_ns.saturating_sub(value_ns - ns)
-        })
-    }
-
-    /// Writes the current time to the clock page.
-    pub(crate) fn update_clock_page(&self) {
-        if let Some(page) = &self.clock_page {
-            page.set(|clock| self.clock_ns(clock).ok());
-        }
-    }
-
-    /// Allows the running thread as many reads of the clock page as are certain not to trigger a
-    /// pause.
-    pub(crate) fn grant_clock_reads(&mut self, id: Id) {
-        self.count_clock_reads();
-        let limits = self.limits();
-        if let Some(page) = &mut self.clock_page {
-            page.grant(id, &self.threads[&id].clock_spin, limits);
-        }
-    }
-
-    fn limits(&self) -> SpinLimits {
-        if self.has_read_input { SPIN_LIMITS } else { SPIN_LIMITS_AT_START }
-    }
-
-    /// Adds the reads of the clock page to those that the supervisor has trapped.
-    fn count_clock_reads(&mut self) {
-        let limits = self.limits();
-        if let Some(page) = &mut self.clock_page
-            && let Some(thread) = self.threads.get_mut(&page.reader)
-        {
-            page.count(&mut thread.clock_spin, limits);
-        }
-    }
-
-    /// Resets a thread's count of clock reads, when it waits or executes a new program.
-    pub(crate) fn reset_spin_detectors(&mut self, id: Id) {
-        self.count_clock_reads();
-        let thread = self.thread_mut(id);
-        (thread.clock_spin, thread.counter_spin) =
-            (SpinDetector::default(), SpinDetector::default());
-        self.grant_clock_reads(id);
-    }
-
-    /// Counts a clock read or a yield. A thread that keeps doing these without ever waiting is
-    /// paused briefly, since time would not pass otherwise.
-    pub(crate) fn pause_if_spinning(&mut self, id: Id, registers: &Registers) -> Option<Action> {
-        self.count_clock_reads();
-        let limits = self.limits();
-        let pause = self.thread_mut(id).clock_spin.observe(registers.call_site(), limits);
-        self.grant_clock_reads(id);
-        Some(Action::park(Wait::Pause, Some(self.begin_pause(pause?))))
-    }
-
-    /// Records a pause of a spinning thread, and returns its end.
-    pub(crate) fn begin_pause(&mut self, pause: Pause) -> u64 {
-        self.counters.pauses += 1;
-        if pause.is_notable {
-            self.notice(Notice::LookedAtClockWithoutWaiting);
-        }
-        self.now_ns + pause.length_ns
-    }
-
-    pub(crate) fn clock_gettime(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.pause_if_spinning(id, registers) {
-            return Ok(pause);
-        }
-        let ns = self.clock_ns(registers.argument(0))?;
-        write_timespec(self.thread(id).tid, registers.argument(1), ns)?;
-        Ok(Action::Return(0))
-    }
-
-    pub(crate) fn gettimeofday(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.pause_if_spinning(id, registers) {
-            return Ok(pause);
-        }
-        let tid = self.thread(id).tid;
-        let [time, zone] = [registers.argument(0), registers.argument(1)];
+pub(super) fn gettimeofday(tree: &mut Tree, request: &mut Request) -> Outcome {
+    read(tree, request, |tree| {
+        let [time, zone] = [request.argument(0), request.argument(1)];
         if time != 0 {
-            write_timeval(tid, time, self.unix_time_ns())?;
+            request.memory.write_timeval(time, tree.clock.unix_time_ns())?;
         }
         if zone != 0 {
-            sys::write_memory(tid, zone, &[0; 8])?;
+            request.memory.write_words(zone, [0])?;
         }
-        Ok(Action::Return(0))
-    }
+        Ok(0)
+    })
+}
 
-    pub(crate) fn time(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.pause_if_spinning(id, registers) {
-            return Ok(pause);
+pub(super) fn time(tree: &mut Tree, request: &mut Request) -> Outcome {
+    read(tree, request, |tree| {
+        let seconds = tree.clock.unix_time_ns() / 1_000_000_000;
+        if request.argument(0) != 0 {
+            request.memory.write_words(request.argument(0), [seconds])?;
         }
-        let seconds = self.unix_time_ns() / 1_000_000_000;
-        if registers.argument(0) != 0 {
-            write_words(self.thread(id).tid, registers.argument(0), [seconds])?;
-        }
-        Ok(Action::Return(seconds as i64))
-    }
+        Ok(seconds)
+    })
+}
 
-    pub(crate) fn times(&mut self, id: Id, registers: &Registers) -> CallResult {
-        if let Some(pause) = self.pause_if_spinning(id, registers) {
-            return Ok(pause);
+pub(super) fn times(tree: &mut Tree, request: &mut Request) -> Outcome {
+    read(tree, request, |tree| {
+        if request.argument(0) != 0 {
+            let own_ticks = tree.clock.now_ns / NS_PER_TICK;
+            request.memory.write_words(request.argument(0), [own_ticks, 0, 0, 0])?;
         }
-        if registers.argument(0) != 0 {
-            let own_ticks = self.now_ns / NS_PER_TICK;
-            write_words(self.thread(id).tid, registers.argument(0), [own_ticks, 0, 0, 0])?;
+        Ok(tree.clock.monotonic_ns() / NS_PER_TICK)
+    })
+}
+
+pub(super) fn clock_settime(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if request.int(0) != libc::CLOCK_REALTIME {
+        return Err(Errno::EINVAL.into());
+    }
+    set_time_of_day(tree, request.memory.timespec(request.argument(1))?)
+}
+
+pub(super) fn settimeofday(tree: &mut Tree, request: &mut Request) -> Outcome {
+    match request.argument(0) {
+        0 => Ok(Action::Return(0)),
+        address => set_time_of_day(tree, request.memory.timeval(address)?),
+    }
+}
+
+/// Sets the program's own clock. Any user may, so that the run does not depend on the user.
+fn set_time_of_day(tree: &mut Tree, ns: u64) -> Outcome {
+    let ns = i64::try_from(ns).map_err(|_| Errno::EINVAL)?;
+    tree.jump(|clock| {
+        let forward_ns = ns.wrapping_sub(clock.unix_time_ns() as i64);
+        clock.own_offset_ns = clock.own_offset_ns.saturating_add(forward_ns);
+    });
+    Ok(Action::Return(0))
+}
+
+/// Reports a clock that is synchronized, and refuses to adjust it.
+pub(super) fn adjtimex(tree: &mut Tree, request: &Request, argument: usize) -> Outcome {
+    let (memory, address) = (request.memory, request.argument(argument));
+    if !matches!(memory.u32(address)?, 0 | libc::ADJ_OFFSET_SS_READ) {
+        return Err(refuse(tree, request.name()));
+    }
+    memory.write(address, &[0; size_of::<libc::timex>()])?;
+    let field = |offset: usize| address + offset as u64;
+    memory.write_timeval(field(offset_of!(libc::timex, time)), tree.clock.unix_time_ns())?;
+    memory.write_words(field(offset_of!(libc::timex, tick)), [NS_PER_TICK / 1000])?;
+    Ok(Action::Return(libc::TIME_OK.into()))
+}
+
+pub(super) fn nanosleep(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let length_ns = request.memory.timespec(request.argument(0))?;
+    let in_event_loop = go_event_loop::monitor_sleep_ns(tree, request, length_ns);
+    let tick = go_monitor::tick(tree, request, length_ns).filter(|_| in_event_loop.is_none());
+    tree.tasks.thread_mut(request.id).tick = tick;
+    let of_tick = tick.map(|tick| tick.end_ns() - tick.began_ns);
+    let deadline = tree.clock.after(in_event_loop.or(of_tick).unwrap_or(length_ns));
+    let wait = Wait::for_event(Event::Sleep).until(Some(tree.until(request.id, deadline)), 0);
+    Ok(wait.writing_back(|call, ending| write_remaining(call, 1, ending)).into())
+}
+
+pub(super) fn clock_nanosleep(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let (clock, flags) = (request.int(0), request.int(1));
+    tree.clock.check_for_timer(clock)?;
+    let deadline =
+        tree.clock.deadline(clock, flags, request.memory.timespec(request.argument(2))?)?;
+    tree.tasks.thread_mut(request.id).tick = None;
+    let wait = Wait::for_event(Event::Sleep).until(Some(tree.until(request.id, deadline)), 0);
+    if flags & libc::TIMER_ABSTIME != 0 {
+        return Ok(wait.into());
+    }
+    Ok(wait.writing_back(|call, ending| write_remaining(call, 3, ending)).into())
+}
+
+fn write_remaining(call: &Call, argument: usize, ending: Ending) -> Result<()> {
+    match (call.argument(argument), ending) {
+        (0, _) | (_, Ending::Timeout) => Ok(()),
+        (address, Ending::Interruption { remaining_ns }) => {
+            call.memory.write_timespec(address, remaining_ns)
         }
-        Ok(Action::Return((self.monotonic_ns() / NS_PER_TICK) as i64))
     }
+}
 
-    /// Overwrites the kernel's statistics of CPU time, page faults and context switches, which
-    /// differ from run to run. The memory statistics are kept.
-    pub(crate) fn hide_usage(&self, id: Id, address: u64) {
-        let tid = self.thread(id).tid;
-        let [seconds, microseconds] =
-            [self.now_ns / 1_000_000_000, self.now_ns % 1_000_000_000 / 1000];
-        // If the address is bad, the call has failed, and there is nothing to hide.
-        let _fault = write_words(tid, address, [seconds, microseconds, 0, 0]);
-        let _fault = write_words(tid, address.wrapping_add(4 * 8 + 4 * 8), [0; 10]);
-    }
-
-    pub(crate) fn nanosleep(&mut self, id: Id, registers: &Registers) -> CallResult {
-        let length_ns = read_timespec(self.thread(id).tid, registers.argument(0))?;
-        if let Some(length_ns) = self.monitor_sleep_ns(id, registers, length_ns) {
-            return Ok(self.sleep(id, self.now_ns + length_ns, None));
-        }
-        let tick = self.tick(id, registers, length_ns);
-        let deadline_ns = tick.map_or(self.now_ns.saturating_add(length_ns), |tick| tick.end_ns());
-        Ok(self.sleep(id, deadline_ns, tick))
-    }
-
-    pub(crate) fn clock_nanosleep(&mut self, id: Id, registers: &Registers) -> CallResult {
-        let [clock, flags, time] =
-            [registers.argument(0), registers.argument(1), registers.argument(2)];
-        let ns = read_timespec(self.thread(id).tid, time)?;
-        let deadline_ns = if flags & libc::TIMER_ABSTIME as u64 != 0 {
-            self.time_of_clock(clock, ns)?
-        } else {
-            self.clock_ns(clock)?;
-            self.now_ns.saturating_add(ns)
-        };
-        Ok(self.sleep(id, deadline_ns, None))
-    }
-
-    fn sleep(&mut self, id: Id, deadline_ns: u64, tick: Option<Tick>) -> Action {
-        self.thread_mut(id).tick = tick;
-        Action::park(Wait::Sleep, Some(self.until(id, deadline_ns)))
-    }
-
-    /// When to resume a thread that waits until `deadline_ns`. A zero-length wait only lets the
-    /// other threads run first. A second one at the same instant lasts 1 µs, because many programs
-    /// loop until the clock is past their deadline, which in real time happens at once.
-    pub(crate) fn until(&mut self, id: Id, deadline_ns: u64) -> u64 {
-        let now_ns = self.now_ns;
-        if deadline_ns > now_ns {
-            return deadline_ns;
-        }
-        match self.thread_mut(id).expired_at_ns.replace(now_ns) {
-            Some(last_ns) if last_ns == now_ns => now_ns + SHORTEST_WAIT_NS,
-            _ => now_ns,
-        }
-    }
+pub(super) fn sched_yield(tree: &mut Tree, request: &mut Request) -> Outcome {
+    Ok(count_clock_read(tree, request).unwrap_or(Action::Yield))
 }

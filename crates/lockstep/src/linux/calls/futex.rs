@@ -1,202 +1,185 @@
-//! Futexes: the supervisor keeps the queues, so no thread ever waits for another one in the kernel.
-//!
-//! Since one thread runs at a time, the word cannot change between reading it and parking.
+//! Futexes. Since one thread runs at a time, a word can't change between reading it and waiting.
 
-use std::fs;
+use nix::errno::Errno;
+use nix::libc::{self, FUTEX_OWNER_DIED, FUTEX_TID_MASK, FUTEX_WAITERS};
 
-use nix::libc;
+use crate::linux::kernel::call::failure;
+use crate::linux::kernel::memory::Memory;
+use crate::linux::kernel::{Id, Result, sys};
+use crate::linux::models::futexes::{ANY, Word};
+use crate::linux::state::request::{Action, Outcome, Request};
+use crate::linux::state::thread::Resume;
+use crate::linux::state::tree::Tree;
+use crate::linux::state::wait::{Event, Wait};
 
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{read_timespec, read_u32, write_i32};
-use crate::linux::kernel::{CallError, Id};
-use crate::linux::supervisor::thread::{Action, CallResult, FutexKey, Resume, State, Wait};
-use crate::linux::supervisor::tree::Tree;
+/// The kernel's limit on the length of a thread's list of robust mutexes.
+const MAX_ROBUST_MUTEXES: usize = 2048;
 
-const ANY: u32 = libc::FUTEX_BITSET_MATCH_ANY as u32;
-
-impl Tree {
-    pub(crate) fn futex(&mut self, id: Id, registers: &Registers) -> CallResult {
-        let operation = registers.argument(1) as i32;
-        let value = registers.argument(2) as u32;
-        let is_private = operation & libc::FUTEX_PRIVATE_FLAG != 0;
-        let key = |tree: &Tree, address| tree.futex_key(id, address, is_private);
-        let first = registers.argument(0);
-        match operation & libc::FUTEX_CMD_MASK {
-            libc::FUTEX_WAIT => self.futex_wait(id, registers, ANY),
-            libc::FUTEX_WAIT_BITSET => self.futex_wait(id, registers, registers.argument(5) as u32),
-            libc::FUTEX_WAKE => {
-                let key = key(self, first)?;
-                Ok(Action::Return(self.wake(key, value as i32, ANY)))
+pub(super) fn futex(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let command = request.int(1) & libc::FUTEX_CMD_MASK;
+    let has_clock = matches!(command, libc::FUTEX_WAIT_BITSET | libc::FUTEX_LOCK_PI2);
+    if request.has_flag(1, libc::FUTEX_CLOCK_REALTIME) && !has_clock {
+        return Err(Errno::ENOSYS.into());
+    }
+    let word = word_in(tree, request, 0)?;
+    let mask = || Some(request.argument(5) as u32).filter(|&it| it != 0).ok_or(Errno::EINVAL);
+    let count = match command {
+        libc::FUTEX_WAIT => return wait(tree, request, word, ANY),
+        libc::FUTEX_WAIT_BITSET => return wait(tree, request, word, mask()?),
+        libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2 | libc::FUTEX_TRYLOCK_PI => {
+            return lock(tree, request, word);
+        }
+        libc::FUTEX_WAKE => tree.wake(&word, ANY, limit(request, 2)),
+        libc::FUTEX_WAKE_BITSET => tree.wake(&word, mask()?, limit(request, 2)),
+        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => requeue(tree, request, &word, command)?,
+        libc::FUTEX_WAKE_OP => wake_with_operation(tree, request, &word)?,
+        libc::FUTEX_UNLOCK_PI => {
+            if request.memory.u32(request.argument(0))? & FUTEX_TID_MASK != request.id as u32 {
+                return Err(Errno::EPERM.into());
             }
-            libc::FUTEX_WAKE_BITSET => {
-                let key = key(self, first)?;
-                Ok(Action::Return(self.wake(key, value as i32, registers.argument(5) as u32)))
-            }
-            requeue @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
-                let (from, to) = (key(self, first)?, key(self, registers.argument(4))?);
-                let tid = self.thread(id).tid;
-                let is_compared = requeue == libc::FUTEX_CMP_REQUEUE;
-                if is_compared && read_u32(tid, first)? != registers.argument(5) as u32 {
-                    return Err(CallError::Errno(libc::EAGAIN));
-                }
-                let woken = self.wake(from, value as i32, ANY);
-                let moved = self.requeue(from, to, registers.argument(3) as i32);
-                Ok(Action::Return(if is_compared { woken + moved } else { woken }))
-            }
-            libc::FUTEX_WAKE_OP => self.futex_wake_op(id, registers, is_private),
-            // Priority inheritance compares words with the kernel's thread ids, which the program
-            // does not know. All its users check whether it is supported.
-            _ => Err(CallError::Errno(libc::ENOSYS)),
+            hand_over(tree, request.memory, request.argument(0), &word, 0).map(|()| 0)?
         }
+        _ => return Err(Errno::ENOSYS.into()),
+    };
+    if count > 0 && tree.tasks.thread(request.id).spin.has_looped {
+        // A thread that polls under a mutex would take it again before the woken one could.
+        let now = Some(tree.clock.after(0));
+        return Ok(Wait::for_event(Event::Handover).until(now, count as i64).into());
     }
+    Ok(Action::Return(count as i64))
+}
 
-    fn futex_wait(&mut self, id: Id, registers: &Registers, mask: u32) -> CallResult {
-        let operation = registers.argument(1) as i32;
-        let tid = self.thread(id).tid;
-        if mask == 0 {
-            return Err(CallError::Errno(libc::EINVAL));
-        }
-        if read_u32(tid, registers.argument(0))? != registers.argument(2) as u32 {
-            return Err(CallError::Errno(libc::EAGAIN));
-        }
-        let key =
-            self.futex_key(id, registers.argument(0), operation & libc::FUTEX_PRIVATE_FLAG != 0)?;
-        let deadline_ns = match registers.argument(3) {
-            0 => None,
-            address => {
-                let ns = read_timespec(tid, address)?;
-                Some(if operation & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT {
-                    self.now_ns.saturating_add(ns)
-                } else if operation & libc::FUTEX_CLOCK_REALTIME != 0 {
-                    self.time_of_clock(libc::CLOCK_REALTIME as u64, ns)?
-                } else {
-                    self.time_of_clock(libc::CLOCK_MONOTONIC as u64, ns)?
-                })
-            }
-        };
-        let deadline_ns = deadline_ns.map(|deadline_ns| self.until(id, deadline_ns));
-        Ok(Action::park(Wait::Futex { key, mask }, deadline_ns))
+fn word_in(tree: &Tree, request: &Request, argument: usize) -> Result<Word> {
+    let (address, is_shared) =
+        (request.argument(argument), !request.has_flag(1, libc::FUTEX_PRIVATE_FLAG));
+    let word =
+        Word::new(tree.tasks.process(request.id).space, address, is_shared.then(|| request.tid()))?;
+    if is_shared {
+        request.memory.u32(address)?;
     }
+    Ok(word)
+}
 
-    /// Wakes up to `limit` threads, longest waiting first, and returns how many.
-    pub(crate) fn wake(&mut self, key: FutexKey, limit: i32, mask: u32) -> i64 {
-        let waiting = self.waiting(key, mask, limit);
-        self.has_woken |= !waiting.is_empty();
-        for &id in &waiting {
-            self.make_ready(id, Resume::Return(0));
-        }
-        waiting.len() as i64
+/// The kernel wakes one thread even for a lower limit.
+fn limit(request: &Request, argument: usize) -> usize {
+    request.int(argument).max(1) as usize
+}
+
+fn wait(tree: &mut Tree, request: &Request, word: Word, mask: u32) -> Outcome {
+    let wait = timed(tree, request)?;
+    if request.memory.i32(request.argument(0))? != request.int(2) {
+        return Err(Errno::EAGAIN.into());
     }
+    enqueue(tree, request, word, mask, wait.restartable_without_deadline())
+}
 
-    fn requeue(&mut self, from: FutexKey, to: FutexKey, limit: i32) -> i64 {
-        let waiting = self.waiting(from, ANY, limit);
-        for &id in &waiting {
-            if let State::Parked(park) = &mut self.thread_mut(id).state
-                && let Wait::Futex { key, .. } = &mut park.wait
-            {
-                *key = to;
-            }
-        }
-        waiting.len() as i64
+/// A wait with the call's timeout.
+fn timed(tree: &Tree, request: &Request) -> Result<Wait> {
+    let command = request.int(1) & libc::FUTEX_CMD_MASK;
+    let is_time_of_day =
+        command == libc::FUTEX_LOCK_PI || request.has_flag(1, libc::FUTEX_CLOCK_REALTIME);
+    let clock = if is_time_of_day { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC };
+    let flags = if command == libc::FUTEX_WAIT { 0 } else { libc::TIMER_ABSTIME };
+    let timeout = request.memory.optional_timespec(request.argument(3))?;
+    let deadline = timeout.map(|ns| tree.clock.deadline(clock, flags, ns)).transpose()?;
+    Ok(Wait::for_event(Event::Futex).until(deadline, failure(Errno::ETIMEDOUT)))
+}
+
+fn enqueue(tree: &mut Tree, request: &Request, word: Word, mask: u32, mut wait: Wait) -> Outcome {
+    wait.deadline = wait.deadline.map(|deadline| tree.until(request.id, deadline));
+    tree.futexes.enqueue(request.id, word, mask);
+    Ok(wait.into())
+}
+
+fn requeue(tree: &mut Tree, request: &Request, from: &Word, command: i32) -> Result<usize> {
+    let count = |index| usize::try_from(request.int(index)).map_err(|_| Errno::EINVAL);
+    let (to, to_wake, to_move) = (word_in(tree, request, 4)?, count(2)?, count(3)?);
+    if command == libc::FUTEX_CMP_REQUEUE
+        && request.memory.i32(request.argument(0))? != request.int(5)
+    {
+        return Err(Errno::EAGAIN.into());
     }
+    Ok(tree.wake(from, ANY, to_wake) + tree.futexes.requeue(from, &to, to_move))
+}
 
-    fn waiting(&self, wanted: FutexKey, wanted_mask: u32, limit: i32) -> Vec<Id> {
-        let mut waiting = self
-            .threads
-            .iter()
-            .filter_map(|(&id, thread)| match &thread.state {
-                State::Parked(park) => match park.wait {
-                    Wait::Futex { key, mask } if key == wanted && mask & wanted_mask != 0 => {
-                        Some((park.sequence, id))
-                    }
-                    _ => None,
-                },
-                _ => None,
-            })
-            .collect::<Vec<_>>();
-        waiting.sort_unstable();
-        waiting.truncate(usize::try_from(limit).unwrap_or(0));
-        waiting.into_iter().map(|(_, id)| id).collect()
+/// Changes the second word and wakes waiters of the first. Also wakes waiters of the second word if
+/// its old value satisfies the comparison.
+fn wake_with_operation(tree: &mut Tree, request: &Request, first: &Word) -> Result<usize> {
+    let (second, address) = (word_in(tree, request, 4)?, request.argument(4));
+    let encoded = request.argument(5) as u32;
+    let sign_extended = |bits: u32| ((bits << 20) as i32) >> 20;
+    let (mut argument, comparand) = (sign_extended(encoded >> 12), sign_extended(encoded));
+    // If the top bit is set, the argument is a bit index.
+    if encoded >> 31 != 0 {
+        argument = 1_i32.wrapping_shl(argument as u32);
     }
+    let old = request.memory.i32(address)?;
+    let results =
+        [argument, old.wrapping_add(argument), old | argument, old & !argument, old ^ argument];
+    request
+        .memory
+        .write_i32(address, *results.get((encoded >> 28) as usize & 7).ok_or(Errno::ENOSYS)?)?;
+    let order = old.cmp(&comparand);
+    let tests =
+        [order.is_eq(), order.is_ne(), order.is_lt(), order.is_le(), order.is_gt(), order.is_ge()];
+    let wakes_second = *tests.get((encoded >> 24) as usize & 15).ok_or(Errno::ENOSYS)?;
+    let woken = tree.wake(first, ANY, limit(request, 2));
+    Ok(woken + if wakes_second { tree.wake(&second, ANY, limit(request, 3)) } else { 0 })
+}
 
-    /// Changes the second word and wakes waiters of the first. Also wakes waiters of the second
-    /// word if its old value satisfies the comparison.
-    fn futex_wake_op(&mut self, id: Id, registers: &Registers, is_private: bool) -> CallResult {
-        let tid = self.thread(id).tid;
-        let [first, second] = [registers.argument(0), registers.argument(4)];
-        let keys =
-            [self.futex_key(id, first, is_private)?, self.futex_key(id, second, is_private)?];
-        let encoded = registers.argument(5) as u32;
-        let sign_extended = |bits: u32| ((bits << 20) as i32) >> 20;
-        let mut argument = sign_extended(encoded >> 12);
-        let comparand = sign_extended(encoded);
-        // If the top bit is set, the argument is a bit index.
-        if encoded >> 31 != 0 {
-            argument = 1_i32.wrapping_shl(argument as u32);
+/// Locks a priority-inheriting mutex, whose word holds the id of its owner.
+fn lock(tree: &mut Tree, request: &Request, word: Word) -> Outcome {
+    /// `ERESTARTNOINTR`: no signal makes this call fail.
+    const ALWAYS_RESTART: i64 = -513;
+    let (memory, address) = (request.memory, request.argument(0));
+    let is_attempt = request.int(1) & libc::FUTEX_CMD_MASK == libc::FUTEX_TRYLOCK_PI;
+    let wait = (!is_attempt).then(|| timed(tree, request)).transpose()?;
+    let value = memory.u32(address)?;
+    match (value & FUTEX_TID_MASK) as Id {
+        0 => {
+            memory.write_i32(address, (value & FUTEX_OWNER_DIED) as i32 | request.id)?;
+            Ok(Action::Return(0))
         }
-        let old = read_u32(tid, second)? as i32;
-        let new = match (encoded >> 28) & 7 {
-            0 => argument,
-            1 => old.wrapping_add(argument),
-            2 => old | argument,
-            3 => old & !argument,
-            4 => old ^ argument,
-            _ => return Err(CallError::Errno(libc::ENOSYS)),
-        };
-        let wakes_second = match (encoded >> 24) & 15 {
-            0 => old == comparand,
-            1 => old != comparand,
-            2 => old < comparand,
-            3 => old <= comparand,
-            4 => old > comparand,
-            5 => old >= comparand,
-            _ => return Err(CallError::Errno(libc::ENOSYS)),
-        };
-        write_i32(tid, second, new)?;
-        let mut woken = self.wake(keys[0], registers.argument(2) as i32, ANY);
-        if wakes_second {
-            woken += self.wake(keys[1], registers.argument(3) as i32, ANY);
+        owner if owner == request.id => Err(Errno::EDEADLK.into()),
+        owner if !tree.tasks.threads.contains_key(&owner) => Err(Errno::ESRCH.into()),
+        _ => {
+            memory.write_i32(address, (value | FUTEX_WAITERS) as i32)?;
+            let wait = Wait { interrupted_result: ALWAYS_RESTART, ..wait.ok_or(Errno::EAGAIN)? };
+            enqueue(tree, request, word, ANY, wait)
         }
-        Ok(Action::Return(woken))
-    }
-
-    /// The key that identifies a futex word. The mapping is looked up only if several processes may
-    /// share the word.
-    pub(crate) fn futex_key(
-        &self,
-        id: Id,
-        address: u64,
-        is_private: bool,
-    ) -> Result<FutexKey, CallError> {
-        if !address.is_multiple_of(4) {
-            return Err(CallError::Errno(libc::EINVAL));
-        }
-        let process = &self.processes[&self.thread(id).process];
-        let private = FutexKey::Private { memory: process.memory, address };
-        if is_private || self.processes.len() == 1 {
-            return Ok(private);
-        }
-        Ok(shared_mapping(process.tid, address).unwrap_or(private))
     }
 }
 
-/// The file and offset behind an address, if it lies in a mapping that others may share.
-fn shared_mapping(process: i32, address: u64) -> Option<FutexKey> {
-    let maps = fs::read_to_string(format!("/proc/{process}/maps")).ok()?;
-    maps.lines().find_map(|line| {
-        // 7f0000000000-7f0000001000 rw-s 00000000 00:01 1234    /dev/zero (deleted)
-        let mut fields = line.split_ascii_whitespace();
-        let (start, end) = fields.next()?.split_once('-')?;
-        let [start, end] =
-            [u64::from_str_radix(start, 16).ok()?, u64::from_str_radix(end, 16).ok()?];
-        if !(start..end).contains(&address) || !fields.next()?.ends_with('s') {
-            return None;
+/// Gives a priority-inheriting mutex to its oldest waiter, or unlocks it.
+fn hand_over(tree: &mut Tree, memory: Memory, address: u64, word: &Word, flags: u32) -> Result<()> {
+    let next = tree.futexes.dequeue(word, ANY, 1).pop();
+    let owner = next.map_or(0, |id| id as u32 | FUTEX_WAITERS);
+    next.inspect(|&id| tree.make_ready(id, Resume::Return(0)));
+    memory.write_i32(address, (owner | flags) as i32)
+}
+
+/// Marks the robust mutexes of a thread that is about to end, and wakes their waiters. The kernel
+/// can't, since their words hold the program's ids.
+pub(crate) fn release_robust_mutexes(tree: &mut Tree, id: Id) -> Result<()> {
+    let (tid, space) = (tree.tasks.thread(id).tid, tree.tasks.process(id).space);
+    let (memory, Some(head)) = (Memory(tid), sys::robust_list(tid)) else { return Ok(()) };
+    let [first, offset, pending] = memory.words(head)?;
+    // The lowest bit of a link says that the mutex inherits priorities.
+    let links = std::iter::successors(Some(first), |link| memory.u64(link & !1).ok());
+    let held: Vec<_> =
+        links.take_while(|link| link & !1 != head).take(MAX_ROBUST_MUTEXES).collect();
+    for link in held.into_iter().chain([pending]).filter(|&link| link != 0) {
+        let address = (link & !1).wrapping_add(offset);
+        let (word, value) = (Word::new(space, address, Some(tid))?, memory.u32(address)?);
+        if value & FUTEX_TID_MASK != id as u32 {
+            continue;
         }
-        let offset = u64::from_str_radix(fields.next()?, 16).ok()?;
-        let (major, minor) = fields.next()?.split_once(':')?;
-        let device =
-            (u64::from_str_radix(major, 16).ok()? << 32) | u64::from_str_radix(minor, 16).ok()?;
-        let inode = fields.next()?.parse().ok()?;
-        Some(FutexKey::Shared { device, inode, offset: offset + (address - start) })
-    })
+        if link & 1 == 1 {
+            hand_over(tree, memory, address, &word, FUTEX_OWNER_DIED)?;
+        } else {
+            memory.write_i32(address, (value & FUTEX_WAITERS | FUTEX_OWNER_DIED) as i32)?;
+            tree.wake(&word, ANY, 1);
+        }
+    }
+    Ok(())
 }

@@ -1,195 +1,236 @@
 //! Calls that read from a file, socket or message queue, and calls that return random bytes.
-//!
-//! A read that would block parks its thread until the descriptor is ready (see `files`). Random
-//! bytes come from the program's seed.
 
 use std::os::fd::OwnedFd;
 
-use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
-use nix::sys::stat::{SFlag, fstat, major, minor};
+use nix::sys::stat::{FileStat, fstat, major, minor};
 
-use super::files::optional;
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{read_timespec, read_words};
-use crate::linux::kernel::{Id, sys};
-use crate::linux::supervisor::thread::{Action, Awaited, CallResult, Wait};
-use crate::linux::supervisor::tree::Tree;
+use super::buffers::{Layout, Transfer};
+use super::net;
+use crate::linux::kernel::call::failure;
+use crate::linux::kernel::poll::{self, READABLE, is_non_blocking};
+use crate::linux::kernel::ptrace::SignalInfo;
+use crate::linux::kernel::{procfs, sockets, sys};
+use crate::linux::models::timers::Key;
+use crate::linux::net::socket::State;
+use crate::linux::state::go_event_loop;
+use crate::linux::state::readiness::has_event;
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::signals::as_seen;
+use crate::linux::state::spinning::count_clock_read;
+use crate::linux::state::tree::Tree;
+use crate::linux::state::wait::{Awaited, Event, Wait};
+use crate::net::WINDOW_BYTES;
 
 /// The maximum number of bytes returned by one read of a random device or by `getrandom`. A caller
 /// that needs more calls again.
-const MAX_RANDOM: u64 = 1 << 20;
-/// The major number of the memory devices, and the minor numbers of `/dev/random` and
-/// `/dev/urandom`.
-const MEMORY_DEVICES: u64 = 1;
-const RANDOM_DEVICES: [u64; 2] = [8, 9];
+const MAX_RANDOM_BYTES: usize = 1 << 20;
+/// The device numbers of `/dev/random` and `/dev/urandom`.
+const RANDOM_DEVICES: [(u64, u64); 2] = [(1, 8), (1, 9)];
+/// The size of `struct signalfd_siginfo`.
+const SIGNAL_RECORD_BYTES: usize = 128;
 
-/// What a read of a file would do.
-#[derive(Clone, Copy)]
-enum Readiness {
-    /// It would return or fail immediately, so the kernel executes it.
-    Ready,
-    Waits {
-        timeout_ns: Option<u64>,
-        is_stdin: bool,
-    },
-    /// It would return immediately without data.
-    Empty,
-    /// It would return random bytes.
-    Random,
-    /// It would return this result, which the kernel does not know: the socket is simulated.
-    Returns(i64),
+pub(super) fn read(tree: &mut Tree, request: &Request, layout: Layout) -> Outcome {
+    if request.int(0) == libc::STDIN_FILENO {
+        tree.streams.has_been_read |= layout == Layout::Buffer;
+        go_event_loop::check_reader(tree, request);
+    }
+    let (has_signal_files, has_timers) =
+        (tree.signals.read_from_files != 0, tree.timers.has_unread_intervals());
+    if request.is_ready && tree.net.is_none() && !has_signal_files && !has_timers {
+        return Ok(Action::Execute);
+    }
+    let file = tree.tasks.copy(request, request.int(0))?;
+    let status = fstat(&file)?;
+    if is_random_device(&status) {
+        return return_random(tree, &Transfer::of(request, layout)?);
+    }
+    // Event, timer and signal descriptors have no type, and need room for a count or a record.
+    let is_anonymous = status.st_mode & libc::S_IFMT == 0;
+    let is_signal_file = is_anonymous
+        && has_signal_files
+        && procfs::field(&procfs::describe(&file), "sigmask").is_some();
+    let least_bytes = match layout {
+        Layout::Buffer if is_signal_file => SIGNAL_RECORD_BYTES as u64,
+        Layout::Buffer if is_anonymous => 8,
+        _ => 1,
+    };
+    let is_stored =
+        matches!(status.st_mode & libc::S_IFMT, libc::S_IFREG | libc::S_IFDIR | libc::S_IFBLK);
+    if is_stored || request.argument(2) < least_bytes {
+        return Ok(Action::Execute);
+    }
+    let action = wait_for_data(tree, request, &file, &status, 0)?;
+    if !is_anonymous || !matches!(action, Action::Execute) {
+        return Ok(action);
+    }
+    if is_signal_file {
+        return Ok(if layout == Layout::Buffer { Action::finish() } else { action });
+    }
+    if has_timers && let Some(timer) = Key::of_file(&file).and_then(|key| tree.timers.get(key)) {
+        timer.before_read(file, tree.clock.now_ns);
+    }
+    Ok(action)
 }
 
-impl Tree {
-    pub(crate) fn read(&mut self, id: Id, registers: &Registers) -> CallResult {
-        self.has_read_input |= registers.argument(0) == 0;
-        self.check_go_reader(id, registers);
-        match self.readiness(id, registers, false) {
-            Readiness::Random => {
-                self.return_random(id, &[[registers.argument(1), registers.argument(2)]])
-            }
-            readiness => Ok(self.wait_to_read(id, registers, readiness)),
-        }
+/// Translates the records that a signalfd has returned.
+pub(super) fn read_signals(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    for offset in (0..request.result().max(0) as u64).step_by(SIGNAL_RECORD_BYTES) {
+        let (memory, record) = (request.memory, request.argument(1) + offset);
+        let (signal, code) = (memory.i32(record)?, memory.i32(record + 8)?);
+        // The offset of the timer's number, or of the sender.
+        let source = record + if code == libc::SI_TIMER { 24 } else { 12 };
+        let seen = as_seen(tree, request.id, SignalInfo::new(signal, code, memory.i32(source)?, 0));
+        memory.write_i32(record + 8, seen.code)?;
+        memory.write_i32(source, seen.source)?;
+        memory.write_i32(record + 32, seen.user_or_overrun)?;
+        // The CPU times of a child.
+        memory.write_words(record + 56, [0, 0])?;
     }
-
-    pub(crate) fn readv(&mut self, id: Id, registers: &Registers) -> CallResult {
-        self.check_go_reader(id, registers);
-        match self.readiness(id, registers, false) {
-            Readiness::Random => {
-                let tid = self.thread(id).tid;
-                let count = registers.argument(2).min(libc::UIO_MAXIOV as u64);
-                let buffers =
-                    (0..count).map(|index| read_words(tid, registers.argument(1) + 16 * index));
-                let buffers = buffers.collect::<Result<Vec<[u64; 2]>, _>>()?;
-                self.return_random(id, &buffers)
-            }
-            readiness => Ok(self.wait_to_read(id, registers, readiness)),
-        }
-    }
-
-    /// A positioned read never blocks, but it may read a random device.
-    pub(crate) fn pread(&mut self, id: Id, registers: &Registers) -> CallResult {
-        match self.readiness(id, registers, true) {
-            Readiness::Random => {
-                self.return_random(id, &[[registers.argument(1), registers.argument(2)]])
-            }
-            _ => Ok(Action::Execute),
-        }
-    }
-
-    pub(crate) fn receive(
-        &mut self,
-        id: Id,
-        registers: &Registers,
-        flags: Option<usize>,
-    ) -> CallResult {
-        let is_immediate =
-            flags.is_some_and(|flags| registers.argument(flags) & libc::MSG_DONTWAIT as u64 != 0);
-        let readiness = self.readiness(id, registers, is_immediate);
-        Ok(self.wait_to_read(id, registers, readiness))
-    }
-
-    fn wait_to_read(&mut self, id: Id, registers: &Registers, readiness: Readiness) -> Action {
-        match readiness {
-            Readiness::Ready | Readiness::Random => Action::Execute,
-            Readiness::Returns(result) => Action::Return(result),
-            // A thread that keeps polling needs time to pass.
-            Readiness::Empty => self.pause_if_spinning(id, registers).unwrap_or(Action::Execute),
-            Readiness::Waits { timeout_ns, is_stdin } => {
-                let deadline_ns =
-                    timeout_ns.map(|timeout_ns| self.now_ns.saturating_add(timeout_ns));
-                let file = if is_stdin {
-                    Awaited::Input
-                } else {
-                    Awaited::Descriptor(registers.argument(0) as i32, libc::POLLIN)
-                };
-                Action::park(Wait::Files(vec![file]), deadline_ns)
-            }
-        }
-    }
-
-    /// `mq_receive` and `mq_send`, with or without a deadline.
-    pub(crate) fn use_queue(&mut self, id: Id, registers: &Registers, event: i16) -> CallResult {
-        let descriptor = registers.argument(0) as i32;
-        let is_immediate = self
-            .copy_descriptor(id, descriptor)
-            .map_or(true, |file| is_non_blocking(&file) || self.has_event(id, &file, event));
-        if is_immediate {
-            return Ok(Action::Execute);
-        }
-        let tid = self.thread(id).tid;
-        let deadline_ns =
-            match optional(registers.argument(4), |address| read_timespec(tid, address))? {
-                Some(date_ns) => {
-                    let deadline_ns = self.time_of_clock(libc::CLOCK_REALTIME as u64, date_ns)?;
-                    Some(self.until(id, deadline_ns))
-                }
-                None => None,
-            };
-        Ok(Action::park(Wait::Files(vec![Awaited::Descriptor(descriptor, event)]), deadline_ns))
-    }
-
-    pub(crate) fn getrandom(&mut self, id: Id, registers: &Registers) -> CallResult {
-        self.return_random(id, &[[registers.argument(0), registers.argument(1)]])
-    }
-
-    /// Fills buffers, each an address and a length, from the program's random stream.
-    fn return_random(&mut self, id: Id, buffers: &[[u64; 2]]) -> CallResult {
-        let tid = self.thread(id).tid;
-        let mut given = 0;
-        for &[address, length] in buffers {
-            let mut bytes = vec![0; length.min(MAX_RANDOM - given) as usize];
-            self.rng.fill(&mut bytes);
-            if !bytes.is_empty() {
-                sys::write_memory(tid, address, &bytes)?;
-            }
-            given += bytes.len() as u64;
-        }
-        Ok(Action::Return(given as i64))
-    }
-
-    /// What a read would do. With `is_immediate`, it never waits, regardless of the file.
-    fn readiness(&self, id: Id, registers: &Registers, is_immediate: bool) -> Readiness {
-        let Ok(file) = self.copy_descriptor(id, registers.argument(0) as i32) else {
-            return Readiness::Ready;
-        };
-        let Ok(data) = fstat(&file) else { return Readiness::Ready };
-        let kind = SFlag::from_bits_truncate(data.st_mode & SFlag::S_IFMT.bits());
-        if kind == SFlag::S_IFREG || kind == SFlag::S_IFDIR || kind == SFlag::S_IFBLK {
-            return Readiness::Ready;
-        }
-        if kind == SFlag::S_IFCHR
-            && major(data.st_rdev) == MEMORY_DEVICES
-            && RANDOM_DEVICES.contains(&minor(data.st_rdev))
-        {
-            return Readiness::Random;
-        }
-        if kind == SFlag::S_IFSOCK
-            && let Some(result) =
-                self.net.as_ref().and_then(|it| it.read_result(data.st_ino, &file))
-        {
-            return Readiness::Returns(result.map_or_else(|error| -(error as i64), |it| it as i64));
-        }
-        if self.has_event(id, &file, libc::POLLIN) {
-            return Readiness::Ready;
-        }
-        if is_immediate || is_non_blocking(&file) {
-            return Readiness::Empty;
-        }
-        let timeout_ns = (kind == SFlag::S_IFSOCK)
-            .then(|| self.receive_timeout_ns(&file, data.st_ino))
-            .flatten();
-        Readiness::Waits { timeout_ns, is_stdin: self.streams.is_stdin(&data) }
-    }
-
-    /// A socket's receive timeout as the program set it, before the kernel rounded it.
-    pub(super) fn receive_timeout_ns(&self, socket: &OwnedFd, inode: u64) -> Option<u64> {
-        let rounded_ns = sys::receive_timeout_ns(socket)?;
-        Some(self.receive_timeouts.get(&inode).copied().unwrap_or(rounded_ns))
-    }
+    request.as_executed()
 }
 
-pub(super) fn is_non_blocking(file: &OwnedFd) -> bool {
-    fcntl(file, FcntlArg::F_GETFL).unwrap_or(0) & OFlag::O_NONBLOCK.bits() != 0
+/// A positioned read never blocks, but it may read a random device.
+pub(super) fn pread(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if is_random_device(&procfs::file_status(request.tid(), request.int(0))?) {
+        return return_random(tree, &Transfer::of(request, Layout::Buffer)?);
+    }
+    Ok(Action::Execute)
+}
+
+pub(super) fn getrandom(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if request.has_flag(2, !7) {
+        return Err(Errno::EINVAL.into());
+    }
+    return_random(tree, &Transfer::of_buffer(request, 0))
+}
+
+fn is_random_device(status: &FileStat) -> bool {
+    status.st_mode & libc::S_IFMT == libc::S_IFCHR
+        && RANDOM_DEVICES.contains(&(major(status.st_rdev), minor(status.st_rdev)))
+}
+
+fn return_random(tree: &mut Tree, buffers: &Transfer) -> Outcome {
+    let mut bytes = vec![0; buffers.length.min(MAX_RANDOM_BYTES)];
+    tree.rng.fill(&mut bytes);
+    buffers.write(0, &bytes).map(|()| Action::Return(bytes.len() as i64))
+}
+
+pub(super) fn receive(tree: &mut Tree, request: &mut Request, layout: Layout) -> Outcome {
+    let file = tree.tasks.copy(request, request.int(0))?;
+    let (status, transfer) = (fstat(&file)?, Transfer::of(request, layout)?);
+    if status.st_mode & libc::S_IFMT != libc::S_IFSOCK {
+        return Err(Errno::ENOTSOCK.into());
+    }
+    let is_simulated = net::simulated(tree, &status).is_some();
+    if is_simulated && let Some(action) = net::receive::receive(tree, status.st_ino, &transfer)? {
+        return Ok(action);
+    }
+    // The kernel would wait for the rest, or report the address of a simulated socket's far end.
+    let is_emulated = transfer.flags & libc::MSG_WAITALL != 0 && !transfer.has_control_data
+        || is_simulated && transfer.name != 0;
+    if is_emulated && transfer.length > 0 && sockets::is_stream(&file) {
+        return receive_stream(tree, request, &file, &status, &transfer);
+    }
+    wait_for_data(tree, request, &file, &status, transfer.flags)
+}
+
+pub(super) fn receive_many(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let file = tree.tasks.copy(request, request.int(0))?;
+    wait_for_data(tree, request, &file, &fstat(&file)?, request.int(3))
+}
+
+fn receive_stream(
+    tree: &mut Tree,
+    request: &mut Request,
+    socket: &OwnedFd,
+    status: &FileStat,
+    transfer: &Transfer,
+) -> Outcome {
+    let peek = transfer.flags & libc::MSG_PEEK;
+    let may_wait = transfer.flags & libc::MSG_DONTWAIT == 0 && !is_non_blocking(socket);
+    let waits_for_all = transfer.flags & libc::MSG_WAITALL != 0 && may_wait;
+    // Unlike a Unix socket, TCP also waits for all bytes of a peek. It is readable meanwhile.
+    if peek != 0
+        && waits_for_all
+        && net::simulated(tree, status).is_some()
+        && (1..transfer.length).contains(&sys::unread_bytes(socket))
+        && !poll::has_event(socket, libc::POLLRDHUP | libc::POLLHUP | libc::POLLERR)
+        && !request.is_signaled
+        && !request.has_timed_out(tree.clock.now_ns)
+    {
+        let deadline = tree.socket_deadline(socket, libc::SO_RCVTIMEO);
+        return Ok(Wait::for_event(Event::Change).retried_at(deadline).into());
+    }
+    transfer.write_sender(&[], 0)?;
+    while request.transferred < transfer.length
+        && (request.transferred == 0 || waits_for_all && peek == 0)
+    {
+        let stack = tree.net.as_ref().filter(|stack| stack.contains(status.st_ino));
+        let has_failed =
+            stack.is_some_and(|it| matches!(it.socket(status.st_ino).state, State::Failed { .. }));
+        if request.transferred > 0 && has_failed && sys::unread_bytes(socket) == 0 {
+            // The next call reports the error.
+            break;
+        }
+        let mut bytes = vec![0; (transfer.length - request.transferred).min(WINDOW_BYTES)];
+        let simulated = stack.and_then(|stack| stack.read_result(status.st_ino, socket));
+        match simulated.unwrap_or_else(|| sockets::receive(socket, &mut bytes, peek)) {
+            Ok(0) => break,
+            Err(Errno::EAGAIN) => {
+                return wait_for_data(tree, request, socket, status, transfer.flags);
+            }
+            count => {
+                transfer.write(request.transferred, &bytes[..count?])?;
+                request.transferred += count?;
+            }
+        }
+    }
+    Ok(Action::Return(request.transferred as i64))
+}
+
+/// Lets the kernel execute a read or an `accept` if it would return immediately, and waits
+/// otherwise. `flags` are those of `recv`.
+pub(super) fn wait_for_data(
+    tree: &mut Tree,
+    request: &Request,
+    file: &OwnedFd,
+    status: &FileStat,
+    flags: i32,
+) -> Outcome {
+    let is_socket = status.st_mode & libc::S_IFMT == libc::S_IFSOCK;
+    let stack = tree.net.as_ref().filter(|_| is_socket);
+    if let Some(result) = stack.and_then(|stack| stack.read_result(status.st_ino, file)) {
+        return Ok(Action::Return(result? as i64));
+    }
+    if has_event(tree, request, file, READABLE) || flags & (libc::MSG_OOB | libc::MSG_ERRQUEUE) != 0
+    {
+        return Ok(Action::Execute);
+    }
+    let mode = fcntl(file, FcntlArg::F_GETFL)?;
+    if flags & libc::MSG_DONTWAIT != 0 || mode & (libc::O_NONBLOCK | libc::O_WRONLY) != 0 {
+        // A thread that keeps polling needs time to pass.
+        return Ok(count_clock_read(tree, request).unwrap_or(Action::Execute));
+    }
+    let deadline = is_socket.then(|| tree.socket_deadline(file, libc::SO_RCVTIMEO)).flatten();
+    let is_input = tree.streams.is_stdin(status);
+    let file =
+        if is_input { Awaited::Input } else { Awaited::Descriptor(request.int(0), READABLE) };
+    let wait = Wait::for_event(Event::Files(vec![file])).until(deadline, failure(Errno::EAGAIN));
+    Ok(wait.restartable_without_deadline().into())
+}
+
+/// `mq_receive` and `mq_send`, with or without a deadline.
+pub(super) fn use_queue(tree: &mut Tree, request: &Request, event: i16) -> Outcome {
+    let timeout = request.memory.optional_timespec(request.argument(4))?;
+    let file = tree.tasks.copy(request, request.int(0))?;
+    if is_non_blocking(&file) || poll::has_event(&file, event) {
+        return Ok(Action::Execute);
+    }
+    let deadline = timeout.map(|ns| tree.clock.when(libc::CLOCK_REALTIME, ns)).transpose()?;
+    let deadline = deadline.map(|deadline| tree.until(request.id, deadline));
+    let wait = Wait::for_event(Event::Files(vec![Awaited::Descriptor(request.int(0), event)]));
+    Ok(wait.until(deadline, failure(Errno::ETIMEDOUT)).restartable().into())
 }

@@ -1,16 +1,19 @@
-//! Creating and connecting sockets, and the socket options that would depend on real time.
+//! Calls that set up sockets. Those of a simulated network are passed on to `net`.
 //!
-//! The kernel carries the data. Nagle's algorithm would hold it back until a delayed acknowledgment
-//! arrives, in real time, so it is always off.
+//! The kernel carries the data of the others. Nagle's algorithm would hold it back until a delayed
+//! acknowledgment arrives, in real time, so it is always off.
 
-use nix::libc;
+use nix::libc::{self, IPPROTO_TCP, SOL_SOCKET, TCP_NODELAY};
 use nix::sys::stat::fstat;
 
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{read_bytes, read_timeval, read_u32};
-use crate::linux::kernel::{Id, sys};
-use crate::linux::supervisor::thread::{Action, After, CallResult, Saved};
-use crate::linux::supervisor::tree::Tree;
+use super::buffers::{read_size, write_sized};
+use super::net::{self, queries, setup, simulated_argument};
+use super::{paths, reads};
+use crate::linux::kernel::{Result, optional, sockets, sys};
+use crate::linux::models::machine::paths::{Intent, Resolved};
+use crate::linux::net::socket::Inode;
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
 
 /// The option that stores the program's own value of `TCP_NODELAY`. It only changes the backoff of
@@ -18,71 +21,204 @@ use crate::outcome::Notice;
 /// follows `dup`, `fork` and `accept` as the real option does.
 const NODELAY_AS_SET: i32 = libc::TCP_THIN_LINEAR_TIMEOUTS;
 /// A whole number of ticks on every kernel: there are 100, 250, 300 or 1000 per second.
-pub(super) const WHOLE_TICKS_NS: u64 = 20_000_000;
+const WHOLE_TICKS_NS: u64 = 20_000_000;
+/// The C library would ask this daemon to resolve names, and get the real machine's answers.
+const NAME_CACHE_SOCKET: &[u8] = b"/var/run/nscd/socket";
+const UNIX_FAMILY: [u8; 2] = (libc::AF_UNIX as u16).to_ne_bytes();
 
-impl Tree {
-    pub(super) fn socket(&mut self, registers: &Registers) -> Action {
-        if !matches!(registers.argument(0) as i32, libc::AF_INET | libc::AF_INET6) {
-            return Action::Execute;
-        }
-        self.notice(Notice::OpenedNetworkSocket);
-        Action::ExecuteThen(After::OpenedNetworkSocket)
+pub(super) fn socket(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if tree.net.is_some() {
+        return setup::create_socket(tree, request);
     }
+    if !matches!(request.int(0), libc::AF_INET | libc::AF_INET6) {
+        return Ok(Action::Execute);
+    }
+    tree.notice(Notice::OpenedNetworkSocket);
+    Ok(Action::finish())
+}
 
-    /// `bind` and `connect`. A Unix socket reaches other programs only if one of these succeeds.
-    /// Creating one is not enough of a sign: the C library probes for `nscd` in many programs.
-    pub(super) fn address_socket(&self, id: Id, registers: &Registers) -> Action {
-        let family = read_bytes(self.thread(id).tid, registers.argument(1)).map(u16::from_ne_bytes);
-        if family == Ok(libc::AF_UNIX as u16) {
-            Action::ExecuteThen(After::AddressedUnixSocket)
-        } else {
-            Action::Execute
+pub(super) fn created(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    let Ok(descriptor @ 0..) = i32::try_from(request.result()) else {
+        return request.as_executed();
+    };
+    if tree.net.is_some() {
+        return setup::created_socket(tree, request, descriptor);
+    }
+    sys::set_socket_option(&tree.tasks.copy(request, descriptor)?, IPPROTO_TCP, TCP_NODELAY, 1);
+    request.as_executed()
+}
+
+/// The name in a Unix socket's address, whose length is in the next argument. It is empty if the
+/// name is abstract.
+fn unix_path(request: &Request, argument: usize) -> Result<Option<Vec<u8>>> {
+    let length =
+        (request.argument(argument + 1) as u32 as usize).min(size_of::<libc::sockaddr_un>());
+    let address =
+        optional(request.memory.vec(request.argument(argument), length))?.unwrap_or_default();
+    let name = address.strip_prefix(&UNIX_FAMILY);
+    Ok(name.map(|name| name.iter().copied().take_while(|&byte| byte != 0).collect()))
+}
+
+/// Gives the kernel the real path of a Unix socket.
+fn locate(
+    tree: &mut Tree,
+    request: &mut Request,
+    argument: usize,
+    path: &[u8],
+    intent: Intent,
+) -> Result<Option<Resolved>> {
+    let found = paths::resolve(tree, request, libc::AT_FDCWD, path, intent)?;
+    if let Some(found) = found.as_ref().filter(|found| found.is_moved) {
+        let address = [&UNIX_FAMILY[..], &found.real, &[0]].concat();
+        request.replace_data(argument, &address)?;
+        request.replace_argument(argument + 1, address.len() as u64);
+    }
+    Ok(found)
+}
+
+pub(super) fn bind(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if let Some(socket) = simulated_argument(tree, request)? {
+        return setup::bind(tree, request, socket);
+    }
+    let Some(path) = unix_path(request, 1)? else { return Ok(Action::Execute) };
+    let bytes =
+        locate(tree, request, 1, &path, Intent::Change)?.map(|it| it.real).into_iter().collect();
+    Ok(Action::ExecuteAndFinish(Finish { number: 0, bytes }))
+}
+
+/// A Unix socket reaches other programs only once it is bound or connected. Creating one is not
+/// enough of a sign: the C library probes for `nscd` in many programs.
+pub(super) fn bound(tree: &mut Tree, request: &mut Request, path: &Finish) -> Outcome {
+    if request.result() == 0 && tree.net.is_none() {
+        tree.notice(Notice::OpenedNetworkSocket);
+    }
+    paths::created(tree, request, path)
+}
+
+pub(super) fn connect(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if let Some(socket) = simulated_argument(tree, request)? {
+        return setup::connect(tree, request, socket);
+    }
+    let Some(path) = unix_path(request, 1)? else { return Ok(Action::Execute) };
+    if tree.net.is_some() && path == NAME_CACHE_SOCKET {
+        return Err(nix::errno::Errno::ENOENT.into());
+    }
+    let found = locate(tree, request, 1, &path, Intent::Read)?;
+    Ok(Action::finish_with(
+        found.is_some_and(|it| tree.private_machine().paths.is_own(&it.real)).into(),
+    ))
+}
+
+/// Records a Unix socket that leads out of the machine, which no simulated network controls.
+pub(super) fn connected(tree: &mut Tree, request: &mut Request, is_own: &Finish) -> Outcome {
+    if request.result() == 0 {
+        let peer = sockets::peer_process(&tree.tasks.copy(request, request.int(0))?);
+        let is_inside =
+            is_own.number == 1 || tree.tasks.processes.values().any(|it| it.tid == peer);
+        if tree.net.is_none() || !is_inside {
+            tree.notice(Notice::OpenedNetworkSocket);
         }
     }
+    request.as_executed()
+}
 
-    pub(super) fn set_socket_option(&mut self, id: Id, registers: &Registers) -> Action {
-        let (tid, value) = (self.thread(id).tid, registers.argument(3));
-        let socket = || self.copy_descriptor(id, registers.argument(0) as i32);
-        // If anything is wrong with the call, the kernel reports the error.
-        match option(registers) {
-            (libc::IPPROTO_TCP, libc::TCP_NODELAY) => {
-                if registers.argument(4) as i32 >= 4
-                    && let (Ok(value), Ok(socket)) = (read_u32(tid, value), socket())
-                    && sys::set_tcp_option(&socket, NODELAY_AS_SET, value != 0)
-                    && value == 0
-                {
-                    return Action::Return(0);
-                }
-            }
-            // The kernel rounds this timeout up to a tick, whose length depends on the machine.
-            (libc::SOL_SOCKET, libc::SO_RCVTIMEO) => {
-                if let (Ok(timeout_ns), Ok(socket)) = (read_timeval(tid, value), socket())
-                    && let Ok(data) = fstat(&socket)
-                {
-                    if timeout_ns.is_multiple_of(WHOLE_TICKS_NS) {
-                        self.receive_timeouts.remove(&data.st_ino);
-                    } else {
-                        self.receive_timeouts.insert(data.st_ino, timeout_ns);
-                    }
-                }
-            }
-            _ => {}
-        }
-        Action::Execute
+/// Handles the address of `sendto` as that of `connect`.
+pub(super) fn address_datagram(tree: &mut Tree, request: &mut Request) -> Result<()> {
+    let Some(path) = unix_path(request, 4)? else { return Ok(()) };
+    if let Some(found) = locate(tree, request, 4, &path, Intent::Read)?
+        && !tree.private_machine().paths.is_own(&found.real)
+        && crate::linux::models::machine::paths::as_path(&found.real).exists()
+    {
+        tree.notice(Notice::OpenedNetworkSocket);
     }
+    Ok(())
+}
 
-    pub(super) fn get_socket_option(&self, id: Id, registers: &mut Registers) -> CallResult {
-        if option(registers) != (libc::IPPROTO_TCP, libc::TCP_NODELAY) {
+pub(super) fn accept(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let file = tree.tasks.copy(request, request.int(0))?;
+    let status = fstat(&file)?;
+    let listener = net::simulated(tree, &status);
+    match listener {
+        Some(listener) => setup::check_listener(tree, listener)?,
+        None if sys::socket_option(&file, SOL_SOCKET, libc::SO_ACCEPTCONN) == [0] => {
             return Ok(Action::Execute);
         }
-        let original = Saved::of(registers);
-        registers.set_argument(2, NODELAY_AS_SET as u64);
-        registers.store(self.thread(id).tid)?;
-        Ok(Action::ExecuteThen(After::Restore { original }))
+        None => {}
+    }
+    match (reads::wait_for_data(tree, request, &file, &status, 0)?, listener) {
+        (Action::Execute, Some(listener)) => {
+            // The kernel must not write the address of the Unix socket.
+            request.replace_argument(1, 0);
+            Ok(Action::finish_with(listener))
+        }
+        (action, _) => Ok(action),
     }
 }
 
-/// The level and name of the option in a `setsockopt` or `getsockopt`.
-fn option(registers: &Registers) -> (i32, i32) {
-    (registers.argument(1) as i32, registers.argument(2) as i32)
+pub(super) fn set_option(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let (key, value) = (queries::option_key(request), request.argument(3));
+    if queries::is_kept_by_kernel(key) {
+        // The kernel rounds a timeout up to a tick, whose length depends on the machine.
+        let socket = (fstat(tree.tasks.copy(request, request.int(0))?)?.st_ino, key.1);
+        match optional(request.memory.timeval(value))? {
+            Some(ns) if ns % WHOLE_TICKS_NS != 0 => tree.socket_timeouts.insert(socket, ns),
+            _ => tree.socket_timeouts.remove(&socket),
+        };
+    } else if let Some(socket) = simulated_argument(tree, request)? {
+        return queries::set_option(tree, request, socket);
+    } else if key == (IPPROTO_TCP, TCP_NODELAY) && request.int(4) >= 4 {
+        let (value, socket) =
+            (request.memory.i32(value)?, tree.tasks.copy(request, request.int(0))?);
+        if sys::set_socket_option(&socket, IPPROTO_TCP, NODELAY_AS_SET, (value != 0).into()) {
+            return Ok(Action::Return(0));
+        }
+    }
+    Ok(Action::Execute)
+}
+
+pub(super) fn get_option(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let key = queries::option_key(request);
+    match (simulated_argument(tree, request)?, key) {
+        _ if queries::is_kept_by_kernel(key) => {}
+        (Some(socket), _) => return queries::get_option(tree, request, socket),
+        (None, (IPPROTO_TCP, TCP_NODELAY)) => request.replace_argument(2, NODELAY_AS_SET as u64),
+        (None, (SOL_SOCKET, libc::SO_PEERCRED)) => return Ok(Action::finish()),
+        _ => {}
+    }
+    Ok(Action::Execute)
+}
+
+pub(super) fn got_credentials(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    if request.result() == 0 && read_size(request.memory, request.argument(4))? >= 4 {
+        tree.tasks.translate_id_at(request.memory, request.argument(3))?;
+    }
+    request.as_executed()
+}
+
+/// `getsockname` and `getpeername`.
+pub(super) fn name(
+    tree: &mut Tree,
+    request: &Request,
+    simulated: fn(&mut Tree, &Request, Inode) -> Outcome,
+) -> Outcome {
+    match simulated_argument(tree, request)? {
+        Some(socket) => simulated(tree, request, socket),
+        None if tree.machine.is_none() => Ok(Action::Execute),
+        None => Ok(Action::finish_with(read_size(request.memory, request.argument(2))? as u64)),
+    }
+}
+
+/// Translates the path of a Unix socket.
+pub(super) fn named(tree: &mut Tree, request: &mut Request, size: &Finish) -> Outcome {
+    let (memory, buffer, length) = (request.memory, request.argument(1), request.argument(2));
+    if request.result() == 0 && read_size(memory, length)? as u64 <= size.number {
+        let address = memory.vec(buffer, read_size(memory, length)?)?;
+        let path = address.strip_prefix(&UNIX_FAMILY).and_then(|name| name.strip_suffix(&[0]));
+        if let Some(visible) = path.and_then(|path| tree.private_machine().paths.visible(path)) {
+            memory.write(buffer, &vec![0; address.len()])?;
+            memory.write_i32(length, size.number as i32)?;
+            write_sized(memory, buffer, length, &[&UNIX_FAMILY[..], &visible, &[0]].concat())?;
+        }
+    }
+    request.as_executed()
 }

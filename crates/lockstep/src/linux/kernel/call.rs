@@ -1,171 +1,218 @@
-//! The system calls that stop a thread, by meaning. Their numbers depend on the processor.
+//! The system call of a stopped thread, apart from the registers that hold it.
+//!
+//! A handler may replace the call or its arguments for the kernel. The program never sees that:
+//! the original arguments stay readable here, and are restored when the call returns.
 
-use nix::libc;
+use nix::errno::Errno;
 
-use super::sys::system_v::ObjectKind;
+use super::arch::{self, Registers, Sysno};
+use super::injection::Injector;
+use super::memory::Memory;
+use super::ptrace::{self, Until};
+use super::{Result, Tid};
 
-/// A system call that the supervisor intercepts before the kernel executes it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Call {
-    ClockGettime,
-    Gettimeofday,
-    Time,
-    Times,
-    Getrusage,
+/// The kernel's internal results of a call that a signal interrupts. If a handler runs, the call
+/// fails with `EINTR`; otherwise it is restarted. With `RESTART_IF_ASKED`, it is also restarted
+/// after a handler that has `SA_RESTART`.
+pub(crate) const RESTART_IF_ASKED: i64 = -512;
+pub(crate) const RESTART_IF_UNHANDLED: i64 = -514;
+const RESTART_RESULTS: [i64; 4] = [RESTART_IF_ASKED, -513, RESTART_IF_UNHANDLED, -516];
 
-    Nanosleep,
-    ClockNanosleep,
-    Pause,
-    SignalSuspend,
-    SignalTimedWait,
-    /// `restart_syscall`, by which the kernel continues a call that a signal interrupted.
-    RestartSyscall,
-
-    Read,
-    Readv,
-    Pread,
-    /// Calls that wait until the file of their first argument can be read: `recv`, which has flags
-    /// in this argument, and `accept`.
-    Receive {
-        flags: Option<usize>,
-    },
-    /// Waits until a POSIX message queue has this event: a message, or room for one.
-    UseQueue {
-        event: i16,
-    },
-    Poll,
-    Ppoll,
-    Select,
-    Pselect,
-    EpollWait,
-    EpollPwait,
-    EpollPwait2,
-    /// `epoll_ctl` for descriptor 0.
-    WatchInput,
-
-    /// Makes one file durable.
-    SyncFile,
-    /// Makes all files durable.
-    SyncAll,
-    SyncMemory,
-    /// Starts the write-back of a part of a file.
-    SyncRange,
-    /// Opens the file whose path is in this argument; the flags follow. Trapped only for read-only
-    /// opens and for those that make each write durable.
-    Open {
-        path: usize,
-    },
-
-    /// `flock`.
-    LockFile,
-    /// `fcntl` that waits for a lock.
-    LockRange,
-    /// `semop` and `semtimedop`.
-    UseSemaphores {
-        has_timeout: bool,
-    },
-    /// `msgsnd` and `msgrcv`, which have flags in this argument.
-    UseMessages {
-        flags: usize,
-    },
-
-    Futex,
-    Yield,
-    Wait4,
-    Waitid,
-
-    Alarm,
-    Setitimer,
-    Getitimer,
-    TimerCreate,
-    TimerSettime,
-    TimerGettime,
-    TimerGetoverrun,
-    TimerDelete,
-    TimerfdCreate,
-    TimerfdSettime,
-    TimerfdGettime,
-
-    Getrandom,
-    Getcpu,
-    GetAffinity,
-    SetAffinity,
-    Socket,
-    /// `bind` and `connect`.
-    AddressSocket,
-    SetSocketOption,
-    GetSocketOption,
-    /// Makes a file from which signals are read.
-    SignalFile,
-    /// Fails with `ENOSYS`, as on an old kernel. Every runtime has a fallback.
-    Unsupported,
-
-    Clone,
-    Clone3,
-    Exec,
-    Exit,
-    ExitGroup,
-    SetTidAddress,
-
-    Getpid,
-    Gettid,
-    Getppid,
-    /// Returns the id of a process, and may take one.
-    ReturnsId {
-        argument: Option<usize>,
-    },
-    /// Takes ids of threads or processes in these arguments.
-    TakesIds {
-        arguments: &'static [usize],
-    },
-    /// Sends a signal to the ids in these arguments.
-    Kill {
-        arguments: &'static [usize],
-    },
+/// The result of a call that fails with an error.
+pub(crate) const fn failure(error: Errno) -> i64 {
+    -(error as i64)
 }
 
-/// A system call whose arguments or results a private machine changes. Numbers are indexes of
-/// arguments.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MachineCall {
-    /// Takes paths, and returns nothing about the machine.
-    Paths(&'static [usize]),
-    Open {
-        path: usize,
-    },
-    /// `bind` and `connect`, whose address may be a path.
-    SocketAddress,
-    Getcwd,
-    /// The buffer and its size follow the path.
-    Readlink {
-        path: usize,
-    },
-    /// The first argument is a descriptor, unless it is the path.
-    Stat {
-        path: Option<usize>,
-        buffer: usize,
-    },
-    Statx,
-    Statfs {
-        paths: &'static [usize],
-    },
-    Sysinfo,
-    Getrusage,
-    Wait4,
-    /// Finds or creates a System V object by its key.
-    GetObject {
-        kind: ObjectKind,
-        flags: usize,
-    },
-    /// Takes the id of a System V object.
-    UseObject {
-        kind: ObjectKind,
-        command: Option<usize>,
-    },
+#[derive(Debug)]
+pub(crate) struct Call {
+    pub(crate) memory: Memory,
+    /// The call as the program made it.
+    number: i64,
+    arguments: [u64; 6],
+    /// The call that the kernel executes instead.
+    replacement: Option<(i64, [u64; 6])>,
+    /// `None` until the kernel has executed the call.
+    result: Option<i64>,
+    /// The registers at the thread's last stop.
+    registers: Registers,
+    /// The addresses and old contents of the memory that holds replaced arguments.
+    borrowed: Vec<(u64, Vec<u8>)>,
 }
 
-/// Whether the clock and flags of a sleep or timer specify a time of day.
-pub(crate) fn is_until_time_of_day(clock: u64, flags: u64) -> bool {
-    matches!(clock as i32, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_ALARM | libc::CLOCK_TAI)
-        && flags as i32 & libc::TIMER_ABSTIME != 0
+impl Call {
+    /// The call at which a thread has been trapped.
+    pub(crate) fn trapped(tid: Tid) -> Result<Call> {
+        Ok(Call::new(tid, Registers::of(tid)?, None))
+    }
+
+    /// The call that a thread was leaving when it stopped for a signal, if any.
+    pub(crate) fn before_signal(tid: Tid) -> Result<Option<Call>> {
+        let registers = Registers::of(tid)?;
+        let result = Some(registers.result());
+        Ok((registers.call_number() >= 0).then(|| Call::new(tid, registers, result)))
+    }
+
+    fn new(tid: Tid, registers: Registers, result: Option<i64>) -> Call {
+        Call {
+            memory: Memory(tid),
+            number: registers.call_number(),
+            arguments: registers.arguments(),
+            replacement: None,
+            result,
+            registers,
+            borrowed: Vec::new(),
+        }
+    }
+
+    pub(crate) fn tid(&self) -> Tid {
+        self.memory.0
+    }
+
+    /// The number of the call on this processor.
+    pub(crate) fn number(&self) -> i64 {
+        self.number
+    }
+
+    pub(crate) fn is(&self, call: Sysno) -> bool {
+        self.number == i64::from(call.id())
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        arch::call_name(self.number)
+    }
+
+    /// An argument as the program passed it.
+    pub(crate) fn argument(&self, index: usize) -> u64 {
+        self.arguments[index]
+    }
+
+    /// An argument whose type is `int`. The kernel ignores its upper half.
+    pub(crate) fn int(&self, index: usize) -> i32 {
+        self.arguments[index] as i32
+    }
+
+    /// Whether an argument has one of these flags.
+    pub(crate) fn has_flag(&self, index: usize, flags: i32) -> bool {
+        self.int(index) & flags != 0
+    }
+
+    /// What the kernel returned: a result, or a negative error number.
+    ///
+    /// # Panics
+    ///
+    /// If the kernel has not executed the call.
+    pub(crate) fn result(&self) -> i64 {
+        self.result.expect("only an executed call has a result")
+    }
+
+    pub(crate) fn is_executed(&self) -> bool {
+        self.result.is_some()
+    }
+
+    /// Whether a signal has ended the call before it did anything.
+    pub(crate) fn was_interrupted(&self) -> bool {
+        self.result.is_some_and(|it| RESTART_RESULTS.contains(&it) || it == failure(Errno::EINTR))
+    }
+
+    /// Where the program made the call.
+    pub(crate) fn position(&self) -> &Registers {
+        &self.registers
+    }
+
+    /// Gives the kernel another value for an argument.
+    pub(crate) fn replace_argument(&mut self, index: usize, value: u64) {
+        if self.replacement.is_some() || value != self.arguments[index] {
+            self.replacement.get_or_insert((self.number, self.arguments)).1[index] = value;
+        }
+    }
+
+    /// Gives the kernel other data for an argument that is a pointer. The program's own may be
+    /// read-only, so the data goes below its stack. That memory is restored afterward, because the
+    /// stack of a goroutine may end there.
+    pub(crate) fn replace_data(&mut self, index: usize, bytes: &[u8]) -> Result<()> {
+        let address = self.borrow(bytes)?;
+        self.replace_argument(index, address);
+        Ok(())
+    }
+
+    /// Puts data into the program's memory until the call returns, and returns its address.
+    pub(crate) fn borrow(&mut self, bytes: &[u8]) -> Result<u64> {
+        let end = self.borrowed.last().map_or(self.registers.free_stack(), |&(start, _)| start);
+        let address = end.wrapping_sub(bytes.len() as u64) & !15;
+        let mut old = vec![0; bytes.len()];
+        self.memory.read_below_stack(address, &mut old)?;
+        self.memory.write(address, bytes)?;
+        self.borrowed.push((address, old));
+        Ok(address)
+    }
+
+    /// Makes the kernel execute another call instead.
+    pub(crate) fn replace(&mut self, call: Sysno, arguments: &[u64]) {
+        let mut all = self.arguments;
+        all[..arguments.len()].copy_from_slice(arguments);
+        self.replacement = Some((call.id().into(), all));
+    }
+
+    /// Whether the call must be [completed](Call::complete) after the kernel has executed it.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.replacement.is_some()
+    }
+
+    /// Lets the kernel execute the call, or its replacement.
+    pub(crate) fn execute(&self, until: Until) -> Result<()> {
+        if let Some((number, arguments)) = self.replacement {
+            self.registers.with_call(number, arguments).store(self.tid())?;
+        }
+        ptrace::resume(self.tid(), until)
+    }
+
+    /// Reads the result, once the thread has stopped at the end of the call.
+    pub(crate) fn read_result(&mut self) -> Result<()> {
+        self.registers = Registers::of(self.tid())?;
+        self.result = Some(self.registers.result());
+        Ok(())
+    }
+
+    /// Returns a result to the program, and resumes the thread. A call that has not been executed
+    /// is skipped.
+    pub(crate) fn complete(&mut self, result: i64) -> Result<()> {
+        self.return_memory(self.memory)?;
+        if !self.is_executed() {
+            self.registers.skipping_call(result).store(self.tid())?;
+        } else if self.is_replaced() || self.result != Some(result) {
+            let original = self.registers.with_call(self.number, self.arguments);
+            original.with_result(result).store(self.tid())?;
+        }
+        ptrace::resume(self.tid(), Until::Trap)
+    }
+
+    /// Resumes a thread that is stopped for a signal, and makes it repeat an interrupted call.
+    pub(crate) fn restart(&self, until: Until) -> Result<()> {
+        // The kernel restarts the others by itself.
+        if self.result == Some(failure(Errno::EINTR)) {
+            self.registers.repeating_call(self.number, self.arguments).store(self.tid())?;
+        }
+        ptrace::resume(self.tid(), until)
+    }
+
+    /// Discards the replacement and the result: the thread is trapped at its call again.
+    pub(crate) fn reset(&mut self) -> Result<()> {
+        self.return_memory(self.memory)?;
+        self.replacement = None;
+        if self.result.take().is_some() {
+            self.registers = Injector::repeat(self.tid(), self.number, self.arguments)?;
+        }
+        Ok(())
+    }
+
+    /// Restores the borrowed memory through any thread that shares it.
+    pub(crate) fn return_memory(&mut self, memory: Memory) -> Result<()> {
+        self.borrowed.drain(..).try_for_each(|(address, old)| memory.write(address, &old))
+    }
+
+    /// Makes other calls in the thread's name. The thread then is where it was.
+    pub(crate) fn inject<T>(&self, calls: impl FnOnce(&mut Injector) -> Result<T>) -> Result<T> {
+        let free_stack = self.borrowed.last().map_or(self.registers.free_stack(), |it| it.0);
+        Injector::at_call(self.tid(), self.registers, !self.is_executed(), free_stack, calls)
+    }
 }

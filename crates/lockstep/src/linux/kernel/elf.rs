@@ -1,4 +1,4 @@
-//! Reads the sections of a process's executable, a 64-bit little-endian ELF file.
+//! Reads the sections of an executable or a library, a 64-bit little-endian ELF file.
 //!
 //! Executables can have a hundred megabytes, and are inspected at every start. So only the parts
 //! that are asked for are read. Each function returns `None` if the file is malformed.
@@ -6,9 +6,15 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
-use super::sys::Tid;
+use super::Tid;
 
 const SECTION_HEADER_BYTES: usize = 64;
+const MAX_STRING_BYTES: u64 = 256;
+/// More is never read at once, whatever sizes the file claims.
+const MAX_READ_BYTES: usize = 256 << 20;
+/// The section types `SHT_SYMTAB` and `SHT_DYNSYM`.
+pub(crate) const SYMBOLS: u32 = 2;
+pub(crate) const DYNAMIC_SYMBOLS: u32 = 11;
 
 pub(crate) struct Executable {
     file: File,
@@ -30,7 +36,11 @@ pub(crate) struct Section {
 
 impl Executable {
     pub(crate) fn of(tid: Tid) -> Option<Executable> {
-        let file = File::open(format!("/proc/{tid}/exe")).ok()?;
+        Executable::open(&format!("/proc/{tid}/exe"))
+    }
+
+    pub(crate) fn open(path: &str) -> Option<Executable> {
+        let file = File::open(path).ok()?;
         // Elf64_Ehdr: e_shoff, e_shnum and e_shstrndx.
         let header = read(&file, 0, 64)?;
         let offset = u64::from_le_bytes(field(&header, 40)?);
@@ -56,6 +66,21 @@ impl Executable {
         self.sections.get(section.link as usize).copied()
     }
 
+    /// The address at which a position in the file is linked.
+    pub(crate) fn address_of(&self, position: u64) -> Option<u64> {
+        self.sections.iter().filter(|it| it.address != 0).find_map(|section| {
+            let offset = position.checked_sub(section.offset).filter(|it| *it < section.size)?;
+            Some(section.address + offset)
+        })
+    }
+
+    /// The zero-terminated string at an offset in a section, or its beginning if it is long.
+    pub(crate) fn string(&self, section: Section, offset: u64) -> Option<String> {
+        let length = section.size.checked_sub(offset)?.min(MAX_STRING_BYTES);
+        let bytes = self.bytes(section, offset, length as usize)?;
+        Some(String::from_utf8_lossy(bytes.split(|&byte| byte == 0).next()?).into_owned())
+    }
+
     pub(crate) fn bytes(&self, section: Section, offset: u64, length: usize) -> Option<Vec<u8>> {
         read(&self.file, section.offset.checked_add(offset)?, length)
     }
@@ -65,7 +90,7 @@ impl Executable {
     }
 
     /// Whether a section has exactly this zero-terminated string at an offset.
-    pub(crate) fn has_string(&self, section: Section, offset: u64, string: &str) -> bool {
+    fn has_string(&self, section: Section, offset: u64, string: &str) -> bool {
         self.bytes(section, offset, string.len() + 1)
             .is_some_and(|bytes| bytes.strip_suffix(&[0]) == Some(string.as_bytes()))
     }
@@ -87,10 +112,10 @@ impl Section {
 }
 
 fn read(file: &File, offset: u64, length: usize) -> Option<Vec<u8>> {
-    let mut bytes = vec![0; length];
+    let mut bytes = (length <= MAX_READ_BYTES).then(|| vec![0; length])?;
     file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
 }
 
-fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+pub(super) fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
     bytes.get(offset..)?.first_chunk().copied()
 }

@@ -1,5 +1,5 @@
-//! The only module that measures real time and CPU time. It detects a thread that computes forever,
-//! or that blocks where the supervisor cannot see it.
+//! The only module that measures real time and CPU time. It detects a thread that runs for long
+//! without stopping, or that blocks where the supervisor cannot see it.
 //!
 //! `waitpid` has no timeout, and only the thread that attached may stop a tracee through `ptrace`.
 //! But any thread may send it SIGSTOP. That ends a wait in the kernel and reaches the supervisor as
@@ -9,8 +9,6 @@
     reason = "real time is only used to detect programs that never become idle"
 )]
 
-use std::cell::RefCell;
-use std::fs;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -20,13 +18,16 @@ use nix::libc;
 use nix::time::{ClockId, clock_gettime};
 use nix::unistd::Pid;
 
-use super::sys::{self, Tid};
+use super::procfs::is_asleep;
+use super::ptrace::{self, SignalInfo, Status};
+use super::{Tid, sys};
 
-/// How often a running thread is checked. Most turns are over long before.
+/// How often a running thread is checked, unless its limit is shorter. Most turns are over long
+/// before. A thread that is asleep for this long is blocked.
 const TICK: Duration = Duration::from_millis(10);
-/// The number of checks without a thread to watch, after which the watchdog sleeps until there is
-/// one.
-const IDLE_TICKS: u32 = 50;
+const SHORTEST_TICK: Duration = Duration::from_micros(100);
+/// After this long without a thread to watch, the watchdog sleeps until there is one.
+const IDLE: Duration = Duration::from_millis(500);
 
 /// Measures real time since its creation, to within a few milliseconds. A finer clock would read
 /// the time-stamp counter, which may be trapped in a supervising thread.
@@ -60,14 +61,27 @@ pub(crate) fn sleep_briefly() {
     thread::sleep(Duration::from_micros(50));
 }
 
-/// Makes this thread's watchdog watch a tracee until the next call, or until it is interrupted.
-pub(crate) fn watch(
+/// Waits until a running thread stops. Nudges it if it runs for longer than `limit`, if it blocks,
+/// or if the interrupt is set.
+pub(crate) fn wait(
     process: Tid,
     thread: Tid,
-    budget: Duration,
+    limit: Duration,
     interrupt: Option<&'static AtomicUsize>,
-) {
-    WATCHDOG.with_borrow(|watchdog| watchdog.watch(process, thread, budget, interrupt));
+) -> Status {
+    WATCHDOG.with(|watchdog| {
+        watchdog.watch(process, thread, limit, interrupt);
+        let status = ptrace::wait(thread);
+        watchdog.shared.tracee.store(0, Ordering::Relaxed);
+        status
+    })
+}
+
+/// Whether the thread was blocked in the kernel during the last [`wait`].
+pub(crate) fn was_blocked() -> bool {
+    WATCHDOG.with(|Watchdog { shared, .. }| {
+        shared.blocked_turn.load(Ordering::SeqCst) == shared.turn.load(Ordering::SeqCst)
+    })
 }
 
 /// Makes a running thread stop and report to the supervisor.
@@ -75,42 +89,19 @@ pub(crate) fn nudge(process: Tid, thread: Tid) {
     sys::kill_thread(process, thread, libc::SIGSTOP);
 }
 
+/// Whether a signal is a nudge from this process.
+pub(crate) fn is_nudge(info: &SignalInfo) -> bool {
+    info.signal == libc::SIGSTOP && info.sender() == Some(std::process::id() as Tid)
+}
+
 /// Whether an interrupt has been set.
 pub(crate) fn is_set(interrupt: &AtomicUsize) -> bool {
     interrupt.load(Ordering::Relaxed) != 0
 }
 
-/// Stops watching, because the tracee has stopped.
-pub(crate) fn unwatch() {
-    WATCHDOG.with_borrow(Watchdog::unwatch);
-}
-
-/// Whether a thread sleeps in the kernel where a signal could wake it.
-pub(crate) fn is_asleep(process: Tid, thread: Tid) -> bool {
-    state(process, thread) == Some(b'S')
-}
-
-/// Whether a thread is in a stop, or sleeps in the kernel.
-pub(crate) fn is_stopped_or_asleep(process: Tid, thread: Tid) -> bool {
-    matches!(state(process, thread), Some(b't' | b'S'))
-}
-
-/// Whether a thread has ended and waits to be reaped.
-pub(crate) fn is_zombie(process: Tid, thread: Tid) -> bool {
-    matches!(state(process, thread), Some(b'Z' | b'X') | None)
-}
-
-/// The letter of a thread's state in `/proc`; `None` when it is gone.
-fn state(process: Tid, thread: Tid) -> Option<u8> {
-    let stat = fs::read(format!("/proc/{process}/task/{thread}/stat")).ok()?;
-    // The name, in parentheses, may contain any character.
-    let end_of_name = stat.iter().rposition(|&byte| byte == b')')?;
-    stat.get(end_of_name + 2).copied()
-}
-
 thread_local! {
     /// One for each thread that supervises, since such a thread runs one tracee at a time.
-    static WATCHDOG: RefCell<Watchdog> = RefCell::new(Watchdog::start());
+    static WATCHDOG: Watchdog = Watchdog::start();
 }
 
 struct Watchdog {
@@ -126,9 +117,12 @@ struct Shared {
     process: AtomicI32,
     /// 0 when nothing is watched.
     tracee: AtomicI32,
-    budget_ms: AtomicU64,
+    limit_us: AtomicU64,
     interrupt: Mutex<Option<&'static AtomicUsize>>,
-    is_sleeping: AtomicBool,
+    /// The last turn in which the tracee was found blocked.
+    blocked_turn: AtomicU64,
+    /// The length of the watchdog's current sleep.
+    sleep_us: AtomicU64,
     is_over: AtomicBool,
 }
 
@@ -147,24 +141,21 @@ impl Watchdog {
         &self,
         process: Tid,
         tracee: Tid,
-        budget: Duration,
+        limit: Duration,
         interrupt: Option<&'static AtomicUsize>,
     ) {
         let shared = &*self.shared;
         *shared.interrupt.lock().unwrap_or_else(PoisonError::into_inner) = interrupt;
         shared.process.store(process, Ordering::Relaxed);
-        shared.budget_ms.store(budget.as_millis() as u64, Ordering::Relaxed);
+        shared.limit_us.store(limit.as_micros() as u64, Ordering::Relaxed);
         shared.tracee.store(tracee, Ordering::Relaxed);
         shared.turn.fetch_add(1, Ordering::SeqCst);
-        if shared.is_sleeping.load(Ordering::SeqCst)
+        if shared.sleep_us.load(Ordering::SeqCst) > tick(limit).as_micros() as u64
             && let Some(thread) = &self.thread
         {
+            shared.sleep_us.store(0, Ordering::SeqCst);
             thread.thread().unpark();
         }
-    }
-
-    fn unwatch(&self) {
-        self.shared.tracee.store(0, Ordering::Relaxed);
     }
 }
 
@@ -179,45 +170,47 @@ impl Drop for Watchdog {
     }
 }
 
+/// How often a thread with this limit is checked.
+fn tick(limit: Duration) -> Duration {
+    limit.clamp(SHORTEST_TICK, TICK)
+}
+
 impl Shared {
     fn run(&self) {
-        let mut last_turn = 0;
-        let mut since = Instant::now();
-        let mut ticks_asleep = 0;
-        let mut idle_ticks = 0;
+        let (mut last_turn, mut since) = (0, Instant::now());
+        let mut asleep_since = None;
         while !self.is_over.load(Ordering::SeqCst) {
             let turn = self.turn.load(Ordering::SeqCst);
             let tracee = self.tracee.load(Ordering::Relaxed);
-            if tracee == 0 || turn != last_turn {
-                idle_ticks = if tracee == 0 { idle_ticks + 1 } else { 0 };
-                (last_turn, since, ticks_asleep) = (turn, Instant::now(), 0);
-                if idle_ticks > IDLE_TICKS {
-                    self.sleep(turn);
-                    idle_ticks = 0;
-                } else {
-                    thread::park_timeout(TICK);
+            let limit = Duration::from_micros(self.limit_us.load(Ordering::Relaxed));
+            if turn != last_turn {
+                (last_turn, since, asleep_since) = (turn, Instant::now(), None);
+            } else if tracee != 0 {
+                let process = self.process.load(Ordering::Relaxed);
+                asleep_since =
+                    is_asleep(process, tracee).then(|| asleep_since.unwrap_or_else(Instant::now));
+                let interrupt = *self.interrupt.lock().unwrap_or_else(PoisonError::into_inner);
+                let is_blocked = asleep_since.is_some_and(|it: Instant| it.elapsed() >= TICK);
+                if is_blocked {
+                    self.blocked_turn.store(turn, Ordering::SeqCst);
                 }
-                continue;
+                let is_late = asleep_since.is_none() && since.elapsed() >= limit;
+                let is_due = is_blocked || is_late || interrupt.is_some_and(is_set);
+                if is_due && self.turn.load(Ordering::SeqCst) == turn {
+                    nudge(process, tracee);
+                }
             }
-            let process = self.process.load(Ordering::Relaxed);
-            let budget = Duration::from_millis(self.budget_ms.load(Ordering::Relaxed));
-            ticks_asleep = if is_asleep(process, tracee) { ticks_asleep + 1 } else { 0 };
-            let is_over_budget = since.elapsed() > budget;
-            let interrupt = *self.interrupt.lock().unwrap_or_else(PoisonError::into_inner);
-            let is_over = is_over_budget || interrupt.is_some_and(is_set);
-            if (ticks_asleep >= 2 || is_over) && self.turn.load(Ordering::SeqCst) == turn {
-                nudge(process, tracee);
-            }
-            thread::park_timeout(TICK);
+            let is_idle = tracee == 0 && since.elapsed() > IDLE;
+            self.sleep(turn, if is_idle { Duration::MAX } else { tick(limit) });
         }
     }
 
-    /// Sleeps until `watch` is called, unless it was called since `turn`.
-    fn sleep(&self, turn: u64) {
-        self.is_sleeping.store(true, Ordering::SeqCst);
-        if self.turn.load(Ordering::SeqCst) == turn && !self.is_over.load(Ordering::SeqCst) {
-            thread::park();
+    /// Sleeps until `watch` needs a shorter tick. An endless sleep is skipped if a turn has begun
+    /// since `turn`.
+    fn sleep(&self, turn: u64, length: Duration) {
+        self.sleep_us.store(length.as_micros() as u64, Ordering::SeqCst);
+        if length <= TICK || self.turn.load(Ordering::SeqCst) == turn {
+            thread::park_timeout(length);
         }
-        self.is_sleeping.store(false, Ordering::SeqCst);
     }
 }

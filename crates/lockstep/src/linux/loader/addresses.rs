@@ -9,35 +9,20 @@
 use std::fs;
 use std::ops::{Range, RangeInclusive};
 
+use nix::errno::Errno;
 use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 
-use super::boundary::run_to_call_boundary;
 use super::sanitizers::is_sanitized;
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::memory::{Mapping, mappings, write_words};
-use crate::linux::kernel::sys::Tid;
-use crate::linux::kernel::{CallError, sys};
+use crate::linux::kernel::arch::{
+    CALL_INSTRUCTION, Layout, MOVABLE_IMAGES, ORDINARY_LAYOUT, PAGE_BYTES, PLATFORM, Registers,
+    SANITIZED_LAYOUT, Sysno,
+};
+use crate::linux::kernel::injection::Injector;
+use crate::linux::kernel::memory::Memory;
+use crate::linux::kernel::procfs::{Mapping, mappings};
+use crate::linux::kernel::{Error, Result, Tid};
 
-/// Where the parts of a program go. The kernel maps the libraries below the loader.
-#[derive(Clone, Copy)]
-struct Layout {
-    image: u64,
-    loader: u64,
-    /// The vDSO begins here, near the libraries: a jump from them to the vDSO spans at most 2 GiB.
-    stack_end: u64,
-}
-
-/// Below the kernel's own mappings, even with the maximum of 32 random address bits.
-const ORDINARY: Layout =
-    Layout { image: 0x5400_0000_0000, loader: 0x65ff_0000_0000, stack_end: 0x6600_0000_0000 };
-/// Inside the ranges that every sanitizer leaves to the program: from `0x5500…` and from
-/// `0x7e80…`. This is below the kernel's own mappings only with its default of 28 random bits, or
-/// without randomization, so it can't serve all programs.
-const SANITIZED: Layout =
-    Layout { image: 0x5500_0000_0000, loader: 0x7eef_0000_0000, stack_end: 0x7ef0_0000_0000 };
-/// An image below this range may need its exact address; a mapping above it belongs to the loader.
-const MOVABLE_IMAGES: Range<u64> = 0x5000_0000_0000..0x6800_0000_0000;
 /// The range to which the user's stack limit is clamped.
 const STACK_BYTES: RangeInclusive<u64> = 8 << 20..=1 << 30;
 /// A guard area below a stack, so that an overflow faults instead of writing elsewhere.
@@ -46,18 +31,9 @@ const GUARD_BYTES: u64 = 1 << 20;
 const AUXILIARY_DATA_BYTES: u64 = 64;
 /// More than the distance between the vDSO and the loader, which the kernel maps side by side.
 const LOADER_BYTES: u64 = 1 << 30;
-const PAGE_BYTES: u64 = 4096;
-
-/// In the ordinary layout, the vDSO is here, and the memory after it is reserved.
-pub(super) const RESERVED_FROM: u64 = ORDINARY.stack_end;
-
-/// Whether a program with this initial stack pointer has been moved to the ordinary layout.
-pub(super) fn has_ordinary_layout(stack: u64) -> bool {
-    (ORDINARY.loader..ORDINARY.stack_end).contains(&stack)
-}
 
 /// Whether the kernel has randomized a program's addresses.
-pub(crate) fn are_randomized(tid: Tid) -> bool {
+pub(super) fn are_randomized(tid: Tid) -> bool {
     let personality = fs::read_to_string(format!("/proc/{tid}/personality")).unwrap_or_default();
     u32::from_str_radix(personality.trim(), 16)
         .is_ok_and(|flags| flags & libc::ADDR_NO_RANDOMIZE as u32 == 0)
@@ -65,23 +41,41 @@ pub(crate) fn are_randomized(tid: Tid) -> bool {
 
 /// Moves the mappings of a freshly loaded program. It must not have run yet, and must be outside a
 /// system call.
-pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
+pub(super) fn fix(tid: Tid) -> Result<()> {
     let mappings = mappings(tid)?;
     let named = |name: &str| mappings.iter().find(|mapping| mapping.name == name);
-    let (old_stack, vdso) =
-        named("[stack]").zip(named("[vdso]")).ok_or(CallError::Errno(libc::ENOENT))?;
+    let (old_stack, vdso) = named("[stack]").zip(named("[vdso]")).ok_or(Errno::ENOENT)?;
     let is_sanitized = is_sanitized(tid);
-    let layout = if is_sanitized { SANITIZED } else { ORDINARY };
-    if is_sanitized && vdso.start < layout.stack_end + LOADER_BYTES {
+    let layout = if is_sanitized { SANITIZED_LAYOUT } else { ORDINARY_LAYOUT };
+    if is_sanitized && vdso.range.start < layout.stack_end + LOADER_BYTES {
         // The kernel would map the libraries below its own random base, not below the loader.
-        return Err(CallError::Errno(libc::ENOMEM));
+        return Err(Errno::ENOMEM.into());
     }
-    let mut caller = Caller::new(tid, vdso)?;
+    let code = Memory(tid).vec(vdso.range.start, (vdso.range.end - vdso.range.start) as usize)?;
+    let offset = code.windows(CALL_INSTRUCTION.len()).position(|it| it == CALL_INSTRUCTION);
+    let instruction = vdso.range.start + offset.ok_or(Errno::ENOSYS)? as u64;
+    let registers = Registers::of(tid)?;
+    let mut start = (registers.instruction(), registers.stack());
+    let result = Injector::at_start(tid, instruction, |injector| {
+        move_all(&mut Caller(injector), &mappings, old_stack, layout, &mut start)
+    });
+    registers.jump(tid, start.0, start.1)?;
+    result
+}
+
+/// Updates `start`, the program's first instruction and stack pointer, once they have moved.
+fn move_all(
+    caller: &mut Caller<'_>,
+    mappings: &[Mapping],
+    old_stack: &Mapping,
+    layout: Layout,
+    start: &mut (u64, u64),
+) -> Result<()> {
     let is_image = |mapping: &&Mapping| mapping.name == "[heap]" || !mapping.name.starts_with('[');
     let (image, loader) = mappings
         .iter()
         .filter(is_image)
-        .partition::<Vec<_>, _>(|mapping| mapping.start < MOVABLE_IMAGES.end);
+        .partition::<Vec<_>, _>(|mapping| mapping.range.start < MOVABLE_IMAGES.end);
     // Includes the pages that the vDSO's functions read.
     let is_vdso =
         |mapping: &&Mapping| mapping.name == "[vdso]" || mapping.name.starts_with("[vvar");
@@ -95,15 +89,15 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     let moved =
         |address| moves.iter().flatten().find_map(|part| part.apply(address)).unwrap_or(address);
     // The calls are made in the vDSO.
-    caller.instruction = moved(caller.instruction);
+    caller.0.instruction = moved(caller.0.instruction);
 
     let limit = getrlimit(Resource::RLIMIT_STACK).map_or(0, |(soft, _)| soft);
     let stack_bytes = limit.clamp(*STACK_BYTES.start(), *STACK_BYTES.end()) & !(PAGE_BYTES - 1);
     let stack_start = layout.stack_end - stack_bytes;
     caller.map(stack_start - GUARD_BYTES, GUARD_BYTES, libc::PROT_NONE)?;
     caller.map(stack_start, stack_bytes, libc::PROT_READ | libc::PROT_WRITE)?;
-    let stack = Stack::new(tid, caller.registers.stack(), old_stack, layout.stack_end, &moved)?;
-    stack.write(tid)?;
+    let stack = Stack::new(caller.0.memory, start.1, old_stack, layout.stack_end, &moved)?;
+    stack.write(caller.0.memory)?;
 
     for (mappings, part) in [&image, &loader].into_iter().zip(&moves[1..]) {
         if let Some(part) = part {
@@ -112,23 +106,22 @@ pub(crate) fn fix(tid: Tid) -> Result<(), CallError> {
     }
     // An end address moves with the mapping that it ends.
     let moved_end = |end: u64| moved(end.wrapping_sub(1)).wrapping_add(1);
-    let heap = image.last().map_or(layout.image, |last| moved_end(last.end));
+    let heap = image.last().map_or(layout.image, |last| moved_end(last.range.end));
     // From here on an error leaves a program that works, at addresses that may differ.
-    let has_stayed =
-        |mapping: &&Mapping| !is_image(mapping) && moved(mapping.start) == mapping.start;
-    let above =
-        mappings.iter().filter(has_stayed).filter(|mapping| mapping.start <= old_stack.start);
+    *start = (moved(start.0), stack.top);
+    let has_stayed = |mapping: &&Mapping| {
+        !is_image(mapping) && moved(mapping.range.start) == mapping.range.start
+    };
+    let above = mappings
+        .iter()
+        .filter(has_stayed)
+        .filter(|mapping| mapping.range.start <= old_stack.range.start);
     let taken_end = vdso
         .last()
         .filter(|_| moves[0].is_some())
-        .map_or(layout.stack_end, |last| moved_end(last.end));
-    let result = caller
-        .fill(taken_end, above)
-        .and_then(|()| caller.describe(stack_start, &stack, heap, [&moved, &moved_end]));
-    let mut registers = caller.registers;
-    registers.go_to(moved(registers.instruction()), stack.top);
-    registers.store(tid)?;
-    result
+        .map_or(layout.stack_end, |last| moved_end(last.range.end));
+    caller.fill(taken_end, above)?;
+    caller.describe(stack_start, &stack, heap, [&moved, &moved_end])
 }
 
 /// A range of a program's memory that is moved as a whole.
@@ -140,7 +133,10 @@ struct Move {
 impl Move {
     fn new(mappings: &[&Mapping], to: u64) -> Option<Move> {
         let (first, last) = (mappings.first()?, mappings.last()?);
-        Some(Move { from: first.start..last.end, distance: to.wrapping_sub(first.start) })
+        Some(Move {
+            from: first.range.start..last.range.end,
+            distance: to.wrapping_sub(first.range.start),
+        })
     }
 
     fn apply(&self, address: u64) -> Option<u64> {
@@ -148,77 +144,41 @@ impl Move {
     }
 }
 
-/// Makes system calls in a program that has not run yet.
-struct Caller {
-    tid: Tid,
-    /// An instruction that makes a system call.
-    instruction: u64,
-    registers: Registers,
-}
+/// Changes the memory of a program that has not run yet.
+struct Caller<'a>(&'a mut Injector);
 
-impl Caller {
-    fn new(tid: Tid, vdso: &Mapping) -> Result<Caller, CallError> {
-        const SYSCALL: [u8; 2] = [0x0f, 0x05];
-        let mut code = vec![0; (vdso.end - vdso.start) as usize];
-        sys::read_memory(tid, vdso.start, &mut code)?;
-        let offset = code
-            .windows(2)
-            .position(|bytes| bytes == SYSCALL)
-            .ok_or(CallError::Errno(libc::ENOSYS))?;
-        Ok(Caller { tid, instruction: vdso.start + offset as u64, registers: Registers::of(tid)? })
-    }
-
-    fn call(&self, number: libc::c_long, arguments: [u64; 6]) -> Result<u64, CallError> {
-        let mut registers = self.registers;
-        registers.begin_call(self.instruction, number, arguments);
-        registers.store(self.tid)?;
-        // Into the call, and out of it.
-        run_to_call_boundary(self.tid)?;
-        run_to_call_boundary(self.tid)?;
-        let result = Registers::of(self.tid)?.result();
-        self.registers.store(self.tid)?;
-        if (-4095..0).contains(&result) {
-            Err(CallError::Errno(-result as i32))
-        } else {
-            Ok(result as u64)
-        }
-    }
-
+impl Caller<'_> {
     /// Moves adjacent parts of the program's memory.
-    fn relocate(&self, mappings: &[&Mapping], part: &Move) -> Result<(), CallError> {
+    fn relocate(&mut self, mappings: &[&Mapping], part: &Move) -> Result<()> {
         for mapping in mappings {
-            let length = mapping.end - mapping.start;
+            let length = mapping.range.end - mapping.range.start;
             let how = (libc::MREMAP_MAYMOVE | libc::MREMAP_FIXED) as u64;
-            let to = mapping.start.wrapping_add(part.distance);
-            self.call(libc::SYS_mremap, [mapping.start, length, length, how, to, 0])?;
+            let to = mapping.range.start.wrapping_add(part.distance);
+            self.0.call(Sysno::mremap, &[mapping.range.start, length, length, how, to])?;
         }
         Ok(())
     }
 
     /// Maps memory at an unmapped address.
-    fn map(&self, start: u64, length: u64, protection: i32) -> Result<(), CallError> {
+    fn map(&mut self, start: u64, length: u64, protection: i32) -> Result<()> {
         let how = libc::MAP_PRIVATE
             | libc::MAP_ANONYMOUS
             | libc::MAP_NORESERVE
             | libc::MAP_FIXED_NOREPLACE;
         let arguments = [start, length, protection as u64, how as u64, u64::MAX, 0];
-        self.call(libc::SYS_mmap, arguments).map(drop)
+        self.0.call(Sysno::mmap, &arguments).map(drop)
     }
 
     /// Reserves all memory from `start` to the old stack, so that the kernel maps nothing there.
     /// Existing mappings stay.
-    fn fill<'a>(
-        &self,
-        mut start: u64,
-        above: impl Iterator<Item = &'a Mapping>,
-    ) -> Result<(), CallError> {
+    fn fill<'a>(&mut self, mut start: u64, above: impl Iterator<Item = &'a Mapping>) -> Result<()> {
         for mapping in above {
             let guard = if mapping.name == "[stack]" { GUARD_BYTES } else { 0 };
-            let end = mapping.start - guard;
+            let end = mapping.range.start - guard;
             if start < end {
                 self.map(start, end - start, libc::PROT_NONE)?;
             }
-            start = mapping.end;
+            start = mapping.range.end;
         }
         Ok(())
     }
@@ -226,18 +186,19 @@ impl Caller {
     /// Tells the kernel where everything is now, so that it begins the heap after the image, and
     /// `/proc` is right.
     fn describe(
-        &self,
+        &mut self,
         scratch: u64,
         stack: &Stack,
         heap: u64,
         [moved, moved_end]: [&dyn Fn(u64) -> u64; 2],
-    ) -> Result<(), CallError> {
+    ) -> Result<()> {
         /// Indexes of fields in `/proc/PID/stat`, counted from the field after the name.
         const START_CODE: usize = 26 - 3;
         const START_DATA: usize = 45 - 3;
         const ARGUMENTS: usize = 48 - 3;
         const NO_FILE: u64 = u32::MAX as u64;
-        let stat = fs::read_to_string(format!("/proc/{}/stat", self.tid)).unwrap_or_default();
+        let stat =
+            fs::read_to_string(format!("/proc/{}/stat", self.0.memory.0)).unwrap_or_default();
         let fields = stat.rsplit(')').next().unwrap_or_default().split_ascii_whitespace();
         let fields = fields.map(|field| field.parse().unwrap_or(0)).collect::<Vec<u64>>();
         let field = |index: usize| fields.get(index).copied().unwrap_or(0);
@@ -258,7 +219,7 @@ impl Caller {
             stack.auxiliary,
             stack.auxiliary_bytes | NO_FILE << 32,
         ];
-        write_words(self.tid, scratch, map)?;
+        self.0.memory.write_words(scratch, map)?;
         let arguments = [
             libc::PR_SET_MM as u64,
             libc::PR_SET_MM_MAP as u64,
@@ -267,8 +228,8 @@ impl Caller {
             0,
             0,
         ];
-        self.call(libc::SYS_prctl, arguments)?;
-        Ok(write_words(self.tid, scratch, [0_u64; 13])?)
+        self.0.call(Sysno::prctl, &arguments)?;
+        self.0.memory.write_words(scratch, [0_u64; 13])
     }
 }
 
@@ -289,15 +250,15 @@ struct Stack {
 
 impl Stack {
     fn new(
-        tid: Tid,
+        memory: Memory,
         top: u64,
         old: &Mapping,
         new_end: u64,
         moved: &impl Fn(u64) -> u64,
-    ) -> Result<Stack, CallError> {
-        let broken = CallError::Errno(libc::EINVAL);
-        let mut bytes = vec![0; old.end.checked_sub(top).ok_or(broken)? as usize];
-        sys::read_memory(tid, top, &mut bytes)?;
+    ) -> Result<Stack> {
+        let broken = Error::Errno(Errno::EINVAL);
+        let mut bytes = vec![0; old.range.end.checked_sub(top).ok_or(broken)? as usize];
+        memory.read(top, &mut bytes)?;
         let word =
             |index: usize| bytes.get(8 * index..)?.first_chunk().copied().map(u64::from_ne_bytes);
         let after_null = |from: usize| {
@@ -338,7 +299,7 @@ impl Stack {
                 }
                 libc::AT_EXECFN => value.wrapping_add(distance),
                 libc::AT_RANDOM => copy(0, 16),
-                libc::AT_PLATFORM => copy(16, "x86_64\0".len()),
+                libc::AT_PLATFORM => copy(16, PLATFORM.len()),
                 _ => value,
             };
         }
@@ -354,10 +315,10 @@ impl Stack {
         })
     }
 
-    fn write(&self, tid: Tid) -> Result<(), CallError> {
+    fn write(&self, memory: Memory) -> Result<()> {
         let words = self.words.iter().flat_map(|word| word.to_ne_bytes()).collect::<Vec<_>>();
-        sys::write_memory(tid, self.top, &words)?;
-        sys::write_memory(tid, self.data.0, &self.data.1)?;
-        Ok(sys::write_memory(tid, self.strings.0, &self.strings.1)?)
+        memory.write(self.top, &words)?;
+        memory.write(self.data.0, &self.data.1)?;
+        memory.write(self.strings.0, &self.strings.1)
     }
 }

@@ -21,13 +21,14 @@ use std::sync::atomic::Ordering::Relaxed;
 use nix::libc;
 pub(crate) use permits::Permits;
 
-use super::boundary::run_to_call_boundary;
 use super::shortcuts::map_areas;
-use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::{
-    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Registers,
+    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Sysno,
 };
-use crate::linux::kernel::sys::{Gone, PAGE_WORDS, SharedPage, Tid};
+use crate::linux::kernel::injection::Injector;
+use crate::linux::kernel::memory::Memory;
+use crate::linux::kernel::sys::{PAGE_WORDS, SharedPage};
+use crate::linux::kernel::{Id, Result, Tid, optional};
 use crate::linux::models::spin::{CallSite, SpinDetector, SpinLimits};
 
 /// How many clock reads the page can record.
@@ -51,10 +52,10 @@ impl ClockPage {
     }
 
     /// Sets the clocks. `ns_of` returns the reading of the clock with a given number, if it exists.
-    pub(crate) fn set(&self, ns_of: impl Fn(u64) -> Option<u64>) {
+    pub(crate) fn set(&self, ns_of: impl Fn(i32) -> Option<u64>) {
         for clock in 0..CLOCKS {
             let (seconds, nanoseconds) =
-                ns_of(clock as u64).map_or((0, u64::MAX), |ns| (ns / NS_PER_S, ns % NS_PER_S));
+                ns_of(clock as i32).map_or((0, u64::MAX), |ns| (ns / NS_PER_S, ns % NS_PER_S));
             self.page[2 * clock].store(seconds, Relaxed);
             self.page[2 * clock + 1].store(nanoseconds, Relaxed);
         }
@@ -84,24 +85,15 @@ impl ClockPage {
 
     /// Maps the page into a freshly loaded program whose vDSO is at `vdso`. Returns false if that
     /// fails; the vDSO is then unusable.
-    pub(crate) fn map_into(&self, tid: Tid, vdso: u64) -> Result<bool, Gone> {
-        let Ok(system_call) = vdso::replace(tid, vdso) else { return Ok(false) };
-        let registers = Registers::of(tid)?;
-        let call = |number, arguments| {
-            let mut call = registers;
-            call.begin_call(system_call, number, arguments);
-            call.store(tid)?;
-            // Into the call, and out of it.
-            run_to_call_boundary(tid)?;
-            run_to_call_boundary(tid)?;
-            Ok(Registers::of(tid)?.result())
-        };
-        let arguments = [self.page.id() as u64, PAGE_ADDRESS, 0, 0, 0, 0];
-        let is_mapped = call(libc::SYS_shmat, arguments)? as u64 == PAGE_ADDRESS;
-        if is_mapped {
-            map_areas(tid, registers.stack(), call)?;
-        }
-        registers.store(tid)?;
-        Ok(is_mapped)
+    pub(super) fn map_into(&self, tid: Tid, vdso: u64, stack: u64) -> Result<bool> {
+        let Ok(instruction) = vdso::replace(&Memory(tid).open()?, vdso) else { return Ok(false) };
+        Injector::at_start(tid, instruction, |injector| {
+            let mapped = injector.call(Sysno::shmat, &[self.page.id() as u64, PAGE_ADDRESS]);
+            let is_mapped = optional(mapped)? == Some(PAGE_ADDRESS);
+            if is_mapped {
+                map_areas(injector, stack)?;
+            }
+            Ok(is_mapped)
+        })
     }
 }

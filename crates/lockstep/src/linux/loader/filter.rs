@@ -1,101 +1,135 @@
 //! The seccomp filter: the trapped calls stop the thread, all others run in the kernel at full
 //! speed.
+//!
+//! The kernel compiles the filter at each start, so it takes one instruction per call where the
+//! compiler of `seccompiler` takes five. It tests the call's number first, which lets the kernel
+//! cache the verdict on calls that are never trapped.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use nix::libc;
-use seccompiler::{
-    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
-    SeccompRule, sock_filter,
+use nix::libc::{
+    self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W,
+    SECCOMP_RET_ALLOW as ALLOW, SECCOMP_RET_TRACE as TRACE,
 };
+use seccompiler::{BpfProgram, sock_filter};
 
 use super::shortcuts::{AREA_BYTES, AREAS};
-use crate::linux::kernel::arch;
-use crate::linux::kernel::arch::Bits;
-use crate::program::Program;
+use crate::linux::kernel::Result;
+use crate::linux::kernel::arch::{self, Sysno};
+use crate::linux::kernel::injection::Injector;
 
-/// Offsets in `struct seccomp_data`: the number, the instruction set, and the halves of the
-/// instruction pointer.
+/// Offsets in `struct seccomp_data`: the number, the instruction set, the halves of the
+/// instruction pointer, and the lower half of the first argument.
 const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
 const LOWER_HALF: u32 = 8;
 const UPPER_HALF: u32 = 12;
+const ARGUMENTS: u32 = 16;
+/// Higher numbers belong to another calling convention, such as x32.
+const MAX_NUMBER: u32 = 1023;
 
-/// The filter as a BPF program, to be installed between fork and exec.
+/// When a call is trapped.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Trap {
+    Always,
+    /// If its arguments match one of these conditions.
+    If(&'static [Condition]),
+    /// If its arguments match none of these conditions.
+    Unless(&'static [Condition]),
+}
+
+/// The value of some bits of an argument whose type is `int`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Condition {
+    argument: u32,
+    mask: u32,
+    value: u32,
+}
+
+impl Condition {
+    pub(crate) const fn equal(argument: u32, value: i32) -> Condition {
+        Condition::masked(argument, u32::MAX, value as u32)
+    }
+
+    pub(crate) const fn masked(argument: u32, mask: u32, value: u32) -> Condition {
+        Condition { argument, mask, value }
+    }
+}
+
+/// Compiles a filter for the calls with these numbers.
 ///
 /// A call of another instruction set (`int 0x80`, a 32-bit program) kills the process with SIGSYS,
 /// which is then reported. Such calls have other numbers, so they could bypass the filter.
-pub(crate) fn compile(program: &Program) -> BpfProgram {
-    let mut always: BTreeSet<i64> = arch::TRAPPED.iter().map(|&(number, _)| number).collect();
-    let mut conditions =
-        arch::TRAPPED_WHERE.iter().map(|&(number, _, bits)| (number, bits)).collect::<Vec<_>>();
-    if program.network.is_some() {
-        always.extend(arch::TRAPPED_WITH_NETWORK.iter().map(|&(number, _)| number));
-        let requests =
-            arch::NETWORK_REQUESTS.map(|(mask, value)| Bits { argument: 1, mask, value });
-        conditions.extend(requests.map(|bits| (arch::IOCTL, bits)));
-    }
-    if program.has_go_event_loop {
-        let (number, _, bits) = arch::TRAPPED_FOR_GO;
-        conditions.push((number, bits));
-    }
-    if program.machine.is_some() {
-        always.extend(arch::MACHINE_CALLS.iter().map(|&(number, _)| number));
-    }
-    let mut rules: BTreeMap<i64, Vec<SeccompRule>> = BTreeMap::new();
-    for (number, Bits { argument, mask, value }) in conditions {
-        let has_value = SeccompCmpOp::MaskedEq(mask);
-        let rule = SeccompCondition::new(argument, SeccompCmpArgLen::Dword, has_value, value)
-            .and_then(|condition| SeccompRule::new(vec![condition]));
-        rules.entry(number).or_default().push(rule.expect("a system call has six arguments"));
-    }
-    let filter = SeccompFilter::new(
-        rules,
-        SeccompAction::Allow,
-        SeccompAction::Trace(0),
-        arch::SECCOMP_ARCHITECTURE,
-    );
-    let filter =
-        filter.and_then(BpfProgram::try_from).expect("a filter of so few rules always compiles");
-    [allow_shortcuts(), trap(&always), filter].concat()
-}
-
-/// Instructions that trap these calls, and continue after their end for all others. The kernel
-/// compiles the filter at each start, so they take one instruction per call where `seccompiler`
-/// takes five.
-fn trap(numbers: &BTreeSet<i64>) -> BpfProgram {
-    let body = [
+pub(crate) fn compile(traps: impl IntoIterator<Item = (i64, Trap)>) -> BpfProgram {
+    let mut program = vec![
         load(ARCHITECTURE),
-        skip(arch::AUDIT_ARCHITECTURE, 0, 1),
-        instruction(libc::BPF_RET | libc::BPF_K, libc::SECCOMP_RET_TRACE, 0, 0),
+        skip(arch::AUDIT_ARCHITECTURE, 1, 0),
+        verdict(libc::SECCOMP_RET_KILL_PROCESS),
+        load(NUMBER),
+        instruction(BPF_JMP | BPF_JGE | BPF_K, MAX_NUMBER + 1, 0, 1),
+        verdict(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
     ];
-    for_calls(&numbers.iter().copied().collect::<Vec<_>>(), &body)
+    program.extend(allow_shortcuts());
+    let mut always = Vec::new();
+    for (number, trap) in traps {
+        match trap {
+            Trap::Always => always.push(number),
+            Trap::If(conditions) => program.extend(test(number, conditions, TRACE, ALLOW)),
+            Trap::Unless(conditions) => program.extend(test(number, conditions, ALLOW, TRACE)),
+        }
+    }
+    program.extend(for_calls(&always, &[verdict(TRACE)]));
+    program.push(verdict(ALLOW));
+    program
 }
 
-/// Instructions that allow the calls made by shortcuts, and continue after their end for all
-/// others.
+/// Adds a filter to all threads of a process, and to its future children.
+pub(crate) fn install(injector: &mut Injector, filter: &BpfProgram) -> Result<()> {
+    const HEADER_BYTES: usize = 16;
+    // `struct sock_fprog`, followed by the instructions.
+    let data = |address: u64| {
+        let header = [filter.len() as u64, address + HEADER_BYTES as u64].map(u64::to_ne_bytes);
+        let encode = |it: &sock_filter| {
+            let ([a, b], [c, d, e, f]) = (it.code.to_ne_bytes(), it.k.to_ne_bytes());
+            [a, b, it.jt, it.jf, c, d, e, f]
+        };
+        header.into_iter().chain(filter.iter().map(encode)).flatten().collect()
+    };
+    injector.with_data(HEADER_BYTES + size_of_val(&filter[..]), data, |injector, address| {
+        let (mode, flags) = (libc::SECCOMP_SET_MODE_FILTER, libc::SECCOMP_FILTER_FLAG_TSYNC);
+        injector.call(Sysno::seccomp, &[mode.into(), flags, address]).map(drop)
+    })
+}
+
+/// Instructions that decide about one call by its arguments.
+fn test(number: i64, conditions: &[Condition], if_any: u32, otherwise: u32) -> BpfProgram {
+    let tests = conditions.iter().flat_map(|&Condition { argument, mask, value }| {
+        [load(ARGUMENTS + 8 * argument), and(mask), skip(value, 0, 1), verdict(if_any)]
+    });
+    for_calls(&[number], &tests.chain([verdict(otherwise)]).collect::<Vec<_>>())
+}
+
+/// Instructions that allow the calls made by shortcuts.
 fn allow_shortcuts() -> BpfProgram {
     let body = [
         load(LOWER_HALF),
-        instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, !(AREA_BYTES as u32 - 1), 0, 0),
+        and(!(AREA_BYTES as u32 - 1)),
         skip(AREAS[0] as u32, 0, 4),
         load(UPPER_HALF),
         skip((AREAS[0] >> 32) as u32, 1, 0),
         skip((AREAS[1] >> 32) as u32, 0, 1),
-        instruction(libc::BPF_RET | libc::BPF_K, libc::SECCOMP_RET_ALLOW, 0, 0),
+        verdict(ALLOW),
+        load(NUMBER),
     ];
     for_calls(&arch::SHORTCUT_CALLS, &body)
 }
 
-/// Instructions that run `body` only for these calls. They check the number first, so that the
-/// kernel can still cache the verdict on calls that are never trapped.
+/// Instructions that run `body` only for these calls. They begin and end with the number loaded.
 fn for_calls(numbers: &[i64], body: &[sock_filter]) -> BpfProgram {
     let distance = |count: usize| u8::try_from(count).expect("fewer than 256 calls are trapped");
     let checks = numbers.iter().zip((0..numbers.len()).rev()).map(|(&number, remaining)| {
         let otherwise = if remaining == 0 { body.len() } else { 0 };
         skip(number as u32, distance(remaining), distance(otherwise))
     });
-    [load(NUMBER)].into_iter().chain(checks).chain(body.iter().cloned()).collect()
+    checks.chain(body.iter().filter(|_| !numbers.is_empty()).cloned()).collect()
 }
 
 fn instruction(code: u32, k: u32, jt: u8, jf: u8) -> sock_filter {
@@ -103,10 +137,18 @@ fn instruction(code: u32, k: u32, jt: u8, jf: u8) -> sock_filter {
 }
 
 fn load(offset: u32) -> sock_filter {
-    instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, offset, 0, 0)
+    instruction(BPF_LD | BPF_W | BPF_ABS, offset, 0, 0)
+}
+
+fn and(mask: u32) -> sock_filter {
+    instruction(BPF_ALU | BPF_AND | BPF_K, mask, 0, 0)
+}
+
+fn verdict(action: u32) -> sock_filter {
+    instruction(BPF_RET | BPF_K, action, 0, 0)
 }
 
 /// Skips one number of instructions if the loaded value is equal, and another if it is not.
 fn skip(value: u32, if_equal: u8, otherwise: u8) -> sock_filter {
-    instruction(libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K, value, if_equal, otherwise)
+    instruction(BPF_JMP | BPF_JEQ | BPF_K, value, if_equal, otherwise)
 }

@@ -11,13 +11,10 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use nix::libc;
 
-use super::boundary::run_to_call_boundary;
-use crate::linux::kernel::arch::Registers;
-use crate::linux::kernel::sys;
-use crate::linux::kernel::sys::{Gone, Status, Tid, Until};
+use crate::linux::kernel::arch::Sysno;
+use crate::linux::kernel::call::Call;
+use crate::linux::kernel::{Result, Tid, sockets};
 
-/// Space below the stack pointer: the red zone, and room for the message.
-const SCRATCH_BYTES: u64 = 128 + 160;
 /// The sizes of `struct msghdr`, of `struct iovec`, and of a control message with one descriptor,
 /// with and without padding.
 const HEADER_BYTES: u64 = 56;
@@ -43,70 +40,23 @@ impl Inbox {
         Ok(Inbox { socket, address: [&family, &b"\0"[..], name.as_bytes()].concat() })
     }
 
-    /// A copy of a descriptor of the process of a stopped thread.
-    pub(crate) fn ask(&self, tid: Tid, descriptor: i32) -> io::Result<OwnedFd> {
+    /// A copy of a descriptor of the thread that is stopped at a call.
+    pub(crate) fn ask(&self, call: &Call, descriptor: i32) -> Result<OwnedFd> {
         // Discard anything left by an earlier program with this name.
-        while sys::receive_descriptor(&self.socket).is_ok() {}
-        let sent = self
-            .make_thread_send(tid, descriptor)
-            .map_err(|Gone| io::Error::from(io::ErrorKind::BrokenPipe))?;
-        if sent < 0 {
-            Err(io::Error::from_raw_os_error(-sent as i32))
-        } else {
-            sys::receive_descriptor(&self.socket)
-        }
-    }
-
-    /// Makes the thread send the descriptor. Returns the result of `sendmsg`.
-    fn make_thread_send(&self, tid: Tid, descriptor: i32) -> Result<i64, Gone> {
-        let blocked = sys::blocked_signals(tid)?;
-        sys::block_signals(tid, u64::MAX)?;
-        let original = Registers::of(tid)?;
-        let is_before_call = sys::is_before_call(tid)?;
-        if is_before_call {
-            let mut skipped = original;
-            skipped.skip_call(0);
-            skipped.store(tid)?;
-            run_to_call_boundary(tid)?;
-        }
-        let call = |number, arguments: [u64; 3]| -> Result<i64, Gone> {
-            let mut registers = original;
-            let [first, second, third] = arguments;
-            registers.begin_call(
-                original.call_instruction(),
-                number,
-                [first, second, third, 0, 0, 0],
-            );
-            registers.store(tid)?;
-            // Into the call, and out of it.
-            run_to_call_boundary(tid)?;
-            run_to_call_boundary(tid)?;
-            Ok(Registers::of(tid)?.result())
-        };
-        let base = (original.stack() - SCRATCH_BYTES) & !15;
-        let message = self.message(base, descriptor);
-        let mut result =
-            call(libc::SYS_socket, [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0])?;
-        if let Ok(socket) = u64::try_from(result) {
-            result = match sys::write_memory(tid, base, &message) {
-                Ok(()) => call(libc::SYS_sendmsg, [socket, base, libc::MSG_DONTWAIT as u64])?,
-                Err(sys::Fault) => -i64::from(libc::EFAULT),
-            };
-            call(libc::SYS_close, [socket, 0, 0])?;
-        }
-        let mut registers = original;
-        if is_before_call {
-            registers.rewind_call(original.call_number());
-            registers.store(tid)?;
-            sys::resume(tid, Until::Trap, 0)?;
-            if sys::wait(tid) != Status::Trap {
-                return Err(Gone);
-            }
-        } else {
-            registers.store(tid)?;
-        }
-        sys::block_signals(tid, blocked)?;
-        Ok(result)
+        while sockets::receive_descriptor(&self.socket).is_ok() {}
+        let length = (HEADER_BYTES + PART_BYTES + CONTROL_BYTES) as usize + self.address.len();
+        call.inject(|injector| {
+            let kind = [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64];
+            let socket = injector.call(Sysno::socket, &kind)?;
+            // The new socket has the lowest number that was free.
+            let descriptor = if socket == descriptor as u64 { -1 } else { descriptor };
+            let message = |base| self.message(base, descriptor);
+            let sent = injector.with_data(length, message, |injector, base| {
+                injector.call(Sysno::sendmsg, &[socket, base, libc::MSG_DONTWAIT as u64])
+            });
+            injector.call(Sysno::close, &[socket]).and(sent)
+        })?;
+        Ok(sockets::receive_descriptor(&self.socket)?)
     }
 
     /// The arguments of `sendmsg` as laid out in memory from `base`: the header, one part with one

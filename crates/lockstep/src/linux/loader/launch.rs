@@ -16,7 +16,7 @@
 
 use std::ffi::{CString, OsStr};
 use std::io::{self, Read, Write};
-use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
@@ -28,12 +28,12 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::pipe2;
+use rustix::thread::{CapabilitySet, capabilities, set_capabilities};
 use seccompiler::BpfProgram;
 
-use super::filter;
 use crate::error::StartError;
-use crate::linux::kernel::sys::{Status, Tid, Until};
-use crate::linux::kernel::{arch, sys};
+use crate::linux::kernel::ptrace::{self, Status, Until};
+use crate::linux::kernel::{Error, Tid, arch, sys};
 use crate::program::Program;
 
 /// The capacity of the stdout and stderr pipes.
@@ -42,6 +42,20 @@ const OUTPUT_PIPE_BYTES: i32 = 256 << 10;
 /// The soft limit on descriptors of a program with a simulated network. It must not inherit this
 /// process's limit, which has been raised: some programs loop over all possible descriptors.
 const NETWORKED_DESCRIPTORS: u64 = 4096;
+
+/// The capabilities with which root can change the machine. The usual calls that need them are
+/// refused and named; without the capabilities, the rare ones fail too.
+const MACHINE_CAPABILITIES: CapabilitySet = CapabilitySet::SYS_TIME
+    .union(CapabilitySet::SYS_ADMIN)
+    .union(CapabilitySet::SYS_BOOT)
+    .union(CapabilitySet::SYS_MODULE)
+    .union(CapabilitySet::SYS_RAWIO)
+    .union(CapabilitySet::SYS_PACCT)
+    .union(CapabilitySet::SYS_TTY_CONFIG)
+    .union(CapabilitySet::SYSLOG)
+    .union(CapabilitySet::NET_ADMIN)
+    .union(CapabilitySet::WAKE_ALARM)
+    .union(CapabilitySet::BPF);
 
 /// A lock held while a child has copies of this process's descriptors: from fork until exec.
 ///
@@ -65,7 +79,7 @@ pub(crate) struct Launched {
     pub(crate) stderr: OwnedFd,
 }
 
-pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
+pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, StartError> {
     let file = find(program)?;
     let (stdin_read, stdin) = pipe()?;
     let (stdout, stdout_write) = pipe()?;
@@ -100,12 +114,13 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
             .as_deref()
             .map(|directory| c_string(directory.as_os_str()))
             .transpose()?,
-        filter: filter::compile(program),
+        filter,
         streams: [stdin_read.as_raw_fd(), stdout_write.as_raw_fd(), stderr_write.as_raw_fd()],
         theirs: theirs.as_raw_fd(),
         // A CPU mask has no bit for a higher number.
         cpu: program.cpu.filter(|&cpu| cpu < libc::CPU_SETSIZE as usize),
         has_virtual_counter: program.has_virtual_counter,
+        is_private: program.machine.is_some(),
         descriptor_limit: program.network.as_ref().map(|_| NETWORKED_DESCRIPTORS),
     };
     let _guard = forking();
@@ -119,21 +134,18 @@ pub(crate) fn launch(program: &Program) -> Result<Launched, StartError> {
     };
     drop(theirs);
 
-    if let Err(error) = sys::seize(tid) {
+    if let Err(error) = ptrace::seize(tid) {
         // The child reads end-of-file and ends; if it does not, SIGKILL ends it.
         drop(ours);
         sys::kill(tid, libc::SIGKILL);
-        sys::wait(tid);
+        ptrace::wait(tid);
         return Err(StartError::Forbidden { request: "ptrace", error });
     }
     match start_attached(tid, &mut ours, &file) {
         Ok((pidfd, is_open)) => Ok(Launched { tid, pidfd, is_open, stdin, stdout, stderr }),
         Err(error) => {
             sys::kill(tid, libc::SIGKILL);
-            while !matches!(sys::wait(tid), Status::Ended { .. } | Status::Unknown) {
-                // A dying thread may still be in a stop.
-                let _gone = sys::resume(tid, Until::Trap, 0);
-            }
+            ptrace::wait_for_end(tid);
             Err(error)
         }
     }
@@ -148,21 +160,23 @@ fn start_attached(
 ) -> Result<(OwnedFd, bool), StartError> {
     let pidfd = sys::open_pidfd(tid)
         .map_err(|error| StartError::Forbidden { request: "pidfd_open", error })?;
-    let is_open = match sys::duplicate_from(pidfd.as_fd(), 0) {
+    let is_open = match sys::duplicate_from(&pidfd, 0) {
         Ok(_) => true,
-        Err(error) if error.raw_os_error() == Some(libc::EPERM) => false,
-        Err(error) => return Err(StartError::Forbidden { request: "pidfd_getfd", error }),
+        Err(Error::NotPermitted) => false,
+        Err(error) => {
+            return Err(StartError::Forbidden { request: "pidfd_getfd", error: error.into() });
+        }
     };
     ours.write_all(&[0])?;
     loop {
-        let signal = match sys::wait(tid) {
+        let signal = match ptrace::wait(tid) {
             Status::Executed => return Ok((pidfd, is_open)),
             Status::Ended { .. } | Status::Unknown => break,
             Status::Signal(signal) => signal,
             _ => 0,
         };
         // If it was killed meanwhile, the next wait reports that.
-        let _gone = sys::resume(tid, Until::Trap, signal);
+        let _gone = ptrace::deliver(tid, Until::Trap, signal);
     }
     // It ended before it ran anything: the step that failed and the error number are in the socket.
     let mut report = [0; 5];
@@ -206,6 +220,7 @@ struct Prepared {
     theirs: RawFd,
     cpu: Option<usize>,
     has_virtual_counter: bool,
+    is_private: bool,
     descriptor_limit: Option<u64>,
 }
 
@@ -266,8 +281,21 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
         {
             let _result = setrlimit(Resource::RLIMIT_NOFILE, limit.min(hard_limit), hard_limit);
         }
+        if prepared.is_private {
+            libc::umask(0o022);
+        }
+        // The filter forbids new privileges, so an exec can't regain these.
+        let restricted = capabilities(None).and_then(|mut sets| {
+            for set in [&mut sets.effective, &mut sets.permitted, &mut sets.inheritable] {
+                set.remove(MACHINE_CAPABILITIES);
+            }
+            set_capabilities(None, sets)
+        });
+        if restricted.is_err() {
+            fail(prepared, STEP_SET_UP);
+        }
         // From here on the supervisor must emulate the time-stamp counter.
-        if prepared.has_virtual_counter && arch::trap_counter_reads().is_err() {
+        if prepared.has_virtual_counter && !arch::trap_counter_reads() {
             fail(prepared, STEP_SET_UP);
         }
         if seccompiler::apply_filter(&prepared.filter).is_err() {
@@ -341,9 +369,7 @@ fn above_standard(descriptor: OwnedFd) -> Result<OwnedFd, StartError> {
     if descriptor.as_raw_fd() > 2 {
         return Ok(descriptor);
     }
-    let copy = fcntl(&descriptor, FcntlArg::F_DUPFD_CLOEXEC(3)).map_err(io::Error::from)?;
-    // SAFETY: the call succeeded, so this is an open descriptor that has no other owner.
-    Ok(unsafe { std::os::fd::FromRawFd::from_raw_fd(copy) })
+    Ok(rustix::io::fcntl_dupfd_cloexec(&descriptor, 3).map_err(io::Error::from)?)
 }
 
 /// The environment as `NAME=value`, sorted, so that its order does not depend on who started this

@@ -2,11 +2,10 @@
 
 use std::fs;
 
-use crate::linux::kernel::elf::Executable;
-use crate::linux::kernel::sys::Tid;
+use crate::linux::kernel::Tid;
+use crate::linux::kernel::elf::{DYNAMIC_SYMBOLS, Executable};
 
-/// The ELF section types `SHT_DYNSYM` and `SHT_PREINIT_ARRAY`.
-const DYNAMIC_SYMBOLS: u32 = 11;
+/// The ELF section type `SHT_PREINIT_ARRAY`.
 const PREINIT_ARRAY: u32 = 16;
 /// Larger tables of symbol names are not searched, because that would slow down every start of a
 /// large runtime such as Node.js.

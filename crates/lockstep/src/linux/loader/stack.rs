@@ -2,30 +2,26 @@
 
 use nix::libc;
 
-use crate::linux::kernel::memory::{read_u64, read_words};
-use crate::linux::kernel::sys::{self, Tid};
+use crate::linux::kernel::Result;
+use crate::linux::kernel::memory::Memory;
 
 /// Replaces the random bytes of a freshly loaded program. Returns the address of the vDSO's entry
 /// in the auxiliary vector, and the vDSO's address.
-pub(crate) fn prepare_stack(
-    tid: Tid,
-    stack: u64,
-    random: [u8; 16],
-) -> Result<Option<[u64; 2]>, sys::Fault> {
-    let argument_count = read_u64(tid, stack)?;
+pub(super) fn prepare(memory: Memory, stack: u64, random: [u8; 16]) -> Result<Option<[u64; 2]>> {
+    let argument_count = memory.u64(stack)?;
     let mut address = stack + 8 * (argument_count + 2);
     // The environment ends with a null pointer.
-    while read_u64(tid, address)? != 0 {
+    while memory.u64(address)? != 0 {
         address += 8;
     }
     address += 8;
     let mut vdso = None;
     loop {
-        let [kind, value] = read_words(tid, address)?;
+        let [kind, value] = memory.words(address)?;
         match kind {
             libc::AT_NULL => return Ok(vdso),
             libc::AT_SYSINFO_EHDR => vdso = Some([address, value]),
-            libc::AT_RANDOM => sys::write_memory(tid, value, &random)?,
+            libc::AT_RANDOM => memory.write(value, &random)?,
             _ => {}
         }
         address += 16;

@@ -1,10 +1,15 @@
 //! The state of a private machine.
 //!
 //! - `paths`: where the paths that a program uses really are;
+//! - `inodes`: the numbers and times of its own files; `outside`: its use of other files;
+//! - `listing`: the order of directory entries;
 //! - `statistics`: the contents of `/proc` and other constants;
 //! - `objects`: System V objects.
 
+pub(crate) mod inodes;
+pub(crate) mod listing;
 pub(crate) mod objects;
+pub(crate) mod outside;
 pub(crate) mod paths;
 pub(crate) mod statistics;
 
@@ -13,62 +18,104 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use nix::sys::statvfs::statvfs;
+
+use self::inodes::Inodes;
+use self::listing::Order;
 use self::objects::Objects;
-use self::paths::Paths;
+use self::outside::OutsideFiles;
+use self::paths::{HostEntries, Mount, Paths};
 use crate::machine::Machine;
 
-/// Dropping it removes the machine's temporary files and System V objects.
+/// The real disk's free space is checked again after this many bytes have been written.
+const UNCHECKED_BYTES: u64 = 1 << 20;
+
+/// Dropping it removes the machine's scratch directory and System V objects.
 #[derive(Debug)]
 pub(crate) struct PrivateMachine {
     pub(crate) paths: Paths,
+    pub(crate) inodes: Inodes,
+    pub(crate) outside: OutsideFiles,
+    pub(crate) order: Order,
     pub(crate) objects: Objects,
     /// How often the program has opened a file for writing, or changed one by its path.
     pub(crate) modifications: u64,
-    /// Whether the program may have opened one of its own files, whose times are virtual.
+    /// Whether the program may have opened one of its own files, whose status is virtual.
     pub(crate) may_have_own_descriptors: bool,
+    /// How many more bytes are known to fit on the real disk.
+    room_bytes: u64,
     scratch: PathBuf,
 }
 
 impl PrivateMachine {
-    /// `directory` is the program's own.
-    pub(crate) fn new(machine: &Machine, directory: &Path) -> io::Result<PrivateMachine> {
-        let scratch = std::path::absolute(&machine.scratch)?;
+    /// `directory` is the program's own, and `now_ns` its time of day.
+    pub(crate) fn new(
+        machine: &Machine,
+        directory: &Path,
+        seed: u64,
+        now_ns: u64,
+    ) -> io::Result<PrivateMachine> {
         // Usually there is nothing to remove.
-        let _result = fs::remove_dir_all(&scratch);
-        let shared_memory = scratch.join("shm");
-        fs::create_dir_all(&shared_memory)?;
+        let _result = fs::remove_dir_all(&machine.scratch);
         // A program that root starts may change its user.
-        fs::set_permissions(&scratch, Permissions::from_mode(0o711))?;
-        fs::set_permissions(&shared_memory, Permissions::from_mode(0o1777))?;
-        let alias = match &machine.alias {
-            Some((real, visible)) => Some((real.canonicalize()?, visible.clone())),
-            None => None,
+        let scratch = create_directory(&machine.scratch, 0o711)?;
+        let temporary = match &machine.temporary_files {
+            Some(path) => create_directory(path, 0o711)?,
+            None => scratch.clone(),
         };
-        let paths = Paths::new(alias, shared_memory.canonicalize()?, directory.canonicalize()?);
+        let mut own = vec![directory.canonicalize()?];
+        let mut mounts = Vec::new();
+        for (visible, real, host) in [
+            ("/dev/shm", scratch.join("shm"), HostEntries::Directories),
+            ("/tmp", temporary.join("tmp"), HostEntries::DirectoriesAndFiles),
+            ("/var/tmp", temporary.join("var"), HostEntries::DirectoriesAndFiles),
+        ] {
+            fs::create_dir_all(&real)?;
+            fs::set_permissions(&real, Permissions::from_mode(0o1777))?;
+            mounts.push(Mount::new(visible.as_ref(), &real, host));
+            own.push(real);
+        }
+        if let Some((real, visible)) = &machine.alias {
+            mounts.push(Mount::new(visible, &real.canonicalize()?, HostEntries::None));
+        }
         Ok(PrivateMachine {
-            paths,
+            paths: Paths::new(mounts, &own[0]),
+            inodes: Inodes::new(own, now_ns),
+            outside: OutsideFiles::default(),
+            order: Order::new(seed),
             objects: Objects::default(),
             modifications: 0,
             may_have_own_descriptors: false,
+            room_bytes: 0,
             scratch,
         })
     }
 
-    /// Creates a file for the program to open in place of one of the machine's. The caller removes
-    /// it.
-    pub(crate) fn substitute(&self, content: &[u8]) -> io::Result<PathBuf> {
-        let path = self.scratch.join("substitute");
-        // It is left over if the thread died in its call.
-        let _result = fs::remove_file(&path);
-        fs::write(&path, content)?;
-        fs::set_permissions(&path, Permissions::from_mode(0o444))?;
-        Ok(path)
+    /// Whether the real disk has room for a write to one of the program's files.
+    pub(crate) fn has_room_for(&mut self, bytes: u64) -> bool {
+        if self.room_bytes < bytes {
+            // A file system without a size reports no blocks.
+            let disk = statvfs(&self.scratch).ok().filter(|disk| disk.blocks() > 0);
+            let free = disk.map_or(u64::MAX, |it| it.blocks_available() * it.fragment_size());
+            self.room_bytes = free.min(bytes.max(UNCHECKED_BYTES));
+        }
+        let left = self.room_bytes.checked_sub(bytes);
+        self.room_bytes = left.unwrap_or(0);
+        left.is_some()
     }
 }
 
 impl Drop for PrivateMachine {
     fn drop(&mut self) {
+        self.inodes.store_times();
         // Nothing more can be done about files that can't be removed.
         let _result = fs::remove_dir_all(&self.scratch);
     }
+}
+
+/// Returns its canonical path.
+fn create_directory(path: &Path, mode: u32) -> io::Result<PathBuf> {
+    fs::create_dir_all(path)?;
+    fs::set_permissions(path, Permissions::from_mode(mode))?;
+    path.canonicalize()
 }

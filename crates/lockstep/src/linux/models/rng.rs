@@ -24,6 +24,10 @@ pub(crate) enum Stream {
     Ports = 16,
     /// The latencies of syncs.
     Syncs,
+    /// Where in its loop a spinning thread is stopped.
+    Spins,
+    /// The order of directory entries.
+    Listings,
 }
 
 impl Rng {
@@ -37,6 +41,10 @@ impl Rng {
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         // The high half of the product is as uniform as 64 bits allow.
         ((u128::from(self.0.next_u64()) * bound as u128) >> 64) as usize
+    }
+
+    pub(crate) fn next(&mut self) -> u64 {
+        self.0.next_u64()
     }
 
     pub(crate) fn fill(&mut self, bytes: &mut [u8]) {

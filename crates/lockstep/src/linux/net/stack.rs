@@ -17,7 +17,7 @@ use nix::errno::Errno;
 use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Socket, State, UNBOUND};
 use super::wire::Wiring;
-use crate::linux::kernel::sys;
+use crate::linux::kernel::{sockets, sys};
 use crate::linux::models::rng::Rng;
 use crate::net::{Arrival, ConnectionError, ConnectionId, Network, SocketEvent};
 
@@ -41,8 +41,6 @@ pub(crate) struct Stack {
     looped: VecDeque<(ConnectionId, SocketEvent)>,
     /// Whether a socket of the program may have become ready.
     pub(crate) has_news: bool,
-    /// Whether a socket has a new error that the kernel would misreport as `ECONNRESET`.
-    pub(crate) has_new_error: bool,
     /// Whether a connection failed because the supervisor had no descriptor left.
     pub(crate) is_exhausted: bool,
 }
@@ -61,7 +59,6 @@ impl Stack {
             events: Vec::new(),
             looped: VecDeque::new(),
             has_news: false,
-            has_new_error: false,
             is_exhausted: false,
         })
     }
@@ -143,7 +140,7 @@ impl Stack {
     pub(crate) fn take_error(&mut self, inode: Inode, near: &OwnedFd) -> Option<Errno> {
         match &mut self.socket_mut(inode).state {
             State::Rejected { error, .. } => error.take(),
-            State::Failed { error, .. } => sys::sockets::take_error(near).then_some(*error),
+            State::Failed { error, .. } => sockets::take_error(near).then_some(*error),
             _ => None,
         }
     }
@@ -155,7 +152,7 @@ impl Stack {
             State::Failed { .. } if sys::unread_bytes(near) > 0 => None,
             // A reset after end-of-file affects only writes.
             State::Failed { error: Errno::EPIPE, .. } => Some(Ok(0)),
-            State::Failed { error, .. } => sys::sockets::take_error(near).then_some(Err(error)),
+            State::Failed { error, .. } => sockets::take_error(near).then_some(Err(error)),
             _ => None,
         }
     }

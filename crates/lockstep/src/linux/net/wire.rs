@@ -18,8 +18,7 @@ use nix::libc;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::stat::fstat;
 
-use crate::linux::kernel::sys;
-use crate::linux::kernel::sys::sockets;
+use crate::linux::kernel::{Tid, sockets};
 use crate::linux::loader::launch::forking;
 
 /// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
@@ -148,7 +147,7 @@ impl Wiring {
         loop {
             let far = sockets::accept(listener)?;
             // Any process may connect to an abstract name.
-            if sockets::peer_process(&far) == std::process::id() as sys::Tid {
+            if sockets::peer_process(&far) == std::process::id() as Tid {
                 Wire::prepare(near)?;
                 return Ok(Wire::new(far));
             }

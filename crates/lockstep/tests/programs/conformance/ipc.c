@@ -218,13 +218,16 @@ CASE(a_posix_queue_orders_by_priority) {
     SHOW(receive_priority(queue, NULL));
 }
 
+CASE(an_empty_queue_rejects_a_short_buffer) {
+    SHOW(mq_receive(open_queue(), message.text, 1, NULL));
+}
+
 CASE(a_posix_queue_times_out) {
     mqd_t queue = open_queue();
     int64_t deadline = read_clock(CLOCK_REALTIME) + SHORT;
     SHOW(receive_priority(queue, TIMESPEC(deadline)));
     CHECK(read_clock(CLOCK_REALTIME) >= deadline);
     SHOW(receive_priority(queue, &(struct timespec){0, -1}));
-    SHOW(mq_receive(queue, message.text, 1, NULL));
     deadline = read_clock(CLOCK_REALTIME) + SHORT;
     while (SHOW(mq_timedsend(queue, "a", 1, 0, TIMESPEC(deadline))) == 0) {}
     CHECK(read_clock(CLOCK_REALTIME) >= deadline);

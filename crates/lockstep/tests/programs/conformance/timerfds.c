@@ -12,6 +12,13 @@ static int set(int timer, int flags, int64_t value, int64_t interval) {
     return timerfd_settime(timer, flags, &setting, NULL);
 }
 
+static int input_of(int timer) { return events_of(timer) & ~POLLOUT; }
+
+CASE(a_timer_is_never_writable) {
+    SHOW(events_of(create()));
+    SHOW(write(create(), &(uint64_t){1}, 8));
+}
+
 static int create_armed(int64_t value) {
     int timer = create();
     MUST(set(timer, 0, value, 0));
@@ -40,7 +47,7 @@ CASE(one_expiration) {
     SHOW(expirations(timer));
     CHECK(now() - began >= SHORT);
     SHOW(left_of(timer));
-    SHOW(events_of(timer));
+    SHOW(input_of(timer));
     set_nonblocking(timer, true);
     SHOW(expirations(timer));
 }
@@ -55,7 +62,7 @@ CASE(deadlines_on_each_clock) {
         MUST(set(timer, TFD_TIMER_ABSTIME, deadline, 0));
         SHOW(await_readable(timer));
         CHECK(read_clock(clocks[i]) >= deadline);
-        CHECK(events_of(timer) == POLLIN);
+        CHECK(input_of(timer) == POLLIN);
         uint64_t count;
         SHOW(readv(timer, &(struct iovec){&count, sizeof count}, 1));
         SHOW(count);
@@ -117,11 +124,11 @@ CASE(setting_discards_expirations) {
     int timer = create_armed(1);
     SHOW(await_readable(timer));
     MUST(set(timer, 0, HOUR, 0));
-    SHOW(events_of(timer));
+    SHOW(input_of(timer));
     MUST(set(timer, 0, 1, 0));
     SHOW(await_readable(timer));
     MUST(set(timer, 0, 0, 0));
-    SHOW(events_of(timer));
+    SHOW(input_of(timer));
 }
 
 CASE(a_copy_outlives_the_first_descriptor) {
@@ -137,18 +144,18 @@ CASE(a_number_is_used_again) {
     close(timer);
     CHECK(create() == timer);
     sleep_for(SHORT);
-    SHOW(events_of(timer));
+    SHOW(input_of(timer));
     MUST(set(timer, 0, MILLISECOND, 0));
     MUST(dup2(new_pipe().reader, timer));
     sleep_for(SHORT);
-    SHOW(events_of(timer));
+    SHOW(input_of(timer));
     SHOW(left_of(timer));
 }
 
 CASE(shared_with_a_child) {
     int timer = create_armed(SHORT);
     reap(IN_CHILD(SHOW(expirations(timer))));
-    SHOW(events_of(timer));
+    SHOW(input_of(timer));
     pid_t child = IN_CHILD(nap(), set(timer, 0, SHORT, 0));
     SHOW(expirations(timer));
     reap(child);
@@ -193,5 +200,4 @@ CASE(errors) {
     SHOW(set(-1, 0, HOUR, 0));
     SHOW(set(new_pipe().reader, 0, HOUR, 0));
     SHOW(read(timer, &(uint32_t){0}, 4));
-    SHOW(write(timer, &(uint64_t){1}, 8));
 }

@@ -3,15 +3,21 @@
 use nix::errno::Errno;
 use nix::libc::{self, IPPROTO_IP, IPPROTO_TCP, SOL_SOCKET};
 
-use super::arguments::{encode_address, encode_netlink_address, read_size, write_sized};
-use super::{Handled, NetResult, Request};
-use crate::linux::kernel::memory::{read_bytes, read_u32, read_u64, write_i32};
-use crate::linux::kernel::{CallError, Id, sys};
+use super::{is_netlink, refuse, simulated};
+use crate::linux::calls::buffers::{
+    encode_address, encode_netlink_address, read_size, write_sized,
+};
+use crate::linux::kernel::procfs;
+use crate::linux::loader::filter::Condition;
 use crate::linux::net::options::Key;
 use crate::linux::net::socket::Inode;
 use crate::linux::net::{host_files, interfaces};
-use crate::linux::supervisor::tree::Tree;
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::tree::Tree;
 
+/// The trapped requests of `ioctl`: all `SIOC` requests, and `SIOCOUTQ`.
+pub(crate) const REQUESTS: [Condition; 2] =
+    [Condition::masked(1, 0xffff_ff00, 0x8900), Condition::equal(1, SIOCOUTQ as i32)];
 /// The size of each field of `struct utsname`. The host name is the second.
 const NAME_FIELD_BYTES: usize = 65;
 /// The size of `struct tcp_info` in 32-bit words, and the values of its first field.
@@ -26,140 +32,144 @@ const SIOCOUTQNSD: u64 = 0x894b;
 const FIRST_INTERFACE_REQUEST: u64 = libc::SIOCADDRT;
 
 /// The options that the Unix socket stores, because waits read them there.
-fn is_kept_by_kernel(key: Key) -> bool {
+pub(crate) fn is_kept_by_kernel(key: Key) -> bool {
     matches!(key, (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO))
 }
 
-fn option_key(request: &Request<'_>) -> Key {
+pub(crate) fn option_key(request: &Request) -> Key {
     (request.argument(1) as i32, request.argument(2) as i32)
 }
 
-impl Tree {
-    pub(super) fn local_address(&mut self, request: &Request<'_>, socket: Inode) -> NetResult {
-        let address = if self.is_netlink(socket) {
-            encode_netlink_address(interfaces::NETLINK_PORT)
-        } else {
-            encode_address(self.stack().local_address(socket))
-        };
-        write_sized(request.tid, request.argument(1), request.argument(2), &address)?;
-        Ok(Handled::returning(0))
-    }
+pub(crate) fn local_address(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
+    let address = if is_netlink(tree, socket) {
+        encode_netlink_address(interfaces::NETLINK_PORT)
+    } else {
+        encode_address(tree.stack().local_address(socket))
+    };
+    write_sized(request.memory, request.argument(1), request.argument(2), &address)?;
+    Ok(Action::Return(0))
+}
 
-    pub(super) fn peer_address(&mut self, request: &Request<'_>, socket: Inode) -> NetResult {
-        let address = encode_address(self.stack().peer_address(socket).ok_or(Errno::ENOTCONN)?);
-        write_sized(request.tid, request.argument(1), request.argument(2), &address)?;
-        Ok(Handled::returning(0))
-    }
+pub(crate) fn peer_address(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
+    let address = encode_address(tree.stack().peer_address(socket).ok_or(Errno::ENOTCONN)?);
+    write_sized(request.memory, request.argument(1), request.argument(2), &address)?;
+    Ok(Action::Return(0))
+}
 
-    pub(super) fn set_option(&mut self, request: &Request<'_>, socket: Inode) -> NetResult {
-        let key @ (level, name) = option_key(request);
-        if is_kept_by_kernel(key) {
-            return Ok(Handled::No);
+pub(crate) fn set_option(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
+    let key @ (level, name) = option_key(request);
+    let words = (request.argument(4) as i32 / 4).clamp(0, 2) as u64;
+    let value = (0..words).map(|index| {
+        request.memory.u32(request.argument(3).wrapping_add(4 * index)).map(u32::cast_signed)
+    });
+    let value = value.collect::<Result<Vec<_>, _>>()?;
+    match tree.stack().socket_mut(socket).options.set(key, &value) {
+        // Options of other protocols fail on a real socket, too.
+        Err(error @ Errno::ENOPROTOOPT)
+            if matches!(level, SOL_SOCKET | IPPROTO_IP | IPPROTO_TCP) =>
+        {
+            return Err(refuse(tree, format!("setsockopt (level {level}, option {name})"), error));
         }
-        let words = (request.argument(4) as i32 / 4).clamp(0, 2) as u64;
-        let value = (0..words).map(|index| {
-            read_u32(request.tid, request.argument(3).wrapping_add(4 * index)).map(u32::cast_signed)
-        });
-        let value = value.collect::<Result<Vec<_>, _>>()?;
-        match self.stack().socket_mut(socket).options.set(key, &value) {
-            // Options of other protocols fail on a real socket, too.
-            Err(error @ Errno::ENOPROTOOPT)
-                if matches!(level, SOL_SOCKET | IPPROTO_IP | IPPROTO_TCP) =>
-            {
-                return Err(
-                    self.refuse(format!("setsockopt (level {level}, option {name})"), error)
-                );
-            }
-            result => result?,
+        result => result?,
+    }
+    tree.stack().update_keep_alive(socket);
+    Ok(Action::Return(0))
+}
+
+pub(crate) fn get_option(tree: &mut Tree, request: &Request, inode: Inode) -> Outcome {
+    let key = option_key(request);
+    let size = read_size(request.memory, request.argument(4))?;
+    let is_connected = tree.stack().peer_address(inode).is_some();
+    let socket = tree.stack().socket(inode);
+    let (family, kind, protocol) = match (socket.is_tcp(), socket.is_netlink()) {
+        (true, _) => (libc::AF_INET, libc::SOCK_STREAM, IPPROTO_TCP),
+        (_, true) => (libc::AF_NETLINK, libc::SOCK_RAW, libc::NETLINK_ROUTE),
+        _ => (libc::AF_INET, libc::SOCK_DGRAM, libc::IPPROTO_UDP),
+    };
+    let words = match key {
+        (SOL_SOCKET, libc::SO_DOMAIN) => vec![family],
+        (SOL_SOCKET, libc::SO_TYPE) => vec![kind],
+        (SOL_SOCKET, libc::SO_PROTOCOL) => vec![protocol],
+        (SOL_SOCKET, libc::SO_ACCEPTCONN) => vec![socket.is_listening().into()],
+        (SOL_SOCKET, libc::SO_ERROR) => {
+            let near = tree.tasks.copy(request, request.int(0))?;
+            vec![tree.stack().take_error(inode, &near).map_or(0, |error| error as i32)]
         }
-        self.stack().update_keep_alive(socket);
-        Ok(Handled::returning(0))
-    }
-
-    pub(super) fn get_option(&mut self, request: &Request<'_>, inode: Inode) -> NetResult {
-        let key = option_key(request);
-        if is_kept_by_kernel(key) {
-            return Ok(Handled::No);
+        (IPPROTO_IP, libc::IP_OPTIONS) => Vec::new(),
+        // There are no packets, so all statistics are zero.
+        (IPPROTO_TCP, libc::TCP_INFO) => {
+            let mut info = vec![0; TCP_INFO_WORDS];
+            info[0] = match (is_connected, socket.is_listening()) {
+                (true, _) => ESTABLISHED,
+                (_, true) => LISTENING,
+                _ => CLOSED,
+            };
+            info
         }
-        let size = read_size(request.tid, request.argument(4))?;
-        let is_connected = self.stack().peer_address(inode).is_some();
-        let socket = self.stack().socket(inode);
-        let (family, kind, protocol) = match (socket.is_tcp(), socket.is_netlink()) {
-            (true, _) => (libc::AF_INET, libc::SOCK_STREAM, IPPROTO_TCP),
-            (_, true) => (libc::AF_NETLINK, libc::SOCK_RAW, libc::NETLINK_ROUTE),
-            _ => (libc::AF_INET, libc::SOCK_DGRAM, libc::IPPROTO_UDP),
-        };
-        let words = match key {
-            (SOL_SOCKET, libc::SO_DOMAIN) => vec![family],
-            (SOL_SOCKET, libc::SO_TYPE) => vec![kind],
-            (SOL_SOCKET, libc::SO_PROTOCOL) => vec![protocol],
-            (SOL_SOCKET, libc::SO_ACCEPTCONN) => vec![socket.is_listening().into()],
-            (SOL_SOCKET, libc::SO_ERROR) => {
-                let near = self.copy_argument(request)?;
-                vec![self.stack().take_error(inode, &near).map_or(0, |error| error as i32)]
-            }
-            (IPPROTO_IP, libc::IP_OPTIONS) => Vec::new(),
-            // There are no packets, so all statistics are zero.
-            (IPPROTO_TCP, libc::TCP_INFO) => {
-                let mut info = vec![0; TCP_INFO_WORDS];
-                info[0] = match (is_connected, socket.is_listening()) {
-                    (true, _) => ESTABLISHED,
-                    (_, true) => LISTENING,
-                    _ => CLOSED,
-                };
-                info
-            }
-            // Runtimes probe for options in this way, so the error deserves no notice.
-            _ => socket.options.get(key).ok_or(Errno::ENOPROTOOPT)?,
-        };
-        let bytes = words.into_iter().flat_map(i32::to_ne_bytes).take(size).collect::<Vec<_>>();
-        sys::write_memory(request.tid, request.argument(3), &bytes)?;
-        write_i32(request.tid, request.argument(4), bytes.len() as i32)?;
-        Ok(Handled::returning(0))
-    }
+        // Runtimes probe for options in this way, so the error deserves no notice.
+        _ => socket.options.get(key).ok_or(Errno::ENOPROTOOPT)?,
+    };
+    let bytes = words.into_iter().flat_map(i32::to_ne_bytes).take(size).collect::<Vec<_>>();
+    request.memory.write(request.argument(3), &bytes)?;
+    request.memory.write_i32(request.argument(4), bytes.len() as i32)?;
+    Ok(Action::Return(0))
+}
 
-    /// An `ioctl` on a simulated socket.
-    pub(super) fn control_socket(&mut self, request: &Request<'_>, socket: Inode) -> NetResult {
-        let bytes = match u64::from(request.argument(1) as u32) {
-            SIOCOUTQ => self.stack().unacknowledged_bytes(socket),
-            SIOCOUTQNSD => 0,
-            _ => return self.query_interfaces(request),
-        };
-        write_i32(request.tid, request.argument(2), bytes as i32)?;
-        Ok(Handled::returning(0))
-    }
-
-    /// An `ioctl` on any socket, which may be about the interfaces.
-    pub(super) fn query_interfaces(&mut self, request: &Request<'_>) -> NetResult {
-        let (tid, argument) = (request.tid, request.argument(2));
-        let network = &self.stack().network;
-        match u64::from(request.argument(1) as u32) {
-            ..FIRST_INTERFACE_REQUEST => return Ok(Handled::No),
-            // `struct ifconf`: a size and a buffer. Without a buffer, it asks for the size.
-            libc::SIOCGIFCONF => {
-                let mut list = interfaces::list(network);
-                let buffer = read_u64(tid, argument.wrapping_add(8))?;
-                if buffer != 0 {
-                    let size = read_size(tid, argument)?;
-                    list.truncate(size - size % interfaces::REQUEST_BYTES);
-                    sys::write_memory(tid, buffer, &list)?;
-                }
-                write_i32(tid, argument, list.len() as i32)?;
-            }
-            number => match interfaces::query(network, number, &read_bytes(tid, argument)?) {
-                Err(error @ Errno::ENOTTY) => {
-                    return Err(self.refuse(format!("ioctl (request {number:#x})"), error));
-                }
-                answer => sys::write_memory(tid, argument, &answer?)?,
-            },
+pub(crate) fn ioctl(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let status = procfs::file_status(request.tid(), request.int(0))?;
+    match simulated(tree, &status) {
+        Some(socket) => control_socket(tree, request, socket),
+        None if tree.net.is_some() && status.st_mode & libc::S_IFMT == libc::S_IFSOCK => {
+            query_interfaces(tree, request)
         }
-        Ok(Handled::returning(0))
+        None => Ok(Action::Execute),
     }
+}
 
-    /// Replaces the host name in the result of `uname`.
-    pub(super) fn replace_host_name(&mut self, id: Id, address: u64) -> Result<(), CallError> {
-        let mut name = host_files::host_name(&self.stack().network).to_vec();
+/// An `ioctl` on a simulated socket.
+fn control_socket(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
+    let bytes = match u64::from(request.argument(1) as u32) {
+        SIOCOUTQ => tree.stack().unacknowledged_bytes(socket),
+        SIOCOUTQNSD => 0,
+        _ => return query_interfaces(tree, request),
+    };
+    request.memory.write_i32(request.argument(2), bytes as i32)?;
+    Ok(Action::Return(0))
+}
+
+/// An `ioctl` on any socket, which may be about the interfaces.
+fn query_interfaces(tree: &mut Tree, request: &Request) -> Outcome {
+    let (memory, argument) = (request.memory, request.argument(2));
+    let network = &tree.stack().network;
+    match u64::from(request.argument(1) as u32) {
+        ..FIRST_INTERFACE_REQUEST => return Ok(Action::Execute),
+        // `struct ifconf`: a size and a buffer. Without a buffer, it asks for the size.
+        libc::SIOCGIFCONF => {
+            let mut list = interfaces::list(network);
+            let buffer = memory.u64(argument.wrapping_add(8))?;
+            if buffer != 0 {
+                let size = read_size(memory, argument)?;
+                list.truncate(size - size % interfaces::REQUEST_BYTES);
+                memory.write(buffer, &list)?;
+            }
+            memory.write_i32(argument, list.len() as i32)?;
+        }
+        number => match interfaces::query(network, number, &memory.bytes(argument)?) {
+            Err(error @ Errno::ENOTTY) => {
+                return Err(refuse(tree, format!("ioctl (request {number:#x})"), error));
+            }
+            answer => memory.write(argument, &answer?)?,
+        },
+    }
+    Ok(Action::Return(0))
+}
+
+/// Replaces the host name in the result of `uname`.
+pub(crate) fn uname(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    if request.result() == 0 {
+        let mut name = host_files::host_name(&tree.stack().network).to_vec();
         name.resize(NAME_FIELD_BYTES, 0);
-        Ok(sys::write_memory(self.thread(id).tid, address + NAME_FIELD_BYTES as u64, &name)?)
+        request.memory.write(request.argument(0) + NAME_FIELD_BYTES as u64, &name)?;
     }
+    request.as_executed()
 }

@@ -17,6 +17,7 @@ pub(crate) struct Permits<W> {
     pub(crate) process: Id,
     /// The futex address of each waiting thread in its address space, in order of arrival.
     pub(crate) waiters: W,
+    pub(crate) may_wake: bool,
     pub(crate) may_read: bool,
     /// Whether it may also read a non-blocking file without queued bytes.
     pub(crate) may_read_empty: bool,
@@ -34,7 +35,7 @@ impl ClockPage {
         let Permits { thread, process, waiters, private_prefixes, empty_polls, .. } = permits;
         let bits = [
             (MAY_GET_IDS, true),
-            (MAY_WAKE, waiters.len() <= MAX_WAITERS),
+            (MAY_WAKE, permits.may_wake && waiters.len() <= MAX_WAITERS),
             (MAY_READ, permits.may_read),
             (MAY_READ_EMPTY, permits.may_read_empty),
             (MAY_READ_INPUT, permits.may_read_input),
@@ -56,13 +57,6 @@ impl ClockPage {
         }
         self.page[POLLS_LEFT].store(empty_polls, Relaxed);
         self.granted_polls = empty_polls;
-    }
-
-    /// Makes every shortcut decline.
-    pub(crate) fn revoke_permits(&mut self) {
-        self.page[PERMITS].store(0, Relaxed);
-        self.page[POLLS_LEFT].store(0, Relaxed);
-        self.granted_polls = 0;
     }
 
     /// The futex addresses on which shortcuts have woken a thread since the last call, in order.

@@ -4,8 +4,7 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 
-use crate::linux::kernel::arch::ClockCode;
-use crate::linux::kernel::sys::Tid;
+use crate::linux::kernel::arch::{ClockCode, VDSO_PREFIX};
 
 /// An upper bound for the size of a vDSO.
 const MAX_BYTES: u64 = 1 << 16;
@@ -21,10 +20,8 @@ const STT_FUNC: u8 = 2;
 
 /// Replaces the functions in the vDSO at this address with ones that read the clock page. Returns
 /// the address of an instruction there that makes a system call.
-pub(crate) fn replace(tid: Tid, address: u64) -> io::Result<u64> {
-    // Unlike other ways to access another process's memory, this one can write to read-only pages.
-    let memory = File::options().read(true).write(true).open(format!("/proc/{tid}/mem"))?;
-    let mut image = read(&memory, address)?;
+pub(super) fn replace(memory: &File, address: u64) -> io::Result<u64> {
+    let mut image = read(memory, address)?;
     let code = ClockCode::new();
     let start = replace_in(&mut image, &code).ok_or(io::ErrorKind::InvalidData)?;
     memory.write_all_at(&image, address)?;
@@ -67,7 +64,7 @@ fn replace_in(image: &mut [u8], code: &ClockCode) -> Option<u64> {
     for symbol in functions {
         let name = image.get(names + half(image, symbol)? as usize..)?;
         let name = name.split(|&byte| byte == 0).next()?;
-        let name = name.strip_prefix(b"__vdso_").unwrap_or(name);
+        let name = name.strip_prefix(VDSO_PREFIX).unwrap_or(name);
         let replacement = code.functions.iter().find(|(known, _)| *known == name);
         let entry = image.get_mut(symbol..symbol + SYMBOL_BYTES)?;
         match replacement {

@@ -8,6 +8,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, lchown};
 use std::path::Path;
+use std::time::SystemTime;
 
 use nix::errno::Errno;
 use nix::fcntl::{FallocateFlags, fallocate};
@@ -152,14 +153,17 @@ pub(super) struct Access {
     user: u32,
     group: u32,
     mode: u32,
+    modified: Option<SystemTime>,
 }
 
 impl Access {
     pub(super) fn of(metadata: &Metadata) -> Access {
-        Access { user: metadata.uid(), group: metadata.gid(), mode: metadata.mode() }
+        let modified = metadata.modified().ok();
+        Access { user: metadata.uid(), group: metadata.gid(), mode: metadata.mode(), modified }
     }
 
     pub(super) fn apply(self, path: &Path) -> io::Result<()> {
+        self.modified.map_or(Ok(()), |time| File::open(path)?.set_modified(time))?;
         // Only root may change the owner, and only the programs of root can have another one.
         let _result = lchown(path, Some(self.user), Some(self.group));
         fs::set_permissions(path, Permissions::from_mode(self.mode))

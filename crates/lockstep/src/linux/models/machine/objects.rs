@@ -1,9 +1,9 @@
 //! The System V objects of a private machine. The kernel knows them without a key, so no other
 //! program finds them, and the program sees ids that are the same in every run.
 
+use nix::errno::Errno;
 use nix::libc;
 
-use crate::linux::kernel::CallError;
 use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject};
 
 /// An object's id is its index here, plus one.
@@ -30,7 +30,7 @@ impl Objects {
         key: i32,
         size: u64,
         flags: i32,
-    ) -> Result<Option<i64>, CallError> {
+    ) -> nix::Result<Option<i64>> {
         const EXCLUSIVE: i32 = libc::IPC_CREAT | libc::IPC_EXCL;
         if key == libc::IPC_PRIVATE {
             return Ok(None);
@@ -38,10 +38,10 @@ impl Objects {
         let is_match = |it: &Object| it.kind == kind && it.key == key && it.owned.is_some();
         match self.0.iter().position(is_match) {
             None if flags & libc::IPC_CREAT != 0 => Ok(None),
-            None => Err(CallError::Errno(libc::ENOENT)),
-            Some(_) if flags & EXCLUSIVE == EXCLUSIVE => Err(CallError::Errno(libc::EEXIST)),
+            None => Err(Errno::ENOENT),
+            Some(_) if flags & EXCLUSIVE == EXCLUSIVE => Err(Errno::EEXIST),
             Some(index) if kind != ObjectKind::Queue && size > self.0[index].size => {
-                Err(CallError::Errno(libc::EINVAL))
+                Err(Errno::EINVAL)
             }
             Some(index) => Ok(Some(index as i64 + 1)),
         }

@@ -1,104 +1,203 @@
-//! Translates between the paths that a program sees and the real ones, and gives its files virtual
-//! times.
+//! Translates between the paths that a program sees and the real ones, as mounts would.
+//!
+//! A temporary directory is private, but programs may be installed in the real one. So the real
+//! one's subdirectories remain what they are, and its files are visible until the program changes
+//! them, which gives it a copy. Everything that the program creates there is its own.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
-
-use nix::fcntl::AT_FDCWD;
-use nix::sys::stat::{UtimensatFlags, utimensat};
-use nix::sys::time::TimeSpec;
+use std::path::Path;
 
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
 
-const PROCESSES: &str = "/proc";
-const SHARED_MEMORY: &str = "/dev/shm";
-/// A modification time that is at most this much before a file's change time, which is always real,
-/// was set by the kernel.
-const KERNEL_TIME_SPAN_S: i64 = 24 * 3600;
+pub(crate) const PROCESSES: &[u8] = b"/proc";
 
 #[derive(Debug)]
 pub(crate) struct Paths {
-    /// A real directory, and the path at which the program sees it.
-    alias: Option<(PathBuf, PathBuf)>,
-    /// The directory that the program sees as `/dev/shm`.
-    shared_memory: PathBuf,
-    /// The program's own directory.
-    directory: PathBuf,
-    /// The first bytes of every absolute path that is translated or has a virtual time, unless it
+    /// A mount comes before those whose real directories contain its own.
+    mounts: Vec<Mount>,
+    /// The real path of the program's own directory.
+    directory: Vec<u8>,
+    /// The host's directories that have been found in a mount.
+    host_directories: BTreeSet<Vec<u8>>,
+    /// The host's files that the program has replaced or removed, for itself.
+    hidden: BTreeSet<Vec<u8>>,
+    /// The first bytes of every absolute path that is translated or has a virtual status, unless it
     /// begins with two slashes. `None` if one of those directories has a shorter name.
     pub(crate) private_prefixes: Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]>,
 }
 
+/// A real directory, and the path at which the program sees it.
+#[derive(Debug)]
+pub(super) struct Mount {
+    visible: Vec<u8>,
+    real: Vec<u8>,
+    host: HostEntries,
+    /// Whether the program has used one of the host's files there.
+    has_used_host_file: bool,
+}
+
+/// Which of the host's entries at a mount's path remain visible.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HostEntries {
+    None,
+    Directories,
+    DirectoriesAndFiles,
+}
+
+/// What a call does with a path.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Intent {
+    Read,
+    Change,
+}
+
+/// A path that a program has used.
+#[derive(Debug)]
+pub(crate) struct Resolved {
+    /// The absolute path as the program sees it.
+    pub(crate) visible: Vec<u8>,
+    pub(crate) real: Vec<u8>,
+    /// Whether the kernel needs `real` instead of the program's own argument.
+    pub(crate) is_moved: bool,
+    /// Whether the file has just been copied from the host.
+    pub(crate) is_copy: bool,
+}
+
+impl Mount {
+    /// `real` must be canonical.
+    pub(super) fn new(visible: &Path, real: &Path, host: HostEntries) -> Mount {
+        Mount { visible: bytes(visible), real: bytes(real), host, has_used_host_file: false }
+    }
+}
+
 impl Paths {
-    /// All real paths must be canonical.
-    pub(super) fn new(
-        alias: Option<(PathBuf, PathBuf)>,
-        shared_memory: PathBuf,
-        directory: PathBuf,
-    ) -> Paths {
-        let visible = alias.as_ref().map_or(&directory, |(_, visible)| visible);
-        let private: [&Path; PRIVATE_PREFIX_COUNT] =
-            [PROCESSES.as_ref(), SHARED_MEMORY.as_ref(), visible, &shared_memory, &directory];
-        let prefixes = private.map(|path| path.as_os_str().as_bytes().first_chunk().copied());
-        let private_prefixes =
-            prefixes.iter().all(Option::is_some).then(|| prefixes.map(Option::unwrap_or_default));
-        Paths { alias, shared_memory, directory, private_prefixes }
+    pub(super) fn new(mounts: Vec<Mount>, directory: &Path) -> Paths {
+        let directory = bytes(directory);
+        let mounted = mounts.iter().flat_map(|mount| [&mount.visible[..], &mount.real]);
+        let prefixes = mounted.chain([PROCESSES, &directory]).map(|it| it.first_chunk().copied());
+        let private_prefixes = prefixes.collect::<Option<BTreeSet<[u8; 4]>>>().and_then(|set| {
+            let mut repeated = set.iter().cycle().copied();
+            let prefixes = std::array::from_fn(|_| repeated.next().unwrap_or_default());
+            (set.len() <= PRIVATE_PREFIX_COUNT).then_some(prefixes)
+        });
+        let (host_directories, hidden) = Default::default();
+        Paths { mounts, directory, host_directories, hidden, private_prefixes }
     }
 
-    /// Whether a path that the program uses may lead to one of its own files.
-    pub(crate) fn may_be_own(&self, path: &[u8]) -> bool {
-        as_path(path).is_relative()
-            || self.real(path).is_some()
-            || self.is_own(as_path(path))
-            || as_path(path).starts_with(PROCESSES)
-    }
-
-    fn is_own(&self, real: &Path) -> bool {
-        real.starts_with(&self.directory) || real.starts_with(&self.shared_memory)
-    }
-
-    /// The real path for one that the program uses, if they differ.
-    pub(crate) fn real(&self, path: &[u8]) -> Option<Vec<u8>> {
-        let alias = self.alias.as_ref();
-        alias.and_then(|(real, visible)| replace_prefix(path, visible, real)).or_else(|| {
-            let real = replace_prefix(path, SHARED_MEMORY.as_ref(), &self.shared_memory)?;
-            // The machine's own directories stay visible: the program itself may be in one.
-            let top =
-                as_path(path).ancestors().find(|it| it.parent() == Some(SHARED_MEMORY.as_ref()));
-            (!top.is_some_and(Path::is_dir)).then_some(real)
-        })
+    /// Resolves a path. If it is relative, `base` is the real path of the directory where it
+    /// starts.
+    pub(crate) fn resolve(&mut self, base: &[u8], path: &[u8], intent: Intent) -> Resolved {
+        let mut visible = match (path.starts_with(b"/"), base) {
+            (true, _) | (false, b"/") => Vec::new(),
+            _ => self.visible(base).unwrap_or_else(|| base.to_vec()),
+        };
+        let start = self.mount_of(&visible, Intent::Read).0;
+        let mut has_left_start = false;
+        for name in path.split(|&byte| byte == b'/').filter(|name| !matches!(*name, b"" | b".")) {
+            if name == b".." && !visible.ends_with(b"/..") {
+                let (mount, _) = self.mount_of(&visible, Intent::Read);
+                let real = self.real(mount, &visible);
+                // After a symbolic link, only the kernel knows the parent.
+                if visible.is_empty()
+                    || as_path(&real).symlink_metadata().is_ok_and(|it| it.is_dir())
+                {
+                    let is_root = mount.is_some_and(|index| self.mounts[index].visible == visible);
+                    has_left_start |= is_root || mount != start;
+                    visible.truncate(visible.iter().rposition(|&byte| byte == b'/').unwrap_or(0));
+                    continue;
+                }
+            }
+            visible.push(b'/');
+            visible.extend(name);
+        }
+        let (mount, is_copy) = self.mount_of(&visible, intent);
+        let mut real = self.real(mount, &visible);
+        // A final slash or dot requires a directory.
+        match path.rsplit(|&byte| byte == b'/').next() {
+            Some(b"." | b"..") => real.extend(b"/."),
+            Some(b"") => real.push(b'/'),
+            _ => {}
+        }
+        Resolved { visible, real, is_moved: has_left_start || mount != start, is_copy }
     }
 
     /// The path that the program sees for a real one, if they differ.
-    pub(crate) fn visible(&self, path: &[u8]) -> Option<Vec<u8>> {
-        replace_prefix(path, &self.shared_memory, SHARED_MEMORY.as_ref()).or_else(|| {
-            self.alias.as_ref().and_then(|(real, visible)| replace_prefix(path, real, visible))
-        })
+    pub(crate) fn visible(&self, real: &[u8]) -> Option<Vec<u8>> {
+        let translate = |mount: &Mount| Some([&mount.visible, below(real, &mount.real)?].concat());
+        self.mounts.iter().find_map(translate)
     }
 
-    /// The virtual modification time of the file at a real path, if it is the program's own.
-    ///
-    /// Writes are not trapped, so the kernel stamps a file with the real time. This replaces such a
-    /// stamp with `now`, which the file then keeps until its next change.
-    pub(crate) fn file_time(&self, path: &Path, now: Duration) -> Option<Duration> {
-        if !self.is_own(path) {
-            return None;
+    /// Whether a real path is in the program's directory or in a mount.
+    pub(crate) fn is_own(&self, real: &[u8]) -> bool {
+        below(real, &self.directory).is_some()
+            || self.mounts.iter().any(|mount| below(real, &mount.real).is_some())
+    }
+
+    /// The entries that the listing of a real directory has in addition to its own, each with its
+    /// real path: mounts, and the host's entries once the program has used one of its files. An
+    /// interpreter finds the modules beside a script by listing them.
+    pub(crate) fn extra_entries(&self, real: &[u8]) -> Vec<(Vec<u8>, Vec<u8>)> {
+        let parent = as_path(real);
+        let mut entries = Vec::new();
+        for mount in &self.mounts {
+            let visible = as_path(&mount.visible);
+            if let Some(name) = visible.file_name().filter(|_| visible.parent() == Some(parent)) {
+                entries.push((name.as_bytes().to_vec(), mount.real.clone()));
+            }
+            if mount.has_used_host_file && mount.real == real {
+                let host = visible.read_dir().into_iter().flatten().flatten();
+                let shown = host.filter(|entry| {
+                    !self.hidden.contains(&bytes(&entry.path()))
+                        && entry.path().metadata().is_ok_and(|it| it.is_dir() || it.is_file())
+                });
+                entries.extend(shown.map(|it| (bytes(it.file_name().as_ref()), bytes(&it.path()))));
+            }
         }
-        // It may be an open file that has been removed.
-        let Ok(path) = path.canonicalize() else { return Some(now) };
-        let metadata = fs::metadata(&path).ok().filter(|_| self.is_own(&path))?;
-        if !(0..KERNEL_TIME_SPAN_S).contains(&(metadata.ctime() - metadata.mtime())) {
-            let seconds = u64::try_from(metadata.mtime()).ok()?;
-            return Some(Duration::new(seconds, metadata.mtime_nsec() as u32));
+        entries
+    }
+
+    fn real(&self, mount: Option<usize>, visible: &[u8]) -> Vec<u8> {
+        match mount.map(|index| &self.mounts[index]) {
+            Some(mount) => [&mount.real, &visible[mount.visible.len()..]].concat(),
+            None => visible.to_vec(),
         }
-        let stamp = TimeSpec::from_duration(now);
-        // If this fails, the file always appears to have just changed.
-        let _result = utimensat(AT_FDCWD, &path, &stamp, &stamp, UtimensatFlags::FollowSymlink);
-        Some(now)
+    }
+
+    /// The mount that holds a visible path, and whether the file has been copied there now.
+    fn mount_of(&mut self, visible: &[u8], intent: Intent) -> (Option<usize>, bool) {
+        let found = self.mounts.iter().position(|mount| below(visible, &mount.visible).is_some());
+        let Some(mount) = found.map(|index| &mut self.mounts[index]) else { return (None, false) };
+        let rest = &visible[mount.visible.len()..];
+        let name_length = rest.iter().skip(1).take_while(|&&byte| byte != b'/').count();
+        if mount.host == HostEntries::None || name_length == 0 {
+            return (found, false);
+        }
+        let host = &visible[..mount.visible.len() + 1 + name_length];
+        if self.host_directories.contains(host) {
+            return (None, false);
+        }
+        let own = [&mount.real, &rest[..=name_length]].concat();
+        if self.hidden.contains(host) || as_path(&own).symlink_metadata().is_ok() {
+            return (found, false);
+        }
+        match as_path(host).metadata() {
+            Ok(entry) if entry.is_dir() => {
+                self.host_directories.insert(host.to_vec());
+                (None, false)
+            }
+            Ok(entry) if entry.is_file() && mount.host == HostEntries::DirectoriesAndFiles => {
+                mount.has_used_host_file = true;
+                if intent == Intent::Read {
+                    return (None, false);
+                }
+                self.hidden.insert(host.to_vec());
+                (found, fs::copy(as_path(host), as_path(&own)).is_ok())
+            }
+            _ => (found, false),
+        }
     }
 }
 
@@ -106,12 +205,13 @@ pub(crate) fn as_path(bytes: &[u8]) -> &Path {
     OsStr::from_bytes(bytes).as_ref()
 }
 
-/// Works on bytes, because a trailing slash or dot is significant.
-fn replace_prefix(path: &[u8], old: &Path, new: &Path) -> Option<Vec<u8>> {
-    // Careless joining doubles the first slash.
-    let slashes = path.iter().take_while(|&&byte| byte == b'/').count();
-    let rest = path[slashes.saturating_sub(1)..].strip_prefix(old.as_os_str().as_bytes())?;
-    matches!(rest.first(), None | Some(b'/')).then(|| [new.as_os_str().as_bytes(), rest].concat())
+fn bytes(path: &Path) -> Vec<u8> {
+    path.as_os_str().as_bytes().to_vec()
+}
+
+/// The part of a path after a directory: nothing, or a slash and more.
+pub(crate) fn below<'a>(path: &'a [u8], directory: &[u8]) -> Option<&'a [u8]> {
+    path.strip_prefix(directory).filter(|rest| matches!(rest.first(), None | Some(b'/')))
 }
 
 #[cfg(test)]
@@ -119,20 +219,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_components_are_translated() {
-        let alias = Some(("/tmp/a1".into(), "/nodes".into()));
-        let paths = Paths::new(alias, "/tmp/a1/shm".into(), "/tmp/a1/n0".into());
-        for (visible, real) in
-            [("/nodes", "/tmp/a1"), ("/nodes/n0/", "/tmp/a1/n0/"), ("/dev/shm/x", "/tmp/a1/shm/x")]
-        {
-            assert_eq!(paths.real(visible.as_bytes()), Some(real.into()));
-            assert_eq!(paths.visible(real.as_bytes()), Some(visible.into()));
-        }
-        for other in ["", "/", "nodes/n0", "/nodes2", "/dev/shmem", "/tmp/a12"] {
-            assert_eq!(
-                (paths.real(other.as_bytes()), paths.visible(other.as_bytes())),
-                (None, None)
-            );
+    fn paths_are_resolved_as_if_their_directories_were_mounted() {
+        let scratch = tempfile::tempdir().unwrap();
+        let real = scratch.path().canonicalize().unwrap();
+        fs::create_dir(real.join("n0")).unwrap();
+        let mounts = vec![Mount::new("/nodes".as_ref(), &real, HostEntries::None)];
+        let mut paths = Paths::new(mounts, &real.join("n0"));
+        for (base, path, expected) in [
+            ("", "/nodes", Some("REAL")),
+            ("", "//nodes/./n0/", Some("REAL/n0/")),
+            ("", "/nodes/n0/../../etc", Some("/etc")),
+            ("", "/nodes/missing/../n0", Some("REAL/missing/../n0")),
+            ("/", "nodes/n0", Some("REAL/n0")),
+            ("/etc", "../nodes", Some("REAL")),
+            ("REAL", "..", Some("/.")),
+            ("REAL/n0", "../n0/file", None),
+            ("/etc", "nodes", None),
+            ("", "/nodes2", None),
+        ] {
+            let expand = |text: &str| text.replace("REAL", real.to_str().unwrap()).into_bytes();
+            let found = paths.resolve(&expand(base), path.as_bytes(), Intent::Read);
+            assert_eq!(found.is_moved.then_some(found.real), expected.map(expand), "{base} {path}");
         }
     }
 }

@@ -8,7 +8,7 @@ use nix::poll::{PollFd, PollFlags};
 
 use super::Stack;
 use crate::linux::kernel::poll::poll_now;
-use crate::linux::kernel::sys::sockets;
+use crate::linux::kernel::sockets;
 use crate::linux::net::socket::{Connection, Inode, Input, Phase, State};
 use crate::linux::net::wire;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent, WINDOW_BYTES};
@@ -165,7 +165,6 @@ impl Stack {
             State::Rejected { wire, error: Some(error) }
         } else {
             wire.reset();
-            self.has_new_error |= error != Errno::ECONNRESET;
             State::Failed { error, is_connect_reported: is_reported }
         };
         self.has_news = true;

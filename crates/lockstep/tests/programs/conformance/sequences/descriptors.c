@@ -91,11 +91,17 @@ STEP(post_an_event, 3) {
     if (slot) SHOW(eventfd_write(slot->descriptor, below(3)));
 }
 
+// Under virtual time a timer is always writable, which a case of its own shows.
+static short events_for(const Slot *slot, short events) {
+    return slot->kind == TIMER ? POLLIN : events;
+}
+
 STEP(poll_all, 4) {
     struct pollfd entries[SLOTS];
     for (int i = 0; i < SLOTS; i++) {
         int descriptor = slots[i].kind == FREE ? -1 : slots[i].descriptor;
-        entries[i] = (struct pollfd){descriptor, ONE_OF(POLLIN, POLLIN | POLLOUT), 0};
+        short events = events_for(&slots[i], ONE_OF(POLLIN, POLLIN | POLLOUT));
+        entries[i] = (struct pollfd){descriptor, events, 0};
     }
     SHOW(poll(entries, SLOTS, below(2)));
     for (int i = 0; i < SLOTS; i++) printf(i < SLOTS - 1 ? "%x " : "%x\n", entries[i].revents);
@@ -104,7 +110,7 @@ STEP(poll_all, 4) {
 STEP(wait_briefly, 3) {
     Slot *slot = choose(POLLABLE);
     if (!slot) return;
-    short events = ONE_OF(POLLIN, POLLOUT);
+    short events = events_for(slot, ONE_OF(POLLIN, POLLOUT));
     int64_t began = now();
     if (SHOW(await_events(slot->descriptor, events, MILLISECOND)) > 0) return;
     CHECK(now() - began >= MILLISECOND);
@@ -113,7 +119,8 @@ STEP(wait_briefly, 3) {
 STEP(change_an_epoll_set, 8) {
     Slot *epoll = choose(1u << EPOLL), *slot = choose(POLLABLE);
     if (!epoll || !slot) return;
-    struct epoll_event event = {ONE_OF(EPOLLIN, EPOLLIN | EPOLLOUT), {.u32 = slot - slots}};
+    short events = events_for(slot, ONE_OF(EPOLLIN, EPOLLIN | EPOLLOUT));
+    struct epoll_event event = {events, {.u32 = slot - slots}};
     event.events |= ONE_OF(0, EPOLLET, EPOLLONESHOT);
     int operation = ONE_OF(EPOLL_CTL_ADD, EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLL_CTL_DEL);
     SHOW(epoll_ctl(epoll->descriptor, operation, slot->descriptor, &event));

@@ -154,7 +154,7 @@ impl Registers {
     /// The call site of a thread's clock read. For a read through the code above, that is its
     /// caller, as in the page.
     pub(crate) fn call_site(&self) -> (u64, u64) {
-        let is_ours = self.0.r9 == PAGE_ADDRESS;
-        (if is_ours { self.0.r8 } else { self.instruction() }, self.stack())
+        let is_ours = self.general(9) == PAGE_ADDRESS;
+        (if is_ours { self.general(8) } else { self.instruction() }, self.stack())
     }
 }

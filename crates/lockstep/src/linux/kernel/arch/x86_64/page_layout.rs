@@ -28,7 +28,7 @@ pub(crate) const MAY_STAT_DESCRIPTORS: u64 = 64;
 pub(crate) const POLLS_LEFT: usize = PERMITS + 1;
 /// The first four bytes of the paths that a private machine changes, one prefix per word.
 pub(crate) const PRIVATE_PREFIXES: usize = POLLS_LEFT + 1;
-pub(crate) const PRIVATE_PREFIX_COUNT: usize = 5;
+pub(crate) const PRIVATE_PREFIX_COUNT: usize = 8;
 /// Three words in which a shortcut saves registers.
 pub(super) const SCRATCH: usize = PRIVATE_PREFIXES + PRIVATE_PREFIX_COUNT;
 /// The capacity of each of the next two lists.

@@ -312,7 +312,8 @@ impl<'a> Prelude<'a> {
             self.bytes.to_vec()
         };
         contents.extend_from_slice(code());
-        contents.extend([call, call + super::SYSCALL_LENGTH].map(u64::to_le_bytes).as_flattened());
+        let after_call = call + super::CALL_INSTRUCTION.len() as u64;
+        contents.extend([call, after_call].map(u64::to_le_bytes).as_flattened());
         let [a, b, c, d] = distance(self.address + JUMP_BYTES as u64, slot)?;
         Some((contents, [JUMP, a, b, c, d]))
     }

@@ -1,0 +1,213 @@
+//! The buffers and socket addresses that a call's arguments point to.
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::fd::OwnedFd;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use crate::linux::kernel::Result;
+use crate::linux::kernel::call::{Call, failure};
+use crate::linux::kernel::memory::Memory;
+use crate::linux::kernel::poll::{WRITABLE, is_non_blocking};
+use crate::linux::state::request::{Outcome, Request};
+use crate::linux::state::spinning::count_clock_read;
+use crate::linux::state::tree::Tree;
+use crate::linux::state::wait::{Awaited, Event, Wait};
+
+/// The size of `struct sockaddr_in`.
+const ADDRESS_BYTES: usize = 16;
+/// The offsets in `struct msghdr` of the lengths and flags that `recvmsg` writes.
+const NAME_LENGTH_AT: u64 = 8;
+const CONTROL_LENGTH_AT: u64 = 40;
+const FLAGS_AT: u64 = 48;
+/// The kernel's limit on the size of one transfer.
+const MAX_TRANSFER_BYTES: u64 = 0x7fff_f000;
+
+/// How a call's arguments describe its buffers, flags and address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Layout {
+    /// As in `write`.
+    Buffer,
+    /// As in `writev`.
+    Vector,
+    /// As in `sendto` and `recvfrom`.
+    Addressed,
+    /// As in `sendmsg` and `recvmsg`.
+    Message,
+}
+
+/// The arguments of a call that sends or receives.
+pub(crate) struct Transfer {
+    memory: Memory,
+    /// The address and length of each buffer.
+    buffers: Vec<[u64; 2]>,
+    /// The total length of the buffers.
+    pub(crate) length: usize,
+    pub(super) flags: i32,
+    /// The location of the socket address, or 0.
+    pub(super) name: u64,
+    /// The length of the socket address; for `recvfrom`, the location of that length.
+    name_length: u64,
+    pub(super) has_control_data: bool,
+    /// The location of the `struct msghdr`, if the call has one.
+    header: Option<u64>,
+}
+
+impl Transfer {
+    /// One buffer, whose address and length are two consecutive arguments.
+    pub(super) fn of_buffer(call: &Call, address: usize) -> Transfer {
+        let buffer = [call.argument(address), call.argument(address + 1)];
+        Transfer {
+            memory: call.memory,
+            buffers: vec![buffer],
+            length: buffer[1].min(MAX_TRANSFER_BYTES) as usize,
+            flags: 0,
+            name: 0,
+            name_length: 0,
+            has_control_data: false,
+            header: None,
+        }
+    }
+
+    pub(crate) fn of(request: &Call, layout: Layout) -> Result<Transfer> {
+        let (memory, first, second) = (request.memory, request.argument(1), request.argument(2));
+        let mut transfer = Transfer::of_buffer(request, 1);
+        match layout {
+            Layout::Buffer => {}
+            Layout::Vector => transfer.buffers = read_vector(memory, first, second)?,
+            Layout::Addressed => {
+                transfer.flags = request.argument(3) as i32;
+                (transfer.name, transfer.name_length) = (request.argument(4), request.argument(5));
+            }
+            Layout::Message => {
+                let [name, name_length, vector, count, _, control_length] = memory.words(first)?;
+                transfer.buffers = read_vector(memory, vector, count)?;
+                (transfer.name, transfer.name_length) = (name, u64::from(name_length as u32));
+                transfer.has_control_data = control_length > 0;
+                (transfer.flags, transfer.header) = (second as i32, Some(first));
+            }
+        }
+        let lengths = transfer.buffers.iter().map(|&[_, length]| length);
+        transfer.length = lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize;
+        Ok(transfer)
+    }
+
+    /// The address and length of each piece of memory in a range of the buffers.
+    fn pieces(&self, start: usize, length: usize) -> impl Iterator<Item = (u64, usize)> {
+        let (mut skip, mut left) = (start as u64, length as u64);
+        self.buffers.iter().filter_map(move |&[address, length]| {
+            let skipped = skip.min(length);
+            let taken = left.min(length - skipped);
+            (skip, left) = (skip - skipped, left - taken);
+            (taken > 0).then_some((address.wrapping_add(skipped), taken as usize))
+        })
+    }
+
+    /// Reads at most `limit` bytes of the buffers, after the first `start`.
+    pub(crate) fn read(&self, start: usize, limit: usize) -> Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        for (address, length) in self.pieces(start, limit.min(self.length.saturating_sub(start))) {
+            let end = bytes.len();
+            bytes.resize(end + length, 0);
+            self.memory.read(address, &mut bytes[end..])?;
+        }
+        Ok(bytes)
+    }
+
+    /// Writes as many bytes as fit to the buffers, after the first `start`.
+    pub(super) fn write(&self, start: usize, mut bytes: &[u8]) -> Result<()> {
+        for (address, length) in self.pieces(start, bytes.len()) {
+            let (piece, rest) = bytes.split_at(length);
+            self.memory.write(address, piece)?;
+            bytes = rest;
+        }
+        Ok(())
+    }
+
+    /// The destination of a send, if it names one.
+    pub(super) fn destination(&self) -> Result<Option<SocketAddrV4>> {
+        (self.name != 0).then(|| read_address(self.memory, self.name, self.name_length)).transpose()
+    }
+
+    /// Writes the sender's address and the flags of a received message, which has no control data.
+    pub(super) fn write_sender(&self, sender: &[u8], flags: i32) -> Result<()> {
+        let Some(header) = self.header else {
+            return write_sized(self.memory, self.name, self.name_length, sender);
+        };
+        self.memory.write(header + CONTROL_LENGTH_AT, &[0; 8])?;
+        self.memory.write_i32(header + FLAGS_AT, flags)?;
+        write_sized(self.memory, self.name, header + NAME_LENGTH_AT, sender)
+    }
+}
+
+/// Handles a send to the file in the first argument that has no room: it waits, or fails.
+pub(super) fn wait_for_room(
+    tree: &mut Tree,
+    request: &Request,
+    file: &OwnedFd,
+    flags: i32,
+) -> Outcome {
+    if flags & libc::MSG_DONTWAIT != 0 || is_non_blocking(file) {
+        // A thread that keeps trying needs time to pass.
+        let pause = (request.transferred == 0).then(|| count_clock_read(tree, request)).flatten();
+        return pause.ok_or(Errno::EAGAIN.into());
+    }
+    let wait = Wait::for_event(Event::Files(vec![Awaited::Descriptor(request.int(0), WRITABLE)]));
+    let deadline = tree.socket_deadline(file, libc::SO_SNDTIMEO);
+    Ok(wait.until(deadline, failure(Errno::EAGAIN)).restartable_without_deadline().into())
+}
+
+/// An array of `struct iovec`.
+fn read_vector(memory: Memory, address: u64, count: u64) -> Result<Vec<[u64; 2]>> {
+    if count > libc::UIO_MAXIOV as u64 {
+        return Err(Errno::EINVAL.into());
+    }
+    let mut entries = vec![[[0; 8]; 2]; count as usize];
+    memory.read(address, entries.as_flattened_mut().as_flattened_mut())?;
+    Ok(entries.into_iter().map(|entry| entry.map(u64::from_ne_bytes)).collect())
+}
+
+/// The family of a socket address.
+pub(super) fn read_family(memory: Memory, address: u64) -> Result<i32> {
+    Ok(u16::from_ne_bytes(memory.bytes(address)?).into())
+}
+
+/// A `struct sockaddr_in`.
+pub(super) fn read_address(memory: Memory, address: u64, length: u64) -> Result<SocketAddrV4> {
+    if (length as i32) < ADDRESS_BYTES as i32 {
+        return Err(Errno::EINVAL.into());
+    }
+    let [family_0, family_1, port_0, port_1, ip @ ..] = memory.bytes::<8>(address)?;
+    if i32::from(u16::from_ne_bytes([family_0, family_1])) != libc::AF_INET {
+        return Err(Errno::EAFNOSUPPORT.into());
+    }
+    Ok(SocketAddrV4::new(Ipv4Addr::from(ip), u16::from_be_bytes([port_0, port_1])))
+}
+
+/// A `struct sockaddr_in`.
+pub(super) fn encode_address(address: SocketAddrV4) -> Vec<u8> {
+    let family = (libc::AF_INET as u16).to_ne_bytes();
+    [&family[..], &address.port().to_be_bytes(), &address.ip().octets(), &[0; 8]].concat()
+}
+
+/// A `struct sockaddr_nl`.
+pub(super) fn encode_netlink_address(port: u32) -> Vec<u8> {
+    let family = (libc::AF_NETLINK as u16).to_ne_bytes();
+    [&family[..], &[0; 2], &port.to_ne_bytes(), &[0; 4]].concat()
+}
+
+/// The size of a buffer, from the `socklen_t` at this location.
+pub(super) fn read_size(memory: Memory, location: u64) -> Result<usize> {
+    Ok(usize::try_from(memory.u32(location)? as i32).map_err(|_| Errno::EINVAL)?)
+}
+
+/// Returns a socket address as the kernel does: truncated to the buffer's size, which is then
+/// replaced by the full length. Does nothing if the buffer is null.
+pub(super) fn write_sized(memory: Memory, buffer: u64, size: u64, bytes: &[u8]) -> Result<()> {
+    if buffer != 0 {
+        memory.write(buffer, &bytes[..bytes.len().min(read_size(memory, size)?)])?;
+        memory.write_i32(size, bytes.len() as i32)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,209 @@
+//! Opening files. Some that describe the machine are hidden, and others are replaced by a file in
+//! memory whose content is the same in every run.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::paths::{self, AT, PATH, PathArgument};
+use super::syncs::report_storage_error;
+use crate::linux::kernel::arch::Sysno;
+use crate::linux::kernel::call::failure;
+use crate::linux::kernel::{Id, errno_of, procfs};
+use crate::linux::models::cpu_files;
+use crate::linux::models::machine::paths::{Intent, PROCESSES, as_path, below};
+use crate::linux::models::machine::statistics;
+use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::net::host_files;
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::spinning::count_query;
+use crate::linux::state::tree::Tree;
+use crate::outcome::Notice;
+
+/// The directory of the control groups, and the files in it that contain CPU limits. The runtimes
+/// of Go, Java, Rust and others would size their thread pools by those.
+const CONTROL_GROUPS: &[u8] = b"/sys/fs/cgroup/";
+const CPU_LIMITS: [&[u8]; 5] =
+    [b"cpu.max", b"cpu.weight", b"cpu.cfs_quota_us", b"cpu.cfs_period_us", b"cpu.shares"];
+/// The prefix of the directory with the statistics of all Java programs, which each one scans.
+const JAVA_PERF_DATA: &[u8] = b"/tmp/hsperfdata_";
+/// A write below these paths changes the real machine.
+const SETTINGS: [&[u8]; 3] = [b"/proc/sys", b"/proc/sysrq-trigger", b"/sys"];
+/// In place of the flags in `Finish::number`: the call has created a replacement.
+const REPLACED: u64 = u64::MAX;
+
+pub(super) fn creat(tree: &mut Tree, request: &mut Request) -> Outcome {
+    open(tree, request, PATH, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC)
+}
+
+pub(super) fn openat2(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let flags = request.memory.u64(request.argument(2))?;
+    open(tree, request, AT, flags as i32)
+}
+
+pub(super) fn open(
+    tree: &mut Tree,
+    request: &mut Request,
+    argument: PathArgument,
+    flags: i32,
+) -> Outcome {
+    let is_writing = flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) != 0;
+    let named = argument.read(request)?;
+    // An exclusive creation reads whether the file exists.
+    let is_reading = flags & libc::O_EXCL != 0
+        || flags & libc::O_ACCMODE != libc::O_WRONLY && flags & libc::O_TRUNC == 0;
+    if is_reading
+        && is_writing
+        && let Some(found) =
+            paths::resolve(tree, request, argument.descriptor(request), &named, Intent::Read)?
+    {
+        tree.private_machine().outside.read(&found.visible);
+    }
+    let found = paths::locate(
+        tree,
+        request,
+        argument,
+        if is_writing { Intent::Change } else { Intent::Read },
+    )?;
+    let path = found.as_ref().map_or(&named, |found| &found.visible);
+    if is_hidden(path, tree.machine.is_some()) {
+        return Err(Errno::ENOENT.into());
+    }
+    if is_writing && SETTINGS.iter().any(|setting| below(path, setting).is_some()) {
+        let name = format!(
+            "`{}` (to write {})",
+            request.name(),
+            String::from_utf8_lossy(path).escape_debug()
+        );
+        tree.notice(Notice::RefusedCall { name });
+        return Err(Errno::EACCES.into());
+    }
+    if !is_writing && let Some(pause) = count_query(tree, request, path) {
+        return Ok(pause);
+    }
+    if !is_writing
+        && flags & libc::O_DIRECTORY == 0
+        && let Some(content) = replacement(tree, request.id, path)
+    {
+        let close_on_exec = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
+        let name = request.borrow(&[0])?;
+        request.replace(Sysno::memfd_create, &[name, close_on_exec.into()]);
+        return Ok(Action::ExecuteAndFinish(Finish { number: REPLACED, bytes: vec![content] }));
+    }
+    let mut finish = Finish { number: flags as u32 as u64, bytes: Vec::new() };
+    if let (Some(machine), Some(found)) = (&mut tree.machine, found) {
+        let is_own = machine.paths.is_own(&found.real);
+        machine.may_have_own_descriptors |= is_own || below(&found.real, PROCESSES).is_some();
+        if !is_own && !is_writing {
+            machine.outside.read(&found.visible);
+        }
+        if flags & libc::O_CREAT != 0 && !as_path(&found.real).exists() {
+            finish.bytes.push(found.real);
+        }
+    }
+    let is_durable = flags & libc::O_DSYNC != 0 && tree.storage.is_tracked();
+    let needs_finish = is_durable || is_writing && tree.machine.is_some();
+    Ok(if needs_finish { Action::ExecuteAndFinish(finish) } else { Action::Execute })
+}
+
+pub(super) fn opened(tree: &mut Tree, request: &mut Request, finish: &Finish) -> Outcome {
+    if request.result() == failure(Errno::ENOSPC) {
+        tree.notice(Notice::HostDiskFull);
+    }
+    let Ok(descriptor @ 0..) = i32::try_from(request.result()) else {
+        return request.as_executed();
+    };
+    let (number, mut bytes) = (finish.number, finish.bytes.clone());
+    if number == REPLACED {
+        let file = File::from(tree.tasks.copy(request, descriptor)?);
+        file.write_all_at(&bytes.concat(), 0).map_err(|error| errno_of(&error))?;
+        return request.as_executed();
+    }
+    let (flags, now_ns) = (number as i32, tree.clock.unix_time_ns());
+    if tree.machine.is_some() {
+        let status = procfs::file_status(request.tid(), descriptor)?;
+        let key = (status.st_dev, status.st_ino);
+        if let Some(path) = bytes.pop() {
+            let is_own = paths::modify_parent(tree, &path);
+            tree.private_machine().inodes.create(key, is_own, now_ns);
+        } else if flags & libc::O_TMPFILE == libc::O_TMPFILE {
+            tree.private_machine().inodes.create(key, true, now_ns);
+        } else if flags & libc::O_TRUNC != 0 {
+            tree.private_machine().inodes.modify(key, now_ns);
+        }
+    }
+    if flags & libc::O_DSYNC != 0 && tree.storage.is_tracked() {
+        tree.storage.write_through(&File::from(tree.tasks.copy(request, descriptor)?));
+        report_storage_error(tree);
+    }
+    request.as_executed()
+}
+
+fn is_hidden(path: &[u8], is_private: bool) -> bool {
+    let name = path.rsplit(|&byte| byte == b'/').next().unwrap_or_default();
+    path.starts_with(CONTROL_GROUPS) && (is_private || CPU_LIMITS.contains(&name))
+        || path.starts_with(JAVA_PERF_DATA)
+}
+
+/// The content that replaces a file, if it has a replacement.
+fn replacement(tree: &mut Tree, id: Id, path: &[u8]) -> Option<Vec<u8>> {
+    let about_hosts = tree.program.network.as_ref().and_then(|it| host_files::content(it, path));
+    about_hosts.or_else(|| {
+        let about_cpus = cpu_files::content(path, tree.program.cpu_count);
+        about_cpus.or_else(|| statistics_file(tree, id, path)).map(String::into_bytes)
+    })
+}
+
+fn statistics_file(tree: &mut Tree, id: Id, path: &[u8]) -> Option<String> {
+    tree.machine.as_ref()?;
+    let name = str::from_utf8(path.strip_prefix(b"/proc/")?).ok()?;
+    let mut bytes = [0; 16];
+    match name {
+        "sys/kernel/random/uuid" => tree.rng.fill(&mut bytes),
+        "sys/kernel/random/boot_id" => Rng::new(tree.program.seed, Stream::Ids).fill(&mut bytes),
+        _ => {
+            let uptime_s = tree.clock.monotonic_ns() / 1_000_000_000;
+            return statistics::of_machine(name, uptime_s)
+                .or_else(|| process_statistics(tree, id, name));
+        }
+    }
+    Some(statistics::uuid(bytes))
+}
+
+/// `path` is relative to `/proc`.
+fn process_statistics(tree: &Tree, id: Id, path: &str) -> Option<String> {
+    let (directory, name) = path.split_once('/')?;
+    if name.starts_with("net/") {
+        return statistics::of_machine(name, 0);
+    }
+    let (directory, name) = match name.strip_prefix("task/") {
+        Some(rest) => rest.split_once('/')?,
+        None => (directory, name),
+    };
+    let subject = match directory {
+        "self" => tree.tasks.thread(id).process,
+        "thread-self" => id,
+        // A path that is relative to a descriptor has the kernel's id.
+        number => tree.tasks.id_of(number.parse().ok()?) as Id,
+    };
+    let tid = tree.tasks.threads.get(&subject)?.tid;
+    let real = || fs::read_to_string(format!("/proc/{tid}/{name}")).ok();
+    statistics::of_process(name, real, |tid| tree.tasks.id_of(tid) as Id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_cpu_limits_of_control_groups_are_hidden_on_the_real_machine() {
+        for limit in ["/sys/fs/cgroup/cpu.max", "/sys/fs/cgroup/cpu,cpuacct/1/cpu.cfs_quota_us"] {
+            assert!(is_hidden(limit.as_bytes(), false), "{limit}");
+        }
+        for other in ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/", "cpu.max", "/data/cpu.max"] {
+            assert!(!is_hidden(other.as_bytes(), false), "{other}");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! The status of files and file systems on a private machine. What depends on the real file system
+//! or the real clock is replaced.
+
+use std::mem::offset_of;
+
+use nix::libc;
+use nix::sys::stat::makedev;
+
+use super::paths::{self, PathArgument};
+use crate::linux::models::machine::inodes::timespec;
+use crate::linux::models::machine::paths::{Intent, PROCESSES, below};
+use crate::linux::models::machine::statistics::{DISK_BYTES, FREE_DISK_BYTES};
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::spinning::count_query;
+use crate::linux::state::tree::Tree;
+
+/// The major and minor number of the device that holds the program's own files.
+const DEVICE: (u64, u64) = (259, 255);
+const BLOCK_BYTES: u64 = 4096;
+
+pub(super) fn stat(
+    tree: &mut Tree,
+    request: &mut Request,
+    argument: PathArgument,
+    buffer: usize,
+) -> Outcome {
+    let found = paths::locate(tree, request, argument, Intent::Read)?;
+    let finish = Action::finish_with(request.argument(buffer));
+    let machine = tree.private_machine();
+    Ok(match found {
+        Some(found) if machine.paths.is_own(&found.real) => {
+            count_query(tree, request, &found.visible).unwrap_or(finish)
+        }
+        Some(found) if below(&found.real, PROCESSES).is_some() => finish,
+        None if machine.may_have_own_descriptors || argument.descriptor(request) < 0 => finish,
+        _ => Action::Execute,
+    })
+}
+
+/// The size of a file, and the number of its sectors.
+fn sizes(mode: u32, size: u64) -> [u64; 2] {
+    let size = if mode & libc::S_IFMT == libc::S_IFDIR { BLOCK_BYTES } else { size };
+    [size, size.div_ceil(BLOCK_BYTES) * (BLOCK_BYTES / 512)]
+}
+
+pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) -> Outcome {
+    if request.result() != 0 {
+        return request.as_executed();
+    }
+    let mut status = Words(request.memory.vec(buffer.number, size_of::<libc::stat>())?);
+    let key =
+        (status.get(offset_of!(libc::stat, st_dev)), status.get(offset_of!(libc::stat, st_ino)));
+    if let Some(inode) = tree.private_machine().inodes.get(key) {
+        let mode = status.get(offset_of!(libc::stat, st_mode)) as u32;
+        let [size, sectors] = sizes(mode, status.get(offset_of!(libc::stat, st_size)));
+        status.set(offset_of!(libc::stat, st_dev), &[makedev(DEVICE.0, DEVICE.1), inode.number]);
+        status.set(offset_of!(libc::stat, st_size), &[size, BLOCK_BYTES, sectors]);
+        let times = [inode.accessed, inode.modified, inode.changed].map(timespec);
+        status.set(offset_of!(libc::stat, st_atime), times.as_flattened());
+        request.memory.write(buffer.number, &status.0)?;
+    }
+    request.as_executed()
+}
+
+pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish) -> Outcome {
+    // Offsets in `struct statx`, which is the same on every processor.
+    let [mode, inode, size, times, device] = [28, 32, 40, 64, 136];
+    if request.result() != 0 {
+        return request.as_executed();
+    }
+    let mut status = Words(request.memory.vec(buffer.number, device + 8)?);
+    let real_device = makedev(status.get(device) & 0xffff_ffff, status.get(device) >> 32);
+    if let Some(own) = tree.private_machine().inodes.get((real_device, status.get(inode))) {
+        status.set(size, &sizes(status.get(mode) as u32, status.get(size)));
+        status.set(inode, &[own.number]);
+        let all = [own.accessed, own.created, own.changed, own.modified].map(timespec);
+        status.set(times, all.as_flattened());
+        status.set(device, &[DEVICE.0 | DEVICE.1 << 32]);
+        request.memory.write(buffer.number, &status.0)?;
+    }
+    request.as_executed()
+}
+
+pub(super) fn statfs(tree: &mut Tree, request: &mut Request, argument: PathArgument) -> Outcome {
+    paths::locate(tree, request, argument, Intent::Read).map(|_| Action::finish())
+}
+
+/// Overwrites the sizes of a file system, unless it has none.
+pub(super) fn fix_statfs(_: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    let (memory, status) = (request.memory, request.argument(1));
+    if request.result() == 0
+        && let [block_bytes @ (1..), (1..)] =
+            memory.words(status + offset_of!(libc::statfs, f_bsize) as u64)?
+    {
+        let [total, free] = [DISK_BYTES, FREE_DISK_BYTES].map(|bytes| bytes / block_bytes);
+        // All, free and available blocks, then all and free inodes.
+        let blocks = status + offset_of!(libc::statfs, f_blocks) as u64;
+        memory.write_words(blocks, [total, free, free, total, free])?;
+    }
+    request.as_executed()
+}
+
+/// A structure whose fields are accessed as 64-bit words, by offset.
+struct Words(Vec<u8>);
+
+impl Words {
+    fn get(&self, offset: usize) -> u64 {
+        self.0[offset..].first_chunk().copied().map_or(0, u64::from_ne_bytes)
+    }
+
+    fn set(&mut self, offset: usize, words: &[u64]) {
+        for (field, word) in self.0[offset..].chunks_exact_mut(8).zip(words) {
+            field.copy_from_slice(&word.to_ne_bytes());
+        }
+    }
+}

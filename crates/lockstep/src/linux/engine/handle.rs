@@ -1,0 +1,269 @@
+//! The operations on a program that [`Process`](crate::Process) offers.
+
+use std::io;
+use std::net::SocketAddrV4;
+use std::os::unix::process::ExitStatusExt;
+use std::path::Path;
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use nix::libc;
+
+use super::{family, idle};
+use crate::error::{StartError, StepError};
+use crate::linux::calls::table::filter_for;
+use crate::linux::kernel::affinity::SharedCpu;
+use crate::linux::kernel::arch::{self, Registers};
+use crate::linux::kernel::{procfs, symbols};
+use crate::linux::loader::clock_page::ClockPage;
+use crate::linux::loader::launch::{Launched, launch};
+use crate::linux::models::clock::Clock;
+use crate::linux::models::machine::PrivateMachine;
+use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::models::storage::Storage;
+use crate::linux::net::stack::Stack;
+use crate::linux::state::budget::Budget;
+use crate::linux::state::readiness;
+use crate::linux::state::streams::Streams;
+use crate::linux::state::tasks::Tasks;
+use crate::linux::state::thread::{State, Thread};
+use crate::linux::state::tree::{Scheduler, Spinning, Tree};
+use crate::machine::SyncMode;
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+use crate::outcome::{Activity, Output, StuckThread, call_name};
+use crate::program::Program;
+
+impl Tree {
+    pub(crate) fn start(program: &Program) -> Result<Tree, StartError> {
+        // The program would inherit the traps.
+        arch::set_own_traps(false);
+        let (mut program, seed) = (program.clone(), program.seed);
+        let shared_cpu = if program.shares_cpu { SharedCpu::of_this_thread() } else { None };
+        program.cpu = program.cpu.or(shared_cpu.as_ref().map(|shared| shared.number));
+        let directory = program.directory.as_deref().unwrap_or(Path::new("."));
+        let new_machine = |it| PrivateMachine::new(it, directory, seed, program.unix_time_ns);
+        let machine = program.machine.as_ref().map(new_machine).transpose()?;
+        let storage = Storage::new(&program, directory)?;
+        let new_stack = |network| Stack::new(network, &mut Rng::new(seed, Stream::Ports));
+        let net = program.network.clone().map(new_stack).transpose().map_err(io::Error::from)?;
+        let Launched { tid, pidfd, is_open, stdin, stdout, stderr } =
+            launch(&program, filter_for(&program))?;
+        let tasks = Tasks::new(seed, tid, pidfd, is_open);
+        let root = tasks.root;
+        let mut tree = Tree {
+            tasks,
+            scheduler: Scheduler::new(seed, root, shared_cpu),
+            clock: Clock::new(program.unix_time_ns),
+            page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
+            timers: Default::default(),
+            futexes: Default::default(),
+            signals: Default::default(),
+            storage,
+            machine,
+            net,
+            socket_timeouts: Default::default(),
+            streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
+            rng: Rng::new(seed, Stream::Program),
+            spinning: Spinning::new(seed),
+            budget: Budget::new(program.budget),
+            is_paused: false,
+            exit: None,
+            counters: Default::default(),
+            notices: Vec::new(),
+            program,
+        };
+        // Dropping the tree kills the program.
+        if family::prepare_program(&mut tree, root).map_err(io::Error::from)? {
+            Ok(tree)
+        } else {
+            Err(StartError::Not64Bit { path: tree.program.path.clone() })
+        }
+    }
+
+    /// Passes the input and the time to the program, and runs it until it is idle.
+    pub(crate) fn step(
+        &mut self,
+        now_ns: u64,
+        input: &[u8],
+        output: &mut Output,
+    ) -> Result<(), StepError> {
+        assert!(
+            now_ns >= self.clock.now_ns,
+            "time went back from {} to {now_ns} ns",
+            self.clock.now_ns
+        );
+        self.counters.steps += 1;
+        self.clock.now_ns = now_ns;
+        self.update_clock_page();
+        self.streams.add_input(input);
+        if self.exit.is_some() || self.is_paused {
+            return Ok(());
+        }
+        arch::set_own_traps(self.program.has_virtual_counter);
+        self.budget.begin_step(&self.tasks, now_ns, self.spinning.since_ns);
+        let result = idle::run_until_idle(self);
+        self.budget.end_step();
+        if let Err(StepError::OverBudget { .. }) = result {
+            // A caller that steps the program again grants it a new budget.
+            self.budget.renew();
+        }
+        let result = result.and(self.streams.drain());
+        let printed = &mut self.streams.output;
+        self.counters.stdout_bytes += printed.stdout.len() as u64;
+        self.counters.stderr_bytes += printed.stderr.len() as u64;
+        if !printed.stdout.is_empty() {
+            self.streams.printed_ns = Some(now_ns);
+        }
+        output.append(printed);
+        result
+    }
+
+    /// When the program next needs to run, even without input.
+    pub(crate) fn deadline_ns(&self) -> Option<u64> {
+        if self.exit.is_some() || self.is_paused {
+            return None;
+        }
+        let now_ns = self.clock.now_ns;
+        if !self.scheduler.ready.is_empty() || self.net.as_ref().is_some_and(|it| it.has_news) {
+            // The program was just started, the last step did not finish, or something has arrived.
+            return Some(now_ns);
+        }
+        let waits = self.tasks.threads.values().filter_map(Thread::deadline_ns);
+        waits.chain(self.timers.deadline_ns()).chain(self.storage.deadline_ns(now_ns)).min()
+    }
+
+    pub(crate) fn close_input(&mut self) {
+        self.streams.close_input();
+    }
+
+    pub(crate) fn is_stdout_closed(&self) -> bool {
+        self.streams.is_stdout_closed()
+    }
+
+    pub(crate) fn is_stdin_closed(&self) -> bool {
+        self.streams.is_stdin_closed()
+    }
+
+    pub(crate) fn unread_input_bytes(&self) -> usize {
+        self.streams.unread_input_bytes()
+    }
+
+    /// Whether the program, which is idle, would run if it were stepped now.
+    pub(crate) fn has_news(&self) -> bool {
+        self.tasks.threads.iter().any(|(&id, thread)| match thread.state {
+            State::InKernel { .. } => !procfs::is_asleep(self.tasks.process(id).tid, thread.tid),
+            _ => readiness::is_ready(self, id),
+        })
+    }
+
+    /// A private machine sees every call that takes a path.
+    pub(crate) fn may_have_written(&self) -> bool {
+        self.file_creations() != Some(0)
+    }
+
+    pub(crate) fn file_creations(&self) -> Option<u64> {
+        self.machine.as_ref().map(|machine| machine.modifications)
+    }
+
+    pub(crate) fn has_synced(&self) -> bool {
+        self.storage.has_synced
+    }
+
+    pub(crate) fn pending_syncs(&self) -> usize {
+        self.storage.pending_count()
+    }
+
+    pub(crate) fn set_sync_mode(&mut self, mode: SyncMode) {
+        self.storage.mode = mode;
+    }
+
+    pub(crate) fn set_clock_offset_ns(&mut self, offset_ns: i64) {
+        self.jump(|clock| clock.fault_offset_ns = offset_ns);
+    }
+
+    pub(crate) fn set_budget(&mut self, budget: Duration) {
+        self.budget.limit = budget;
+        self.budget.renew();
+    }
+
+    pub(crate) fn uncontrolled_call(&self) -> Option<String> {
+        self.tasks.threads.values().find_map(|thread| match thread.state {
+            State::InKernel { call_number } => Some(call_name(call_number)),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {
+        let stuck = self.tasks.threads.iter().filter_map(|(&id, thread)| {
+            let activity = match (&thread.state, self.spinning.since_ns) {
+                _ if self.scheduler.interrupted == Some(id) => Activity::Running,
+                (&State::InKernel { call_number }, _) => {
+                    Activity::Blocked { call: arch::call_name(call_number) }
+                }
+                (State::Parked(park), Some(since_ns)) if park.wait.is_forced() => {
+                    Activity::Spinning { since_ns, printed_ns: self.streams.printed_ns }
+                }
+                _ => return None,
+            };
+            let stack = Registers::of(thread.tid).map(|it| symbols::stack(thread.tid, &it));
+            Some(StuckThread {
+                name: self.tasks.describe(id),
+                activity,
+                stack: stack.unwrap_or_default(),
+                last_calls: thread.last_calls.iter().map(|&it| arch::call_name(it)).collect(),
+            })
+        });
+        stuck.collect()
+    }
+
+    /// Kills all processes of the program, and waits for their end.
+    pub(crate) fn kill(&mut self) {
+        family::kill_all(self);
+        self.exit.get_or_insert(ExitStatus::from_raw(libc::SIGKILL));
+    }
+
+    pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
+        self.kill();
+        self.storage.lose_power(may_tear)
+    }
+
+    pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
+        let Some(stack) = &mut self.net else { return Vec::new() };
+        if self.exit.is_some() {
+            stack.poll();
+        }
+        stack.take_events()
+    }
+
+    pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {
+        let stack = self.net.as_ref().filter(|_| self.exit.is_none());
+        stack.map(Stack::listening_addresses).unwrap_or_default()
+    }
+
+    pub(crate) fn accept_connection(
+        &mut self,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+    ) -> Result<ConnectionId, ConnectionError> {
+        let stack =
+            self.net.as_mut().filter(|_| self.exit.is_none()).ok_or(ConnectionError::Refused)?;
+        let result = stack.accept_connection(local, remote);
+        if stack.is_exhausted {
+            self.notice(crate::outcome::Notice::TooManyConnections);
+        }
+        result
+    }
+
+    pub(crate) fn arrive(&mut self, connection: ConnectionId, arrival: Arrival<'_>) {
+        if let Some(stack) = &mut self.net {
+            stack.arrive(connection, arrival);
+        }
+    }
+}
+
+impl Drop for Tree {
+    fn drop(&mut self) {
+        self.kill();
+        arch::set_own_traps(false);
+    }
+}

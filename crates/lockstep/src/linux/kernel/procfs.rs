@@ -1,0 +1,152 @@
+//! What `/proc` reports about a thread, its memory and its files.
+
+use std::ffi::OsString;
+use std::fs;
+use std::ops::Range;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::ffi::OsStringExt;
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::stat::{FileStat, stat};
+
+use super::ptrace::{Signals, only};
+use super::{Error, Result, Tid, errno_of};
+
+/// A line of `/proc/PID/maps`.
+#[derive(Debug)]
+pub(crate) struct Mapping {
+    pub(crate) range: Range<u64>,
+    pub(crate) is_executable: bool,
+    pub(crate) is_shared: bool,
+    /// The position of its start in its file.
+    pub(crate) offset: u64,
+    /// The device and the inode of its file.
+    pub(crate) file: (u64, u64),
+    /// A path, a name in brackets, or nothing.
+    pub(crate) name: String,
+}
+
+pub(crate) fn mappings(tid: Tid) -> Result<Vec<Mapping>> {
+    let maps = fs::read(format!("/proc/{tid}/maps"));
+    let maps = maps.map_err(|error| Error::of_access(errno_of(&error)))?;
+    Ok(String::from_utf8_lossy(&maps).lines().filter_map(Mapping::parse).collect())
+}
+
+impl Mapping {
+    /// Parses a line such as `7f00000-7f01000 rw-s 00000000 00:01 1234   /dev/zero (deleted)`.
+    fn parse(line: &str) -> Option<Mapping> {
+        let number = |text| u64::from_str_radix(text, 16).ok();
+        let mut fields = line.splitn(6, ' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        let (access, offset) = (fields.next()?, fields.next()?);
+        let (major, minor) = fields.next()?.split_once(':')?;
+        Some(Mapping {
+            range: number(start)?..number(end)?,
+            is_executable: access.contains('x'),
+            is_shared: access.ends_with('s'),
+            offset: number(offset)?,
+            file: (number(major)? << 32 | number(minor)?, fields.next()?.parse().ok()?),
+            name: fields.next().unwrap_or_default().trim_start().to_owned(),
+        })
+    }
+}
+
+/// The status of the file behind a thread's descriptor. This is cheaper than copying it.
+pub(crate) fn file_status(tid: Tid, descriptor: i32) -> Result<FileStat> {
+    stat(format!("/proc/{tid}/fd/{descriptor}").as_str()).map_err(descriptor_error)
+}
+
+/// The real path of a thread's descriptor, or of its working directory for `AT_FDCWD`.
+pub(crate) fn file_path(tid: Tid, descriptor: i32) -> Result<Vec<u8>> {
+    let link = match descriptor {
+        libc::AT_FDCWD => format!("/proc/{tid}/cwd"),
+        _ => format!("/proc/{tid}/fd/{descriptor}"),
+    };
+    nix::fcntl::readlink(link.as_str()).map(OsString::into_vec).map_err(descriptor_error)
+}
+
+fn descriptor_error(error: Errno) -> Error {
+    if error == Errno::ENOENT { Errno::EBADF.into() } else { Error::of_access(error) }
+}
+
+/// The kernel's description of one of the supervisor's own descriptors.
+pub(crate) fn describe(file: &OwnedFd) -> String {
+    fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).unwrap_or_default()
+}
+
+/// The value of a line `name: value`.
+pub(crate) fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| Some(line.strip_prefix(name)?.strip_prefix(':')?.trim()))
+}
+
+/// A set of signals in a line `name: value`.
+pub(crate) fn signal_field(text: &str, name: &str) -> Option<Signals> {
+    Signals::from_str_radix(field(text, name)?, 16).ok()
+}
+
+fn status(process: Tid, thread: Tid) -> String {
+    let status = fs::read(format!("/proc/{process}/task/{thread}/status")).unwrap_or_default();
+    String::from_utf8_lossy(&status).into_owned()
+}
+
+/// The signals that have no effect on a thread: it ignores them, explicitly or by default. Stop
+/// signals without a handler are among them, since the supervisor discards those.
+pub(crate) fn ignored_signals(thread: Tid) -> Signals {
+    use libc::{SIGCHLD, SIGCONT, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG, SIGWINCH};
+    let harmless = [SIGCHLD, SIGCONT, SIGURG, SIGWINCH, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU];
+    let status = status(thread, thread);
+    let set = |name| signal_field(&status, name).unwrap_or_default();
+    set("SigIgn") | harmless.into_iter().map(only).sum::<Signals>() & !set("SigCgt")
+}
+
+/// The undelivered signals of a thread and its process. This is slow, but works for a thread that
+/// is not stopped. `None` if it is gone.
+pub(crate) fn pending_signals(process: Tid, thread: Tid) -> Option<Signals> {
+    let status = status(process, thread);
+    Some(signal_field(&status, "SigPnd")? | signal_field(&status, "ShdPnd")?)
+}
+
+/// The name of a thread, which programs set or inherit.
+pub(crate) fn thread_name(process: Tid, thread: Tid) -> String {
+    let name = fs::read(format!("/proc/{process}/task/{thread}/comm")).unwrap_or_default();
+    String::from_utf8_lossy(&name).trim_end().to_owned()
+}
+
+/// Whether a thread sleeps in the kernel where a signal could wake it.
+pub(crate) fn is_asleep(process: Tid, thread: Tid) -> bool {
+    state(process, thread) == Some(b'S')
+}
+
+/// Whether a thread is in a stop, or sleeps in the kernel.
+pub(crate) fn is_stopped_or_asleep(process: Tid, thread: Tid) -> bool {
+    matches!(state(process, thread), Some(b't' | b'S'))
+}
+
+/// Whether a thread has ended and waits to be reaped.
+pub(crate) fn is_zombie(process: Tid, thread: Tid) -> bool {
+    matches!(state(process, thread), Some(b'Z' | b'X') | None)
+}
+
+/// The letter of a thread's state; `None` when it is gone.
+fn state(process: Tid, thread: Tid) -> Option<u8> {
+    let stat = fs::read(format!("/proc/{process}/task/{thread}/stat")).ok()?;
+    // The name, in parentheses, may contain any character.
+    let end_of_name = stat.iter().rposition(|&byte| byte == b')')?;
+    stat.get(end_of_name + 2).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_mapping_may_contain_spaces() {
+        let mapping =
+            Mapping::parse("1000-3000 rw-s 0000a000 08:01 77     /a b (deleted)").unwrap();
+        assert_eq!((mapping.range, mapping.offset), (0x1000..0x3000, 0xa000));
+        assert_eq!((mapping.file, &*mapping.name), ((8 << 32 | 1, 77), "/a b (deleted)"));
+        assert!(mapping.is_shared && !mapping.is_executable);
+        assert_eq!(Mapping::parse("1000-3000 r-xp 00000000 00:00 0 ").unwrap().name, "");
+    }
+}

@@ -1,0 +1,114 @@
+//! The supervisor's own calls on Unix sockets. No call blocks or raises SIGPIPE.
+
+use std::io::IoSliceMut;
+use std::mem::MaybeUninit;
+use std::os::fd::{AsFd, OwnedFd};
+
+use nix::errno::Errno;
+use nix::libc;
+use rustix::event::epoll;
+use rustix::net::{
+    self, AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, Shutdown,
+    SocketAddrUnix, SocketFlags, SocketType,
+};
+
+use super::{Tid, sys};
+
+const FLAGS: SocketFlags = SocketFlags::NONBLOCK.union(SocketFlags::CLOEXEC);
+
+fn errno(error: rustix::io::Errno) -> Errno {
+    Errno::from_raw(error.raw_os_error())
+}
+
+/// Creates a non-blocking stream socket.
+pub(crate) fn stream() -> nix::Result<OwnedFd> {
+    net::socket_with(AddressFamily::UNIX, SocketType::STREAM, FLAGS, None).map_err(errno)
+}
+
+/// Makes a socket listen on an abstract name, with the largest backlog that is permitted.
+pub(crate) fn listen(socket: &OwnedFd, name: &str) -> nix::Result<()> {
+    SocketAddrUnix::new_abstract_name(name.as_bytes())
+        .and_then(|address| net::bind(socket, &address))
+        .and_then(|()| net::listen(socket, i32::MAX))
+        .map_err(errno)
+}
+
+/// Connects a socket to an abstract name.
+pub(crate) fn connect(socket: &OwnedFd, name: &str) -> nix::Result<()> {
+    SocketAddrUnix::new_abstract_name(name.as_bytes())
+        .and_then(|address| net::connect(socket, &address))
+        .map_err(errno)
+}
+
+pub(crate) fn accept(listener: &OwnedFd) -> nix::Result<OwnedFd> {
+    net::accept_with(listener, FLAGS).map_err(errno)
+}
+
+pub(crate) fn send(socket: &OwnedFd, bytes: &[u8]) -> nix::Result<usize> {
+    net::send(socket, bytes, SendFlags::DONTWAIT | SendFlags::NOSIGNAL).map_err(errno)
+}
+
+pub(crate) fn receive(socket: &OwnedFd, into: &mut [u8], flags: i32) -> nix::Result<usize> {
+    let flags = RecvFlags::from_bits_retain(flags as u32) | RecvFlags::DONTWAIT;
+    net::recv(socket, into, flags).map(|(count, _)| count).map_err(errno)
+}
+
+/// Takes a message with one descriptor from a socket.
+pub(crate) fn receive_descriptor(socket: impl AsFd) -> nix::Result<OwnedFd> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let flags = RecvFlags::DONTWAIT | RecvFlags::CMSG_CLOEXEC;
+    net::recvmsg(socket, &mut [IoSliceMut::new(&mut [0])], &mut control, flags).map_err(errno)?;
+    match control.drain().next() {
+        Some(RecvAncillaryMessage::ScmRights(mut files)) => files.next().ok_or(Errno::EMFILE),
+        _ => Err(Errno::EMFILE),
+    }
+}
+
+/// `how` is `SHUT_RD`, `SHUT_WR` or `SHUT_RDWR`.
+pub(crate) fn shut_down(socket: &OwnedFd, how: i32) {
+    let how = match how {
+        libc::SHUT_RD => Shutdown::Read,
+        libc::SHUT_WR => Shutdown::Write,
+        _ => Shutdown::Both,
+    };
+    // It can't fail for a Unix socket.
+    let _result = net::shutdown(socket, how);
+}
+
+/// Clears a socket's pending error. Returns whether it had one.
+pub(crate) fn take_error(socket: &OwnedFd) -> bool {
+    sys::socket_option(socket, libc::SOL_SOCKET, libc::SO_ERROR) != [0]
+}
+
+/// The process that connected, or made listen, the other end; 0 if that is in another namespace.
+pub(crate) fn peer_process(socket: &OwnedFd) -> Tid {
+    sys::socket_option::<3>(socket, libc::SOL_SOCKET, libc::SO_PEERCRED)[0]
+}
+
+pub(crate) fn is_stream(socket: &OwnedFd) -> bool {
+    net::sockopt::socket_type(socket) == Ok(SocketType::STREAM)
+}
+
+/// A socket's `SO_RCVTIMEO` or `SO_SNDTIMEO`; `None` if it waits forever.
+pub(crate) fn timeout_ns(socket: &OwnedFd, option: i32) -> Option<u64> {
+    use net::sockopt::Timeout::{Recv, Send};
+    let direction = if option == libc::SO_RCVTIMEO { Recv } else { Send };
+    let timeout = net::sockopt::socket_timeout(socket, direction).ok()??;
+    Some(u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX))
+}
+
+/// Sets the size of a socket's send buffer, including the kernel's overhead.
+pub(crate) fn set_send_buffer(socket: &OwnedFd, bytes: i32) {
+    // The kernel doubles the value.
+    sys::set_socket_option(socket, libc::SOL_SOCKET, libc::SO_SNDBUF, bytes / 2);
+}
+
+pub(crate) fn epoll() -> nix::Result<OwnedFd> {
+    epoll::create(epoll::CreateFlags::CLOEXEC).map_err(errno)
+}
+
+/// Adds a file to an `epoll`, without asking for any event.
+pub(crate) fn add_to_epoll(set: &OwnedFd, file: &OwnedFd) -> nix::Result<()> {
+    epoll::add(set, file, epoll::EventData::new_u64(0), epoll::EventFlags::empty()).map_err(errno)
+}

@@ -1,0 +1,130 @@
+//! The numbers and times of a program's own files. The real ones depend on the file system and on
+//! the real clock.
+//!
+//! Each call that changes a file updates its entry here. When the program ends, the modification
+//! times are stored in the real files, where its next start finds them.
+
+use std::collections::BTreeMap;
+use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nix::fcntl::AT_FDCWD;
+use nix::sys::stat::{UtimensatFlags, utimensat};
+use nix::sys::time::TimeSpec;
+
+const NS_PER_S: i128 = 1_000_000_000;
+const FIRST_NUMBER: u64 = 1000;
+
+/// The real device and inode number of a file.
+pub(crate) type FileKey = (u64, u64);
+
+pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
+    (metadata.dev(), metadata.ino())
+}
+
+#[derive(Debug)]
+pub(crate) struct Inodes {
+    files: BTreeMap<FileKey, Inode>,
+    count: u64,
+    roots: Vec<PathBuf>,
+    has_changes: bool,
+}
+
+/// Times are in nanoseconds since 1970. Reading does not change the access time, as with `noatime`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Inode {
+    pub(crate) number: u64,
+    pub(crate) accessed: i128,
+    pub(crate) modified: i128,
+    pub(crate) changed: i128,
+    pub(crate) created: i128,
+}
+
+impl Inodes {
+    /// Adopts the files below these directories.
+    pub(super) fn new(roots: Vec<PathBuf>, now_ns: u64) -> Inodes {
+        let mut inodes = Inodes { files: BTreeMap::new(), count: 0, roots, has_changes: false };
+        for (_, metadata) in inodes.walk() {
+            let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
+            let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
+            // The change time is always real, so a modification time just before it is real too.
+            let is_real = (0..NS_PER_S).contains(&(changed - modified));
+            inodes.add(key_of(&metadata), if is_real { now_ns.into() } else { modified });
+        }
+        inodes.has_changes = false;
+        inodes
+    }
+
+    pub(crate) fn get(&self, key: FileKey) -> Option<&Inode> {
+        self.files.get(&key)
+    }
+
+    /// Records a new file. The kernel may have reused the key of a removed one.
+    pub(crate) fn create(&mut self, key: FileKey, is_own: bool, now_ns: u64) {
+        if is_own {
+            self.add(key, now_ns.into());
+        } else {
+            self.files.remove(&key);
+        }
+    }
+
+    /// Records a change of a file's attributes. Returns its entry, if it is the program's own.
+    pub(crate) fn change(&mut self, key: FileKey, now_ns: u64) -> Option<&mut Inode> {
+        let inode = self.files.get_mut(&key)?;
+        (inode.changed, self.has_changes) = (now_ns.into(), true);
+        Some(inode)
+    }
+
+    /// Records a change of a file's content. Returns whether it is the program's own.
+    pub(crate) fn modify(&mut self, key: FileKey, now_ns: u64) -> bool {
+        self.change(key, now_ns).map(|inode| inode.modified = now_ns.into()).is_some()
+    }
+
+    pub(super) fn store_times(&self) {
+        for (path, metadata) in if self.has_changes { self.walk() } else { Vec::new() } {
+            let Some(inode) = self.get(key_of(&metadata)) else { continue };
+            let time = TimeSpec::from(Duration::from_nanos(inode.modified.max(0) as u64));
+            // If this fails, the file appears to have changed at the next start.
+            let _result = utimensat(AT_FDCWD, &path, &time, &time, UtimensatFlags::NoFollowSymlink);
+        }
+    }
+
+    fn add(&mut self, key: FileKey, time: i128) {
+        let number = FIRST_NUMBER + self.count;
+        let inode = Inode { number, accessed: time, modified: time, changed: time, created: time };
+        self.files.insert(key, inode);
+        (self.count, self.has_changes) = (self.count + 1, true);
+    }
+
+    /// The roots and everything below them, in an order that is the same on every file system.
+    fn walk(&self) -> Vec<(PathBuf, Metadata)> {
+        let mut found = Vec::new();
+        let mut paths = self.roots.clone();
+        while let Some(path) = paths.pop() {
+            let Ok(metadata) = path.symlink_metadata() else { continue };
+            if metadata.is_dir() {
+                paths.extend(sorted_entries(&path));
+            }
+            found.push((path, metadata));
+        }
+        found
+    }
+}
+
+pub(crate) fn nanoseconds(seconds: i64, nanoseconds: i64) -> i128 {
+    i128::from(seconds) * NS_PER_S + i128::from(nanoseconds)
+}
+
+/// The two words of a `timespec`.
+pub(crate) fn timespec(ns: i128) -> [u64; 2] {
+    [ns.div_euclid(NS_PER_S) as u64, ns.rem_euclid(NS_PER_S) as u64]
+}
+
+fn sorted_entries(directory: &Path) -> Vec<PathBuf> {
+    let entries = directory.read_dir().into_iter().flatten().flatten();
+    let mut paths: Vec<_> = entries.map(|entry| entry.path()).collect();
+    paths.sort();
+    paths
+}

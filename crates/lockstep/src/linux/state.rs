@@ -1,0 +1,23 @@
+//! The state of a supervised program. Handlers and the engine change it; nothing here runs a
+//! thread.
+//!
+//! - `tree`: the whole state, and the operations that involve several of its parts;
+//! - `tasks`: the threads and processes, and their ids; `thread`: one of them;
+//! - `request`: a trapped call, and its handler's decision; `wait`: what a thread waits for;
+//! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
+//! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
+//! - `streams`: standard input and output;
+//! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
+
+pub(super) mod budget;
+pub(super) mod go_event_loop;
+pub(super) mod go_monitor;
+pub(super) mod readiness;
+pub(super) mod request;
+pub(super) mod signals;
+pub(super) mod spinning;
+pub(super) mod streams;
+pub(super) mod tasks;
+pub(super) mod thread;
+pub(super) mod tree;
+pub(super) mod wait;

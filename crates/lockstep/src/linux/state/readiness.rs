@@ -1,0 +1,104 @@
+//! Whether the files that a thread waits for are ready. The supervisor polls copies of their
+//! descriptors, without blocking.
+
+use std::os::fd::{AsFd, OwnedFd};
+
+use nix::libc;
+use nix::poll::{PollFd, PollFlags};
+
+use super::request::Request;
+use super::tree::Tree;
+use super::wait::{Awaited, Event};
+use crate::linux::kernel::poll::{self, has_polled, poll_now};
+use crate::linux::kernel::ptrace::{self, Signals};
+use crate::linux::kernel::{Id, procfs};
+
+pub(crate) fn is_any_ready(tree: &Tree, request: &Request, files: &[Awaited]) -> bool {
+    files.iter().any(|file| match file {
+        // A descriptor that can't be copied counts as ready, so that the call fails.
+        &Awaited::Descriptor(descriptor, events) => tree
+            .tasks
+            .copy(request, descriptor)
+            .map_or(true, |file| has_event(tree, request, &file, events)),
+        Awaited::Copy(file, events) => has_event(tree, request, file, *events),
+        Awaited::Input => tree.streams.has_input(),
+    })
+}
+
+/// Whether a file has one of these events for the calling thread.
+///
+/// While a signal is pending, a signalfd or an `epoll` that watches one must not be polled here:
+/// the kernel would answer for the supervisor's own signals, and an `epoll` would forget the event.
+pub(crate) fn has_event(tree: &Tree, request: &Request, file: &OwnedFd, events: i16) -> bool {
+    let signals = Some(signals_to_read(tree, request.id)).filter(|&signals| signals != 0);
+    match signals.and_then(|signals| reads_any_of(tree, request, file, signals)) {
+        Some(has_signal) => has_signal && events & libc::POLLIN != 0,
+        None => poll::has_event(file, events),
+    }
+}
+
+/// Whether a parked thread waits for a file that is ready.
+pub(crate) fn is_ready(tree: &Tree, id: Id) -> bool {
+    let thread = tree.tasks.thread(id);
+    match (thread.event(), &thread.request) {
+        (Some(Event::Files(files)), Some(request)) => is_any_ready(tree, request, files),
+        _ => false,
+    }
+}
+
+/// Those of these parked threads that wait for a file that is ready. One call polls all copies.
+pub(crate) fn ready_threads(tree: &mut Tree, waiting: &[Id]) -> Vec<Id> {
+    for &id in waiting {
+        let is_known = tree.tasks.thread(id).park().is_some_and(|park| park.is_without_signals);
+        let is_without_signals = is_known || signals_to_read(tree, id) == 0;
+        if let Some(park) = tree.tasks.thread_mut(id).park_mut() {
+            park.is_without_signals = is_without_signals;
+        }
+    }
+    let copies = |id: Id| {
+        let park = tree.tasks.thread(id).park().filter(|park| park.is_without_signals)?;
+        let Event::Files(files) = &park.wait.event else { return None };
+        files.iter().all(|file| matches!(file, Awaited::Copy(..))).then(|| {
+            files.iter().filter_map(|file| match file {
+                Awaited::Copy(file, events) => Some((file.as_fd(), *events)),
+                _ => None,
+            })
+        })
+    };
+    let all = waiting.iter().filter_map(|&id| copies(id)).flatten();
+    let mut polled: Vec<_> =
+        all.map(|(file, events)| PollFd::new(file, PollFlags::from_bits_retain(events))).collect();
+    let is_polled = polled.is_empty() || poll_now(&mut polled).is_ok();
+    let mut results = polled.iter();
+    let mut is_awaited_ready = |id: Id| match copies(id).filter(|_| is_polled) {
+        // Counting consumes all results of this thread.
+        Some(files) => {
+            files.zip(&mut results).filter(|(it, found)| has_polled(found, it.1)).count() > 0
+        }
+        None => is_ready(tree, id),
+    };
+    waiting.iter().copied().filter(|&id| is_awaited_ready(id)).collect()
+}
+
+/// A stopped thread's pending signals for which the program has created a signalfd.
+fn signals_to_read(tree: &Tree, id: Id) -> Signals {
+    if tree.signals.read_from_files == 0 {
+        return 0;
+    }
+    let [own, of_process] = ptrace::pending_signals(tree.tasks.thread(id).tid).unwrap_or_default();
+    (own | of_process) & tree.signals.read_from_files
+}
+
+/// Whether a file is a signalfd for one of these signals, or an `epoll` that watches one. `None`
+/// for any other file that is not a signalfd.
+fn reads_any_of(tree: &Tree, request: &Request, file: &OwnedFd, signals: Signals) -> Option<bool> {
+    let about = procfs::describe(file);
+    if let Some(mask) = procfs::signal_field(&about, "sigmask") {
+        return Some(mask & signals != 0);
+    }
+    let watched = about.lines().filter_map(|line| {
+        let descriptor = line.strip_prefix("tfd:")?.split_ascii_whitespace().next()?;
+        tree.tasks.copy(request, descriptor.parse().ok()?).ok()
+    });
+    watched.filter_map(|file| reads_any_of(tree, request, &file, signals)).find(|&is_read| is_read)
+}

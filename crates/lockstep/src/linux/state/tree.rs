@@ -1,0 +1,256 @@
+//! A program with all its threads and child processes.
+//!
+//! At any time all threads are stopped, except the running one and those blocked in the kernel. The
+//! program is idle when no thread is ready. Only then may time advance.
+
+use std::collections::BTreeMap;
+use std::os::fd::OwnedFd;
+use std::process::ExitStatus;
+use std::rc::Rc;
+
+use nix::sys::stat::fstat;
+
+use super::budget::Budget;
+use super::streams::Streams;
+use super::tasks::Tasks;
+use super::thread::{Park, Resume, State};
+use super::wait::{Event, Wait};
+use crate::linux::kernel::affinity::SharedCpu;
+use crate::linux::kernel::ptrace::Signals;
+use crate::linux::kernel::{Id, sockets};
+use crate::linux::loader::clock_page::ClockPage;
+use crate::linux::models::clock::{Clock, Deadline};
+use crate::linux::models::futexes::{Futexes, Word};
+use crate::linux::models::machine::PrivateMachine;
+use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::models::spin::Workload;
+use crate::linux::models::storage::Storage;
+use crate::linux::models::timers::Timers;
+use crate::linux::net::stack::Stack;
+use crate::outcome::{Counters, Notice};
+use crate::program::Program;
+
+/// The length of a wait whose deadline has passed, if the thread has already made such a wait at
+/// this instant.
+pub(crate) const SHORTEST_WAIT_NS: u64 = 1000;
+/// Some notices contain names that the program chooses, so their number is limited.
+const MAX_NOTICES_OF_A_KIND: usize = 16;
+
+#[derive(Debug)]
+pub(crate) struct Tree {
+    pub(crate) program: Program,
+    pub(crate) tasks: Tasks,
+    pub(crate) scheduler: Scheduler,
+    pub(crate) clock: Clock,
+    /// `None` if programs make system calls to read their clocks.
+    pub(crate) page: Option<ClockPage>,
+    pub(crate) timers: Timers,
+    pub(crate) futexes: Futexes,
+    pub(crate) signals: SignalState,
+    pub(crate) storage: Storage,
+    /// `None` if the program sees the real machine.
+    pub(crate) machine: Option<PrivateMachine>,
+    /// Its sockets, if it has a simulated network.
+    pub(crate) net: Option<Stack>,
+    /// The timeouts of sockets by inode and option, as they were before the kernel rounded them.
+    pub(crate) socket_timeouts: BTreeMap<(u64, i32), u64>,
+    pub(crate) streams: Streams,
+    /// The program's own random numbers.
+    pub(crate) rng: Rng,
+    pub(crate) spinning: Spinning,
+    pub(crate) budget: Budget,
+    pub(crate) is_paused: bool,
+    pub(crate) exit: Option<ExitStatus>,
+    pub(crate) counters: Counters,
+    pub(crate) notices: Vec<Notice>,
+}
+
+/// Decides which thread runs next.
+#[derive(Debug)]
+pub(crate) struct Scheduler {
+    /// The ready threads, in the order in which they became ready.
+    pub(crate) ready: Vec<Id>,
+    /// The thread whose turn was cut short by an error of the last step.
+    pub(crate) interrupted: Option<Id>,
+    pub(crate) rng: Rng,
+    /// Counts turns, and other events that may end a wait.
+    pub(crate) epoch: u64,
+    /// Whether the thread that had the last turn has woken another one, or created it.
+    pub(crate) has_woken: bool,
+    parks: u64,
+    /// Held while the program lives.
+    _shared_cpu: Option<Rc<SharedCpu>>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct SignalState {
+    /// The number of events that may have sent a signal.
+    pub(crate) sent: u64,
+    /// Whether a parked thread has not been checked since the last of them.
+    pub(crate) needs_check: bool,
+    /// The signals for which the program has created a signalfd.
+    pub(crate) read_from_files: Signals,
+    /// Whether the running thread has just sent SIGKILL.
+    pub(crate) may_have_killed: bool,
+    /// Whether the program has asked for signals when files become ready.
+    pub(crate) come_from_files: bool,
+}
+
+/// The state of the detection of threads that never wait.
+#[derive(Debug)]
+pub(crate) struct Spinning {
+    pub(crate) workload: Workload,
+    /// Since when the program has always had such a thread.
+    pub(crate) since_ns: Option<u64>,
+    /// When a thread was last stopped in a loop without calls.
+    pub(crate) looped_at_ns: Option<u64>,
+    /// The number of instructions in the longest such loop.
+    pub(crate) longest_loop: usize,
+    pub(crate) has_preempted: bool,
+    pub(crate) rng: Rng,
+}
+
+impl Scheduler {
+    pub(crate) fn new(seed: u64, root: Id, shared_cpu: Option<Rc<SharedCpu>>) -> Scheduler {
+        Scheduler {
+            ready: vec![root],
+            interrupted: None,
+            rng: Rng::new(seed, Stream::Schedule),
+            epoch: 0,
+            has_woken: false,
+            parks: 0,
+            _shared_cpu: shared_cpu,
+        }
+    }
+
+    /// Chooses the next thread to run, at random.
+    pub(crate) fn choose(&mut self) -> Option<Id> {
+        match self.ready.len() {
+            0 => None,
+            1 => self.ready.pop(),
+            count => Some(self.ready.remove(self.rng.below(count))),
+        }
+    }
+}
+
+impl SignalState {
+    /// Records that a signal may have been sent.
+    pub(crate) fn note_sent(&mut self) {
+        (self.sent, self.needs_check) = (self.sent + 1, true);
+    }
+}
+
+impl Spinning {
+    pub(crate) fn new(seed: u64) -> Spinning {
+        Spinning {
+            workload: Workload::default(),
+            since_ns: None,
+            looped_at_ns: None,
+            longest_loop: 0,
+            has_preempted: false,
+            rng: Rng::new(seed, Stream::Spins),
+        }
+    }
+}
+
+impl Tree {
+    pub(crate) fn notice(&mut self, notice: Notice) {
+        let kind = std::mem::discriminant(&notice);
+        let similar = self.notices.iter().filter(|it| std::mem::discriminant(*it) == kind);
+        if similar.count() < MAX_NOTICES_OF_A_KIND && !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
+    }
+
+    pub(crate) fn park(&mut self, id: Id, wait: Wait) {
+        self.scheduler.parks += 1;
+        let thread = self.tasks.thread_mut(id);
+        // The call may unblock a pending signal, or wait for one.
+        if wait.mask.is_some() || matches!(wait.event, Event::Signal(_)) {
+            thread.signals_seen = u64::MAX;
+        }
+        self.signals.needs_check |= thread.signals_seen != self.signals.sent;
+        thread.state = State::Parked(Park {
+            wait,
+            sequence: self.scheduler.parks,
+            checked_in_epoch: self.scheduler.epoch,
+            signals: 0,
+            is_without_signals: false,
+        });
+    }
+
+    /// Ends a thread's wait, if it has one, and queues it for a turn.
+    pub(crate) fn make_ready(&mut self, id: Id, resume: Resume) {
+        let Some(thread) = self.tasks.threads.get_mut(&id) else { return };
+        let mut is_queued = false;
+        if let State::Parked(park) = std::mem::replace(&mut thread.state, State::Ready(resume)) {
+            is_queued = park.signals != 0;
+            if let Some(request) = thread.request.as_mut().filter(|_| !park.wait.is_forced()) {
+                request.deadline = park.wait.deadline;
+            }
+        }
+        if !is_queued {
+            self.scheduler.ready.push(id);
+        }
+    }
+
+    /// Wakes up to `limit` waiters of a futex, and returns how many.
+    pub(crate) fn wake(&mut self, word: &Word, mask: u32, limit: usize) -> usize {
+        let woken = self.futexes.dequeue(word, mask, limit);
+        self.scheduler.has_woken |= !woken.is_empty();
+        for &id in &woken {
+            self.make_ready(id, Resume::Return(0));
+        }
+        woken.len()
+    }
+
+    /// When a thread's wait or timer with this deadline really ends. If the deadline has passed,
+    /// only the other threads run first. The second such wait at one instant lasts 1 µs, because
+    /// many programs loop until the clock is past their deadline, which in real time happens at
+    /// once.
+    pub(crate) fn until(&mut self, id: Id, deadline: Deadline) -> Deadline {
+        let now_ns = self.clock.now_ns;
+        if deadline.ns > now_ns {
+            return deadline;
+        }
+        let is_repeated = self.tasks.thread_mut(id).expired_at_ns.replace(now_ns) == Some(now_ns);
+        self.clock.after(if is_repeated { SHORTEST_WAIT_NS } else { 0 })
+    }
+
+    /// The deadline of a call on a socket, by its `SO_RCVTIMEO` or `SO_SNDTIMEO`.
+    pub(crate) fn socket_deadline(&self, socket: &OwnedFd, option: i32) -> Option<Deadline> {
+        let rounded_ns = sockets::timeout_ns(socket, option)?;
+        let exact =
+            fstat(socket).ok().and_then(|it| self.socket_timeouts.get(&(it.st_ino, option)));
+        Some(self.clock.after(exact.copied().unwrap_or(rounded_ns)))
+    }
+
+    /// Makes the time of day jump. `change` sets the clock's offsets.
+    pub(crate) fn jump(&mut self, change: impl FnOnce(&mut Clock)) {
+        let before_ns = self.clock.unix_time_ns();
+        change(&mut self.clock);
+        let forward_ns = self.clock.unix_time_ns().wrapping_sub(before_ns) as i64;
+        let parks = self.tasks.threads.values_mut().filter_map(|thread| thread.park_mut());
+        for deadline in parks.filter_map(|park| park.wait.deadline.as_mut()) {
+            deadline.follow_jump(forward_ns, self.clock.now_ns);
+        }
+        self.timers.follow_jump(forward_ns, self.clock.now_ns);
+        self.update_clock_page();
+    }
+
+    pub(crate) fn update_clock_page(&self) {
+        if let Some(page) = &self.page {
+            page.set(|clock| self.clock.read(clock).ok());
+        }
+    }
+
+    /// The sockets of a program that is known to have a network.
+    pub(crate) fn stack(&mut self) -> &mut Stack {
+        self.net.as_mut().expect("only a program with a network has simulated sockets")
+    }
+
+    /// The machine of a program that is known to have a private one.
+    pub(crate) fn private_machine(&mut self) -> &mut PrivateMachine {
+        self.machine.as_mut().expect("the call is trapped only on a private machine")
+    }
+}
