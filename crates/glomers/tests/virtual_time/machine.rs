@@ -132,7 +132,7 @@ fn a_replay_of_an_earlier_revision_says_if_it_may_differ() {
     assert!(warns("replay regressions/old.txt --bin ./node --store other"));
     assert!(warns("replay regressions --bin ./node"));
 
-    // A node that replies later stands in for a corrected supervisor.
+    // A node that replies later simulates a corrected supervisor.
     let late = format!("#!/bin/sh\n{} | while read -r line; do\n", program("echo"));
     sandbox.write_program("node", &format!("{late}sleep 0.001; echo \"$line\"; done\n"));
     assert!(warns("replay"));
