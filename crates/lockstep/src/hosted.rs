@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::machine::SyncMode;
-use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
@@ -141,6 +141,16 @@ impl Tree {
     }
 
     pub(crate) fn arrive(&mut self, _connection: ConnectionId, _arrival: Arrival<'_>) {}
+
+    pub(crate) fn take_datagrams(&mut self) -> Vec<Datagram> {
+        Vec::new()
+    }
+
+    pub(crate) fn deliver_datagram(&mut self, _datagram: &Datagram) -> Result<(), DatagramError> {
+        Err(DatagramError::Refused)
+    }
+
+    pub(crate) fn refuse_datagram(&mut self, _local: SocketAddrV4, _remote: SocketAddrV4) {}
 
     pub(crate) fn step(
         &mut self,

@@ -1,9 +1,9 @@
 //! A simulated network between supervised programs.
 //!
 //! With [`Program::network`](crate::Program::network), a [`Process`](crate::Process) is one machine
-//! with its own address, host name and ports. Its TCP sockets never reach the kernel's network
-//! stack. What it sends becomes a [`SocketEvent`], which the caller passes to the other machine
-//! when it chooses to:
+//! with its own address, host name and ports. Its sockets never reach the kernel's network
+//! stack. What it sends by TCP becomes a [`SocketEvent`], which the caller passes to the other
+//! machine when it chooses to:
 //!
 //! | event | method to call on the other machine |
 //! |---|---|
@@ -17,6 +17,9 @@
 //! resetting a connection whose data arrives at an end that has been closed. Connections within one
 //! machine have no events and no latency.
 //!
+//! What it sends by UDP to another machine becomes a [`Datagram`]. The caller passes it to
+//! `deliver_datagram` any number of times, and reports a closed port with `refuse_datagram`.
+//!
 //! # What a program sees
 //!
 //! - `0.0.0.0` and `127.0.0.0/24` mean the machine itself. An address that is not in the table of
@@ -24,7 +27,7 @@
 //! - `/etc/hosts`, the host name and the network interfaces (`lo` and `eth0`) describe the
 //!   simulated machine. There is no DNS server.
 //! - There is no IPv6 (`EAFNOSUPPORT`), so servers fall back to IPv4.
-//! - UDP sockets can be bound and connected, but every datagram is lost.
+//! - A UDP socket buffers 208 KiB, and drops what doesn't fit. There is no broadcast or multicast.
 //! - Writes are trapped, so a write to a full socket or pipe waits in virtual time.
 //! - Ports have no `TIME_WAIT` state. Options that tune TCP, such as buffer sizes and
 //!   `TCP_USER_TIMEOUT`, are stored but have no effect.
@@ -160,6 +163,37 @@ pub enum ConnectionError {
     /// The other end did not respond (`ETIMEDOUT`).
     #[error("connection timed out")]
     TimedOut,
+}
+
+/// A UDP datagram between two machines.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Datagram {
+    /// The address of the socket that sent it.
+    pub source: SocketAddrV4,
+    /// The address that it was sent to.
+    pub destination: SocketAddrV4,
+    /// The payload, which may be empty.
+    pub bytes: Vec<u8>,
+}
+
+impl Datagram {
+    /// A datagram from `source` to `destination`.
+    pub fn new(source: SocketAddrV4, destination: SocketAddrV4, bytes: Vec<u8>) -> Datagram {
+        Datagram { source, destination, bytes }
+    }
+}
+
+/// Why a machine dropped a [`Datagram`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum DatagramError {
+    /// No socket receives it. Linux would answer with ICMP's "port unreachable".
+    #[error("port unreachable")]
+    Refused,
+    /// The socket's receive buffer is full, or the program has shut it down.
+    #[error("receive buffer full")]
+    BufferFull,
 }
 
 /// Something that arrives for an existing connection.

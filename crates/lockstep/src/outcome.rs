@@ -88,7 +88,8 @@ pub enum Notice {
     /// The program has too many simulated connections. The supervisor needs a descriptor for each,
     /// and has none left, so new connections fail.
     TooManyConnections,
-    /// The program sent a UDP datagram, which the [simulated network](crate::net) does not carry.
+    /// The program sent more UDP datagrams at one instant than the [simulated network](crate::net)
+    /// holds, so some were lost.
     LostDatagram,
     /// The program used something that the [simulated network](crate::net) does not support, so
     /// the call failed.
@@ -237,7 +238,8 @@ impl fmt::Display for Notice {
                  with `ulimit -n`",
             ),
             Notice::LostDatagram => formatter.write_str(
-                "it sent a UDP datagram, which was lost: the simulated network carries only TCP",
+                "it sent more UDP datagrams at once than the simulated network holds, so some were \
+                 lost",
             ),
             Notice::UnsupportedCall { name } => {
                 write!(formatter, "it called {name}, which the simulated network does not support")

@@ -3,11 +3,12 @@
 //!
 //! Each network socket of the program is really a Unix socket, so `read`, `poll`, `epoll`, `dup`
 //! and `fork` remain the kernel's, and no timer of the kernel is involved. The supervisor holds the
-//! other end, and keeps the state that TCP would have. A socket is identified by its inode.
+//! other end, and keeps the state that TCP or UDP would have. A socket is identified by its inode.
 //!
 //! - `wire`: the Unix sockets, and how they are made to look like TCP sockets;
 //! - `options`: socket options;
 //! - `socket`: the state of one socket and of one connection;
+//! - `udp`: the state of a UDP socket, and the Unix socket that stands in for it;
 //! - `stack`: all sockets of a machine, and the operations on them;
 //! - `host_files`, `interfaces`: what the program learns about its host.
 
@@ -16,4 +17,5 @@ pub(super) mod interfaces;
 pub(super) mod options;
 pub(super) mod socket;
 pub(super) mod stack;
+mod udp;
 mod wire;

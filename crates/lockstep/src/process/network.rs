@@ -1,11 +1,11 @@
-//! The caller's side of a program's simulated connections.
+//! The caller's side of a program's simulated connections and datagrams.
 
 use std::net::SocketAddrV4;
 
 use super::Process;
-use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 
-/// The connections of a program that has a [network](crate::net).
+/// The sockets of a program that has a [network](crate::net).
 ///
 /// These methods act as the machine's kernel: they never run the program, and they work while it is
 /// paused. If the program has something new to see, its [deadline](Process::deadline_ns) becomes
@@ -67,5 +67,26 @@ impl Process {
     /// in its receive buffer.
     pub fn fail_connection(&mut self, connection: ConnectionId, error: ConnectionError) {
         self.tree.arrive(connection, Arrival::Failure(error));
+    }
+
+    /// Returns the datagrams that the program has sent to other machines since the last call, in
+    /// order. Beyond 16 MiB they are [lost](crate::Notice::LostDatagram).
+    pub fn take_datagrams(&mut self) -> Vec<Datagram> {
+        self.tree.take_datagrams()
+    }
+
+    /// Adds a datagram to the receive buffer of the socket at its destination.
+    ///
+    /// # Errors
+    ///
+    /// If there is no such socket, or its buffer is full.
+    pub fn deliver_datagram(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
+        self.tree.deliver_datagram(datagram)
+    }
+
+    /// Reports that a datagram from `local` was [refused](DatagramError::Refused) at `remote`. If a
+    /// socket is connected between these addresses, its next call fails with `ECONNREFUSED`.
+    pub fn refuse_datagram(&mut self, local: SocketAddrV4, remote: SocketAddrV4) {
+        self.tree.refuse_datagram(local, remote);
     }
 }

@@ -1,4 +1,4 @@
-//! `tcp.c` observes the same behavior on the real kernel and on a simulated network.
+//! `tcp.c` and `udp.c` observe the same behavior on the real kernel and on a simulated network.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use glomers_lockstep::net::{ConnectionError, ConnectionId, SocketEvent};
+use glomers_lockstep::net::{ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use glomers_lockstep::{Output, Process, Program};
 
 use super::{OTHER, OWN, network};
@@ -14,23 +14,52 @@ use crate::support::{SECOND_NS, compile, differences, enter_container, run, with
 
 const LATENCY_NS: u64 = 100_000;
 
-static SUITE: LazyLock<PathBuf> = LazyLock::new(|| compile("tcp.c", "tcp", &[]));
-static ON_KERNEL: LazyLock<String> = LazyLock::new(|| {
-    let output = Command::new(&*SUITE).args(["127.0.0.1"; 2]).output().expect("it starts");
-    String::from_utf8(output.stdout).expect("it is text")
-});
+static TCP: LazyLock<Suite> = LazyLock::new(|| Suite::new("tcp"));
+static UDP: LazyLock<Suite> = LazyLock::new(|| Suite::new("udp"));
 
-#[track_caller]
-fn assert_conforms(simulated: &str) {
-    assert!(ON_KERNEL.ends_with("done\n"), "{}", *ON_KERNEL);
-    let differences = differences(&ON_KERNEL, simulated);
-    assert!(differences.is_empty(), "{differences}");
+/// A test program, and what it prints on the real kernel.
+struct Suite {
+    file: PathBuf,
+    on_kernel: String,
 }
 
-/// A network that returns a machine's connections to that machine, with some latency.
+impl Suite {
+    fn new(name: &str) -> Suite {
+        let file = compile(&format!("{name}.c"), name, &[]);
+        let output = Command::new(&file).args(["127.0.0.1"; 2]).output().expect("it starts");
+        Suite { file, on_kernel: String::from_utf8(output.stdout).expect("it is text") }
+    }
+
+    #[track_caller]
+    fn assert_conforms(&self, simulated: &str) {
+        assert!(self.on_kernel.ends_with("done\n"), "{}", self.on_kernel);
+        let differences = differences(&self.on_kernel, simulated);
+        assert!(differences.is_empty(), "{differences}");
+    }
+
+    #[track_caller]
+    fn check_within_a_machine(&self) {
+        let program = Program::new(&self.file).arguments(["127.0.0.1"; 2]).network(network());
+        let simulated = run(&program);
+        self.assert_conforms(&simulated.stdout);
+        assert_eq!(simulated.notices, []);
+    }
+
+    #[track_caller]
+    fn check_between_machines(&self) {
+        let addresses = [OWN.to_string(), OTHER.to_string()];
+        let program = Program::new(&self.file).arguments(addresses).network(network());
+        let [first, second] = [(); 2].map(|()| Mirror::default().run(&program));
+        self.assert_conforms(&first.0);
+        assert!(first.1.len() > 100 && first == second);
+    }
+}
+
+/// A network that returns a machine's traffic to that machine, with some latency.
 #[derive(Default)]
 struct Mirror {
     in_flight: VecDeque<(u64, SocketEvent)>,
+    datagrams: VecDeque<(u64, Datagram)>,
     peers: BTreeMap<ConnectionId, ConnectionId>,
     ended: Vec<ConnectionId>,
 }
@@ -45,6 +74,9 @@ impl Mirror {
                 let (_, event) = self.in_flight.pop_front().expect("it is there");
                 self.deliver(&mut process, event, now_ns);
             }
+            while self.datagrams.front().is_some_and(|&(due_ns, _)| due_ns <= now_ns) {
+                reflect(&mut process, self.datagrams.pop_front().expect("it is there").1);
+            }
             process.step(now_ns, b"", &mut output).expect("it runs");
             for event in process.take_socket_events() {
                 trace.push(match &event {
@@ -55,10 +87,14 @@ impl Mirror {
                 });
                 self.in_flight.push_back((now_ns + LATENCY_NS, event));
             }
-            let arrival_ns = self.in_flight.front().map(|&(due_ns, _)| due_ns);
-            let Some(next_ns) = arrival_ns.into_iter().chain(process.deadline_ns()).min() else {
-                break;
-            };
+            for datagram in process.take_datagrams() {
+                trace.push(format!("{now_ns} {} {}", datagram.source, datagram.bytes.len()));
+                self.datagrams.push_back((now_ns + LATENCY_NS, datagram));
+            }
+            let event_ns = self.in_flight.front().map(|&(due_ns, _)| due_ns);
+            let datagram_ns = self.datagrams.front().map(|&(due_ns, _)| due_ns);
+            let times = [event_ns, datagram_ns, process.deadline_ns()];
+            let Some(next_ns) = times.into_iter().flatten().min() else { break };
             now_ns = next_ns;
         }
         assert_eq!(process.notices(), []);
@@ -102,31 +138,42 @@ impl Mirror {
     }
 }
 
-#[test]
-fn connections_within_a_machine_behave_as_on_the_kernel() {
-    within_limit(|| {
-        let simulated = run(&Program::new(&*SUITE).arguments(["127.0.0.1"; 2]).network(network()));
-        assert_conforms(&simulated.stdout);
-        assert_eq!(simulated.notices, []);
-    });
+/// Returns a datagram to the machine that sent it, as if another had sent it.
+fn reflect(process: &mut Process, Datagram { source, destination, bytes, .. }: Datagram) {
+    let from = SocketAddrV4::new(OTHER, source.port());
+    let to = SocketAddrV4::new(OWN, destination.port());
+    if process.deliver_datagram(&Datagram::new(from, to, bytes)) == Err(DatagramError::Refused) {
+        process.refuse_datagram(source, destination);
+    }
 }
 
 #[test]
-fn connections_behave_as_on_the_kernel_in_a_container() {
-    within_limit(|| {
-        enter_container(false);
-        let simulated = run(&Program::new(&*SUITE).arguments(["127.0.0.1"; 2]).network(network()));
-        assert_conforms(&simulated.stdout);
-    });
+fn connections_within_a_machine_behave_as_on_the_kernel() {
+    within_limit(|| TCP.check_within_a_machine());
 }
 
 #[test]
 fn connections_between_machines_behave_as_on_the_kernel_and_are_deterministic() {
+    within_limit(|| TCP.check_between_machines());
+}
+
+#[test]
+fn datagrams_within_a_machine_behave_as_on_the_kernel() {
+    within_limit(|| UDP.check_within_a_machine());
+}
+
+#[test]
+fn datagrams_between_machines_behave_as_on_the_kernel_and_are_deterministic() {
+    within_limit(|| UDP.check_between_machines());
+}
+
+#[test]
+fn sockets_behave_as_on_the_kernel_in_a_container() {
     within_limit(|| {
-        let addresses = [OWN.to_string(), OTHER.to_string()];
-        let program = Program::new(&*SUITE).arguments(addresses).network(network());
-        let [first, second] = [(); 2].map(|()| Mirror::default().run(&program));
-        assert_conforms(&first.0);
-        assert!(first.1.len() > 100 && first == second);
+        enter_container(false);
+        for suite in [&TCP, &UDP] {
+            let program = Program::new(&suite.file).arguments(["127.0.0.1"; 2]).network(network());
+            suite.assert_conforms(&run(&program).stdout);
+        }
     });
 }

@@ -1,4 +1,4 @@
-//! What the caller can do to a connection, and a real kernel on loopback can't show.
+//! What the caller can do to a socket, and a real kernel on loopback can't show.
 
 use std::net::SocketAddrV4;
 use std::time::Duration;
@@ -158,5 +158,17 @@ fn the_output_limit_applies_to_trapped_writes() {
     within_limit(|| {
         let result = try_run(&host(&["flood"]).output_limit(3 << 20), &[]);
         assert!(matches!(result, Err(StepError::OutputLimit { .. })), "{:?}", result.err());
+    });
+}
+
+#[test]
+fn a_flood_of_datagrams_takes_bounded_memory_and_is_reported() {
+    within_limit(|| {
+        for (sent, kept, notices) in
+            [("200", 200, vec![]), ("400", 276, vec![Notice::LostDatagram])]
+        {
+            let mut process = start(&["datagrams", sent]);
+            assert_eq!((process.take_datagrams().len(), process.notices()), (kept, &*notices));
+        }
     });
 }

@@ -37,10 +37,10 @@ fn names_and_interfaces_are_those_of_the_simulated_machine() {
 #[test]
 fn real_sockets_are_unreachable() {
     within_limit(|| {
-        for (address, printed, notices) in [
-            ([127, 0, 0, 1], "udp: ok\ntcp: Connection refused\n", vec![]),
-            ([127, 0, 1, 2], "udp: ok\n", vec![Notice::LostDatagram]),
-            ([127, 0, 9, 9], "udp: Network is unreachable\ntcp: Network is unreachable\n", vec![]),
+        for (address, printed) in [
+            ([127, 0, 0, 1], "udp: ok\ntcp: Connection refused\n"),
+            ([127, 0, 1, 2], "udp: ok\n"),
+            ([127, 0, 9, 9], "udp: Network is unreachable\ntcp: Network is unreachable\n"),
         ] {
             let address = Ipv4Addr::from(address);
             let tcp = TcpListener::bind((address, 0)).unwrap();
@@ -50,7 +50,7 @@ fn real_sockets_are_unreachable() {
             let arguments = ["reach", &address.to_string(), &ports[0], &ports[1]];
 
             let simulated = run(&host(&arguments));
-            assert_eq!((&*simulated.stdout, simulated.notices), (printed, notices));
+            assert_eq!((&*simulated.stdout, simulated.notices), (printed, vec![]));
             tcp.set_nonblocking(true).unwrap();
             udp.set_nonblocking(true).unwrap();
             assert_eq!(tcp.accept().unwrap_err().kind(), ErrorKind::WouldBlock);

@@ -115,6 +115,11 @@ int main(int count, char **arguments) {
     if (!strcmp(name, "client")) client();
     if (!strcmp(name, "server")) server(arguments[2]);
     if (!strcmp(name, "churn")) churn();
+    if (!strcmp(name, "datagrams")) {
+        int sender = socket(AF_INET, SOCK_DGRAM, 0);
+        for (int left = atoi(arguments[2]); left > 0; left--)
+            sendto(sender, buffer, 60000, 0, address("127.0.1.2", 53), 16);
+    }
     if (!strcmp(name, "flood"))
         for (;;) write(1, buffer, sizeof buffer);
 }

@@ -3,80 +3,15 @@
 //
 // Usage: tcp LISTEN_ADDRESS CONNECT_ADDRESS. Connections to the second address must arrive at the
 // first. Every check waits for an event, never for a duration.
-#define _GNU_SOURCE
-#include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <netinet/tcp.h>
-#include <poll.h>
-#include <pthread.h>
-#include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/epoll.h>
-#include <sys/ioctl.h>
-#include <sys/mman.h>
-#include <sys/sendfile.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <sys/uio.h>
-#include <sys/wait.h>
-#include <unistd.h>
+#include "observe.h"
 
 // More than any socket buffer holds.
 #define LARGE (12 << 20)
-#define SHOW(call) show(#call, (errno = 0, (long)(call)))
 
-static const char *listen_ip, *connect_ip;
 static char buffer[1 << 16], large[LARGE];
 static volatile sig_atomic_t signals;
 
-static void show(const char *call, long result) {
-    if (result < 0) printf("  %s: %s\n", call, strerror(errno));
-    else printf("  %s: %ld\n", call, result);
-}
-
-static struct sockaddr_in address(const char *ip, int port) {
-    return (struct sockaddr_in){AF_INET, htons(port), {inet_addr(ip)}};
-}
-
 static int tcp(int flags) { return socket(AF_INET, SOCK_STREAM | flags, 0); }
-
-static int set(int socket, int level, int name, int value) {
-    return setsockopt(socket, level, name, &value, sizeof value);
-}
-
-static int get(int socket, int level, int name) {
-    int value;
-    return getsockopt(socket, level, name, &value, &(socklen_t){sizeof value}) ? -1 : value;
-}
-
-// The pending error, as the result of a call.
-static int pending_error(int socket) {
-    return (errno = get(socket, SOL_SOCKET, SO_ERROR)) ? -1 : 0;
-}
-
-static int port_of(int socket) {
-    struct sockaddr_in own;
-    return getsockname(socket, (void *)&own, &(socklen_t){sizeof own}) ? -1 : ntohs(own.sin_port);
-}
-
-static int peer_port(int socket) {
-    struct sockaddr_in peer;
-    return getpeername(socket, (void *)&peer, &(socklen_t){sizeof peer}) ? -1
-                                                                         : ntohs(peer.sin_port);
-}
-
-static int bind_to(int socket, int port) {
-    struct sockaddr_in own = address(listen_ip, port);
-    return bind(socket, (void *)&own, sizeof own);
-}
-
-static int connect_to(int socket, int port) {
-    struct sockaddr_in peer = address(connect_ip, port);
-    return connect(socket, (void *)&peer, sizeof peer);
-}
 
 // A socket that holds a port, and refuses connections until it listens.
 static int bound(void) {
@@ -96,14 +31,6 @@ static void pair(int *client, int *server) {
     connect_to(*client = tcp(0), port_of(listener));
     *server = accept(listener, NULL, NULL);
     close(listener);
-}
-
-static void await(int socket, int events) { poll(&(struct pollfd){socket, events}, 1, -1); }
-
-static int events(int socket) {
-    struct pollfd entry = {socket, POLLIN | POLLOUT | POLLRDHUP};
-    poll(&entry, 1, 0);
-    return entry.revents;
 }
 
 static void count_signal(int number) { signals++; }
@@ -426,8 +353,6 @@ static void interruptions(void) {
     tick(0);
     pthread_join(thread, NULL);
 }
-
-#define RUN(test) (puts(#test), test())
 
 int main(int count, char **arguments) {
     listen_ip = arguments[1], connect_ip = arguments[2];

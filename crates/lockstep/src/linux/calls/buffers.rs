@@ -80,17 +80,32 @@ impl Transfer {
                 transfer.flags = request.argument(3) as i32;
                 (transfer.name, transfer.name_length) = (request.argument(4), request.argument(5));
             }
-            Layout::Message => {
-                let [name, name_length, vector, count, _, control_length] = memory.words(first)?;
-                transfer.buffers = read_vector(memory, vector, count)?;
-                (transfer.name, transfer.name_length) = (name, u64::from(name_length as u32));
-                transfer.has_control_data = control_length > 0;
-                (transfer.flags, transfer.header) = (second as i32, Some(first));
-            }
+            Layout::Message => return Transfer::of_message(memory, first, second as i32),
         }
-        let lengths = transfer.buffers.iter().map(|&[_, length]| length);
-        transfer.length = lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize;
-        Ok(transfer)
+        Ok(transfer.measured())
+    }
+
+    /// The arguments in the `struct msghdr` at this location.
+    pub(super) fn of_message(memory: Memory, header: u64, flags: i32) -> Result<Transfer> {
+        let [name, name_length, vector, count, _, control_length] = memory.words(header)?;
+        let transfer = Transfer {
+            memory,
+            buffers: read_vector(memory, vector, count)?,
+            length: 0,
+            flags,
+            name,
+            name_length: u64::from(name_length as u32),
+            has_control_data: control_length > 0,
+            header: Some(header),
+        };
+        Ok(transfer.measured())
+    }
+
+    /// Computes the total length.
+    fn measured(mut self) -> Transfer {
+        let lengths = self.buffers.iter().map(|&[_, length]| length);
+        self.length = lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize;
+        self
     }
 
     /// The address and length of each piece of memory in a range of the buffers.
@@ -128,6 +143,14 @@ impl Transfer {
     /// The destination of a send, if it names one.
     pub(super) fn destination(&self) -> Result<Option<SocketAddrV4>> {
         (self.name != 0).then(|| read_address(self.memory, self.name, self.name_length)).transpose()
+    }
+
+    /// Writes a received datagram, as far as it fits, and its sender. Returns the call's result.
+    pub(super) fn write_datagram(&self, bytes: &[u8], sender: &[u8]) -> Result<usize> {
+        self.write(0, bytes)?;
+        self.write_sender(sender, if bytes.len() > self.length { libc::MSG_TRUNC } else { 0 })?;
+        let wants_full_length = self.flags & libc::MSG_TRUNC != 0;
+        Ok(if wants_full_length { bytes.len() } else { bytes.len().min(self.length) })
     }
 
     /// Writes the sender's address and the flags of a received message, which has no control data.

@@ -2,8 +2,10 @@
 //!
 //! - `setup`: creating, binding, connecting and accepting;
 //! - `queries`: addresses, options, interfaces and the host name;
-//! - `send`, `receive`: transferring data.
+//! - `send`, `receive`: transferring data;
+//! - `datagrams`: the same for UDP.
 
+pub(super) mod datagrams;
 pub(super) mod queries;
 pub(super) mod receive;
 pub(super) mod send;
@@ -25,6 +27,12 @@ pub(super) fn simulated(tree: &Tree, file: &FileStat) -> Option<Inode> {
     (is_socket && tree.net.as_ref()?.contains(file.st_ino)).then_some(file.st_ino)
 }
 
+/// The simulated UDP socket that a file is, if any.
+pub(super) fn simulated_udp(tree: &Tree, file: &FileStat) -> Option<Inode> {
+    let stack = tree.net.as_ref()?;
+    simulated(tree, file).filter(|&socket| stack.socket(socket).is_udp())
+}
+
 /// The simulated socket in a call's first argument, if any.
 pub(super) fn simulated_argument(tree: &Tree, request: &Request) -> Result<Option<Inode>> {
     if tree.net.is_none() {
@@ -35,6 +43,9 @@ pub(super) fn simulated_argument(tree: &Tree, request: &Request) -> Result<Optio
 
 pub(super) fn send_many(tree: &mut Tree, request: &mut Request) -> Outcome {
     match simulated_argument(tree, request)? {
+        Some(socket) if tree.stack().socket(socket).is_udp() => {
+            datagrams::send_many(tree, request, socket)
+        }
         Some(_) => Err(refuse(tree, "sendmmsg", Errno::ENOSYS)),
         None => Ok(Action::Execute),
     }

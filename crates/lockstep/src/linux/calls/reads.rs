@@ -62,6 +62,12 @@ pub(super) fn read(tree: &mut Tree, request: &Request, layout: Layout) -> Outcom
     if is_stored || request.argument(2) < least_bytes {
         return Ok(Action::Execute);
     }
+    if let Some(socket) = net::simulated_udp(tree, &status)
+        && let Some(length) =
+            net::datagrams::receive(tree, socket, &file, &Transfer::of(request, layout)?)?
+    {
+        return Ok(Action::Return(length as i64));
+    }
     let action = wait_for_data(tree, request, &file, &status, 0)?;
     if !is_anonymous || !matches!(action, Action::Execute) {
         return Ok(action);
@@ -125,8 +131,10 @@ pub(super) fn receive(tree: &mut Tree, request: &mut Request, layout: Layout) ->
         return Err(Errno::ENOTSOCK.into());
     }
     let is_simulated = net::simulated(tree, &status).is_some();
-    if is_simulated && let Some(action) = net::receive::receive(tree, status.st_ino, &transfer)? {
-        return Ok(action);
+    if is_simulated
+        && let Some(length) = net::receive::receive(tree, status.st_ino, &file, &transfer)?
+    {
+        return Ok(Action::Return(length as i64));
     }
     // The kernel would wait for the rest, or report the address of a simulated socket's far end.
     let is_emulated = transfer.flags & libc::MSG_WAITALL != 0 && !transfer.has_control_data
@@ -139,7 +147,13 @@ pub(super) fn receive(tree: &mut Tree, request: &mut Request, layout: Layout) ->
 
 pub(super) fn receive_many(tree: &mut Tree, request: &mut Request) -> Outcome {
     let file = tree.tasks.copy(request, request.int(0))?;
-    wait_for_data(tree, request, &file, &fstat(&file)?, request.int(3))
+    let status = fstat(&file)?;
+    if let Some(socket) = net::simulated_udp(tree, &status)
+        && let Some(action) = net::datagrams::receive_many(tree, request, socket, &file)?
+    {
+        return Ok(action);
+    }
+    wait_for_data(tree, request, &file, &status, request.int(3))
 }
 
 fn receive_stream(

@@ -29,7 +29,7 @@ use crate::linux::state::tasks::Tasks;
 use crate::linux::state::thread::{State, Thread};
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::machine::SyncMode;
-use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Activity, Output, StuckThread, call_name};
 use crate::program::Program;
 
@@ -257,6 +257,20 @@ impl Tree {
     pub(crate) fn arrive(&mut self, connection: ConnectionId, arrival: Arrival<'_>) {
         if let Some(stack) = &mut self.net {
             stack.arrive(connection, arrival);
+        }
+    }
+
+    pub(crate) fn take_datagrams(&mut self) -> Vec<Datagram> {
+        self.net.as_mut().map(Stack::take_datagrams).unwrap_or_default()
+    }
+
+    pub(crate) fn deliver_datagram(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
+        self.net.as_mut().ok_or(DatagramError::Refused)?.deliver_datagram(datagram)
+    }
+
+    pub(crate) fn refuse_datagram(&mut self, local: SocketAddrV4, remote: SocketAddrV4) {
+        if let Some(stack) = &mut self.net {
+            stack.refuse_datagram(local, remote);
         }
     }
 }

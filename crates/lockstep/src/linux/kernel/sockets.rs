@@ -25,12 +25,22 @@ pub(crate) fn stream() -> nix::Result<OwnedFd> {
     net::socket_with(AddressFamily::UNIX, SocketType::STREAM, FLAGS, None).map_err(errno)
 }
 
-/// Makes a socket listen on an abstract name, with the largest backlog that is permitted.
-pub(crate) fn listen(socket: &OwnedFd, name: &str) -> nix::Result<()> {
+/// Creates a non-blocking datagram socket.
+pub(crate) fn datagram() -> nix::Result<OwnedFd> {
+    net::socket_with(AddressFamily::UNIX, SocketType::DGRAM, FLAGS, None).map_err(errno)
+}
+
+/// Gives a socket an abstract name.
+pub(crate) fn bind(socket: &OwnedFd, name: &str) -> nix::Result<()> {
     SocketAddrUnix::new_abstract_name(name.as_bytes())
         .and_then(|address| net::bind(socket, &address))
-        .and_then(|()| net::listen(socket, i32::MAX))
         .map_err(errno)
+}
+
+/// Makes a socket listen on an abstract name, with the largest backlog that is permitted.
+pub(crate) fn listen(socket: &OwnedFd, name: &str) -> nix::Result<()> {
+    bind(socket, name)?;
+    net::listen(socket, i32::MAX).map_err(errno)
 }
 
 /// Connects a socket to an abstract name.
@@ -38,6 +48,12 @@ pub(crate) fn connect(socket: &OwnedFd, name: &str) -> nix::Result<()> {
     SocketAddrUnix::new_abstract_name(name.as_bytes())
         .and_then(|address| net::connect(socket, &address))
         .map_err(errno)
+}
+
+/// Clears the peer of a datagram socket.
+pub(crate) fn disconnect(socket: &OwnedFd) {
+    // It can't fail for a Unix datagram socket.
+    let _result = net::connect_unspec(socket);
 }
 
 pub(crate) fn accept(listener: &OwnedFd) -> nix::Result<OwnedFd> {

@@ -14,6 +14,7 @@ pub(crate) type Key = (i32, i32);
 pub(crate) const REUSE_ADDRESS: Key = (SOL_SOCKET, libc::SO_REUSEADDR);
 pub(crate) const REUSE_PORT: Key = (SOL_SOCKET, libc::SO_REUSEPORT);
 pub(crate) const LINGER: Key = (SOL_SOCKET, libc::SO_LINGER);
+pub(crate) const PACKET_INFO: Key = (IPPROTO_IP, libc::IP_PKTINFO);
 const KEEP_ALIVE: Key = (SOL_SOCKET, libc::SO_KEEPALIVE);
 const KEEP_IDLE: Key = (IPPROTO_TCP, libc::TCP_KEEPIDLE);
 const KEEP_INTERVAL: Key = (IPPROTO_TCP, libc::TCP_KEEPINTVL);
@@ -63,7 +64,7 @@ const INTEGERS: &[(Key, Values, i32)] = &[
     ((IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT), Values::Flag, 0),
     ((IPPROTO_IP, libc::IP_MTU_DISCOVER), NON_NEGATIVE, 1),
     ((IPPROTO_IP, libc::IP_MULTICAST_ALL), Values::Flag, 1),
-    ((IPPROTO_IP, libc::IP_PKTINFO), Values::Flag, 0),
+    (PACKET_INFO, Values::Flag, 0),
     ((IPPROTO_IP, libc::IP_RECVERR), Values::Flag, 0),
 ];
 

@@ -47,18 +47,20 @@ pub(crate) enum State {
         /// Whether `connect` has returned the outcome of the handshake.
         is_connect_reported: bool,
     },
-    Udp {
-        peer: Option<SocketAddrV4>,
-    },
+    /// The stack keeps the rest of its state apart, so that a datagram finds its socket without a
+    /// pass over all connections.
+    Udp,
     /// A socket that queries the network interfaces.
-    Netlink {
-        replies: VecDeque<Vec<u8>>,
-    },
+    Netlink { replies: VecDeque<Vec<u8>> },
 }
 
 impl Socket {
     pub(crate) fn is_tcp(&self) -> bool {
-        !matches!(self.state, State::Udp { .. } | State::Netlink { .. })
+        !matches!(self.state, State::Udp | State::Netlink { .. })
+    }
+
+    pub(crate) fn is_udp(&self) -> bool {
+        matches!(self.state, State::Udp)
     }
 
     pub(crate) fn is_netlink(&self) -> bool {

@@ -2,8 +2,10 @@
 //!
 //! - `ports`: binding, and finding the listener for an address;
 //! - `handshake`: listening, connecting and accepting;
-//! - `transfer`: sending, receiving, and the end of a connection.
+//! - `transfer`: sending, receiving, and the end of a connection;
+//! - `datagrams`: UDP.
 
+mod datagrams;
 mod handshake;
 mod ports;
 mod transfer;
@@ -16,10 +18,11 @@ use nix::errno::Errno;
 
 use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Socket, State, UNBOUND};
+use super::udp::UdpSocket;
 use super::wire::Wiring;
 use crate::linux::kernel::{sockets, sys};
 use crate::linux::models::rng::Rng;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Network, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, Network, SocketEvent};
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
@@ -32,16 +35,20 @@ pub(crate) struct Stack {
     sockets: BTreeMap<Inode, Socket>,
     sweep_at_sockets: usize,
     connections: BTreeMap<ConnectionId, Connection>,
+    udp: BTreeMap<Inode, UdpSocket>,
     next_socket: u64,
     next_connection: u64,
     next_port: u16,
     /// Events for the caller.
     events: Vec<SocketEvent>,
+    /// Datagrams for the caller, and how much memory they take.
+    outgoing: Vec<Datagram>,
+    outgoing_bytes: usize,
     /// Events of connections within this machine, each with the end that it is for.
     looped: VecDeque<(ConnectionId, SocketEvent)>,
     /// Whether a socket of the program may have become ready.
     pub(crate) has_news: bool,
-    /// Whether a connection failed because the supervisor had no descriptor left.
+    /// Whether a call failed because the supervisor had no descriptor left.
     pub(crate) is_exhausted: bool,
 }
 
@@ -53,10 +60,13 @@ impl Stack {
             sockets: BTreeMap::new(),
             sweep_at_sockets: MIN_SWEEP_SOCKETS,
             connections: BTreeMap::new(),
+            udp: BTreeMap::new(),
             next_socket: 0,
             next_connection: 0,
             next_port: ports::first_ephemeral(rng),
             events: Vec::new(),
+            outgoing: Vec::new(),
+            outgoing_bytes: 0,
             looped: VecDeque::new(),
             has_news: false,
             is_exhausted: false,
@@ -69,6 +79,10 @@ impl Stack {
             self.sweep()?;
         }
         let inode = self.wiring.track(near)?;
+        if matches!(state, State::Udp) {
+            let socket = UdpSocket::new(near, inode).inspect_err(|_| self.is_exhausted = true)?;
+            self.udp.insert(inode, socket);
+        }
         self.next_socket += 1;
         let socket =
             Socket { number: self.next_socket, local: UNBOUND, options: Options::default(), state };
@@ -83,6 +97,7 @@ impl Stack {
         self.sockets.retain(|inode, socket| {
             open.contains(inode) || matches!(socket.state, State::Connected(_))
         });
+        self.udp.retain(|inode, _| open.contains(inode));
         self.sweep_at_sockets = MIN_SWEEP_SOCKETS.max(2 * self.sockets.len());
         Ok(())
     }
@@ -124,8 +139,8 @@ impl Stack {
     }
 
     pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddrV4> {
-        if let State::Udp { peer } = self.socket(inode).state {
-            return peer;
+        if let Some(socket) = self.udp.get(&inode) {
+            return socket.peer;
         }
         let (_, connection) = self.connection_of(inode)?;
         (connection.phase == Phase::Established).then_some(connection.remote)
@@ -141,6 +156,7 @@ impl Stack {
         match &mut self.socket_mut(inode).state {
             State::Rejected { error, .. } => error.take(),
             State::Failed { error, .. } => sockets::take_error(near).then_some(*error),
+            State::Udp => self.udp.get_mut(&inode)?.take_error(near),
             _ => None,
         }
     }

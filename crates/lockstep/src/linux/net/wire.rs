@@ -46,7 +46,7 @@ impl Wire {
 
     /// Connects to a listener of the program. The near end exists once the program accepts it.
     pub(super) fn to_listener(listener: Inode) -> nix::Result<Wire> {
-        let far = spare_socket()?;
+        let far = spare(sockets::stream()?)?;
         sockets::connect(&far, &name(listener))?;
         Ok(Wire::new(far))
     }
@@ -142,7 +142,7 @@ impl Wiring {
     /// Gives an unconnected socket of the program a far end.
     pub(super) fn attach(&self, near: &OwnedFd) -> nix::Result<Wire> {
         let (listener, inode) = &self.listener;
-        drop(spare_socket()?);
+        drop(spare(sockets::stream()?)?);
         sockets::connect(near, &name(*inode))?;
         loop {
             let far = sockets::accept(listener)?;
@@ -155,22 +155,22 @@ impl Wiring {
     }
 }
 
-/// Creates a socket, unless the supervisor is short of descriptors. It keeps a quarter of them for
-/// other uses, such as the copies that it makes to handle a call.
-fn spare_socket() -> nix::Result<OwnedFd> {
-    let socket = sockets::stream()?;
+/// Returns a new socket, unless the supervisor is short of descriptors. It keeps a quarter of them
+/// for other uses, such as the copies that it makes to handle a call.
+pub(super) fn spare(socket: OwnedFd) -> nix::Result<OwnedFd> {
     let (limit, _) = getrlimit(Resource::RLIMIT_NOFILE)?;
     // The kernel assigns the lowest free number.
     if (socket.as_raw_fd() as u64) < limit / 4 * 3 { Ok(socket) } else { Err(Errno::ENOBUFS) }
 }
 
-/// Makes a socket listen, under a name that no other socket of this machine has.
+/// Makes a socket listen under its [`name`].
 pub(super) fn listen(socket: &OwnedFd, inode: Inode) -> nix::Result<()> {
     sockets::listen(socket, &name(inode))
 }
 
-fn name(listener: Inode) -> String {
-    format!("glomers-tcp-{}-{listener}", std::process::id())
+/// An abstract name that no other socket of the real machine has.
+pub(super) fn name(socket: Inode) -> String {
+    format!("glomers-{}-{socket}", std::process::id())
 }
 
 /// Waits for any program that another thread is starting. Until its exec it may hold a copy of one

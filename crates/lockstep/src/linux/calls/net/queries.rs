@@ -1,7 +1,7 @@
 //! Calls that query or configure a simulated socket, the interfaces, or the host.
 
 use nix::errno::Errno;
-use nix::libc::{self, IPPROTO_IP, IPPROTO_TCP, SOL_SOCKET};
+use nix::libc::{self, IPPROTO_IP, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
 
 use super::{is_netlink, refuse, simulated};
 use crate::linux::calls::buffers::{
@@ -66,7 +66,7 @@ pub(crate) fn set_option(tree: &mut Tree, request: &Request, socket: Inode) -> O
     match tree.stack().socket_mut(socket).options.set(key, &value) {
         // Options of other protocols fail on a real socket, too.
         Err(error @ Errno::ENOPROTOOPT)
-            if matches!(level, SOL_SOCKET | IPPROTO_IP | IPPROTO_TCP) =>
+            if matches!(level, SOL_SOCKET | IPPROTO_IP | IPPROTO_TCP | IPPROTO_UDP) =>
         {
             return Err(refuse(tree, format!("setsockopt (level {level}, option {name})"), error));
         }
@@ -84,7 +84,7 @@ pub(crate) fn get_option(tree: &mut Tree, request: &Request, inode: Inode) -> Ou
     let (family, kind, protocol) = match (socket.is_tcp(), socket.is_netlink()) {
         (true, _) => (libc::AF_INET, libc::SOCK_STREAM, IPPROTO_TCP),
         (_, true) => (libc::AF_NETLINK, libc::SOCK_RAW, libc::NETLINK_ROUTE),
-        _ => (libc::AF_INET, libc::SOCK_DGRAM, libc::IPPROTO_UDP),
+        _ => (libc::AF_INET, libc::SOCK_DGRAM, IPPROTO_UDP),
     };
     let words = match key {
         (SOL_SOCKET, libc::SO_DOMAIN) => vec![family],

@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::refuse;
+use super::{datagrams, refuse};
 use crate::linux::calls::buffers::{Layout, Transfer, wait_for_room};
 use crate::linux::kernel::Result;
 use crate::linux::net::interfaces;
@@ -16,10 +16,7 @@ use crate::linux::net::socket::{Inode, State};
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::signals::raise_broken_pipe;
 use crate::linux::state::tree::Tree;
-use crate::outcome::Notice;
 
-/// The largest payload of a UDP datagram.
-const MAX_DATAGRAM_BYTES: usize = 65507;
 /// The part of a netlink request that determines the answer.
 const NETLINK_REQUEST_BYTES: usize = 32;
 
@@ -37,7 +34,7 @@ pub(crate) fn send(
         return Err(refuse(tree, "send (MSG_FASTOPEN)", Errno::EOPNOTSUPP));
     }
     match tree.stack().socket(socket).state {
-        State::Udp { .. } => send_datagram(tree, socket, &transfer)?,
+        State::Udp => datagrams::send(tree, request, socket, &transfer).map(drop)?,
         State::Netlink { .. } => send_netlink_request(tree, socket, &transfer)?,
         _ => {
             let read = |start, limit| transfer.read(start, limit);
@@ -116,16 +113,6 @@ pub(crate) fn send_file(tree: &mut Tree, request: &mut Request, socket: Inode) -
     };
     let length = request.argument(3) as usize;
     send_stream(tree, request, socket, length, 0, read)
-}
-
-fn send_datagram(tree: &mut Tree, socket: Inode, transfer: &Transfer) -> Result<()> {
-    if transfer.length > MAX_DATAGRAM_BYTES {
-        return Err(Errno::EMSGSIZE.into());
-    }
-    if tree.stack().discard_datagram(socket, transfer.destination()?)? {
-        tree.notice(Notice::LostDatagram);
-    }
-    Ok(())
 }
 
 fn send_netlink_request(tree: &mut Tree, socket: Inode, transfer: &Transfer) -> Result<()> {

@@ -21,7 +21,7 @@ fn initial_state(request: &Request) -> nix::Result<State> {
     let [family, kind, protocol] = [0, 1, 2].map(|index| request.int(index));
     match (family, kind & !TYPE_FLAGS, protocol) {
         (libc::AF_INET, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Ok(State::Unconnected),
-        (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(State::Udp { peer: None }),
+        (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(State::Udp),
         (libc::AF_NETLINK, libc::SOCK_RAW | libc::SOCK_DGRAM, libc::NETLINK_ROUTE) => {
             Ok(State::Netlink { replies: VecDeque::new() })
         }
@@ -81,7 +81,7 @@ pub(crate) fn connect(tree: &mut Tree, request: &Request, socket: Inode) -> Outc
     let remote = || read_address(memory, address, request.argument(2));
     match tree.stack().socket(socket).state {
         State::Netlink { .. } => {}
-        State::Udp { .. } => {
+        State::Udp => {
             tree.stack().connect_udp(socket, (!is_disconnect).then(remote).transpose()?)?;
         }
         _ if is_disconnect => return Err(refuse(tree, "connect (AF_UNSPEC)", Errno::EINVAL)),
@@ -113,7 +113,7 @@ pub(crate) fn connect(tree: &mut Tree, request: &Request, socket: Inode) -> Outc
 pub(crate) fn check_listener(tree: &mut Tree, listener: Inode) -> nix::Result<()> {
     match tree.stack().socket(listener).state {
         State::Listening { .. } => Ok(()),
-        State::Udp { .. } | State::Netlink { .. } => Err(Errno::EOPNOTSUPP),
+        State::Udp | State::Netlink { .. } => Err(Errno::EOPNOTSUPP),
         _ => Err(Errno::EINVAL),
     }
 }

@@ -27,7 +27,7 @@ impl Stack {
                 self.socket_mut(inode).state =
                     State::Listening { backlog: VecDeque::new(), capacity: wanted };
             }
-            State::Udp { .. } | State::Netlink { .. } => return Err(Errno::EOPNOTSUPP),
+            State::Udp | State::Netlink { .. } => return Err(Errno::EOPNOTSUPP),
             _ => return Err(Errno::EINVAL),
         }
         Ok(())

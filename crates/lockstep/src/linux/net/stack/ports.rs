@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use super::Stack;
 use crate::linux::models::rng::Rng;
 use crate::linux::net::options::{REUSE_ADDRESS, REUSE_PORT};
-use crate::linux::net::socket::{Inode, Socket, State};
+use crate::linux::net::socket::{Inode, Socket};
 
 /// Linux's default range of ephemeral ports.
 const EPHEMERAL: RangeInclusive<u16> = 32768..=60999;
@@ -20,7 +20,8 @@ pub(super) fn first_ephemeral(rng: &mut Rng) -> u16 {
 }
 
 impl Stack {
-    pub(crate) fn bind(&mut self, inode: Inode, mut address: SocketAddrV4) -> nix::Result<()> {
+    pub(crate) fn bind(&mut self, inode: Inode, requested: SocketAddrV4) -> nix::Result<()> {
+        let mut address = requested;
         if !self.is_own(*address.ip()) {
             return Err(Errno::EADDRNOTAVAIL);
         }
@@ -33,6 +34,7 @@ impl Stack {
             self.check_available(inode, address)?;
         }
         self.socket_mut(inode).local = address;
+        self.udp.entry(inode).and_modify(|socket| socket.requested = requested);
         Ok(())
     }
 
@@ -121,35 +123,6 @@ impl Stack {
         };
         self.bind_implicitly(inode)?;
         Ok((SocketAddrV4::new(source, self.socket(inode).local.port()), remote))
-    }
-
-    /// Sets the default destination of a UDP socket, or with `None` clears it.
-    pub(crate) fn connect_udp(
-        &mut self,
-        inode: Inode,
-        remote: Option<SocketAddrV4>,
-    ) -> nix::Result<()> {
-        let addresses = remote.map(|remote| self.route(inode, remote)).transpose()?;
-        let socket = self.socket_mut(inode);
-        socket.state = State::Udp { peer: addresses.map(|(_, remote)| remote) };
-        if let Some((local, _)) = addresses {
-            socket.local = local;
-        }
-        Ok(())
-    }
-
-    /// Discards a datagram. Returns whether a real network might have delivered it.
-    pub(crate) fn discard_datagram(
-        &mut self,
-        inode: Inode,
-        destination: Option<SocketAddrV4>,
-    ) -> nix::Result<bool> {
-        let peer = self.peer_address(inode);
-        let (_, remote) = self.route(inode, destination.or(peer).ok_or(Errno::EDESTADDRREQ)?)?;
-        let has_receiver = !self.is_own(*remote.ip())
-            || self.sockets.values().any(|it| !it.is_tcp() && it.local.port() == remote.port());
-        // Linux would report this to the next call. It lets a DNS lookup fail without a timeout.
-        if !has_receiver && peer.is_some() { Err(Errno::ECONNREFUSED) } else { Ok(has_receiver) }
     }
 }
 

@@ -60,6 +60,7 @@ impl Stack {
                 socket.state = State::Failed { error: Errno::ENOTCONN, is_connect_reported: true };
                 socket.local.set_port(0);
             }
+            State::Udp => return self.shut_down_udp(inode, near, how),
             _ => return Err(Errno::ENOTCONN),
         }
         self.run_loopback();

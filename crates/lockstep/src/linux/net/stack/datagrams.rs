@@ -1,0 +1,162 @@
+//! UDP: sending a datagram, and finding the socket that receives it.
+
+use std::cmp::Reverse;
+use std::net::SocketAddrV4;
+use std::os::fd::OwnedFd;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::Stack;
+use crate::linux::kernel::sockets;
+use crate::linux::net::options::REUSE_PORT;
+use crate::linux::net::socket::Inode;
+use crate::linux::net::udp::{UdpSocket, charge};
+use crate::linux::net::wire;
+use crate::net::{Datagram, DatagramError};
+
+/// The limit on the datagrams that wait for the caller. Sending takes no virtual time, so only this
+/// limit bounds the memory that a flood takes.
+const MAX_OUTGOING_BYTES: usize = 16 << 20;
+
+impl Stack {
+    fn udp_mut(&mut self, inode: Inode) -> &mut UdpSocket {
+        self.udp.get_mut(&inode).expect("the socket is an open UDP socket")
+    }
+
+    /// Sets the peer of a UDP socket, or with `None` clears it.
+    pub(crate) fn connect_udp(
+        &mut self,
+        inode: Inode,
+        remote: Option<SocketAddrV4>,
+    ) -> nix::Result<()> {
+        let (local, peer) = match remote {
+            Some(remote) => self.route(inode, remote).map(|(local, peer)| (local, Some(peer)))?,
+            None => (self.udp_mut(inode).requested, None),
+        };
+        self.socket_mut(inode).local = local;
+        self.udp_mut(inode).peer = peer;
+        Ok(())
+    }
+
+    /// As in Linux, this takes effect even if it fails because the socket has no peer. Programs use
+    /// it to wake up a thread that waits for a datagram.
+    pub(super) fn shut_down_udp(
+        &mut self,
+        inode: Inode,
+        near: &OwnedFd,
+        how: i32,
+    ) -> nix::Result<()> {
+        sockets::shut_down(near, how);
+        let socket = self.udp_mut(inode);
+        socket.may_send &= how == libc::SHUT_RD;
+        socket.peer.map(drop).ok_or(Errno::ENOTCONN)
+    }
+
+    /// Sends a datagram to `destination`, or else to the socket's peer. Returns false if it is lost
+    /// because too many wait for the caller.
+    pub(crate) fn send_datagram(
+        &mut self,
+        inode: Inode,
+        near: &OwnedFd,
+        destination: Option<SocketAddrV4>,
+        bytes: Vec<u8>,
+    ) -> nix::Result<bool> {
+        if destination.is_some_and(|address| address.port() == 0) {
+            return Err(Errno::EINVAL);
+        }
+        let destination = destination.or(self.udp_mut(inode).peer).ok_or(Errno::EDESTADDRREQ)?;
+        let (source, destination) = self.route(inode, destination)?;
+        let socket = self.udp_mut(inode);
+        if let Some(error) = socket.take_error(near).or((!socket.may_send).then_some(Errno::EPIPE))
+        {
+            return Err(error);
+        }
+        let datagram = Datagram::new(source, destination, bytes);
+        if self.is_own(*destination.ip()) {
+            if self.enqueue_datagram(&datagram) == Err(DatagramError::Refused) {
+                self.refuse_datagram(source, destination);
+            }
+            return Ok(true);
+        }
+        self.outgoing_bytes += charge(datagram.bytes.len());
+        let has_room = self.outgoing_bytes <= MAX_OUTGOING_BYTES;
+        self.outgoing.extend(has_room.then_some(datagram));
+        Ok(has_room)
+    }
+
+    pub(crate) fn take_datagrams(&mut self) -> Vec<Datagram> {
+        self.outgoing_bytes = 0;
+        std::mem::take(&mut self.outgoing)
+    }
+
+    /// Handles a datagram from another machine.
+    pub(crate) fn deliver_datagram(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
+        if *datagram.destination.ip() != self.network.address {
+            return Err(DatagramError::Refused);
+        }
+        self.enqueue_datagram(datagram)
+    }
+
+    fn enqueue_datagram(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
+        let receiver = self.receiver(datagram.destination, datagram.source);
+        self.udp_mut(receiver.ok_or(DatagramError::Refused)?).push(datagram)?;
+        self.has_news = true;
+        Ok(())
+    }
+
+    /// Handles ICMP's "port unreachable" for a datagram from `local` to `remote`. Linux reports it
+    /// only to a connected socket.
+    pub(crate) fn refuse_datagram(&mut self, local: SocketAddrV4, remote: SocketAddrV4) {
+        if let Some(inode) = self.receiver(local, remote)
+            && self.udp_mut(inode).peer.is_some()
+        {
+            self.udp_mut(inode).refuse();
+            self.has_news = true;
+        }
+    }
+
+    /// The open socket that receives what `remote` sends to `local`. A socket on the exact address
+    /// precedes one on all addresses, and then a connected one precedes the others. Among equals,
+    /// the remote port selects one with `SO_REUSEPORT`, and otherwise the newest one wins.
+    fn receiver(&self, local: SocketAddrV4, remote: SocketAddrV4) -> Option<Inode> {
+        wire::await_forks();
+        let matches = self.udp.iter().filter_map(|(&inode, udp)| {
+            let socket = self.socket(inode);
+            let is_exact = socket.local.ip() == local.ip();
+            let is_match = socket.local.port() == local.port()
+                && (is_exact || socket.local.ip().is_unspecified())
+                && udp.peer.is_none_or(|peer| peer == remote);
+            (is_match && local.port() != 0 && udp.is_open()).then_some((
+                (is_exact, udp.peer.is_some()),
+                socket.number,
+                inode,
+            ))
+        });
+        let mut matches = matches.collect::<Vec<_>>();
+        matches.sort_unstable_by_key(|&it| Reverse(it));
+        let best = matches.chunk_by(|left, right| left.0 == right.0).next()?;
+        let is_shared = self.socket(best[0].2).options.is_on(REUSE_PORT);
+        Some(best[if is_shared { usize::from(remote.port()) % best.len() } else { 0 }].2)
+    }
+
+    /// Returns the source and the payload of a socket's oldest datagram, if it has one.
+    pub(crate) fn receive_datagram(
+        &mut self,
+        inode: Inode,
+        near: &OwnedFd,
+        is_peek: bool,
+    ) -> Option<(SocketAddrV4, Vec<u8>)> {
+        self.udp_mut(inode).pop(near, is_peek)
+    }
+
+    /// Whether a UDP socket has a pending error.
+    pub(crate) fn is_refused(&self, inode: Inode) -> bool {
+        self.udp[&inode].is_refused()
+    }
+
+    /// Whether a UDP socket has a datagram or an error, which only a trapped read may return.
+    pub(crate) fn has_readable_udp(&self) -> bool {
+        self.udp.values().any(UdpSocket::is_readable)
+    }
+}

@@ -1,0 +1,125 @@
+//! The state of a UDP socket, and the Unix socket that stands in for it.
+//!
+//! The program holds the *near* end of a pair of datagram sockets, and the supervisor holds the
+//! *far* end. Received datagrams wait at the near end, so `poll` and `FIONREAD` see them. Their
+//! senders wait here, so every read must be trapped while there is one.
+//!
+//! One unread byte waits at the far end. Disconnecting that end discards the byte, for which the
+//! kernel raises `POLLERR` at the near end.
+
+use std::collections::VecDeque;
+use std::net::SocketAddrV4;
+use std::os::fd::OwnedFd;
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::stat::fstat;
+
+use super::socket::{Inode, UNBOUND};
+use super::wire::{name, spare};
+use crate::linux::kernel::sockets;
+use crate::net::{Datagram, DatagramError};
+
+/// Linux's default size of a receive buffer.
+const BUFFER_BYTES: usize = 208 << 10;
+/// What Linux charges for a datagram besides its payload, roughly. The real amount depends on the
+/// kernel and the driver.
+const OVERHEAD_BYTES: usize = 768;
+
+#[derive(Debug)]
+pub(super) struct UdpSocket {
+    far: OwnedFd,
+    near_name: String,
+    /// The address that was passed to `bind`. A socket returns to it when it disconnects.
+    pub(super) requested: SocketAddrV4,
+    /// The default destination, and the only source that it receives from.
+    pub(super) peer: Option<SocketAddrV4>,
+    pub(super) may_send: bool,
+    /// The source and the size of each unread datagram, oldest first.
+    unread: VecDeque<(SocketAddrV4, usize)>,
+    used_bytes: usize,
+    /// Whether `ECONNREFUSED` is pending.
+    is_refused: bool,
+}
+
+impl UdpSocket {
+    pub(super) fn new(near: &OwnedFd, inode: Inode) -> nix::Result<UdpSocket> {
+        let far = spare(sockets::datagram()?)?;
+        let (near_name, far_name) = (name(inode), name(fstat(&far)?.st_ino));
+        sockets::bind(near, &near_name)?;
+        sockets::bind(&far, &far_name)?;
+        sockets::connect(near, &far_name)?;
+        sockets::connect(&far, &near_name)?;
+        // The kernel charges a datagram to its sender, at less than twice our amount. So only our
+        // own count decides what is dropped, which is the same on any machine.
+        sockets::set_send_buffer(&far, 2 * BUFFER_BYTES as i32);
+        sockets::send(near, &[0])?;
+        Ok(UdpSocket {
+            far,
+            near_name,
+            requested: UNBOUND,
+            peer: None,
+            may_send: true,
+            unread: VecDeque::new(),
+            used_bytes: 0,
+            is_refused: false,
+        })
+    }
+
+    /// Whether the program still has a descriptor for it.
+    pub(super) fn is_open(&self) -> bool {
+        sockets::connect(&self.far, &self.near_name).is_ok()
+    }
+
+    pub(super) fn is_refused(&self) -> bool {
+        self.is_refused
+    }
+
+    /// Whether a read would return a datagram or an error.
+    pub(super) fn is_readable(&self) -> bool {
+        self.is_refused || !self.unread.is_empty()
+    }
+
+    /// Adds a datagram to the receive buffer.
+    pub(super) fn push(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
+        let used_bytes = self.used_bytes + charge(datagram.bytes.len());
+        if used_bytes > BUFFER_BYTES || sockets::send(&self.far, &datagram.bytes).is_err() {
+            return Err(DatagramError::BufferFull);
+        }
+        self.unread.push_back((datagram.source, datagram.bytes.len()));
+        self.used_bytes = used_bytes;
+        Ok(())
+    }
+
+    /// Returns the source and the payload of the oldest datagram. A peek leaves it in the buffer.
+    pub(super) fn pop(&mut self, near: &OwnedFd, is_peek: bool) -> Option<(SocketAddrV4, Vec<u8>)> {
+        let &(source, length) = self.unread.front()?;
+        let mut bytes = vec![0; length];
+        let result = sockets::receive(near, &mut bytes, if is_peek { libc::MSG_PEEK } else { 0 });
+        if !is_peek {
+            self.unread.pop_front();
+            self.used_bytes -= charge(length);
+        }
+        result.ok().map(|_| (source, bytes))
+    }
+
+    /// Makes the next call on the socket fail with `ECONNREFUSED`.
+    pub(super) fn refuse(&mut self) {
+        sockets::disconnect(&self.far);
+        self.is_refused = sockets::connect(&self.far, &self.near_name).is_ok();
+    }
+
+    /// Returns the pending error, and clears it.
+    pub(super) fn take_error(&mut self, near: &OwnedFd) -> Option<Errno> {
+        std::mem::take(&mut self.is_refused).then(|| {
+            sockets::take_error(near);
+            let _fails_after_shutdown = sockets::send(near, &[0]);
+            Errno::ECONNREFUSED
+        })
+    }
+}
+
+/// How much of a buffer a datagram with a payload of this length takes, in bytes.
+pub(super) fn charge(length: usize) -> usize {
+    length + OVERHEAD_BYTES
+}
