@@ -6,7 +6,7 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
-use rustix::event::epoll;
+use rustix::event::{Timespec, epoll};
 use rustix::net::{
     self, AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, Shutdown,
     SocketAddrUnix, SocketFlags, SocketType,
@@ -127,4 +127,35 @@ pub(crate) fn epoll() -> nix::Result<OwnedFd> {
 /// Adds a file to an `epoll`, without asking for any event.
 pub(crate) fn add_to_epoll(set: &OwnedFd, file: &OwnedFd) -> nix::Result<()> {
     epoll::add(set, file, epoll::EventData::new_u64(0), epoll::EventFlags::empty()).map_err(errno)
+}
+
+/// Makes an `epoll` report each hang-up of a socket once, under this key.
+pub(crate) fn watch_hangups(set: &OwnedFd, socket: impl AsFd, key: u64) -> nix::Result<()> {
+    let (data, flags) = (epoll::EventData::new_u64(key), epoll::EventFlags::ET);
+    match epoll::add(set, &socket, data, flags) {
+        Err(rustix::io::Errno::EXIST) => epoll::modify(set, &socket, data, flags),
+        result => result,
+    }
+    .map_err(errno)
+}
+
+/// The key of each socket that has hung up since the last call, and whether it has an error.
+pub(crate) fn take_hangups(set: &OwnedFd) -> Vec<(u64, bool)> {
+    const BATCH: usize = 64;
+    let mut hangups = Vec::new();
+    loop {
+        let mut space = [MaybeUninit::<epoll::Event>::uninit(); BATCH];
+        // Without a timeout, the call can't be interrupted.
+        let Ok((events, _)) = epoll::wait(set, &mut space, Some(&Timespec::default())) else {
+            return hangups;
+        };
+        for &epoll::Event { flags, data, .. } in &*events {
+            if flags.contains(epoll::EventFlags::HUP) {
+                hangups.push((data.u64(), flags.contains(epoll::EventFlags::ERR)));
+            }
+        }
+        if events.len() < BATCH {
+            return hangups;
+        }
+    }
 }

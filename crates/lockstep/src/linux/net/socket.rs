@@ -91,6 +91,8 @@ pub(super) struct Connection {
     pub(super) has_sent_shutdown: bool,
     /// The settings that the caller was last told.
     pub(super) keep_alive: Option<KeepAlive>,
+    /// Increases whenever its socket may have become ready.
+    pub(super) version: u64,
 }
 
 impl Connection {
@@ -114,8 +116,16 @@ impl Connection {
             input: Input::Open,
             has_sent_shutdown: false,
             keep_alive: None,
+            version: 0,
         }
     }
+}
+
+/// A connection at one moment. Its socket can't become ready while this is current.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Snapshot {
+    pub(super) connection: ConnectionId,
+    pub(super) version: u64,
 }
 
 /// Where the other end of a connection is.

@@ -10,14 +10,14 @@ mod handshake;
 mod ports;
 mod transfer;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 
 use super::options::Options;
-use super::socket::{Connection, Inode, Phase, Route, Socket, State, UNBOUND};
+use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State, UNBOUND};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
 use crate::linux::kernel::{sockets, sys};
@@ -35,6 +35,10 @@ pub(crate) struct Stack {
     sockets: BTreeMap<Inode, Socket>,
     sweep_at_sockets: usize,
     connections: BTreeMap<ConnectionId, Connection>,
+    /// The connections with inbound data for which the receive buffer had no room.
+    congested: BTreeSet<ConnectionId>,
+    /// The connections within this machine that no listener has admitted yet.
+    unadmitted: BTreeSet<ConnectionId>,
     udp: BTreeMap<Inode, UdpSocket>,
     next_socket: u64,
     next_connection: u64,
@@ -60,6 +64,8 @@ impl Stack {
             sockets: BTreeMap::new(),
             sweep_at_sockets: MIN_SWEEP_SOCKETS,
             connections: BTreeMap::new(),
+            congested: BTreeSet::new(),
+            unadmitted: BTreeSet::new(),
             udp: BTreeMap::new(),
             next_socket: 0,
             next_connection: 0,
@@ -123,8 +129,19 @@ impl Stack {
     fn add_connection(&mut self, connection: Connection) -> ConnectionId {
         let id = ConnectionId(self.next_connection);
         self.next_connection += 1;
+        self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
         self.connections.insert(id, connection);
         id
+    }
+
+    /// `None` unless the inode is that of a socket with a connection.
+    pub(crate) fn snapshot(&self, inode: Inode) -> Option<Snapshot> {
+        let (id, connection) = self.contains(inode).then(|| self.connection_of(inode))??;
+        Some(Snapshot { connection: id, version: connection.version })
+    }
+
+    pub(crate) fn is_current(&self, snapshot: Snapshot) -> bool {
+        self.connections.get(&snapshot.connection).is_some_and(|it| it.version == snapshot.version)
     }
 
     /// Whether an address means this machine.

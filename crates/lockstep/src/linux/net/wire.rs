@@ -9,9 +9,9 @@
 //! - One last byte always stays unread. Closing the far end therefore raises `POLLERR` and
 //!   `ECONNRESET` at the near end.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -20,6 +20,7 @@ use nix::sys::stat::fstat;
 
 use crate::linux::kernel::{Tid, sockets};
 use crate::linux::loader::launch::forking;
+use crate::net::ConnectionId;
 
 /// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
 /// may depend on the order of inodes.
@@ -93,12 +94,6 @@ impl Wire {
     }
 }
 
-impl AsFd for Wire {
-    fn as_fd(&self) -> BorrowedFd<'_> {
-        self.far.as_fd()
-    }
-}
-
 /// Creates the wires of a machine, and tracks which of its sockets are still open.
 #[derive(Debug)]
 pub(super) struct Wiring {
@@ -107,6 +102,8 @@ pub(super) struct Wiring {
     /// An `epoll` with all of the program's sockets. It doesn't hold them open, and the kernel
     /// removes each one when its last descriptor is closed.
     open: OwnedFd,
+    /// An `epoll` with the far end of each connection, so that idle ones are never polled.
+    hangups: OwnedFd,
 }
 
 impl Wiring {
@@ -117,7 +114,11 @@ impl Wiring {
         let listener = sockets::stream()?;
         let inode = fstat(&listener)?.st_ino;
         listen(&listener, inode)?;
-        Ok(Wiring { listener: (listener, inode), open: sockets::epoll()? })
+        Ok(Wiring {
+            listener: (listener, inode),
+            open: sockets::epoll()?,
+            hangups: sockets::epoll()?,
+        })
     }
 
     /// Begins to track a socket of the program.
@@ -137,6 +138,18 @@ impl Wiring {
             Inode::from_str_radix(inode, 16).ok()
         });
         Ok(inodes.collect())
+    }
+
+    /// Begins to watch the wire of a new connection.
+    pub(super) fn watch(&self, wire: &Wire, id: ConnectionId) -> nix::Result<()> {
+        sockets::watch_hangups(&self.hangups, &wire.far, id.0)
+    }
+
+    /// The connections whose near end has been closed, or shut down in both directions, since the
+    /// last call, and whether each was closed with unread data. Some may have ended already.
+    pub(super) fn take_hangups(&self) -> BTreeMap<ConnectionId, bool> {
+        let hangups = sockets::take_hangups(&self.hangups).into_iter();
+        hangups.map(|(key, has_error)| (ConnectionId(key), has_error)).collect()
     }
 
     /// Gives an unconnected socket of the program a far end.

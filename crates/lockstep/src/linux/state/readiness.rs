@@ -5,6 +5,7 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use nix::libc;
 use nix::poll::{PollFd, PollFlags};
+use nix::sys::stat::fstat;
 
 use super::request::Request;
 use super::tree::Tree;
@@ -12,17 +13,45 @@ use super::wait::{Awaited, Event};
 use crate::linux::kernel::poll::{self, has_polled, poll_now};
 use crate::linux::kernel::ptrace::{self, Signals};
 use crate::linux::kernel::{Id, procfs};
+use crate::linux::net::socket::Snapshot;
+use crate::linux::net::stack::Stack;
+
+/// The result of polling an awaited file.
+enum Polled {
+    Ready,
+    Pending,
+    /// It is not ready, and can be awaited more cheaply in this form.
+    PendingAs(Awaited),
+}
 
 pub(crate) fn is_any_ready(tree: &Tree, request: &Request, files: &[Awaited]) -> bool {
-    files.iter().any(|file| match file {
-        // A descriptor that can't be copied counts as ready, so that the call fails.
-        &Awaited::Descriptor(descriptor, events) => tree
-            .tasks
-            .copy(request, descriptor)
-            .map_or(true, |file| has_event(tree, request, &file, events)),
-        Awaited::Copy(file, events) => has_event(tree, request, file, *events),
+    files.iter().any(|file| matches!(poll_file(tree, request, file), Polled::Ready))
+}
+
+fn poll_file(tree: &Tree, request: &Request, file: &Awaited) -> Polled {
+    let stack = tree.net.as_ref();
+    let is_ready = match *file {
+        Awaited::Connection(_, _, snapshot) if stack.is_some_and(|it| it.is_current(snapshot)) => {
+            false
+        }
+        Awaited::Descriptor(descriptor, events) | Awaited::Connection(descriptor, events, _) => {
+            // A descriptor that can't be copied counts as ready, so that the call fails.
+            let Ok(file) = tree.tasks.copy(request, descriptor) else { return Polled::Ready };
+            let is_ready = has_event(tree, request, &file, events);
+            if !is_ready && let Some(snapshot) = stack.and_then(|it| snapshot_of(it, &file)) {
+                return Polled::PendingAs(Awaited::Connection(descriptor, events, snapshot));
+            }
+            is_ready
+        }
+        Awaited::Copy(ref file, events) => has_event(tree, request, file, events),
         Awaited::Input => tree.streams.has_input(),
-    })
+    };
+    if is_ready { Polled::Ready } else { Polled::Pending }
+}
+
+fn snapshot_of(stack: &Stack, file: &OwnedFd) -> Option<Snapshot> {
+    let status = fstat(file).ok().filter(|it| it.st_mode & libc::S_IFMT == libc::S_IFSOCK)?;
+    stack.snapshot(status.st_ino)
 }
 
 /// Whether a file has one of these events for the calling thread.
@@ -70,14 +99,37 @@ pub(crate) fn ready_threads(tree: &mut Tree, waiting: &[Id]) -> Vec<Id> {
         all.map(|(file, events)| PollFd::new(file, PollFlags::from_bits_retain(events))).collect();
     let is_polled = polled.is_empty() || poll_now(&mut polled).is_ok();
     let mut results = polled.iter();
-    let mut is_awaited_ready = |id: Id| match copies(id).filter(|_| is_polled) {
+    let result_of = |&id: &Id| {
+        let files = copies(id).filter(|_| is_polled)?;
         // Counting consumes all results of this thread.
-        Some(files) => {
-            files.zip(&mut results).filter(|(it, found)| has_polled(found, it.1)).count() > 0
-        }
-        None => is_ready(tree, id),
+        Some(files.zip(&mut results).filter(|(it, found)| has_polled(found, it.1)).count() > 0)
     };
-    waiting.iter().copied().filter(|&id| is_awaited_ready(id)).collect()
+    let known: Vec<Option<bool>> = waiting.iter().map(result_of).collect();
+    let mut is_ready = |id, known: Option<bool>| known.unwrap_or_else(|| poll_thread(tree, id));
+    waiting.iter().zip(known).filter(|&(&id, known)| is_ready(id, known)).map(|it| *it.0).collect()
+}
+
+/// Like [`is_ready`], but also makes the thread's next poll cheaper.
+fn poll_thread(tree: &mut Tree, id: Id) -> bool {
+    let thread = tree.tasks.thread(id);
+    let (Some(Event::Files(files)), Some(request)) = (thread.event(), &thread.request) else {
+        return false;
+    };
+    let mut replacements = Vec::new();
+    for (index, file) in files.iter().enumerate() {
+        match poll_file(tree, request, file) {
+            Polled::Ready => return true,
+            Polled::Pending => {}
+            Polled::PendingAs(file) => replacements.push((index, file)),
+        }
+    }
+    if !replacements.is_empty()
+        && let Some(park) = tree.tasks.thread_mut(id).park_mut()
+        && let Event::Files(files) = &mut park.wait.event
+    {
+        replacements.into_iter().for_each(|(index, file)| files[index] = file);
+    }
+    false
 }
 
 /// A stopped thread's pending signals for which the program has created a signalfd.

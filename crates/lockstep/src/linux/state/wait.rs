@@ -9,6 +9,7 @@ use crate::linux::kernel::call::{Call, RESTART_IF_ASKED, RESTART_IF_UNHANDLED};
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, Result};
 use crate::linux::models::clock::Deadline;
+use crate::linux::net::socket::Snapshot;
 
 #[derive(Debug)]
 pub(crate) struct Wait {
@@ -72,6 +73,9 @@ pub(crate) enum Awaited {
     /// A descriptor and its events. It is copied for each poll, since a kept copy would hold the
     /// file open.
     Descriptor(i32, i16),
+    /// The descriptor of a simulated connection and its events, none of which it had at the
+    /// snapshot. It is polled only after the connection has changed.
+    Connection(i32, i16, Snapshot),
     /// A copy and its events: of an `epoll`, which doesn't hold the watched files open, or of a
     /// descriptor that no other thread can close.
     Copy(OwnedFd, i16),

@@ -84,15 +84,17 @@ impl Stack {
         self.socket_mut(inode).state = State::Connected(id);
         self.emit(route, SocketEvent::Connect { connection: id, local, remote });
         self.update_keep_alive(inode);
+        self.unadmitted.extend((route != Route::Network).then_some(id));
         self.connect_loopback();
         Ok(())
     }
 
     /// Tries to complete the pending connections within this machine.
     pub(super) fn connect_loopback(&mut self) {
-        let pending = self.connections.iter().filter(|(_, it)| it.route == Route::Loopback(None));
-        let pending = pending.map(|(&id, it)| (id, it.local, it.remote)).collect::<Vec<_>>();
-        for (id, local, remote) in pending {
+        for id in std::mem::take(&mut self.unadmitted) {
+            let Some(&Connection { local, remote, .. }) = self.connections.get(&id) else {
+                continue;
+            };
             match self.enqueue(remote, local, Route::Loopback(Some(id))) {
                 Ok(peer) => {
                     self.connections.entry(id).and_modify(|connection| {
@@ -100,7 +102,7 @@ impl Stack {
                     });
                     self.arrive(id, Arrival::Accepted);
                 }
-                Err(ConnectionError::TimedOut) => {}
+                Err(ConnectionError::TimedOut) => drop(self.unadmitted.insert(id)),
                 Err(error) => self.arrive(id, Arrival::Failure(error)),
             }
         }

@@ -1,13 +1,11 @@
 //! Established connections: sending, receiving, shutting down, closing and failing.
 
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::libc;
-use nix::poll::{PollFd, PollFlags};
 
 use super::Stack;
-use crate::linux::kernel::poll::poll_now;
 use crate::linux::kernel::sockets;
 use crate::linux::net::socket::{Connection, Inode, Input, Phase, State};
 use crate::linux::net::wire;
@@ -89,6 +87,7 @@ impl Stack {
     /// Handles something that the other end of a connection did.
     pub(crate) fn arrive(&mut self, id: ConnectionId, arrival: Arrival<'_>) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.version += 1;
         let is_connecting = match connection.phase {
             Phase::Failed(_) => return,
             Phase::Connecting { .. } => true,
@@ -137,6 +136,8 @@ impl Stack {
             _ => connection.wire.send(connection.inbound.make_contiguous()),
         };
         connection.inbound.drain(..bytes);
+        connection.version += 1;
+        self.congested.extend((!connection.inbound.is_empty()).then_some(id));
         if connection.input == Input::Ending && connection.inbound.is_empty() {
             connection.input = Input::Ended;
             connection.wire.send_end_of_file();
@@ -181,7 +182,7 @@ impl Stack {
     }
 
     /// Catches up with the program's untrapped calls: it may have closed sockets, or made room in
-    /// their receive buffers.
+    /// their receive buffers. The cost does not depend on the number of idle connections.
     pub(crate) fn poll(&mut self) {
         wire::await_forks();
         if self.connections.is_empty() {
@@ -190,8 +191,7 @@ impl Stack {
         for (id, has_unread_data) in self.closed_connections() {
             self.close(id, has_unread_data);
         }
-        let waiting = self.connections.iter().filter(|(_, it)| !it.inbound.is_empty());
-        for id in waiting.map(|(&id, _)| id).collect::<Vec<_>>() {
+        for id in std::mem::take(&mut self.congested) {
             self.flush(id);
         }
         self.connect_loopback();
@@ -199,16 +199,11 @@ impl Stack {
     }
 
     /// The connections whose sockets have been closed, and whether each had unread data.
-    fn closed_connections(&self) -> Vec<(ConnectionId, bool)> {
-        let wires = self.connections.values().map(|connection| connection.wire.as_fd());
-        let mut polled = wires.map(|far| PollFd::new(far, PollFlags::empty())).collect::<Vec<_>>();
-        if poll_now(&mut polled).unwrap_or(0) == 0 {
-            return Vec::new();
-        }
+    fn closed_connections(&mut self) -> Vec<(ConnectionId, bool)> {
         let mut open = None;
         let mut closed = Vec::new();
-        for ((&id, connection), polled) in self.connections.iter().zip(&polled) {
-            let events = polled.revents().unwrap_or(PollFlags::empty());
+        for (id, has_unread_data) in self.wiring.take_hangups() {
+            let Some(connection) = self.connections.get(&id) else { continue };
             // A socket also hangs up when both of its directions have been shut down.
             let may_be_open = connection.has_sent_shutdown
                 && matches!(connection.input, Input::Ended | Input::Discarded);
@@ -216,10 +211,11 @@ impl Stack {
                 let open = open.get_or_insert_with(|| self.wiring.open_sockets()).as_ref();
                 connection.socket.is_some_and(|inode| open.map_or(true, |it| it.contains(&inode)))
             };
-            if events.contains(PollFlags::POLLHUP) && !(may_be_open && is_open()) {
-                closed.push((id, events.contains(PollFlags::POLLERR)));
+            if !(may_be_open && is_open()) {
+                closed.push((id, has_unread_data));
             }
         }
+        self.is_exhausted |= matches!(open, Some(Err(_)));
         closed
     }
 
