@@ -289,19 +289,27 @@ fn no_server_outlives_a_killed_workbench() {
 }
 
 #[test]
-fn servers_that_use_udp_are_not_blamed_for_diverging() {
-    let Some(sandbox) = project().filter(|_| is_installed("bash", "--version")) else { return };
-    // Each client uses its own node's server, and the servers never exchange their elements.
-    let test = |gossip: &str| {
-        let client = CLIENT.replace("first.ip", "ip");
-        write_cluster(&sandbox, &format!("{SET}{gossip}{client}"));
-        sandbox.glomers(format!("test --cluster project/set.toml {SHORT} --seed 1"))
+fn gossip_by_udp_survives_faults_only_with_anti_entropy() {
+    let Some(sandbox) = project().filter(|_| is_installed("python3", "--version")) else { return };
+    sandbox.write("project/gossip.py", include_str!("nodes/udp_gossip.py"));
+    let test = |mode: &str, options: &str| {
+        let server = format!(
+            "[server.gossip]\nrun = 'python3 -S {{here}}/gossip.py {mode} {{others:{{ip}}}}'\n\
+             ready.port = 7000\n"
+        );
+        write_cluster(&sandbox, &format!("{server}{}", CLIENT.replace("first.ip", "ip")));
+        sandbox.glomers(format!("test --cluster project/set.toml {SHORT} --seed 1 {options}"))
     };
-    test("").expect_code(1);
-    let ended = test(
-        "[server.gossip]\nrun = \"bash -c 'echo 1 > /dev/udp/{first.node}/7946; sleep 99'\"\n",
-    );
-    assert!(report(ended.expect_code(2)).contains("UDP datagram"), "{}", ended.stdout);
+    let dropped = || json(&sandbox, "results.json")["udp"]["drop-count"].as_u64().expect("a count");
+    test("once", "").expect_code(0).expect_said(&["datagrams (0 refused, 0 dropped)"]);
+    sandbox.write("faults.txt", "at 0s for 1500ms cut n0 from n1");
+    for faults in ["--nemesis-script faults.txt", "--nemesis loss --nemesis-interval 0.2"] {
+        test("once", faults).expect_code(1);
+        assert!(dropped() > 0, "{faults}");
+        let ended = test("anti-entropy", &format!("{faults} --check-determinism"));
+        ended.expect_code(0).expect_said(&["was the same, event by event"]);
+        assert!(dropped() > 0, "{faults}");
+    }
 }
 
 #[test]

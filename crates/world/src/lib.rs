@@ -54,9 +54,10 @@
 //!   `world::programs`: feeds, steps and ends such a node; `world::output`: handles its output.
 //! - `lockstep`: such a node under virtual time; `process`: such a node in real time, and the guard
 //!   that keeps it from outliving the world; `preparation` and `node_files`: shared by both.
-//! - `tcp`: connections between such nodes, under the network's latency and rules;
+//! - `transport`: TCP and UDP between such nodes, under the network's latency and rules;
 //!   `world::machines`: nodes that consist of ordinary servers, and their clients; `connection`:
-//!   [`Connection`] and its events; `log_line`: [`LogLine`], for watchers of logs.
+//!   [`Connection`] and its events; `datagram`: [`Datagram`] and its events; `log_line`:
+//!   [`LogLine`], for watchers of logs.
 //! - [`services`]: `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso`, for the nodes to use.
 //! - `clock`, `schedule`: the time, and the events that are due.
 //! - [`journal`]: every message's fate, on disk.
@@ -78,6 +79,7 @@
 
 mod clock;
 mod connection;
+mod datagram;
 mod host;
 mod ids;
 pub mod journal;
@@ -101,8 +103,8 @@ mod schedule;
 pub mod services;
 mod states;
 mod stuck_thread;
-mod tcp;
 mod traffic;
+mod transport;
 mod violation;
 #[cfg(unix)]
 mod wake;
@@ -110,6 +112,7 @@ mod world;
 
 pub use clock::ClockKind;
 pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
+pub use datagram::{Datagram, DatagramEvent, DatagramStatistics};
 pub use glomers_lockstep::{SyncMode, bind_worker_thread, share_counter_trap};
 pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
@@ -135,8 +138,8 @@ pub use properties::{Properties, Property, PropertyViolation};
 #[doc(hidden)]
 pub use released::*;
 pub use stuck_thread::StuckThread;
-pub use tcp::{MAX_TCP_NODES, TcpOptions, client_name, machine_of_client, node_address};
 pub use traffic::{MessageStorm, Traffic};
+pub use transport::{MAX_TCP_NODES, TcpOptions, client_name, machine_of_client, node_address};
 pub use violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 #[cfg(unix)]
 pub use wake::WakeHandle;

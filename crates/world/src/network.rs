@@ -16,7 +16,7 @@
 //!   keep it.
 //! - `order`: the policy that decides how long a message takes, and so the order of arrivals.
 //! - `latency`, `rules`: whether and when a message arrives; `drop_reason`: why it was dropped.
-//! - `segments`: applies latency and rules to TCP connections.
+//! - `segments`: applies latency and rules to TCP connections and UDP datagrams.
 //! - `statistics`: counts of messages and connections.
 
 mod connections;
@@ -55,6 +55,7 @@ pub(crate) use order::MIN_SEGMENT_LATENCY;
 pub use order::{DelayBounds, DeliveryOrder, LinkDelay, Scheduler, Waiting};
 use parked::Parked;
 pub use restart::Startup;
+pub(crate) use rules::Decision;
 use rules::Rules;
 pub use rules::{
     Duplication, Flakiness, Hold, Links, Loss, Packet, Partition, Reordering, Rule, RuleId,

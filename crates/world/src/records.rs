@@ -1,5 +1,5 @@
 //! The records of a run: the journal, protocol violations, notes, assertions and states, and the
-//! watchers of messages, logs and connections.
+//! watchers of messages, logs, connections and datagrams.
 
 use std::borrow::Cow;
 
@@ -7,6 +7,7 @@ use glomers_node::Time;
 use glomers_node::sans_io::{Agreements, KeyedValue, Report};
 
 use crate::connection::{Connection, ConnectionEvent};
+use crate::datagram::{Datagram, DatagramEvent, DatagramStatistics};
 use crate::journal::{Extension, JournalWriter, Name, WireEntry};
 use crate::log_line::LogLine;
 use crate::message_event::{MessageEnd, MessageEvent, Watcher};
@@ -21,6 +22,7 @@ use crate::violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 
 type LogWatcher = Box<dyn FnMut(&LogLine<'_>)>;
 type ConnectionWatcher = Box<dyn FnMut(Time, &Connection, &ConnectionEvent)>;
+type DatagramWatcher = Box<dyn FnMut(Time, &Datagram, &DatagramEvent)>;
 
 pub(crate) struct Records {
     pub(crate) journal: JournalWriter,
@@ -35,6 +37,8 @@ pub(crate) struct Records {
     pub(crate) log_watchers: Vec<LogWatcher>,
     pub(crate) connection_watchers: Vec<ConnectionWatcher>,
     pub(crate) connection_statistics: ConnectionStatistics,
+    pub(crate) datagram_watchers: Vec<DatagramWatcher>,
+    pub(crate) datagram_statistics: DatagramStatistics,
     /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
 }
@@ -155,6 +159,14 @@ impl Records {
         }
     }
 
+    pub(crate) fn datagram(&mut self, now: Time, datagram: &Datagram, event: DatagramEvent) {
+        self.datagram_statistics.count(&event);
+        for watcher in &mut self.datagram_watchers {
+            watcher(now, datagram, &event);
+        }
+        self.extension(now, &Extension::Datagram(datagram.clone(), event));
+    }
+
     /// Passes the lines that `chunk` completes to the watchers of logs.
     pub(crate) fn log(
         &mut self,
@@ -166,8 +178,13 @@ impl Records {
         lines.split(
             chunk,
             |_, (Line::Whole(line) | Line::Unfinished(line) | Line::TooLong(line))| {
+                if self.log_watchers.is_empty() {
+                    return;
+                }
+                // Validation alone is several times as fast as the lossy conversion.
+                let valid = str::from_utf8(line).map(Cow::Borrowed);
+                let text = &valid.unwrap_or_else(|_| String::from_utf8_lossy(line));
                 for watcher in &mut self.log_watchers {
-                    let text = &String::from_utf8_lossy(line);
                     watcher(&LogLine { time, host: host.host, node: &host.id, text });
                 }
             },

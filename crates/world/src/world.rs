@@ -23,6 +23,7 @@ use self::real_time::RealTime;
 use self::turn::Timer;
 pub use self::turn::{Turn, TurnOutcome};
 use crate::clock::{Clock, ClockKind};
+use crate::datagram::DatagramStatistics;
 use crate::host::{Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::{Journal, JournalError, JournalWriter, Name, WireEntry};
@@ -41,8 +42,8 @@ use crate::properties::Properties;
 use crate::records::{Comparisons, Records};
 use crate::schedule::{PlanningOrder, Schedule};
 use crate::states::States;
-use crate::tcp::Tcp;
 use crate::traffic::{MessageStorm, TrafficMeter};
+use crate::transport::Transport;
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
 
 /// The sender of notifications about broken connections, if they are enabled.
@@ -61,8 +62,8 @@ pub struct World {
     /// The host behind each of the network's endpoints, by [`HostIndex`].
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: Network,
-    /// The connections between programs, if TCP is enabled.
-    pub(crate) tcp: Option<Box<Tcp>>,
+    /// The connections and datagrams between programs, if TCP is enabled.
+    pub(crate) transport: Option<Box<Transport>>,
     pub(crate) timers: Schedule<Timer>,
     /// For each host that the world steps, the time of its current wake-up. Its other wake-ups in
     /// `timers` are stale.
@@ -121,7 +122,7 @@ impl World {
             date_shift_ns: 0,
             hosts: Vec::new(),
             network: Network::new(network, order.clone()),
-            tcp: None,
+            transport: None,
             timers: Schedule::new(order),
             armed: Vec::new(),
             programs: Programs::default(),
@@ -139,6 +140,8 @@ impl World {
                 log_watchers: Vec::new(),
                 connection_watchers: Vec::new(),
                 connection_statistics: ConnectionStatistics::default(),
+                datagram_watchers: Vec::new(),
+                datagram_statistics: DatagramStatistics::default(),
                 in_flight_limit_bytes: options.limits.input_bytes,
             },
             storm: None,
@@ -351,7 +354,10 @@ impl World {
         if self.network.remove_rule(rule) {
             self.network.unpark(self.clock.now(), rule);
             self.records.journal.append(self.clock.now(), WireEntry::RuleRemoved { rule: rule.0 });
-            self.with_tcp(|stack| stack.retry_all(Some(rule)));
+            self.with_transport(|stack| {
+                stack.retry_all(Some(rule));
+                stack.release_datagrams(rule);
+            });
         }
     }
 
@@ -462,9 +468,9 @@ impl World {
         let now = self.clock.now();
         self.records.host_entry(now, self.network.endpoint(host), entry);
         self.abandon_input(host, &DropReason::Unread);
-        self.hosts[host.slot()] = Host::Gone;
         self.network.end(now, host, presence, &mut self.records);
-        self.with_tcp(|stack| stack.detach(host, presence == Presence::Dead));
+        self.with_transport(|stack| stack.detach(host, presence == Presence::Dead));
+        self.hosts[host.slot()] = Host::Gone;
     }
 }
 

@@ -10,7 +10,7 @@
 //! - `services`: what nodes may ask of the services.
 //! - `start_times`: the clocks that programs read when they start.
 //! - `stepped`: programs inside this process.
-//! - `tcp`: connections through the simulated network, and the machines that use them.
+//! - `tcp`: connections and datagrams on the simulated network, and the machines that use them.
 //! - `unread`: messages that a process never read.
 
 mod cluster;

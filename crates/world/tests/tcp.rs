@@ -1,5 +1,6 @@
 //! TCP through the simulated network, as small C programs observe it. `n1` connects to `n0`.
 
+mod datagrams;
 mod faults;
 mod machines;
 
@@ -161,7 +162,7 @@ fn a_client_answers_for_its_machine_and_is_spared_by_faults() {
             node.rpc("n0", Echo { echo: 1 }).await.expect("the client answers");
         });
         machines.run_until(200);
-        machines.assert_results("n0-client", "read", &[(110, "ECONNRESET")]);
+        machines.assert_results("n0-client", "read", &[(110, "EOF")]);
         machines.assert_results("n0-client", "answer", &[(110, "n0")]);
         assert_eq!(machines.world.notes(), []);
         let journal = machines.world.finish().unwrap().journal.unwrap();

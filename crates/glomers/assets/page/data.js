@@ -47,7 +47,8 @@ export function decode(buffer) {
   return { head, messages, operations, bands, periods: periodsOf(bands, head.hosts), gaps: gapsOf(head) };
 }
 
-/// Marks the rows that are data of a connection. Such a row has `bytes` and the index of a `connection`, and no number.
+/// Marks the rows that are datagrams or data of a connection. Such a row has `bytes` and no number.
+/// Its `connection` is an index, which for a datagram is out of range.
 function separateData(messages, sizes) {
   messages.bytes = Uint32Array.from(sizes);
   messages.connection = Uint32Array.from(messages.number);

@@ -1,4 +1,5 @@
-// The words for an operation, and for a row of the message columns, which is a message or a piece of a connection's data.
+// The words for an operation, and for a row of the message columns, which is a message, a datagram
+// or a piece of a connection's data.
 
 import { DELIVERED, FIRST_REASON, OUTCOMES, labelOf } from "./data.js";
 import { timeText } from "./view.js";
@@ -7,7 +8,7 @@ export function bytesText(count) {
   return `${count.toLocaleString("en")} ${count === 1 ? "byte" : "bytes"}`;
 }
 
-/// A message's type. Of a connection's data, only the size is known.
+/// A message's type. Of a datagram or a connection's data, only the size is known.
 export function typeOf({ messages, head }, row) {
   return messages.bytes?.[row] ? bytesText(messages.bytes[row]) : head.kinds[messages.kind[row]];
 }

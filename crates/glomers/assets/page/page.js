@@ -301,7 +301,11 @@ async function selectMessage(row) {
   const counts = [0, 0, 0, 0];
   for (const mark of pane.marks) counts[mark]++;
   const [title, pairs] = [titleOf(run, row), [...timesOf(run, row), ["causes", counts[1]], ["effects", counts[2]]]];
-  if (messages.bytes?.[row]) return inspect(title, [...pairs, ["connection", routeOf(head, head.connections[messages.connection[row]])]]);
+  if (messages.bytes?.[row]) {
+    const connection = head.connections?.[messages.connection[row]];
+    if (connection) return inspect(title, [...pairs, ["connection", routeOf(head, connection)]]);
+    return inspect(title, [...pairs, ["sent to", head.kinds[messages.kind[row]]]]);
+  }
   setFragment(`#m${messages.number[row]}`);
   inspect(title, pairs);
   const answer = await ask(`/detail/${address}?message=${messages.number[row]}`);

@@ -8,7 +8,7 @@ use glomers_check::Operation;
 use glomers_protocol::text::{escape, excerpt};
 use glomers_workbench::trace::{Event, EventKind, HostEvent, Reader};
 use glomers_world::journal::Record;
-use glomers_world::{ConnectionEvent, ModelLimit};
+use glomers_world::{ConnectionEvent, DatagramEvent, ModelLimit};
 
 use crate::store::run_directory::journal::{self, Damage, Journal};
 
@@ -101,6 +101,7 @@ fn node_of(event: &Event) -> Option<String> {
         EventKind::Connection(connection, ConnectionEvent::Sent { from, .. }) => {
             connection.host(*from)
         }
+        EventKind::Datagram(datagram, DatagramEvent::Sent) => &datagram.src,
         EventKind::State(node, _) => node,
         _ => return None,
     };
@@ -127,6 +128,7 @@ fn describe(event: Event) -> Option<String> {
         EventKind::Operation(operation) => excerpt(operation.to_string().as_bytes(), BODY_CHARS),
         EventKind::Undecodable(error) => error.to_string(),
         EventKind::Connection(connection, event) => escape(&connection.describe(event)).to_string(),
+        EventKind::Datagram(datagram, event) => escape(&datagram.describe(&event)).to_string(),
         _ => return None,
     })
 }

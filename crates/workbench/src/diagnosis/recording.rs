@@ -3,7 +3,7 @@
 //! Moments are compared by their sequence numbers in the journal, since many events share a time.
 
 mod read;
-mod tcp;
+mod sockets;
 
 use std::ops::{Deref, Range};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use glomers_protocol::{ErrorCode, NodeId};
 use glomers_world::{DropReason, HostRole};
 use serde_json::Value as Json;
 
-use self::tcp::Tcp;
+use self::sockets::Sockets;
 use super::values::{self, Body, ClientValue};
 use crate::trace::{Conflict, HostEvent, Message, Position, payload};
 
@@ -30,7 +30,7 @@ pub(super) struct Recording {
     /// The reports that violate assertions across nodes, each pair with its sequence number.
     pub(super) conflicts: Vec<(u64, Conflict)>,
     pub(super) faults: Vec<Fault>,
-    pub(super) tcp: Tcp,
+    pub(super) sockets: Sockets,
     /// If the journal was too large: the number of transfers before the first omission. After that,
     /// the recording has only what the question is about.
     pub(super) truncated_at: Option<usize>,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use glomers_check::Operation;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::{Connection, ConnectionEvent, DropReason, HostRole};
+use glomers_world::{Connection, ConnectionEvent, Datagram, DatagramEvent, DropReason, HostRole};
 
 use super::message::{Message, Position};
 use crate::run::operation_record::RecordError;
@@ -68,6 +68,8 @@ pub enum EventKind {
     RuleRemoved(u64),
     /// Something happened to a TCP connection between two hosts.
     Connection(Arc<Connection>, ConnectionEvent),
+    /// Something happened to a UDP datagram between two hosts.
+    Datagram(Box<Datagram>, DatagramEvent),
 }
 
 /// Two reports with different values for one key. The second is from the node of the violation.
@@ -107,8 +109,8 @@ pub enum HostEvent {
 }
 
 impl Event {
-    /// The host at which the event happened. Drops, connections, states and network faults have
-    /// none.
+    /// The host at which the event happened. Drops, connections, datagrams, states and network
+    /// faults have none.
     pub fn host(&self) -> Option<&NodeId> {
         match &self.kind {
             EventKind::Sent(message) => Some(&message.src),

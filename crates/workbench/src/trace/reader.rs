@@ -96,6 +96,9 @@ impl Reader {
                     Extension::Connection(connection, event) => {
                         EventKind::Connection(Arc::new(connection), event)
                     }
+                    Extension::Datagram(datagram, event) => {
+                        EventKind::Datagram(Box::new(datagram), event)
+                    }
                     Extension::State(node, state) => EventKind::State(node, state),
                     Extension::Conflict { first_node, first_sequence, interval_ns, reports } => {
                         let first_time = Time::from_ns(time.as_ns().saturating_sub(interval_ns));

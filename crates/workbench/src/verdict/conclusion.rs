@@ -77,6 +77,7 @@ impl Conclusion {
         let Ended { ending, replies, lateness, failures, mut exits, faults, world } = ended;
         let statistics = world.network_statistics();
         let connections = world.has_tcp().then(|| world.connection_statistics());
+        let datagrams = world.datagram_statistics();
         let violations = world.protocol_violations().clone();
         let model_limits = world.model_limits().to_vec();
         let ended_at = world.now();
@@ -113,6 +114,9 @@ impl Conclusion {
         });
         if let Some(connections) = connections {
             add_entry(&mut results.map, "tcp", super::results::connections(&connections));
+        }
+        if datagrams.sent > 0 {
+            add_entry(&mut results.map, "udp", super::results::datagrams(&datagrams));
         }
         // The limits apply to complete runs.
         let limits = if ending == Ending::Complete { &plan.expectations[..] } else { &[] };

@@ -5,7 +5,7 @@
 //! the verdict).
 
 use glomers_check::{Finding, Validity, Value};
-use glomers_world::{ConnectionStatistics, MessageCounts, NetworkStatistics};
+use glomers_world::{ConnectionStatistics, DatagramStatistics, MessageCounts, NetworkStatistics};
 
 use super::failure::Failure;
 use super::model_limits::ModelLimits;
@@ -75,6 +75,18 @@ pub(super) fn connections(statistics: &ConnectionStatistics) -> Value {
         ("refused-count", refused),
         ("reset-count", reset),
         ("byte-count", bytes),
+    ];
+    Value::record(counts.map(|(key, count)| (key, Value::from(count))))
+}
+
+/// `:udp`: the totals of the simulated UDP datagrams.
+pub(super) fn datagrams(statistics: &DatagramStatistics) -> Value {
+    let DatagramStatistics { sent, delivered, refused, dropped, .. } = *statistics;
+    let counts = [
+        ("send-count", sent),
+        ("recv-count", delivered),
+        ("refused-count", refused),
+        ("drop-count", dropped),
     ];
     Value::record(counts.map(|(key, count)| (key, Value::from(count))))
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::append_encoded;
 use crate::connection::{Connection, ConnectionEvent};
+use crate::datagram::{Datagram, DatagramEvent};
 
 /// An overlong varint, which postcard never writes. So no other postcard value begins with it.
 const TAG: [u8; 2] = [0x80, 0x00];
@@ -31,6 +32,8 @@ pub enum Extension {
         /// Each report as a predicate for its node, escaped and shortened.
         reports: [String; 2],
     },
+    /// Something happened to a UDP datagram.
+    Datagram(Datagram, DatagramEvent),
 }
 
 impl Extension {
@@ -62,6 +65,16 @@ mod tests {
         let extension = Extension::State("n1".into(), r#"{"a":1}"#.to_owned());
         assert_eq!(extension.encode(), b"\x80\x00\x01\x02n1\x07{\"a\":1}");
         assert_eq!(Extension::decode(&extension.encode()), Some(extension));
+    }
+
+    #[test]
+    fn a_datagram_event_keeps_its_stored_form() {
+        let datagram = Datagram::new(7, ("n0".into(), 300), ("n1".into(), 53), b"ping");
+        let extension =
+            Extension::Datagram(Datagram { hash: 9, ..datagram }, DatagramEvent::Refused);
+        let stored = b"\x80\x00\x03\x07\x02n0\xac\x02\x02n1\x35\x04\x09\x02";
+        assert_eq!(extension.encode(), stored);
+        assert_eq!(Extension::decode(stored), Some(extension));
     }
 
     #[test]

@@ -75,12 +75,12 @@ pub struct Packet<'a> {
 }
 
 impl Packet<'_> {
-    /// The `message` of every segment.
+    /// The `message` of every segment and datagram.
     pub(crate) const SEGMENT: u64 = u64::MAX;
 
-    /// Whether it is a segment of a TCP connection instead of a message. A segment has no number,
-    /// and its body is `{}`. One that a partition drops waits until the partition heals; one that
-    /// is dropped for another reason is retransmitted.
+    /// Whether it is a segment of a TCP connection or a UDP datagram, instead of a message. Neither
+    /// has a number, and the body is `{}`. A segment that a partition drops waits until the
+    /// partition heals; one that is dropped for another reason is retransmitted.
     pub fn is_segment(&self) -> bool {
         self.message == Self::SEGMENT
     }

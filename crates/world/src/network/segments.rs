@@ -1,14 +1,14 @@
-//! Applies the network's latency and rules to the segments of TCP connections. The caller keeps
-//! the segments, so they don't count as messages.
+//! Applies the network's latency and rules to the segments of TCP connections, and to UDP
+//! datagrams. The caller keeps both, so they don't count as messages.
 
 use std::time::Duration;
 
 use glomers_node::{NodeId, Time};
 
-use super::{DropReason, Network, Packet, RuleId};
+use super::{Decision, DropReason, Network, Packet, RuleId};
 use crate::ids::HostRole;
 
-/// One direction of a connection.
+/// The path of a datagram, or one direction of a connection.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Route<'a> {
     pub(crate) src: &'a NodeId,
@@ -45,20 +45,28 @@ impl Network {
     /// How long a segment that is sent now takes; `None` if it is lost. TCP discards duplicates,
     /// so the copies that rules make have no effect.
     pub(crate) fn transmit_segment(&mut self, now: Time, route: Route<'_>) -> Option<Duration> {
-        let latency = self.segment_latency(now, route);
-        if !self.has_rules_for(route) {
-            return Some(latency);
-        }
-        let decision = self.rules.on_send(&route.packet(now));
-        decision.dropped.is_none().then(|| latency.saturating_add(decision.delay))
+        let decision = self.transmit(now, route);
+        decision.dropped.is_none().then_some(decision.delay)
     }
 
-    /// Applies the rules to a segment that is due.
+    /// Applies the rules to a segment or a datagram that is sent now. The delay includes its
+    /// latency, and so is never zero.
+    pub(crate) fn transmit(&mut self, now: Time, route: Route<'_>) -> Decision {
+        let latency = self.segment_latency(now, route);
+        let decision = self.has_rules_for(route).then(|| self.rules.on_send(&route.packet(now)));
+        let decision = decision.unwrap_or_default();
+        Decision { delay: latency.saturating_add(decision.delay), ..decision }
+    }
+
+    /// Applies the rules to a segment or a datagram that is due.
+    pub(crate) fn judge(&mut self, now: Time, route: Route<'_>) -> Decision {
+        let decision = self.has_rules_for(route).then(|| self.rules.on_deliver(&route.packet(now)));
+        decision.unwrap_or_default()
+    }
+
+    /// What the rules' decision means for a segment that is due.
     pub(crate) fn passage(&mut self, now: Time, route: Route<'_>) -> Passage {
-        if !self.has_rules_for(route) {
-            return Passage::Open;
-        }
-        let decision = self.rules.on_deliver(&route.packet(now));
+        let decision = self.judge(now, route);
         match decision.dropped {
             Some(DropReason::Partition) => Passage::Cut,
             Some(_) => Passage::Lost,
@@ -74,7 +82,7 @@ impl Network {
                 && self.rules.on_deliver(&route.packet(now)).dropped.is_none())
     }
 
-    /// The rule that holds a segment that is due.
+    /// The rule that holds a segment or a datagram that is due.
     pub(crate) fn segment_holder(&mut self, now: Time, route: Route<'_>) -> Option<RuleId> {
         self.has_rules_for(route).then(|| self.rules.holder(&route.packet(now)))?
     }

@@ -1,4 +1,4 @@
-//! Programs whose TCP goes through the world: ordinary nodes, machines with servers, and the
+//! Programs whose TCP and UDP go through the world: ordinary nodes, machines with servers, and the
 //! clients of those machines.
 
 use std::io;
@@ -9,28 +9,30 @@ use glomers_lockstep::net::Network;
 use glomers_node::{CrashLoss, NodeId, Time};
 
 use crate::connection::{Connection, ConnectionEvent};
+use crate::datagram::{Datagram, DatagramEvent, DatagramStatistics};
 use crate::ids::HostIndex;
 use crate::lockstep::Purpose;
 use crate::network::ConnectionStatistics;
 use crate::program::{HostSpec, SpawnError};
-use crate::tcp::{MAX_TCP_NODES, Stack, Tcp, TcpOptions, client_name};
+use crate::transport::{MAX_TCP_NODES, Stack, TcpOptions, Transport, client_name};
 use crate::world::World;
 use crate::world::turn::Timer;
 
 impl World {
     /// Gives each program that starts from now on under virtual time an address and a host name.
-    /// Its TCP connections then go through this world's latency, rules and journal, and it can
-    /// reach nothing outside the world. Only the first call has an effect.
+    /// Its TCP connections and UDP datagrams then go through this world's latency, rules and
+    /// journal, and it can reach nothing outside the world. Only the first call has an effect.
     ///
     /// - A cut link holds data until it heals, and makes `connect` hang. A lost segment is
     ///   retransmitted. Timeouts and keep-alive work as on Linux.
-    /// - A kill resets the host's connections. If it also discards unsynced data, it is a power
+    /// - A kill closes the host's sockets. If it also discards unsynced data, it is a power
     ///   failure: the machine answers nothing until its restart.
     /// - A sender blocks when 256 KiB are in flight.
+    /// - Rules drop, delay and copy datagrams as they do messages.
     pub fn enable_tcp(&mut self, options: TcpOptions) {
         let TcpOptions { nodes, splits_data } = options;
         let random = self.random("tcp splits");
-        self.tcp.get_or_insert_with(|| Box::new(Tcp::new(&nodes, splits_data, random)));
+        self.transport.get_or_insert_with(|| Box::new(Transport::new(&nodes, splits_data, random)));
     }
 
     /// Like [`add_lockstep`](Self::add_lockstep), for a node that consists of ordinary servers
@@ -78,7 +80,7 @@ impl World {
     /// Resets each open connection for which `select(initiator, acceptor)` is true, at both ends
     /// at once. Returns the number of connections.
     pub fn reset_connections(&mut self, select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
-        self.with_tcp(|stack| stack.reset(select)).unwrap_or(0)
+        self.with_transport(|stack| stack.reset(select)).unwrap_or(0)
     }
 
     /// Adds a watcher, which is called for each event of each connection between two hosts.
@@ -94,9 +96,22 @@ impl World {
         self.records.connection_statistics
     }
 
+    /// Adds a watcher, which is called for each event of each datagram between two hosts.
+    pub fn watch_datagrams(
+        &mut self,
+        watcher: impl FnMut(Time, &Datagram, &DatagramEvent) + 'static,
+    ) {
+        self.records.datagram_watchers.push(Box::new(watcher));
+    }
+
+    /// The totals over all datagrams. They don't count as messages.
+    pub fn datagram_statistics(&self) -> DatagramStatistics {
+        self.records.datagram_statistics
+    }
+
     /// Whether [`enable_tcp`](Self::enable_tcp) was called.
     pub fn has_tcp(&self) -> bool {
-        self.tcp.is_some()
+        self.transport.is_some()
     }
 
     /// The network of a program that is about to start; `None` if it uses the real machine's.
@@ -105,10 +120,10 @@ impl World {
         id: &NodeId,
         purpose: Purpose,
     ) -> Result<Option<Network>, SpawnError> {
-        let reason = match &self.tcp {
+        let reason = match &self.transport {
             None if purpose != Purpose::Machine => return Ok(None),
             None => "a machine needs a world with TCP enabled".to_owned(),
-            Some(tcp) => match tcp.machines.network_of(id) {
+            Some(transport) => match transport.machines.network_of(id) {
                 Some(network) => return Ok(Some(network)),
                 None => format!(
                     "it has no address on the simulated network, which is limited to the first \
@@ -119,27 +134,27 @@ impl World {
         Err(SpawnError::System { node: id.clone(), source: io::Error::other(reason) })
     }
 
-    /// Acts on the connections, if TCP is enabled. Then schedules their timers, and wakes the
+    /// Acts on the sockets, if TCP is enabled. Then schedules their timers, and wakes the
     /// programs whose sockets have changed.
-    pub(crate) fn with_tcp<T>(&mut self, act: impl FnOnce(&mut Stack<'_>) -> T) -> Option<T> {
+    pub(crate) fn with_transport<T>(&mut self, act: impl FnOnce(&mut Stack<'_>) -> T) -> Option<T> {
         let mut stack = Stack {
             now: self.clock.now(),
-            tcp: self.tcp.as_deref_mut()?,
+            transport: self.transport.as_deref_mut()?,
             network: &mut self.network,
             records: &mut self.records,
             hosts: &mut self.hosts,
         };
         let result = act(&mut stack);
         let mut woken = Vec::new();
-        while let Some(host) = stack.tcp.woken.pop() {
+        while let Some(host) = stack.transport.woken.pop() {
             // A paused program takes no step, but its machine still buffers and acknowledges data.
             if stack.network.endpoint(host).is_paused {
                 stack.collect(host);
             }
             woken.push(host);
         }
-        for (at, timer) in stack.tcp.new_timers.drain(..) {
-            self.timers.plan(at, Timer::Tcp(timer));
+        for (at, timer) in stack.transport.new_timers.drain(..) {
+            self.timers.plan(at, Timer::Transport(timer));
         }
         for host in woken {
             self.mark_ready(host);

@@ -122,7 +122,7 @@ impl World {
         if let Some(program) = self.hosts[host.slot()].program_mut() {
             program.starts_at = starts_at;
         }
-        self.with_tcp(|stack| stack.attach(host, is_power_failure(kill_loss)));
+        self.with_transport(|stack| stack.attach(host, is_power_failure(kill_loss)));
         Ok(host)
     }
 
@@ -298,7 +298,7 @@ impl World {
         output.clear();
         output.shrink_to(KEPT_BYTES);
         self.programs.output = output;
-        self.with_tcp(|stack| stack.collect(host));
+        self.with_transport(|stack| stack.collect(host));
         outcome.violations.into_iter().for_each(|violation| self.violation(host, violation));
         for limit in outcome.model_limits {
             self.records.model_limit(self.network.endpoint(host), limit);
@@ -394,7 +394,7 @@ impl World {
         self.abandon_input(host, &DropReason::Unread);
         let gone = std::mem::replace(&mut self.hosts[host.slot()], Host::Gone);
         self.network.end(now, host, Presence::Dead, &mut self.records);
-        self.with_tcp(|stack| stack.detach(host, false));
+        self.with_transport(|stack| stack.detach(host, false));
         let Host::Program(program) = gone else { return };
         self.programs.exits.push(ExitReport {
             node: self.network.endpoint(host).id.clone(),

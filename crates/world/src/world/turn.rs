@@ -7,7 +7,7 @@ use crate::ids::HostIndex;
 use crate::journal::JournalError;
 use crate::network::DropReason;
 use crate::program::ExitReport;
-use crate::tcp::TcpTimer;
+use crate::transport::TransportTimer;
 use crate::violation::ViolationKind;
 use crate::world::World;
 
@@ -44,8 +44,8 @@ pub(crate) enum Timer {
     /// A process printed the beginning of a line a while ago: if nothing has come since, it may
     /// have forgotten the newline.
     LineUnfinished(HostIndex),
-    /// A segment of a TCP connection is due, or one of its timeouts.
-    Tcp(TcpTimer),
+    /// A datagram or a segment of a TCP connection is due, or a connection's timeout.
+    Transport(TransportTimer),
 }
 
 impl World {
@@ -109,8 +109,8 @@ impl World {
                     self.report_closed_stream(host, ViolationKind::OutputClosed);
                 }
                 Timer::LineUnfinished(host) => self.check_unfinished_line(host),
-                Timer::Tcp(timer) => {
-                    self.with_tcp(|stack| stack.handle_timer(timer));
+                Timer::Transport(timer) => {
+                    self.with_transport(|stack| stack.handle_timer(timer));
                 }
             }
         }

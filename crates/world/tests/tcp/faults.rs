@@ -146,16 +146,46 @@ fn slow_and_held_links_delay_one_direction() {
 }
 
 #[test]
-fn a_kill_resets_connections_after_the_data_in_flight() {
+fn a_kill_closes_connections_after_the_data_in_flight() {
     in_lockstep(|| {
         let mut machines = Machines::new();
         let [acceptor, _] = machines.connect("sleep 85 write 4", "read 4 read 1 connect n0 80");
         machines.world.kill(acceptor);
         machines.run_until(200);
-        machines.assert_results("n1", "read", &[(105, "ok"), (110, "ECONNRESET")]);
+        machines.assert_results("n1", "read", &[(105, "ok"), (110, "EOF")]);
         machines.assert_results("n1", "connect", &[(20, "ok"), (130, "ECONNREFUSED")]);
-        let reset = ConnectionEvent::Reset { cause: ResetCause::HostEnded(Side::Acceptor) };
-        assert!(machines.events().contains(&(110, reset)), "{:?}", machines.events());
+        assert_eq!(machines.world.connection_statistics().reset, 0);
+    });
+}
+
+#[test]
+fn a_kill_resets_a_connection_whose_data_is_never_read() {
+    in_lockstep(|| {
+        // The data is in the receive buffer at the kill, or is sent afterwards.
+        for (commands, read, reset_ms) in
+            [("write 1 read 1", (110, "ECONNRESET"), 110), ("read 1 write 1", (110, "EOF"), 130)]
+        {
+            let mut machines = Machines::new();
+            let [acceptor, _] = machines.connect("", commands);
+            machines.world.kill(acceptor);
+            machines.run_until(200);
+            machines.assert_results("n1", "read", &[read]);
+            let reset = ConnectionEvent::Reset { cause: ResetCause::HostEnded(Side::Acceptor) };
+            assert_eq!(machines.events().last(), Some(&(reset_ms, reset)));
+        }
+    });
+}
+
+#[test]
+fn a_kill_resets_a_connection_that_was_not_accepted() {
+    in_lockstep(|| {
+        let mut machines = Machines::new();
+        let acceptor = machines.start("n0", "listen 80");
+        machines.start("n1", "connect n0 80 read 1");
+        machines.run_until(100);
+        machines.world.kill(acceptor);
+        machines.run_until(200);
+        machines.assert_results("n1", "read", &[(110, "ECONNRESET")]);
     });
 }
 

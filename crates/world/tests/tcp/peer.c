@@ -1,4 +1,4 @@
-// Executes the commands in its arguments on one TCP connection, and logs the result of each.
+// Executes the commands in its arguments on one socket, and logs the result of each.
 // The data is a fixed sequence, so that a reader notices a byte that is lost or out of order.
 
 #define _GNU_SOURCE
@@ -48,10 +48,10 @@ static const char *accept_one(void) {
     return connection < 0 ? error_name() : inet_ntoa(address.sin_addr);
 }
 
-static const char *connect_to(const char *host) {
-    struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM}, *found;
+static const char *connect_to(const char *host, int type) {
+    struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = type}, *found;
     if (getaddrinfo(host, *words++, &hints, &found) != 0) return "unknown host";
-    connection = socket(AF_INET, SOCK_STREAM, 0);
+    connection = socket(AF_INET, type, 0);
     written_count = read_count = 0;
     return result(connect(connection, found->ai_addr, found->ai_addrlen));
 }
@@ -94,6 +94,27 @@ static const char *trickle(long count) {
     return "ok";
 }
 
+// Sends `count` datagrams with consecutive numbers, with a millisecond in between.
+static const char *send_datagrams(long count) {
+    static long next;
+    for (; count > 0; count--, next++) {
+        if (send(connection, &next, sizeof next, 0) < 0) return error_name();
+        usleep(1000);
+    }
+    return "ok";
+}
+
+// Logs the number of each datagram that arrives at a port, forever.
+static const char *receive_datagrams(int port) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
+    connection = socket(AF_INET, SOCK_DGRAM, 0);
+    if (bind(connection, (struct sockaddr *)&address, sizeof address) < 0) return error_name();
+    for (long value; recv(connection, &value, sizeof value, 0) == sizeof value;) {
+        fprintf(stderr, "datagram: %ld\n", value);
+    }
+    return error_name();
+}
+
 static const char *keep_alive(void) {
     int on = 1, options[] = {TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT};
     for (int i = 0; i < 3; i++) {
@@ -120,7 +141,10 @@ static const char *execute(const char *command) {
 #define IS(name) (strcmp(command, name) == 0)
     if (IS("listen")) return listen_on(number());
     if (IS("accept")) return accept_one();
-    if (IS("connect")) return connect_to(*words++);
+    if (IS("connect")) return connect_to(*words++, SOCK_STREAM);
+    if (IS("connect-udp")) return connect_to(*words++, SOCK_DGRAM);
+    if (IS("send")) return send_datagrams(number());
+    if (IS("receive")) return receive_datagrams(number());
     if (IS("write")) return write_bytes(number());
     if (IS("trickle")) return trickle(number());
     if (IS("read")) return read_bytes(number());

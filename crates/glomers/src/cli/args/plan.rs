@@ -78,9 +78,9 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "ORDER", default_value = "unordered")]
     links: LinkOrder,
 
-    /// Send the nodes' TCP connections through the simulated network, so that faults affect them.
-    /// Each node gets its own address and host name, and can reach only the others. Implies
-    /// --virtual.
+    /// Send the nodes' TCP connections and UDP datagrams through the simulated network, so that
+    /// faults affect them. Each node gets its own address and host name, and can reach only the
+    /// others. Implies --virtual.
     #[arg(long)]
     simulate_tcp: bool,
 

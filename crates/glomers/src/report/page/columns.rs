@@ -1,12 +1,13 @@
 //! The messages and operations of a journal as columns, in bounded memory.
 //!
-//! `tcp` adds connections and `states` the nodes' states. `layout` encodes them all, and `nearest`
-//! chooses those that fit.
+//! `tcp` adds connections, `udp` datagrams and `states` the nodes' states. `layout` encodes them
+//! all, and `nearest` chooses those that fit.
 
 mod layout;
 pub(crate) mod nearest;
 mod states;
 mod tcp;
+mod udp;
 
 use glomers_check::{Operation, OperationKind, Process, Value};
 use glomers_node::Time;
@@ -61,6 +62,8 @@ pub(crate) struct Columns {
     cut_link_count: usize,
     states: States,
     tcp: Tcp,
+    /// The first row of each datagram.
+    datagram_rows: FxHashMap<u64, usize>,
     /// The host of each server's client program, by the server's host.
     client_programs: FxHashMap<u16, u16>,
     omitted: Omitted,
@@ -73,7 +76,7 @@ pub(crate) struct Columns {
 }
 
 /// One copy of a message: a duplicated message has several rows with the same number. A row may
-/// also be a write to a connection, and then has the connection's index as its number.
+/// also be a datagram, or a write to a connection, which has the connection's index as its number.
 #[derive(Clone, Copy, Debug)]
 struct Message {
     number: u64,
@@ -81,7 +84,7 @@ struct Message {
     end_ns: u64,
     sent_order: u32,
     end_order: u32,
-    /// The size of a write to a connection, or 0 for a message.
+    /// The size of a datagram or of a write to a connection, or 0 for a message.
     bytes: u32,
     kind: u16,
     src: u16,
@@ -90,7 +93,7 @@ struct Message {
 }
 
 impl Message {
-    /// `None` for a write to a connection.
+    /// `None` for a datagram or a write to a connection.
     fn message_number(&self) -> Option<u64> {
         (self.bytes == 0).then_some(self.number)
     }
@@ -202,6 +205,9 @@ impl Columns {
             }
             EventKind::Connection(connection, change) => {
                 return self.connection_event(event.position, connection, *change);
+            }
+            EventKind::Datagram(datagram, change) => {
+                return self.datagram_event(event.position, datagram, change);
             }
             EventKind::State(node, state) => {
                 let host = self.hosts.number(node.as_str(), MAX_NAMES);

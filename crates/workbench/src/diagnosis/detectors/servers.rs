@@ -1,4 +1,4 @@
-//! Facts about nodes that communicate by TCP: their crashes, pauses and other faults, and the
+//! Facts about nodes that use sockets: their crashes, pauses and other faults, and the
 //! connections that were held. The content of the traffic is unknown, so none is called a cause.
 
 use std::ops::Range;
@@ -143,7 +143,7 @@ struct Held<'a> {
 impl<'a> Held<'a> {
     fn new(run: &'a Recording, node: &'a NodeId, fault: &'a Fault) -> Option<Self> {
         let mut held = Self { node, fault, peers: Vec::new(), periods: Vec::new() };
-        for summary in run.tcp.connections() {
+        for summary in run.sockets.connections() {
             let Some(peer) = peer_of(summary, node).filter(|peer| run.nodes.contains(peer)) else {
                 continue;
             };
@@ -224,7 +224,7 @@ fn machine_fault(run: &Recording, scope: &Scope<'_>) -> Option<Fact> {
 fn silence(case: &Case<'_>) -> Option<Text> {
     let (run, gap) = (case.run, case.gaps.first()?);
     let reader = run.server_of(gap.read);
-    let mut senders = run.tcp.senders_to(reader, gap.period.clone());
+    let mut senders = run.sockets.senders_to(reader, gap.period.clone());
     let has_message = run.transfers.iter().any(|sent| sent.is_internal() && sent.dest == *reader);
     let is_silent = !has_message && !senders.any(|sender| run.nodes.contains(sender));
     (is_silent && reader != run.server_of(gap.write)).then(|| {

@@ -111,9 +111,15 @@ impl Builder {
             }
             EventKind::Conflict(conflict) => self.run.conflicts.push((at.sequence, *conflict)),
             EventKind::Connection(connection, event) if self.run.truncated_at.is_none() => {
-                self.bytes += self.run.tcp.observe(at, &connection, event);
+                self.bytes += self.run.sockets.observe(at, &connection, event);
             }
-            EventKind::Undecodable(_) | EventKind::Connection(..) | EventKind::State(..) => {}
+            EventKind::Datagram(datagram, event) if self.run.truncated_at.is_none() => {
+                self.bytes += self.run.sockets.observe_datagram(at, *datagram, &event);
+            }
+            EventKind::Undecodable(_)
+            | EventKind::Connection(..)
+            | EventKind::Datagram(..)
+            | EventKind::State(..) => {}
         }
     }
 
@@ -214,7 +220,7 @@ impl Builder {
         let is_client_program =
             machine_of_client(&node).is_some_and(|machine| self.run.nodes.contains(&machine));
         if is_client_program {
-            self.run.tcp.has_client_programs = true;
+            self.run.sockets.has_client_programs = true;
             if event.text().is_some() && !matches!(event, HostEvent::Note(_)) {
                 self.run.incidents.push(Incident { at, node, event });
             }

@@ -141,7 +141,7 @@ enum Step {
 }
 
 impl Adversary {
-    /// Starts watching the messages and connections of `world`.
+    /// Starts watching the messages, connections and datagrams of `world`.
     pub(super) fn start(plan: &Plan, world: &mut World) -> Self {
         let mut random = Random::derive(plan.seed, "nemesis adversary");
         let traffic = Rc::new(RefCell::new(Traffic::new(&plan.nodes, DEFAULT_FAILOVER)));
@@ -150,6 +150,10 @@ impl Adversary {
         let watched = Rc::clone(&traffic);
         world.watch_connections(move |now, connection, event| {
             watched.borrow_mut().observe_connection(now, connection, *event);
+        });
+        let watched = Rc::clone(&traffic);
+        world.watch_datagrams(move |now, datagram, event| {
+            watched.borrow_mut().observe_datagram(now, datagram, event);
         });
         let max_wait = MAX_WAIT.min(plan.time_limit.saturating_sub(plan.liveness) / 4).max(TICK);
         let first = Time::ZERO + plan.nemesis_delay;

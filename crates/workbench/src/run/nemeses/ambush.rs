@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::{ConnectionEvent, MessageEnd, World, machine_of_client};
+use glomers_world::{ConnectionEvent, DatagramEvent, MessageEnd, World, machine_of_client};
 
 use super::fault::Fault;
 use super::{FaultContext, Generated};
@@ -50,6 +50,12 @@ impl Ambush {
                 && machine_of_client(connection.host(from.peer())).is_some()
             {
                 senders.borrow_mut().insert(connection.host(from).clone());
+            }
+        });
+        let senders = Rc::clone(&replied);
+        world.watch_datagrams(move |_, datagram, event| {
+            if *event == DatagramEvent::Sent && machine_of_client(&datagram.dest).is_some() {
+                senders.borrow_mut().insert(datagram.src.clone());
             }
         });
         Self { random: world.random("nemesis kill moment"), replied, waiting: None }

@@ -36,6 +36,7 @@ pub(super) fn of_test(report: &Report) -> Vec<Row> {
     // Servers exchange no messages, so a count of 0 would mislead.
     rows.extend((connections.is_none() || between_nodes > 0).then_some(("messages", messages)));
     rows.extend(connections);
+    rows.extend(datagrams(&conclusion.results));
     rows.extend(targets(report).into_iter().map(|target| ("target", target)));
     if report.clock == ClockKind::Virtual {
         let virtual_s = conclusion.ended_at.as_ns() as f64 / 1e9;
@@ -61,6 +62,14 @@ fn connections(results: &Value) -> Option<Row> {
     let (refused, reset) = (grouped(total("refused-count")?), grouped(total("reset-count")?));
     let delivered = size(total("byte-count")?);
     Some(("TCP", format!("{opened} ({refused} refused, {reset} reset), {delivered} delivered")))
+}
+
+/// The totals of a run's simulated UDP datagrams, if it had any.
+fn datagrams(results: &Value) -> Option<Row> {
+    let total = |key| u64::try_from(results.get("udp")?.get(key)?.as_int()?).ok();
+    let sent = count(total("send-count")?, "datagram");
+    let (refused, dropped) = (grouped(total("refused-count")?), grouped(total("drop-count")?));
+    Some(("UDP", format!("{sent} ({refused} refused, {dropped} dropped)")))
 }
 
 /// The seed and the trace hash of a run under virtual time.

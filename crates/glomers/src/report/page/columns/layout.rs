@@ -51,7 +51,8 @@ struct Head<'a> {
     states: Vec<(i64, u32, u16, Option<&'a str>)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     connections: Vec<Connection>,
-    /// If there are connections, the size of each row that is a write, and 0 for a message.
+    /// If sockets were used, the size of each row that is a write or a datagram, and 0 for a
+    /// message.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sizes: Vec<u32>,
 }
@@ -129,6 +130,7 @@ impl Columns {
         let hosts = self.hosts.names.iter().enumerate();
         let states = self.states.all.iter();
         let connections = self.tcp.connections.summaries();
+        let has_sockets = !connections.is_empty() || !self.datagram_rows.is_empty();
         let sizes = self.messages.iter().map(|row| row.bytes);
         let head = Head {
             version: 1,
@@ -156,7 +158,7 @@ impl Columns {
                 })
                 .collect(),
             connections: connections.iter().map(|summary| self.connection(summary)).collect(),
-            sizes: if connections.is_empty() { Vec::new() } else { sizes.collect() },
+            sizes: if has_sockets { sizes.collect() } else { Vec::new() },
         };
         let mut head =
             serde_json::to_vec(&head).expect("the head has no part that JSON can't write");

@@ -17,7 +17,9 @@ use std::{fmt, mem};
 
 use glomers_node::Time;
 use glomers_protocol::{NodeId, RawValue};
-use glomers_world::{Connection, ConnectionEvent, MessageEnd, MessageEvent, Side};
+use glomers_world::{
+    Connection, ConnectionEvent, Datagram, DatagramEvent, MessageEnd, MessageEvent, Side,
+};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::de::{Deserializer, MapAccess, Visitor};
 
@@ -52,10 +54,12 @@ pub(super) struct Traffic {
     signals: Vec<Signal>,
 }
 
-/// What carries a request: the message with this number, or one direction of a connection.
+/// What carries a request: the message or the datagram with this number, or one direction of a
+/// connection.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Carrier {
     Message(u64),
+    Datagram(u64),
     Connection(u64, Side),
 }
 
@@ -148,6 +152,24 @@ impl Traffic {
             self.sent(now, link, carrier, Kind(size_class(bytes as usize).into()), REPLY_TIME);
         } else {
             self.delivered(now, link, carrier);
+        }
+    }
+
+    pub(super) fn observe_datagram(
+        &mut self,
+        now: Time,
+        datagram: &Datagram,
+        event: &DatagramEvent,
+    ) {
+        let Some(link) = self.link(&datagram.src, &datagram.dest) else { return };
+        let carrier = Carrier::Datagram(datagram.number);
+        match event {
+            DatagramEvent::Sent => {
+                let kind = Kind(size_class(datagram.bytes as usize).into());
+                self.sent(now, link, carrier, kind, REPLY_TIME);
+            }
+            DatagramEvent::Delivered => self.delivered(now, link, carrier),
+            _ => drop(self.requests.remove(&carrier)),
         }
     }
 

@@ -1,25 +1,35 @@
-//! The TCP traffic of a recording. Its content is unknown.
+//! The TCP and UDP traffic of a recording. Its content is unknown.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use glomers_protocol::NodeId;
-use glomers_world::{Connection, ConnectionEvent, Side, client_name};
+use glomers_world::{Connection, ConnectionEvent, Datagram, DatagramEvent, Side, client_name};
 
 use super::{Recording, Transfer};
 use crate::trace::{ConnectionSummary, Connections, Position};
 
-/// The connections of a run, and when data arrived on them.
+/// The connections of a run, and when data arrived on them or in datagrams.
 #[derive(Default)]
-pub(in crate::diagnosis) struct Tcp {
+pub(in crate::diagnosis) struct Sockets {
     /// Whether the nodes are servers with client programs of their own.
     pub(super) has_client_programs: bool,
     connections: Connections,
-    /// The sequence number, the index of the connection, and the sender of each delivery.
-    deliveries: Vec<(u64, usize, Side)>,
+    has_datagrams: bool,
+    /// The sequence number of each delivery, and what carried the data.
+    deliveries: Vec<(u64, Carrier)>,
 }
 
-impl Tcp {
+enum Carrier {
+    /// The index of the connection, and the sender.
+    Connection(usize, Side),
+    Datagram {
+        src: NodeId,
+        dest: NodeId,
+    },
+}
+
+impl Sockets {
     /// Returns the approximate memory that the event takes, in bytes.
     pub(super) fn observe(
         &mut self,
@@ -29,12 +39,27 @@ impl Tcp {
     ) -> usize {
         match (self.connections.observe(at, connection, event), event) {
             (Some(index), ConnectionEvent::Delivered { from, .. }) => {
-                self.deliveries.push((at.sequence, index, from));
-                size_of::<(u64, usize, Side)>()
+                self.deliveries.push((at.sequence, Carrier::Connection(index, from)));
+                size_of::<(u64, Carrier)>()
             }
             (_, ConnectionEvent::Sent { .. }) => 0,
             _ => size_of::<ConnectionSummary>(),
         }
+    }
+
+    /// Returns the approximate memory that the event takes, in bytes.
+    pub(super) fn observe_datagram(
+        &mut self,
+        at: Position,
+        Datagram { src, dest, .. }: Datagram,
+        event: &DatagramEvent,
+    ) -> usize {
+        self.has_datagrams = true;
+        if *event != DatagramEvent::Delivered {
+            return 0;
+        }
+        self.deliveries.push((at.sequence, Carrier::Datagram { src, dest }));
+        size_of::<(u64, Carrier)>()
     }
 
     pub(in crate::diagnosis) fn connections(&self) -> &[ConnectionSummary] {
@@ -49,9 +74,15 @@ impl Tcp {
     ) -> impl DoubleEndedIterator<Item = &'a NodeId> {
         let index = |end| self.deliveries.partition_point(|(sequence, ..)| *sequence < end);
         let deliveries = &self.deliveries[index(range.start)..index(range.end.max(range.start))];
-        deliveries.iter().filter_map(move |(_, index, from)| {
-            let connection = &self.connections()[*index].connection;
-            (connection.host(from.peer()) == host).then(|| connection.host(*from))
+        deliveries.iter().filter_map(move |(_, carrier)| {
+            let (src, dest) = match carrier {
+                Carrier::Connection(index, from) => {
+                    let connection = &self.connections()[*index].connection;
+                    (connection.host(*from), connection.host(from.peer()))
+                }
+                Carrier::Datagram { src, dest } => (src, dest),
+            };
+            (dest == host).then_some(src)
         })
     }
 }
@@ -59,14 +90,15 @@ impl Tcp {
 impl Recording {
     /// Whether the nodes may have communicated in ways that the messages don't show.
     pub(in crate::diagnosis) fn is_opaque(&self) -> bool {
-        self.tcp.has_client_programs || !self.tcp.connections().is_empty()
+        let sockets = &self.sockets;
+        sockets.has_client_programs || sockets.has_datagrams || !sockets.connections().is_empty()
     }
 
     /// The node that last sent data to the client program that handled a request, while it did.
     /// A client may connect to any node. Without such data, this is the request's own node.
     pub(in crate::diagnosis) fn server_of<'a>(&'a self, request: &'a Transfer) -> &'a NodeId {
         let client = client_name(&request.dest);
-        let last = self.tcp.senders_to(&client, self.handling(request)).next_back();
+        let last = self.sockets.senders_to(&client, self.handling(request)).next_back();
         last.unwrap_or(&request.dest)
     }
 }

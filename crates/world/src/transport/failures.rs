@@ -4,7 +4,8 @@ use glomers_lockstep::net::ConnectionError;
 use glomers_node::NodeId;
 
 use super::Stack;
-use super::stream::EndState;
+use super::machines::MachineIndex;
+use super::stream::{EndState, Stream};
 use crate::connection::{ConnectionEvent, ResetCause, Side};
 use crate::ids::HostIndex;
 
@@ -12,30 +13,52 @@ impl Stack<'_> {
     /// Puts a new host on the machine of its name. `loses_power` says whether a kill of that host
     /// is a power failure.
     pub(crate) fn attach(&mut self, host: HostIndex, loses_power: bool) {
-        let Some(index) = self.tcp.machines.named(&self.network.endpoint(host).id) else { return };
-        let machine = &mut self.tcp.machines[index];
+        let Some(index) = self.transport.machines.named(&self.network.endpoint(host).id) else {
+            return;
+        };
+        let machine = &mut self.transport.machines[index];
         (machine.host, machine.loses_power) = (Some(host), loses_power);
         if std::mem::take(&mut machine.is_off) {
             self.retry_all(None);
         }
     }
 
-    /// Takes a host that has ended off its machine. Its connections are reset, unless it was killed
-    /// by a power failure, which its peers don't notice.
+    /// Takes a host that has ended off its machine. Its sockets are closed as by `close`, unless it
+    /// was killed by a power failure, which its peers don't notice.
     pub(crate) fn detach(&mut self, host: HostIndex, is_killed: bool) {
-        let Some(index) = self.tcp.machines.running(host) else { return };
-        let machine = &mut self.tcp.machines[index];
-        let is_off = is_killed && machine.loses_power;
-        (machine.host, machine.is_off) = (None, is_off);
-        self.update_all(|stack, stream| {
-            let is_here = |side: &Side| stream.end(*side).machine == index;
-            let Some(side) = Side::BOTH.into_iter().find(is_here) else { return };
-            let (end, cause) = (stream.end(side), ResetCause::HostEnded(side));
-            if is_off && end.state != EndState::Unopened {
-                stream.reset_cause.get_or_insert(cause);
+        let Some(index) = self.transport.machines.running(host) else { return };
+        let is_off = is_killed && self.transport.machines[index].loses_power;
+        self.update_ends_at(index, |stack, stream, side| {
+            let state = stream.end(side).state;
+            if is_off && state != EndState::Unopened {
+                stream.reset_cause.get_or_insert(ResetCause::HostEnded(side));
                 stack.forget(stream, side);
-            } else if end.socket().is_some() {
-                stack.abort(stream, side, cause);
+            } else if stream.end(side).socket().is_some() {
+                // Unread data, or data that arrives later, resets the connection.
+                stream.reset_cause.get_or_insert(ResetCause::HostEnded(side));
+            }
+        });
+        self.collect(host);
+        // A process outside the supervisor's reach may have kept a socket open.
+        self.update_ends_at(index, |stack, stream, side| {
+            if stream.end(side).socket().is_some() {
+                stack.abort(stream, side, ResetCause::HostEnded(side));
+            }
+        });
+        let machine = &mut self.transport.machines[index];
+        (machine.host, machine.is_off) = (None, is_off);
+    }
+
+    /// Applies `change` to each connection that has an end on this machine.
+    fn update_ends_at(
+        &mut self,
+        machine: MachineIndex,
+        mut change: impl FnMut(&mut Self, &mut Stream, Side),
+    ) {
+        self.update_all(|stack, stream| {
+            let is_here = |side: &Side| stream.end(*side).machine == machine;
+            if let Some(side) = Side::BOTH.into_iter().find(is_here) {
+                change(stack, stream, side);
             }
         });
     }

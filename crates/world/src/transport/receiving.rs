@@ -65,14 +65,14 @@ impl Stack<'_> {
     fn accept(&mut self, stream: &mut Stream) -> Result<(), Payload> {
         let (end, remote) = (stream.end(Side::Acceptor), stream.end(Side::Initiator).address);
         let local = end.address;
-        let outcome = self.tcp.machines[end.machine].host.and_then(|host| {
+        let outcome = self.transport.machines[end.machine].host.and_then(|host| {
             let process = self.hosts[host.slot()].lockstep_mut()?;
             Some((host, process.accept_connection(local, remote)))
         });
         match outcome {
             Some((host, Ok(id))) => {
                 self.set_state(stream, Side::Acceptor, EndState::Open(host, id));
-                self.tcp.woken.push(host);
+                self.transport.woken.push(host);
                 self.send(stream, Side::Acceptor, Payload::SynAck);
             }
             Some((_, Err(ConnectionError::TimedOut))) => return Err(Payload::Syn),

@@ -106,7 +106,7 @@ impl Stack<'_> {
     }
 
     pub(super) fn is_off(&self, stream: &Stream, side: Side) -> bool {
-        self.tcp.machines[stream.end(side).machine].is_off
+        self.transport.machines[stream.end(side).machine].is_off
     }
 
     /// What happens to the first segment, which is due.

@@ -25,10 +25,15 @@ impl Stack<'_> {
     /// Handles everything that a host has done with its sockets since the last call.
     pub(crate) fn collect(&mut self, host: HostIndex) {
         let Some(process) = self.hosts[host.slot()].lockstep_mut() else { return };
-        for event in process.take_socket_events() {
+        let (events, datagrams) = (process.take_socket_events(), process.take_datagrams());
+        for datagram in datagrams {
+            self.send_datagram(host, datagram);
+        }
+        for event in events {
             if let SocketEvent::Connect { connection, local, remote } = event {
                 self.connect(host, connection, local, remote);
-            } else if let Some(&(number, side)) = self.tcp.sockets.get(&(host, event.connection()))
+            } else if let Some(&(number, side)) =
+                self.transport.sockets.get(&(host, event.connection()))
             {
                 self.update(number, |stack, stream| stack.handle_event(stream, side, event));
             }
@@ -42,14 +47,14 @@ impl Stack<'_> {
         local: SocketAddrV4,
         remote: SocketAddrV4,
     ) {
-        let machines = &self.tcp.machines;
+        let machines = &self.transport.machines;
         let Some((from, to)) = machines.running(host).zip(machines.at(*remote.ip())) else {
             if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
                 process.fail_connection(id, ConnectionError::Refused);
             }
-            return self.tcp.woken.push(host);
+            return self.transport.woken.push(host);
         };
-        let number = self.tcp.next_number;
+        let number = self.transport.next_number;
         let connection = Connection::new(
             number,
             (machines[from].name.clone(), local.port()),
@@ -63,8 +68,8 @@ impl Stack<'_> {
         self.send(&mut stream, Side::Initiator, Payload::Syn);
         let deadline = self.now + CONNECT_TIMEOUT;
         self.set_timer(deadline, &stream, Side::Initiator, TimerKind::ConnectTimeout);
-        self.tcp.streams.insert(number, Box::new(stream));
-        self.tcp.next_number += 1;
+        self.transport.streams.insert(number, Box::new(stream));
+        self.transport.next_number += 1;
     }
 
     fn handle_event(&mut self, stream: &mut Stream, side: Side, event: SocketEvent) {
@@ -97,7 +102,7 @@ impl Stack<'_> {
     fn send_data(&mut self, stream: &mut Stream, from: Side, mut data: Vec<u8>) {
         let (bytes, hash) = (data.len() as u32, xxh3_64(&data) as u32);
         self.record(stream, ConnectionEvent::Sent { from, bytes, hash });
-        let Some(mut rest) = self.split(&mut data, self.tcp.split_probability) else {
+        let Some(mut rest) = self.split(&mut data, self.transport.split_probability) else {
             return self.send(stream, from, Payload::Data(data));
         };
         self.send(stream, from, Payload::Data(data));
@@ -111,7 +116,7 @@ impl Stack<'_> {
 
     /// With this probability, cuts `data` at a random position and returns the second part.
     fn split(&mut self, data: &mut Vec<u8>, probability: f64) -> Option<Vec<u8>> {
-        let random = &mut self.tcp.split_random;
+        let random = &mut self.transport.split_random;
         if data.len() < 2 || !random.chance(probability) {
             return None;
         }

@@ -1,4 +1,4 @@
-//! TCP between programs under virtual time.
+//! TCP and UDP between programs under virtual time.
 //!
 //! Lockstep gives each program its sockets, and reports what the program does with them. This
 //! module is everything between two sockets. It models what a program can observe of TCP on Linux,
@@ -10,7 +10,9 @@
 //! - `sending`: turns a program's calls into segments; `transit`: when a segment passes;
 //!   `receiving`: hands segments to sockets.
 //! - `timeouts`: how an end gives up; `failures`: kills, power failures and injected resets.
+//! - `datagrams`: UDP.
 
+mod datagrams;
 mod failures;
 mod machines;
 mod receiving;
@@ -25,6 +27,7 @@ use glomers_lockstep::Process;
 use glomers_lockstep::net::ConnectionId;
 use glomers_node::{NodeId, Random, Time};
 
+use self::datagrams::Datagrams;
 use self::machines::Machines;
 pub use self::machines::{MAX_TCP_NODES, client_name, machine_of_client, node_address};
 use self::stream::{EndState, Stream};
@@ -55,9 +58,9 @@ impl TcpOptions {
     }
 }
 
-/// The machines of a world, and the connections between them.
+/// The machines of a world, and the connections and datagrams between them.
 #[derive(Debug)]
-pub(crate) struct Tcp {
+pub(crate) struct Transport {
     pub(crate) machines: Machines,
     /// The connections that have a socket at one end at least, by number.
     streams: BTreeMap<u64, Box<Stream>>,
@@ -66,15 +69,23 @@ pub(crate) struct Tcp {
     sockets: BTreeMap<(HostIndex, ConnectionId), (u64, Side)>,
     split_probability: f64,
     split_random: Random,
+    datagrams: Datagrams,
     /// The timers that the world has yet to schedule.
-    pub(crate) new_timers: Vec<(Time, TcpTimer)>,
+    pub(crate) new_timers: Vec<(Time, TransportTimer)>,
     /// The hosts whose sockets have changed, and that the world has yet to wake.
     pub(crate) woken: Vec<HostIndex>,
 }
 
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum TransportTimer {
+    Connection(ConnectionTimer),
+    /// The datagram with this key is due.
+    Datagram(u64),
+}
+
 /// A timer of one side of a connection. It has no effect if it has become obsolete.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct TcpTimer {
+pub(crate) struct ConnectionTimer {
     number: u64,
     side: Side,
     kind: TimerKind,
@@ -88,16 +99,16 @@ enum TimerKind {
     KeepAlive,
 }
 
-/// [`Tcp`] with the parts of the world that it acts on.
+/// [`Transport`] with the parts of the world that it acts on.
 pub(crate) struct Stack<'a> {
     pub(crate) now: Time,
-    pub(crate) tcp: &'a mut Tcp,
+    pub(crate) transport: &'a mut Transport,
     pub(crate) network: &'a mut Network,
     pub(crate) records: &'a mut Records,
     pub(crate) hosts: &'a mut [Host],
 }
 
-impl Tcp {
+impl Transport {
     pub(crate) fn new(nodes: &[NodeId], splits_data: bool, mut split_random: Random) -> Self {
         let chosen = split_random.choose(&SPLIT_PROBABILITIES).filter(|_| splits_data);
         Self {
@@ -107,6 +118,7 @@ impl Tcp {
             sockets: BTreeMap::new(),
             split_probability: chosen.copied().unwrap_or(0.0),
             split_random,
+            datagrams: Datagrams::default(),
             new_timers: Vec::new(),
             woken: Vec::new(),
         }
@@ -114,7 +126,11 @@ impl Tcp {
 }
 
 impl Stack<'_> {
-    pub(crate) fn handle_timer(&mut self, TcpTimer { number, side, kind }: TcpTimer) {
+    pub(crate) fn handle_timer(&mut self, timer: TransportTimer) {
+        let ConnectionTimer { number, side, kind } = match timer {
+            TransportTimer::Connection(timer) => timer,
+            TransportTimer::Datagram(key) => return self.land(key),
+        };
         self.update(number, |stack, stream| match kind {
             TimerKind::Transit => stack.advance(stream, side),
             TimerKind::ConnectTimeout => stack.check_connect(stream),
@@ -125,17 +141,17 @@ impl Stack<'_> {
     /// Applies `change` to a connection, if it exists, and forgets the connection once neither end
     /// has a socket.
     fn update(&mut self, number: u64, change: impl FnOnce(&mut Self, &mut Stream)) {
-        let Some(mut stream) = self.tcp.streams.remove(&number) else { return };
+        let Some(mut stream) = self.transport.streams.remove(&number) else { return };
         change(self, &mut stream);
         if Side::BOTH.iter().any(|side| stream.end(*side).socket().is_some()) {
-            self.tcp.streams.insert(number, stream);
+            self.transport.streams.insert(number, stream);
         } else if let Some(cause) = stream.unrecorded_reset() {
             self.record(&stream, ConnectionEvent::Reset { cause });
         }
     }
 
     fn update_all(&mut self, mut change: impl FnMut(&mut Self, &mut Stream)) {
-        let numbers: Vec<u64> = self.tcp.streams.keys().copied().collect();
+        let numbers: Vec<u64> = self.transport.streams.keys().copied().collect();
         for number in numbers {
             self.update(number, &mut change);
         }
@@ -143,11 +159,11 @@ impl Stack<'_> {
 
     fn set_state(&mut self, stream: &mut Stream, side: Side, state: EndState) {
         if let Some(socket) = stream.end(side).socket() {
-            self.tcp.sockets.remove(&socket);
+            self.transport.sockets.remove(&socket);
         }
         stream.end_mut(side).state = state;
         if let Some(socket) = stream.end(side).socket() {
-            self.tcp.sockets.insert(socket, (stream.connection.number, side));
+            self.transport.sockets.insert(socket, (stream.connection.number, side));
         }
     }
 
@@ -162,12 +178,13 @@ impl Stack<'_> {
             && let Some(process) = self.hosts[host.slot()].lockstep_mut()
         {
             act(process, id);
-            self.tcp.woken.push(host);
+            self.transport.woken.push(host);
         }
     }
 
     fn set_timer(&mut self, at: Time, stream: &Stream, side: Side, kind: TimerKind) {
-        self.tcp.new_timers.push((at, TcpTimer { number: stream.connection.number, side, kind }));
+        let timer = ConnectionTimer { number: stream.connection.number, side, kind };
+        self.transport.new_timers.push((at, TransportTimer::Connection(timer)));
     }
 
     fn record(&mut self, stream: &Stream, event: ConnectionEvent) {
