@@ -79,6 +79,9 @@ pub fn escape_document(text: &str) -> Cow<'_, str> {
 /// Truncates a text of more than `limit_chars` characters, and appends its total size in bytes. The
 /// cost depends only on the part that is kept.
 pub fn shorten(text: &str, limit_chars: usize) -> Cow<'_, str> {
+    if text.len() <= limit_chars {
+        return Cow::Borrowed(text);
+    }
     match text.char_indices().nth(limit_chars) {
         Some((end, _)) => Cow::Owned(format!("{}… ({} bytes)", &text[..end], text.len())),
         None => Cow::Borrowed(text),

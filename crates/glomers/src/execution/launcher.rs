@@ -3,7 +3,7 @@
 //!
 //! It has one thread and waits in one call, so that it adds little to the cost of a step.
 
-use std::io::{self, PipeReader, Read, Write};
+use std::io::{self, BufRead, PipeReader, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::AsFd;
 use std::os::unix::fs::lchown;
@@ -146,19 +146,33 @@ impl Server {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
             Err(error) => return Err(error),
         }
-        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
-            self.line.extend_from_slice(part);
-            if part.ends_with(b"\n") || self.line.len() > MAX_LINE_BYTES {
-                self.end_line();
+        // Each write is a trapped call, so all lines share one.
+        let mut text = Vec::with_capacity(bytes.len() + bytes.len() / 4);
+        let mut rest = &bytes[..];
+        while !rest.is_empty() {
+            rest.read_until(b'\n', &mut self.line)?;
+            if self.line.ends_with(b"\n") || self.line.len() > MAX_LINE_BYTES {
+                self.take_line(&mut text);
             }
         }
+        log(&text);
         Ok(())
     }
 
+    /// Copies its incomplete line to the node's log.
     fn end_line(&mut self) {
+        let mut text = Vec::new();
+        self.take_line(&mut text);
+        log(&text);
+    }
+
+    /// Moves the current line to `text`, with the server's name and a newline.
+    fn take_line(&mut self, text: &mut Vec<u8>) {
         if !self.line.is_empty() {
-            let text = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
-            log(&[b"[", self.command.name.as_bytes(), b"] ", text, b"\n"].concat());
+            let line = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
+            for part in [b"[", self.command.name.as_bytes(), b"] ", line, b"\n"] {
+                text.extend_from_slice(part);
+            }
             self.line.clear();
         }
     }
@@ -203,7 +217,7 @@ fn announce(announcement: Announcement<'_>) {
     log(format!("{announcement}\n").as_bytes());
 }
 
-fn log(line: &[u8]) {
+fn log(lines: &[u8]) {
     // The supervisor holds the other end for as long as this process lives.
-    let _ = io::stderr().write_all(line);
+    let _ = io::stderr().write_all(lines);
 }

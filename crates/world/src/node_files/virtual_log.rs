@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use glomers_node::Time;
+use memchr::memchr;
 
 use super::node_log::{LogTarget, last_error_of_log, last_lines_of_log, prepare_log};
 use crate::options::Limits;
@@ -44,12 +45,14 @@ impl VirtualLog {
     /// reason.
     pub fn write(&mut self, now: Time, bytes: &[u8]) -> Option<ViolationKind> {
         let orders = self.orders.as_mut().filter(|_| !bytes.is_empty())?;
-        let mut text = Vec::with_capacity(bytes.len() + 16);
-        for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        let prefix = format!("[{:.6}] ", now.as_ns() as f64 / 1e9);
+        let mut text = Vec::with_capacity(bytes.len() + prefix.len());
+        let mut rest = bytes;
+        while !rest.is_empty() {
+            let line;
+            (line, rest) = rest.split_at(memchr(b'\n', rest).map_or(rest.len(), |end| end + 1));
             if !self.is_line_begun {
-                let seconds = now.as_ns() as f64 / 1e9;
-                // Writing to memory can't fail.
-                let _ = write!(text, "[{seconds:.6}] ");
+                text.extend_from_slice(prefix.as_bytes());
             }
             text.extend_from_slice(line);
             self.is_line_begun = !line.ends_with(b"\n");

@@ -121,11 +121,11 @@ impl Transfer {
 
     /// Reads at most `limit` bytes of the buffers, after the first `start`.
     pub(crate) fn read(&self, start: usize, limit: usize) -> Result<Vec<u8>> {
-        let mut bytes = Vec::new();
-        for (address, length) in self.pieces(start, limit.min(self.length.saturating_sub(start))) {
-            let end = bytes.len();
-            bytes.resize(end + length, 0);
-            self.memory.read(address, &mut bytes[end..])?;
+        let mut bytes = vec![0; limit.min(self.length.saturating_sub(start))];
+        let mut end = 0;
+        for (address, length) in self.pieces(start, bytes.len()) {
+            self.memory.read(address, &mut bytes[end..end + length])?;
+            end += length;
         }
         Ok(bytes)
     }

@@ -122,7 +122,8 @@ impl Logs {
 
 impl NodeLog {
     fn observe(&mut self, line: &str) {
-        let prefixed = line.strip_prefix('[').and_then(|line| line.split_once("] "));
+        let prefixed = line.strip_prefix('[').and_then(|line| line.split_once(']'));
+        let prefixed = prefixed.and_then(|(server, text)| Some((server, text.strip_prefix(' ')?)));
         match (Announcement::parse(line), prefixed) {
             (Some(Announcement::Ended(server)), _) => self.ended = Some(server.to_owned()),
             (Some(Announcement::Listening(server)), _) => self.server(server).is_listening = true,

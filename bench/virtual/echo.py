@@ -1,0 +1,15 @@
+"""An echo node, as the client of a server that `bench/virtual/servers` measures."""
+
+import json
+import sys
+
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if "echo" in body:
+        reply["echo"] = body["echo"]
+    print(
+        json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}),
+        flush=True,
+    )
