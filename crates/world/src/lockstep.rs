@@ -237,8 +237,6 @@ pub(crate) fn start_in_lockstep(
 /// The paths at which a program finds its directory and its assertion file, wherever it is.
 fn own_paths(directory: &Path, model: MachineModel) -> (PathBuf, PathBuf) {
     let directory = match model {
-        // A program in a web page sees no other directory.
-        _ if cfg!(target_os = "wasi") => return (".".into(), ASSERTION_FILE.into()),
         MachineModel::Private => machine::visible_directory(directory),
         MachineModel::Shared => path::absolute(directory).unwrap_or_else(|_| directory.into()),
     };

@@ -53,19 +53,19 @@ pub(crate) fn configure(
     if keeps_synced {
         program = program.keep_synced(beside(".synced"));
     }
-    if model == MachineModel::Private {
-        program = program.polls_after_timeout(POLLS_AFTER_TIMEOUT);
-    }
-    // A program in a web page has no system calls to translate.
-    if model == MachineModel::Shared || cfg!(target_os = "wasi") {
+    if model == MachineModel::Shared {
         return program.variable("PWD", directory);
+    }
+    program = program
+        .polls_after_timeout(POLLS_AFTER_TIMEOUT)
+        .variable("PWD", visible_directory(directory));
+    // A web page has no system calls to translate. It links `PWD` to the directory instead.
+    if cfg!(target_os = "wasi") {
+        return program;
     }
     let mut machine = Machine::new(beside(".machine")).temporary_files(beside(".tmp"));
     if let Some((parent, _)) = aliased(directory) {
         machine = machine.alias(parent, VISIBLE_PARENT);
     }
-    program
-        .machine(machine)
-        .sync_latency(FASTEST_SYNC..=SLOWEST_SYNC)
-        .variable("PWD", visible_directory(directory))
+    program.machine(machine).sync_latency(FASTEST_SYNC..=SLOWEST_SYNC)
 }

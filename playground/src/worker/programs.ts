@@ -1,6 +1,7 @@
 /** Implements the module `glomers_programs`, which Glomers imports instead of starting processes. */
 
 import type { Progress } from "../contract.ts";
+import { type Directory, Link } from "./memory.ts";
 import type { Interpreter, Program, StepResult } from "./program.ts";
 
 /** The size of a step's result: a time, then four integers. */
@@ -17,8 +18,11 @@ interface Entry {
   offsetNs?: number;
 }
 
+const parentOf = (path: string): string => path.replace(/\/[^/]*$/, "");
+
 export class Programs {
   memory: WebAssembly.Memory | undefined;
+  readonly #files: Directory;
   readonly #interpreters: Interpreter[];
   readonly #programs = new Map<number, Entry>();
   readonly #progressed: (progress: Progress) => void;
@@ -27,7 +31,8 @@ export class Programs {
   #run = { number: 0, directory: "", nowNs: 0 };
   #reportedAtMs = performance.now();
 
-  constructor(interpreters: Interpreter[], progressed: (progress: Progress) => void) {
+  constructor(files: Directory, interpreters: Interpreter[], progressed: (progress: Progress) => void) {
+    this.#files = files;
     this.#interpreters = interpreters;
     this.#progressed = progressed;
   }
@@ -38,11 +43,14 @@ export class Programs {
       // Variables, as `NAME=value`, come before the directory.
       const first = parts.findIndex((part) => part.startsWith("/"));
       const variables = Object.fromEntries(parts.splice(0, first).map((part) => part.split(/=(.*)/s, 2)));
-      const [directory = "/", path = "", ...words] = parts;
+      const [real = "/", path = "", ...words] = parts;
       const interpreter = this.#interpreters.find((interpreter) => interpreter.runs(path));
       if (!interpreter) return -1;
+      // As on Linux, a node sees its directory at a path that is the same in every run.
+      const directory: string = variables.PWD ?? real;
+      const parent = parentOf(real);
+      if (directory !== real) this.#files.put(parentOf(directory).slice(1), new Link(parent));
       const program = interpreter.start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout });
-      const parent = directory.replace(/\/[^/]*$/, "");
       if (parent !== this.#run.directory) this.#run = { number: this.#run.number + 1, directory: parent, nowNs: 0 };
       this.#programs.set(++this.#started, { program });
       return this.#started;

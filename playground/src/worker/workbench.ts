@@ -39,7 +39,7 @@ export class Workbench {
       new Root(this.files),
     ];
     const system = new WASI(["glomers", ...words], [`PWD=${PROJECT}`, "HOME=/home"], descriptors, { debug: false });
-    const programs = new Programs(interpreters, progressed);
+    const programs = new Programs(this.files, interpreters, progressed);
     const instance = await WebAssembly.instantiate(this.module, {
       wasi_snapshot_preview1: { ...system.wasiImport, ...additions(system) },
       glomers_programs: programs.imports,
