@@ -94,11 +94,11 @@ pub(super) fn examine(tree: &mut Tree, id: Id) -> Handled {
         tree.notice(Notice::Preempted { thread: tree.tasks.describe(id) });
         tree.tasks.thread_mut(id).spin.streak =
             Some(Streak { preempted_at: Some(streak.cpu_time), ..streak });
-        let slice = streak
-            .preempted_at
-            .map_or(EAGER_INTERVAL, |it| streak.cpu_time - it)
-            .max(EAGER_INTERVAL);
-        slice.mul_f64(1.0 + streak.cpu_time.div_duration_f64(SLOWDOWN)).as_nanos() as u64
+        // One pause ends many loops. Their runs usually repeat, since its length is not measured.
+        streak.preempted_at.map_or(FIRST_PAUSE_NS, |preempted_at| {
+            let slice = (streak.cpu_time - preempted_at).max(EAGER_INTERVAL);
+            slice.mul_f64(1.0 + streak.cpu_time.div_duration_f64(SLOWDOWN)).as_nanos() as u64
+        })
     } else {
         ptrace::resume(tid, Until::Trap)?;
         return Ok(Flow::Runs(id));

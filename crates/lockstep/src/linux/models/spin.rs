@@ -5,31 +5,46 @@
 //! difference is that a loop reads from the same few call sites. A yield or an unsuccessful poll
 //! also counts as a read. Any other loop of calls is caught by the [`Workload`] of its program.
 
-/// The maximum number of call sites in one loop.
-const CALL_SITES: usize = 4;
+/// How often a loop with a given number of call sites may read the clock before it is paused.
+#[derive(Debug, Clone, Copy)]
+struct Rule {
+    call_sites: usize,
+    /// The number of consecutive reads before each pause. The last number repeats. It is odd, so
+    /// that a loop with two reads per iteration does not always pause between iterations, where it
+    /// would see no time pass.
+    reads: &'static [u32],
+}
 
-/// How often a thread may read the clock before it is paused.
+/// A loop that waits for the clock, or for something else while it checks a deadline.
+const WAITING: Rule = Rule { call_sites: 4, reads: &[500, 51] };
+/// A loop that allocates, in a runtime whose garbage collector reads the clock.
+const WORKING: Rule = Rule { call_sites: MAX_CALL_SITES, reads: &[1000, 251] };
+/// Runtimes calibrate a loop by running ever larger batches until the clock has moved, so each
+/// further read may take twice as long as the last. Two early pauses end most calibrations.
+const CALIBRATING: Rule = Rule { call_sites: 2, reads: &[27, 11, u32::MAX] };
+/// Most calibrations occur at startup, where a pause delays no reply.
+const STARTING: Rule = Rule { call_sites: 4, reads: &[45, 11] };
+const MAX_CALL_SITES: usize = 64;
+const MAX_RULES: usize = 3;
+
+/// When a thread is paused.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SpinLimits {
-    /// The number of consecutive reads from the same few call sites before each pause. The last
-    /// number repeats. It is odd, so that a loop with two reads per iteration does not always pause
-    /// between iterations, where it would see no time pass.
-    reads: &'static [u32],
+    rules: &'static [Rule],
     /// The number of consecutive pauses, without a wait in between, after which the spinning is
     /// reported.
     notable_pauses: u32,
 }
 
-pub(crate) const SPIN_LIMITS: SpinLimits = SpinLimits { reads: &[500, 51], notable_pauses: 8 };
-/// Runtimes calibrate a loop by running ever larger batches until the clock has moved, so each
-/// further read may take twice as long as the last. Two early pauses end most calibrations.
-pub(crate) const CLOCK_LIMITS: SpinLimits =
-    SpinLimits { reads: &[27, 11, 500, 51], notable_pauses: 10 };
-/// The limits for a program that has not read its input yet. Most calibrations occur at startup.
-pub(crate) const CLOCK_LIMITS_AT_START: SpinLimits =
-    SpinLimits { reads: &[45, 11], notable_pauses: 100 };
-/// The number of reads from any call sites before a pause, for loops with more call sites.
-const READS_FROM_ANYWHERE: u32 = 10_000;
+pub(crate) const SPIN_LIMITS: SpinLimits =
+    SpinLimits { rules: &[WAITING, WORKING], notable_pauses: 8 };
+/// The limits for the clock reads of any thread but the first of its process. An early pause of the
+/// first would delay ordinary replies: the compiler in Node.js reads the clock like a calibration.
+pub(crate) const BACKGROUND_LIMITS: SpinLimits =
+    SpinLimits { rules: &[WAITING, WORKING, CALIBRATING], notable_pauses: 8 };
+/// The limits for a program that has not read its input yet.
+pub(crate) const STARTUP_LIMITS: SpinLimits =
+    SpinLimits { rules: &[STARTING, WORKING], notable_pauses: 100 };
 /// A thread that has read the clock this often from the same call sites may be waiting for it.
 const READS_OF_LOOP: u32 = 8;
 /// The first and the longest pause, in nanoseconds. Pauses double, so that a loop that spins for
@@ -48,13 +63,23 @@ pub(crate) type CallSite = (u64, u64);
 /// Tracks a thread's clock reads since it last waited.
 #[derive(Debug, Default)]
 pub(crate) struct SpinDetector {
-    count: u32,
-    /// The most recent distinct call sites, oldest first.
-    call_sites: [CallSite; CALL_SITES],
-    /// The number of reads since the last new call site.
-    loop_count: u32,
-    /// How many pauses this loop has caused.
+    /// The most recent distinct call sites, latest first.
+    call_sites: Vec<CallSite>,
+    /// The current loop under each rule.
+    loops: [Loop; MAX_RULES],
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+struct Loop {
+    /// The number of reads since the loop began, or since the last pause.
+    reads: u32,
     pauses: u32,
+}
+
+impl Rule {
+    fn limit(&self, current: Loop) -> u32 {
+        self.reads[(current.pauses as usize).min(self.reads.len() - 1)]
+    }
 }
 
 /// A pause for a spinning thread.
@@ -68,37 +93,49 @@ pub(crate) struct Pause {
 impl SpinDetector {
     /// Counts a read, and returns a pause if one is due.
     pub(crate) fn observe(&mut self, call_site: CallSite, limits: SpinLimits) -> Option<Pause> {
-        if !self.call_sites.contains(&call_site) {
-            self.call_sites.rotate_left(1);
-            self.call_sites[CALL_SITES - 1] = call_site;
-            (self.loop_count, self.pauses) = (0, 0);
+        let age = self.remember(call_site);
+        let mut pause = None;
+        for (rule, current) in limits.rules.iter().zip(&mut self.loops) {
+            if age >= rule.call_sites {
+                *current = Loop::default();
+            }
+            current.reads = current.reads.saturating_add(1);
+            if pause.is_none() && current.reads > rule.limit(*current) {
+                let length_ns = pause_ns(current.pauses);
+                current.pauses = current.pauses.saturating_add(1);
+                let is_notable = current.pauses >= limits.notable_pauses;
+                pause = Some(Pause { length_ns, is_notable });
+            }
         }
-        self.count += 1;
-        self.loop_count += 1;
-        if self.loop_count <= self.limit(limits) && self.count <= READS_FROM_ANYWHERE {
-            return None;
+        if pause.is_some() {
+            self.loops.iter_mut().for_each(|current| current.reads = 0);
         }
-        (self.count, self.loop_count) = (0, 0);
-        let length_ns = pause_ns(self.pauses);
-        self.pauses = self.pauses.saturating_add(1);
-        Some(Pause { length_ns, is_notable: self.pauses >= limits.notable_pauses })
+        pause
     }
 
     /// How many more reads, from any call sites, are certain not to cause a pause.
     pub(crate) fn safe_reads(&self, limits: SpinLimits) -> u32 {
-        let left_of_loop = self.limit(limits).saturating_sub(self.loop_count);
-        // A new call site begins a new loop, whose limit may be lower.
-        left_of_loop.min(limits.reads[0]).min(READS_FROM_ANYWHERE - self.count)
+        let left = limits.rules.iter().zip(self.loops).map(|(rule, current)| {
+            // A new call site begins a new loop, whose limit may be lower.
+            rule.limit(current).saturating_sub(current.reads).min(rule.reads[0])
+        });
+        left.min().unwrap_or(u32::MAX)
     }
 
-    /// The number of reads in a loop after which the thread pauses.
-    fn limit(&self, limits: SpinLimits) -> u32 {
-        limits.reads[(self.pauses as usize).min(limits.reads.len() - 1)]
-    }
-
-    /// Whether the reads so far are those of a loop.
+    /// Whether the reads so far are those of a loop with few call sites.
     pub(crate) fn is_in_loop(&self) -> bool {
-        self.pauses > 0 || self.loop_count >= READS_OF_LOOP
+        self.loops[0].pauses > 0 || self.loops[0].reads >= READS_OF_LOOP
+    }
+
+    /// Returns how many other call sites were used since this one, or `usize::MAX` if it is new.
+    fn remember(&mut self, call_site: CallSite) -> usize {
+        if let Some(age) = self.call_sites.iter().position(|&known| known == call_site) {
+            self.call_sites[..=age].rotate_right(1);
+            return age;
+        }
+        self.call_sites.truncate(MAX_CALL_SITES - 1);
+        self.call_sites.insert(0, call_site);
+        usize::MAX
     }
 }
 
@@ -143,16 +180,24 @@ mod tests {
         assert!(pauses.is_sorted_by_key(|pause| pause.length_ns));
     }
 
+    /// The number of reads before the first pause of a loop over some call sites.
+    fn reads_before_pause(call_sites: u64) -> Option<u64> {
+        let (mut detector, limits) = (SpinDetector::default(), BACKGROUND_LIMITS);
+        (0..5000).find(|read| detector.observe((1, read % call_sites), limits).is_some())
+    }
+
     #[test]
-    fn reads_from_many_call_sites_cause_no_pause() {
-        let mut detector = SpinDetector::default();
-        assert!((0..5000).all(|number| detector.observe((1, number % 7), SPIN_LIMITS).is_none()));
+    fn a_loop_with_more_call_sites_is_paused_later() {
+        assert_eq!(reads_before_pause(1), Some(27));
+        assert_eq!(reads_before_pause(4), Some(503));
+        assert_eq!(reads_before_pause(20), Some(1019));
+        assert_eq!(reads_before_pause(100), None);
     }
 
     #[test]
     fn safe_reads_cause_no_pause() {
         for seed in 0..50 {
-            let limits = [SPIN_LIMITS, CLOCK_LIMITS, CLOCK_LIMITS_AT_START][seed as usize % 3];
+            let limits = [SPIN_LIMITS, BACKGROUND_LIMITS, STARTUP_LIMITS][seed as usize % 3];
             let mut rng = Rng::new(seed, Stream::Schedule);
             let (mut detector, mut pauses) = (SpinDetector::default(), 0);
             for _ in 0..100 {

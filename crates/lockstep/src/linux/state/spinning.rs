@@ -7,14 +7,14 @@ use super::wait::{Event, Wait};
 use crate::linux::kernel::Id;
 use crate::linux::models::clock::Deadline;
 use crate::linux::models::spin::{
-    CLOCK_LIMITS, CLOCK_LIMITS_AT_START, Pause, SPIN_LIMITS, SpinLimits,
+    BACKGROUND_LIMITS, Pause, SPIN_LIMITS, STARTUP_LIMITS, SpinLimits,
 };
 use crate::outcome::Notice;
 
 /// Counts a clock read, a yield or an empty poll, and returns a pause if one is due.
 pub(crate) fn count_clock_read(tree: &mut Tree, request: &Request) -> Option<Action> {
     collect_clock_reads(tree);
-    let limits = limits(tree);
+    let limits = limits(tree, request.id);
     let spin = &mut tree.tasks.thread_mut(request.id).spin;
     let pause = spin.clock.observe(request.position().call_site(), limits);
     grant_clock_reads(tree, request.id);
@@ -53,7 +53,7 @@ pub(crate) fn begin_pause(tree: &mut Tree, pause: Pause) -> Deadline {
 /// Allows the running thread as many reads of the clock page as are certain not to cause a pause.
 pub(crate) fn grant_clock_reads(tree: &mut Tree, id: Id) {
     collect_clock_reads(tree);
-    let limits = limits(tree);
+    let limits = limits(tree, id);
     if let Some(page) = &mut tree.page {
         page.grant(id, &tree.tasks.thread(id).spin.clock, limits);
     }
@@ -61,9 +61,10 @@ pub(crate) fn grant_clock_reads(tree: &mut Tree, id: Id) {
 
 /// Adds the reads of the clock page to those that the supervisor has trapped.
 pub(crate) fn collect_clock_reads(tree: &mut Tree) {
-    let limits = limits(tree);
+    let Some(reader) = tree.page.as_ref().map(|page| page.reader) else { return };
+    let limits = limits(tree, reader);
     if let Some(page) = &mut tree.page
-        && let Some(thread) = tree.tasks.threads.get_mut(&page.reader)
+        && let Some(thread) = tree.tasks.threads.get_mut(&reader)
     {
         page.count(&mut thread.spin.clock, limits);
     }
@@ -89,6 +90,10 @@ pub(crate) fn empty_polls_left(tree: &Tree, id: Id) -> u64 {
     }
 }
 
-fn limits(tree: &Tree) -> SpinLimits {
-    if tree.streams.has_been_read { CLOCK_LIMITS } else { CLOCK_LIMITS_AT_START }
+fn limits(tree: &Tree, id: Id) -> SpinLimits {
+    match tree.streams.has_been_read {
+        false => STARTUP_LIMITS,
+        true if tree.tasks.processes.contains_key(&id) => SPIN_LIMITS,
+        true => BACKGROUND_LIMITS,
+    }
 }
