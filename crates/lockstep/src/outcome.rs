@@ -77,7 +77,8 @@ pub enum Notice {
     /// The program kept reading the clock or yielding instead of waiting, so it was paused to let
     /// time pass.
     LookedAtClockWithoutWaiting,
-    /// A process received a stop signal such as SIGSTOP, which was ignored.
+    /// No longer occurs: a stop signal now stops its process.
+    #[doc(hidden)]
     IgnoredStopSignal,
     /// A process died of SIGSYS: it made a system call of another instruction set, such as `int
     /// 0x80`, or one that its own filter forbids.
@@ -203,6 +204,8 @@ pub enum Activity {
         /// The name of the call.
         call: &'static str,
     },
+    /// It is the first thread of a process that a signal such as SIGSTOP has stopped.
+    Stopped,
 }
 
 impl fmt::Display for Notice {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use glomers_lockstep::{Notice, Output, Process, Program, StartError, StepError};
+use glomers_lockstep::{Activity, Notice, Output, Process, Program, StartError, StepError};
 
 use crate::support::{SECOND_NS, behavior, run, run_with, static_behavior, try_run, within_limit};
 
@@ -140,11 +140,15 @@ fn a_program_may_not_trace() {
 }
 
 #[test]
-fn a_stop_signal_is_ignored_and_noticed() {
+fn a_program_that_stops_itself_is_reported_as_stopped() {
     within_limit(|| {
-        let stop = run(&behavior("stops-itself"));
-        assert_eq!(stop.stdout, "went on\n");
-        assert_eq!(stop.notices, [Notice::IgnoredStopSignal]);
+        let mut process = Process::start(&behavior("stops-itself")).unwrap();
+        let mut output = Output::default();
+        process.step(0, b"", &mut output).unwrap();
+        assert_eq!((&output.stdout[..], process.deadline_ns()), (&b""[..], None));
+        let activities: Vec<_> =
+            process.stuck_threads().into_iter().map(|it| it.activity).collect();
+        assert_eq!(activities, [Activity::Stopped]);
     });
 }
 

@@ -14,9 +14,13 @@ const BUDGET: Duration = Duration::from_millis(200);
 
 /// Returns the thread and the activity that the error reports.
 fn exceed_budget(program: Program) -> (String, String) {
-    match try_run(&program.budget(BUDGET), &[]) {
+    exceed(program, BUDGET)
+}
+
+fn exceed(program: Program, budget: Duration) -> (String, String) {
+    match try_run(&program.budget(budget), &[]) {
         Err(StepError::OverBudget { thread, activity, cpu_time }) => {
-            assert!(cpu_time >= BUDGET, "{cpu_time:?}");
+            assert!(cpu_time >= budget, "{cpu_time:?}");
             (thread, activity)
         }
         other => panic!("expected the budget to be exceeded, got {other:?}"),
@@ -34,7 +38,9 @@ fn the_error_names_the_thread_and_its_activity() {
 
 #[test]
 fn a_loop_of_system_calls_is_stopped() {
-    within_limit(|| drop(exceed_budget(behavior("spin-in-calls"))));
+    // The loop is paused so that it makes 100,000 calls per virtual second. No machine traps that
+    // many within this budget.
+    within_limit(|| drop(exceed(behavior("spin-in-calls"), Duration::from_millis(50))));
 }
 
 #[test]

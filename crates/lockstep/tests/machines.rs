@@ -170,9 +170,11 @@ fn marked_semaphores() -> Option<usize> {
 #[test]
 fn a_call_that_blocks_in_the_kernel_is_named() {
     within_limit(|| {
-        let mut node = Node::start(&["opens-a-pipe"]);
-        node.step();
-        assert_eq!(node.process.uncontrolled_call().unwrap(), "the system call `openat`");
+        for access in [nix::libc::O_RDONLY, nix::libc::O_WRONLY] {
+            let mut node = Node::start(&["opens-a-pipe", &access.to_string()]);
+            node.step();
+            assert_eq!(node.process.uncontrolled_call().unwrap(), "the system call `openat`");
+        }
     });
 }
 

@@ -271,7 +271,10 @@ impl World {
     /// Whether a process is stopped by a signal such as SIGSTOP, from any sender. `false` if the
     /// system does not say.
     pub fn is_stopped(&mut self, host: HostIndex) -> bool {
-        self.hosts[host.slot()].process_mut().is_some_and(RealProcess::is_stopped)
+        let host = &mut self.hosts[host.slot()];
+        let threads = host.lockstep().map(|process| process.stuck_threads()).unwrap_or_default();
+        threads.iter().any(|thread| thread.activity == glomers_lockstep::Activity::Stopped)
+            || host.process_mut().is_some_and(RealProcess::is_stopped)
     }
 
     /// Removes a host, such as a client that has finished. Later messages to it are dropped, and no

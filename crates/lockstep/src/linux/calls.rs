@@ -6,7 +6,7 @@
 //! - `clock`, `timers`: clocks, sleeps and timers;
 //! - `futex`, `polls`, `signals`, `processes`: waiting for a futex, a file, a signal or a child;
 //! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
-//! - `attempts`: locks and System V objects;
+//! - `attempts`: locks and System V objects; `owners`: the ids in `ioctl` requests;
 //! - `sockets`: real sockets; `net`: those of a simulated network;
 //! - `paths`, `open`, `status`, `directories`: the files of a private machine; `syncs`: its disk;
 //! - `machine`: CPUs and memory, and the calls that would change the real machine.
@@ -19,6 +19,7 @@ pub(super) mod futex;
 mod machine;
 mod net;
 mod open;
+mod owners;
 mod paths;
 mod polls;
 mod processes;

@@ -5,6 +5,7 @@
 //! - `tasks`: the threads and processes, and their ids; `thread`: one of them;
 //! - `request`: a trapped call, and its handler's decision; `wait`: what a thread waits for;
 //! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
+//! - `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
 //! - `streams`: standard input and output;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
@@ -12,6 +13,7 @@
 pub(super) mod budget;
 pub(super) mod go_event_loop;
 pub(super) mod go_monitor;
+pub(super) mod jobs;
 pub(super) mod readiness;
 pub(super) mod request;
 pub(super) mod signals;

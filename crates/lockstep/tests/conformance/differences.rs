@@ -4,15 +4,6 @@
 use super::environment::Environment;
 
 const DIFFERENCES: &[&str] = &[
-    // Stop signals are ignored.
-    "a_process_stops_itself",
-    "a_read_and_a_sleep_continue",
-    "no_thread_runs_while_stopped",
-    "only_sigkill_ends_a_stopped_process",
-    "sigchld_reports_each_change",
-    "sigcont_runs_its_handler",
-    "sigtstp_stops_a_group",
-    "waitpid_reports_each_change_once",
     // The kernel does not know of waiting threads.
     "a_semaphore_counts_its_waiters",
     "an_empty_queue_rejects_a_short_buffer",
@@ -24,9 +15,8 @@ const DIFFERENCES: &[&str] = &[
     "a_timer_is_never_writable",
     "a_start_in_the_past",
     "a_start_in_the_past_counts_as_overruns",
-    // These process ids are not translated.
+    // This process id is not translated.
     "a_message_has_its_senders_credentials",
-    "the_owner_of_a_socket_by_ioctl",
     // Futexes don't follow a change of the address space.
     "an_address_is_mapped_again",
     "the_owning_process_executes_a_program",

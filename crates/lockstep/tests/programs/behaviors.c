@@ -648,7 +648,7 @@ static void computes(void) {
 }
 
 static void spin_in_calls(void) {
-  for (;;) getppid();
+  for (;;) getpid();
 }
 
 static void spin_with_short_sleeps(void) {

@@ -158,5 +158,5 @@ int main(int count, char **arguments) {
   if (!strcmp(name, "statistics")) statistics(atoi(arguments[2]));
   if (!strcmp(name, "objects")) objects();
   if (!strcmp(name, "deadlines")) deadlines();
-  if (!strcmp(name, "opens-a-pipe")) open((mkfifo("pipe", 0600), "pipe"), O_RDONLY);
+  if (!strcmp(name, "opens-a-pipe")) open((mkfifo("pipe", 0600), "pipe"), atoi(arguments[2]));
 }

@@ -261,6 +261,9 @@ pub(super) fn getcwd(tree: &mut Tree, request: &mut Request) -> Outcome {
         return Ok(Action::Execute);
     };
     path.push(0);
+    if path.len() > libc::PATH_MAX as usize {
+        return Err(Errno::ENAMETOOLONG.into());
+    }
     if path.len() as u64 > request.argument(1) {
         return Err(Errno::ERANGE.into());
     }

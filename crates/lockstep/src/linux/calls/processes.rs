@@ -7,10 +7,11 @@ use super::machine::refuse;
 use super::paths::{self, PathArgument};
 use crate::linux::kernel::poll::is_non_blocking;
 use crate::linux::kernel::ptrace::SignalInfo;
-use crate::linux::kernel::{Result, optional};
+use crate::linux::kernel::{Result, optional, procfs};
 use crate::linux::loader::filter::Condition;
 use crate::linux::models::machine::paths::Intent;
 use crate::linux::state::go_event_loop;
+use crate::linux::state::jobs::{self, Children};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::signals::as_seen;
 use crate::linux::state::spinning::count_query;
@@ -20,6 +21,8 @@ use crate::linux::state::wait::{Event, Wait};
 
 /// The flag that would hide a new thread from the supervisor.
 const UNTRACED: u64 = libc::CLONE_UNTRACED as u64;
+/// The status of `wait4` for a child that has continued.
+const CONTINUED: i32 = 0xffff;
 pub(super) const DUMPABLE_REQUESTS: [Condition; 2] =
     [Condition::equal(0, libc::PR_SET_DUMPABLE), Condition::equal(0, libc::PR_GET_DUMPABLE)];
 
@@ -119,6 +122,21 @@ pub(super) fn wait4(tree: &mut Tree, request: &mut Request) -> Outcome {
 }
 
 pub(super) fn waited4(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    let children = match tree.tasks.tid_of(request.int(0)) {
+        -1 => Children::All,
+        group @ ..=0 => Children::Group(-group),
+        child => Children::One(child),
+    };
+    if request.result() == 0
+        && let Some(change) = jobs::take_change(tree, request.id, children, request.int(2))
+    {
+        let is_stop = change.code == libc::CLD_STOPPED;
+        let status = if is_stop { libc::W_STOPCODE(change.value as i32) } else { CONTINUED };
+        if request.argument(1) != 0 {
+            request.memory.write_i32(request.argument(1), status)?;
+        }
+        return reaped(tree, request, 3).map(|()| Action::Return(change.source.into()));
+    }
     if request.result() == 0 && !request.has_flag(2, libc::WNOHANG) {
         return Ok(Wait::for_event(Event::Child).restartable().into());
     }
@@ -153,6 +171,9 @@ pub(super) fn waited_id(tree: &mut Tree, request: &mut Request, info: &Finish) -
         let child = as_seen(tree, request.id, found).source;
         request.memory.write_i32(info.number + 16, child)?;
         reaped(tree, request, 4)?;
+    } else if let Some(change) = stop_or_continuation(tree, request)? {
+        request.memory.write_words(info.number, change.to_words())?;
+        reaped(tree, request, 4)?;
     } else if !request.has_flag(3, libc::WNOHANG) {
         let is_descriptor = request.int(0) as libc::idtype_t == libc::P_PIDFD;
         if is_descriptor && is_non_blocking(&tree.tasks.copy(request, request.int(1))?) {
@@ -161,6 +182,24 @@ pub(super) fn waited_id(tree: &mut Tree, request: &mut Request, info: &Finish) -
         return Ok(Wait::for_event(Event::Child).restartable().into());
     }
     request.as_executed()
+}
+
+/// The change of a living child that a `waitid` asks for, if there is one.
+fn stop_or_continuation(tree: &mut Tree, request: &Request) -> Result<Option<SignalInfo>> {
+    if !request.has_flag(3, libc::WSTOPPED | libc::WCONTINUED) {
+        return Ok(None);
+    }
+    let children = match (request.int(0) as libc::idtype_t, request.int(1)) {
+        (libc::P_PID, id) => Children::One(tree.tasks.tid_of(id)),
+        (libc::P_PGID, id) => Children::Group(tree.tasks.group_of(id)),
+        (libc::P_PIDFD, descriptor) => {
+            let description = procfs::describe(&tree.tasks.copy(request, descriptor)?);
+            let tid = procfs::field(&description, "Pid").and_then(|it| it.parse().ok());
+            Children::One(tid.ok_or(Errno::EBADF)?)
+        }
+        _ => Children::All,
+    };
+    Ok(jobs::take_change(tree, request.id, children, request.int(3)))
 }
 
 /// Adds `WNOHANG` to the flags. Returns a pause if the program keeps polling with that flag.

@@ -13,7 +13,6 @@ use crate::linux::state::spinning::count_query;
 use crate::linux::state::tasks::PARENT_ID;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, SignalMask, Wait};
-use crate::outcome::Notice;
 
 pub(super) fn pause(_: &mut Tree, _: &mut Request) -> Outcome {
     Ok(Wait::for_event(Event::Sleep).into())
@@ -87,11 +86,7 @@ pub(super) fn send_by_descriptor(_: &mut Tree, request: &mut Request) -> Outcome
 pub(super) fn sent(tree: &mut Tree, request: &mut Request, signal: &Finish) -> Outcome {
     if request.result() == 0 {
         tree.signals.note_sent();
-        match signal.number as i32 {
-            libc::SIGKILL => tree.signals.may_have_killed = true,
-            libc::SIGSTOP => tree.notice(Notice::IgnoredStopSignal),
-            _ => {}
-        }
+        tree.signals.may_have_killed |= signal.number as i32 == libc::SIGKILL;
     }
     request.as_executed()
 }

@@ -9,8 +9,8 @@ use seccompiler::BpfProgram;
 use super::buffers::Layout::{Addressed, Buffer, Message, Vector};
 use super::paths::{AT, PATH, PathArgument, at, path};
 use super::{
-    attempts, clock, directories, futex, machine, net, open, paths, polls, processes, reads,
-    signals, sockets, status, syncs, timers, writes,
+    attempts, clock, directories, futex, machine, net, open, owners, paths, polls, processes,
+    reads, signals, sockets, status, syncs, timers, writes,
 };
 use crate::linux::kernel::arch;
 use crate::linux::kernel::sys::system_v::ObjectKind::{Memory, Queue, Semaphores};
@@ -197,7 +197,7 @@ static ROWS: &[Row] = &[
         .then(sockets::named),
     row("listen", net::setup::listen).when(When::OnNetwork),
     row("shutdown", net::setup::shut_down).when(When::OnNetwork),
-    row("ioctl", net::queries::ioctl).when(When::If(&net::queries::REQUESTS)),
+    row("ioctl", owners::ioctl).then(owners::got_id).when(When::If(&owners::REQUESTS)),
     row("uname", |_, _| Ok(Action::finish())).then(net::queries::uname).when(When::OnNetwork),
     // Files.
     row("open", |t, r| open::open(t, r, PATH, r.int(1))).then(open::opened),

@@ -8,13 +8,14 @@ use crate::linux::calls::table::row_of;
 use crate::linux::kernel::arch::{self, Sysno};
 use crate::linux::kernel::call::{Call, failure};
 use crate::linux::kernel::ptrace::{self, Until};
-use crate::linux::kernel::{Id, optional};
+use crate::linux::kernel::{Id, optional, watchdog};
 use crate::linux::state::request::{Action, Memo, Outcome, Request};
 use crate::linux::state::signals::is_any_pending;
 use crate::linux::state::thread::{Park, Resume, State};
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Ending, Event, Wait};
 use crate::linux::state::{go_event_loop, spinning};
+use crate::outcome::Notice;
 
 pub(super) fn on_trap(tree: &mut Tree, id: Id) -> Handled {
     let thread = tree.tasks.thread_mut(id);
@@ -86,6 +87,10 @@ pub(super) fn on_call_boundary(tree: &mut Tree, id: Id) -> Handled {
         return Ok(block(tree, id, call_number));
     };
     request.read_result()?;
+    // A nudge ends such a call before it is reported, and the thread then repeats the call.
+    if request.was_interrupted() && watchdog::was_blocked() {
+        expect_block(tree, id, request.number());
+    }
     let outcome = match (std::mem::take(&mut request.memo), row_of(request.number())) {
         (Memo::Result(result), _) => Ok(Action::Return(result)),
         (Memo::Finish(finish), Some(row)) => (row.finisher)(tree, &mut request, &finish),
@@ -148,6 +153,13 @@ fn execute(tree: &mut Tree, mut request: Request, memo: Memo) -> Handled {
         request.execute(Until::Trap)?;
     }
     Ok(will_block.map_or(Flow::Runs(id), |call_number| block(tree, id, call_number)))
+}
+
+/// Records that the call which a thread is about to repeat has blocked in the kernel.
+pub(super) fn expect_block(tree: &mut Tree, id: Id, call_number: i64) {
+    tree.counters.kernel_waits += 1;
+    tree.notice(Notice::WaitedInKernel { call_number });
+    tree.tasks.thread_mut(id).will_block = Some(call_number);
 }
 
 /// Lets the other threads continue while one is blocked in the kernel.

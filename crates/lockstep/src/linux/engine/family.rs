@@ -369,7 +369,11 @@ fn release_vfork(tree: &mut Tree, child: Id) {
 }
 
 fn forget_thread(tree: &mut Tree, id: Id) {
-    tree.tasks.threads.remove(&id);
+    if let Some(thread) = tree.tasks.threads.remove(&id)
+        && let Some(process) = tree.tasks.processes.get_mut(&thread.process)
+    {
+        process.job.held.retain(|&other| other != id);
+    }
     tree.futexes.remove(id);
     tree.scheduler.ready.retain(|&other| other != id);
 }

@@ -197,6 +197,9 @@ impl Tree {
         let stuck = self.tasks.threads.iter().filter_map(|(&id, thread)| {
             let activity = match (&thread.state, self.spinning.since_ns) {
                 _ if self.scheduler.interrupted == Some(id) => Activity::Running,
+                _ if self.tasks.processes.get(&id).is_some_and(|it| it.job.is_stopped) => {
+                    Activity::Stopped
+                }
                 (&State::InKernel { call_number }, _) => {
                     Activity::Blocked { call: arch::call_name(call_number) }
                 }

@@ -32,9 +32,7 @@ pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
         turn::run(tree, id)?;
     }
     while tree.exit.is_none() {
-        if tree.signals.needs_check {
-            signals::find_signaled_threads(tree);
-        }
+        signals::find_signaled_threads(tree);
         if let Some(id) = tree.scheduler.choose() {
             turn::take(tree, id)?;
             continue;
@@ -171,7 +169,7 @@ fn check_polled_memory(tree: &mut Tree) -> bool {
     !tree.scheduler.ready.is_empty()
 }
 
-/// The kernel sends SIGIO by itself.
+/// The kernel sends SIGIO and the signals of a terminal by itself.
 fn check_signals_from_files(tree: &mut Tree) -> bool {
     if tree.signals.come_from_files {
         tree.signals.note_sent();

@@ -4,24 +4,25 @@
 use nix::libc;
 
 use super::flow::{Failure, Flow, Handled};
-use super::loops;
+use super::{dispatch, loops};
 use crate::linux::calls::buffers::{Layout, Transfer};
 use crate::linux::kernel::arch::{Registers, Sysno, TrappedInstruction};
 use crate::linux::kernel::call::Call;
+use crate::linux::kernel::procfs::STOP_SIGNALS;
 use crate::linux::kernel::ptrace::{self, SignalInfo, Until, only};
 use crate::linux::kernel::{Id, optional, procfs, sys, watchdog};
 use crate::linux::models::spin::SPIN_LIMITS;
+use crate::linux::state::jobs;
 use crate::linux::state::signals::as_seen;
 use crate::linux::state::spinning::begin_pause;
 use crate::linux::state::thread::Resume;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
-use crate::outcome::Notice;
 
 pub(super) fn on_signal(tree: &mut Tree, id: Id, signal: i32) -> Handled {
     let tid = tree.tasks.thread(id).tid;
     let info = SignalInfo::of(tid)?;
-    if watchdog::is_nudge(&info) {
+    if info.is_nudge() {
         return on_nudge(tree, id);
     }
     if signal == libc::SIGSEGV && info.sender().is_none() {
@@ -30,11 +31,10 @@ pub(super) fn on_signal(tree: &mut Tree, id: Id, signal: i32) -> Handled {
             return emulate(tree, id, instruction, registers);
         }
     }
-    let is_stop = matches!(signal, libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU);
-    if is_stop && procfs::ignored_signals(tid) & only(signal) != 0 {
-        tree.notice(Notice::IgnoredStopSignal);
-        ptrace::resume(tid, Until::Trap)?;
-        return Ok(Flow::Runs(id));
+    if only(signal) & STOP_SIGNALS != 0 && procfs::dispositions(tid).stopping & only(signal) != 0 {
+        jobs::stop(tree, tree.tasks.thread(id).process, signal);
+        tree.make_ready(id, Resume::Continue);
+        return Ok(Flow::Stopped);
     }
     let info = as_seen(tree, id, info);
     if forward_to_first_thread(tree, id, info) {
@@ -103,9 +103,7 @@ fn on_nudge(tree: &mut Tree, id: Id) -> Handled {
     } else if !call.was_interrupted() {
         return loops::examine(tree, id);
     } else if watchdog::was_blocked() {
-        tree.counters.kernel_waits += 1;
-        tree.notice(Notice::WaitedInKernel { call_number: call.number() });
-        tree.tasks.thread_mut(id).will_block = Some(call.number());
+        dispatch::expect_block(tree, id, call.number());
         call.restart(Until::CallBoundary)?;
     } else {
         call.restart(Until::Trap)?;

@@ -5,9 +5,9 @@ use super::{dispatch, family, loops, shortcuts, signals};
 use crate::error::StepError;
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Id, watchdog};
-use crate::linux::state::spinning;
 use crate::linux::state::thread::{Resume, State};
 use crate::linux::state::tree::Tree;
+use crate::linux::state::{jobs, spinning};
 
 /// The number of traps between two checks of the budget.
 const TRAPS_PER_BUDGET_CHECK: u64 = 256;
@@ -22,6 +22,9 @@ pub(super) fn take(tree: &mut Tree, id: Id) -> Result<(), StepError> {
 
 /// Resumes a stopped thread, and waits until its turn is over.
 pub(super) fn run(tree: &mut Tree, mut id: Id) -> Result<(), StepError> {
+    if jobs::hold(tree, id) {
+        return Ok(());
+    }
     let state = std::mem::replace(&mut tree.tasks.thread_mut(id).state, State::Running);
     spinning::grant_clock_reads(tree, id);
     shortcuts::permit(tree, id);

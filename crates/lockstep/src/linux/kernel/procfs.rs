@@ -1,12 +1,14 @@
 //! What `/proc` reports about a thread, its memory and its files.
 
 use std::ffi::OsString;
-use std::fs;
+use std::fs::{self, File};
 use std::ops::Range;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::{DirEntryExt, MetadataExt};
 
 use nix::errno::Errno;
+use nix::fcntl::readlink;
 use nix::libc;
 use nix::sys::stat::{FileStat, stat};
 
@@ -63,7 +65,25 @@ pub(crate) fn file_path(tid: Tid, descriptor: i32) -> Result<Vec<u8>> {
         libc::AT_FDCWD => format!("/proc/{tid}/cwd"),
         _ => format!("/proc/{tid}/fd/{descriptor}"),
     };
-    nix::fcntl::readlink(link.as_str()).map(OsString::into_vec).map_err(descriptor_error)
+    match readlink(link.as_str()) {
+        Err(Errno::ENAMETOOLONG) => long_path(&link).ok_or(Errno::ENAMETOOLONG.into()),
+        target => target.map(OsString::into_vec).map_err(descriptor_error),
+    }
+}
+
+/// The path of a directory that is too deep for the kernel to name. Its parents are searched.
+fn long_path(link: &str) -> Option<Vec<u8>> {
+    let (mut directory, mut rest) = (File::open(link).ok()?, Vec::new());
+    loop {
+        let link = format!("/proc/self/fd/{}", directory.as_raw_fd());
+        if let Ok(start) = readlink(link.as_str()) {
+            return Some([start.into_vec(), rest].concat());
+        }
+        let (parent, inode) = (format!("{link}/.."), directory.metadata().ok()?.ino());
+        let entry = fs::read_dir(&parent).ok()?.flatten().find(|entry| entry.ino() == inode)?;
+        rest = [b"/".to_vec(), entry.file_name().into_vec(), rest].concat();
+        directory = File::open(parent).ok()?;
+    }
 }
 
 fn descriptor_error(error: Errno) -> Error {
@@ -90,14 +110,35 @@ fn status(process: Tid, thread: Tid) -> String {
     String::from_utf8_lossy(&status).into_owned()
 }
 
-/// The signals that have no effect on a thread: it ignores them, explicitly or by default. Stop
-/// signals without a handler are among them, since the supervisor discards those.
-pub(crate) fn ignored_signals(thread: Tid) -> Signals {
-    use libc::{SIGCHLD, SIGCONT, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG, SIGWINCH};
-    let harmless = [SIGCHLD, SIGCONT, SIGURG, SIGWINCH, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU];
+/// The signals that run no handler in a thread, and do not end it.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Dispositions {
+    /// It ignores these, explicitly or by default.
+    pub(crate) ignored: Signals,
+    /// These stop its process.
+    pub(crate) stopping: Signals,
+}
+
+pub(crate) const STOP_SIGNALS: Signals =
+    only(libc::SIGSTOP) | only(libc::SIGTSTP) | only(libc::SIGTTIN) | only(libc::SIGTTOU);
+
+pub(crate) fn dispositions(thread: Tid) -> Dispositions {
+    let harmless = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
     let status = status(thread, thread);
-    let set = |name| signal_field(&status, name).unwrap_or_default();
-    set("SigIgn") | harmless.into_iter().map(only).sum::<Signals>() & !set("SigCgt")
+    let [ignored, caught] = ["SigIgn", "SigCgt"].map(|it| signal_field(&status, it).unwrap_or(0));
+    Dispositions {
+        ignored: ignored | harmless.into_iter().map(only).sum::<Signals>() & !caught,
+        stopping: STOP_SIGNALS & !ignored & !caught,
+    }
+}
+
+/// The real user id of a process.
+pub(crate) fn user(process: Tid) -> Option<u32> {
+    field(&status(process, process), "Uid")?.split('\t').next()?.parse().ok()
+}
+
+pub(crate) fn parent(process: Tid) -> Option<Tid> {
+    field(&status(process, process), "PPid")?.parse().ok()
 }
 
 /// The undelivered signals of a thread and its process. This is slow, but works for a thread that

@@ -139,7 +139,7 @@ pub(crate) fn block_signals(tid: Tid, set: Signals) -> Result<()> {
     unsafe { request(libc::PTRACE_SETSIGMASK, tid, size_of::<Signals>(), &raw const set) }
 }
 
-/// The undelivered signals of a stopped thread, and those of its process.
+/// The undelivered signals of a stopped thread, and those of its process, without a late nudge.
 pub(crate) fn pending_signals(tid: Tid) -> Result<[Signals; 2]> {
     /// `struct ptrace_peeksiginfo_args`.
     #[repr(C)]
@@ -158,7 +158,7 @@ pub(crate) fn pending_signals(tid: Tid) -> Result<[Signals; 2]> {
             // SAFETY: the kernel reads the window, and writes at most `count` structures.
             unsafe { request(libc::PTRACE_PEEKSIGINFO, tid, address, &raw mut infos) }?;
             for info in infos.iter().take_while(|info| info.signal != 0) {
-                *set |= only(info.signal);
+                *set |= if info.is_nudge() { 0 } else { only(info.signal) };
             }
             if infos[COUNT - 1].signal == 0 {
                 break;
@@ -227,6 +227,11 @@ impl SignalInfo {
     pub(crate) fn is_about_child(&self) -> bool {
         self.signal == libc::SIGCHLD
             && (libc::CLD_EXITED..=libc::CLD_CONTINUED).contains(&self.code)
+    }
+
+    /// Whether the watchdog has sent it, to interrupt a running thread.
+    pub(crate) fn is_nudge(&self) -> bool {
+        self.signal == libc::SIGSTOP && self.sender() == Some(std::process::id() as Tid)
     }
 
     /// The process that sent it; `None` if it comes from the kernel or from a timer.

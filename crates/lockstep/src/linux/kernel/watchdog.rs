@@ -19,7 +19,7 @@ use nix::time::{ClockId, clock_gettime};
 use nix::unistd::Pid;
 
 use super::procfs::is_asleep;
-use super::ptrace::{self, SignalInfo, Status};
+use super::ptrace::{self, Status};
 use super::{Tid, sys};
 
 /// How often a running thread is checked, unless its limit is shorter. Most turns are over long
@@ -87,11 +87,6 @@ pub(crate) fn was_blocked() -> bool {
 /// Makes a running thread stop and report to the supervisor.
 pub(crate) fn nudge(process: Tid, thread: Tid) {
     sys::kill_thread(process, thread, libc::SIGSTOP);
-}
-
-/// Whether a signal is a nudge from this process.
-pub(crate) fn is_nudge(info: &SignalInfo) -> bool {
-    info.signal == libc::SIGSTOP && info.sender() == Some(std::process::id() as Tid)
 }
 
 /// Whether an interrupt has been set.

@@ -3,11 +3,15 @@
 //! The kernel queues even ignored signals for a traced thread. On Linux those would never end a
 //! wait, so they stay pending here until the thread continues for another reason.
 
+use std::collections::BTreeMap;
+
 use nix::libc;
 
+use super::jobs;
 use super::tasks::supervisor;
 use super::tree::Tree;
 use super::wait::Event;
+use crate::linux::kernel::procfs::Dispositions;
 use crate::linux::kernel::ptrace::{self, SignalInfo, Signals, only};
 use crate::linux::kernel::{Id, Result, procfs, sys};
 use crate::linux::models::timers::Key;
@@ -15,9 +19,19 @@ use crate::linux::models::timers::Key;
 /// Queues the parked threads whose waits a pending signal ends. As in the kernel, a signal for a
 /// process goes to the first of its threads that does not block it.
 pub(crate) fn find_signaled_threads(tree: &mut Tree) {
-    tree.signals.needs_check = false;
+    // A process that stops or continues signals its parent.
+    while std::mem::take(&mut tree.signals.needs_check) {
+        jobs::continue_signaled(tree);
+        for (process, signal) in queue_signaled_threads(tree) {
+            jobs::stop(tree, process, signal);
+        }
+    }
+}
+
+/// Returns the processes for which a stop signal is pending, each with that signal.
+fn queue_signaled_threads(tree: &mut Tree) -> Vec<(Id, i32)> {
     let sent = tree.signals.sent;
-    let (mut taken, mut ignored) = (Vec::new(), Vec::new());
+    let (mut taken, mut stops, mut dispositions) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (&id, thread) in &mut tree.tasks.threads {
         let (tid, process) = (thread.tid, thread.process);
         let is_unchecked = thread.park().is_some() && thread.signals_seen != sent;
@@ -32,7 +46,7 @@ pub(crate) fn find_signaled_threads(tree: &mut Tree) {
             _ => 0,
         };
         let Ok([own, of_process]) = ptrace::pending_signals(tid) else { continue };
-        let pending = own | of_process & !lookup(&taken, process).unwrap_or(0);
+        let pending = own | of_process & !union_for(&taken, process);
         if pending == 0 {
             continue;
         }
@@ -40,11 +54,12 @@ pub(crate) fn find_signaled_threads(tree: &mut Tree) {
         let Ok(blocked) = mask.unwrap_or_else(|| ptrace::blocked_signals(tid)) else { continue };
         let mut signals = pending & !blocked;
         if signals != 0 {
-            signals &= !lookup(&ignored, process).unwrap_or_else(|| {
-                let signals = procfs::ignored_signals(tid);
-                ignored.push((process, signals));
-                signals
-            });
+            let Dispositions { ignored, stopping } =
+                *dispositions.entry(process).or_insert_with(|| procfs::dispositions(tid));
+            if signals & stopping != 0 {
+                stops.push((process, (signals & stopping).trailing_zeros() as i32 + 1));
+            }
+            signals &= !ignored & !stopping;
         }
         signals |= pending & awaited;
         if signals != 0 && park.signals == 0 {
@@ -53,11 +68,11 @@ pub(crate) fn find_signaled_threads(tree: &mut Tree) {
         park.signals |= signals;
         taken.push((process, signals & of_process));
     }
+    stops
 }
 
-/// The union of the sets of a process, if it has any.
-fn lookup(sets: &[(Id, Signals)], process: Id) -> Option<Signals> {
-    sets.iter().filter(|it| it.0 == process).map(|it| it.1).reduce(|all, set| all | set)
+fn union_for(sets: &[(Id, Signals)], process: Id) -> Signals {
+    sets.iter().filter(|it| it.0 == process).fold(0, |all, it| all | it.1)
 }
 
 /// Whether one of these signals is pending for a stopped thread.
@@ -113,6 +128,7 @@ pub(crate) fn as_seen(tree: &mut Tree, id: Id, mut info: SignalInfo) -> SignalIn
         }
         match info.signal {
             libc::SIGALRM => return SignalInfo::new(info.signal, libc::SI_KERNEL, 0, 0),
+            libc::SIGCHLD => return tree.tasks.process(id).job.signaled_change.unwrap_or(info),
             libc::SIGPIPE => (info.code, info.source) = (libc::SI_USER, process),
             _ => {}
         }

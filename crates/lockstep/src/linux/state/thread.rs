@@ -178,6 +178,19 @@ pub(crate) struct TracedProcess {
     /// What it has set with `PR_SET_DUMPABLE`.
     pub(crate) is_dumpable: bool,
     pub(crate) runtime: Runtime,
+    pub(crate) job: Job,
+}
+
+/// The state of a process under job control.
+#[derive(Debug, Default)]
+pub(crate) struct Job {
+    pub(crate) is_stopped: bool,
+    /// Its threads that would have had a turn since it was stopped.
+    pub(crate) held: Vec<Id>,
+    /// Its last stop or continuation, until its parent has waited for that.
+    pub(crate) unreported: Option<SignalInfo>,
+    /// The stop or continuation of a child, for which the supervisor has sent it SIGCHLD.
+    pub(crate) signaled_change: Option<SignalInfo>,
 }
 
 impl TracedProcess {
@@ -191,6 +204,7 @@ impl TracedProcess {
             traps_output: false,
             is_dumpable: true,
             runtime: Runtime::Unknown,
+            job: Job::default(),
         }
     }
 }

@@ -92,7 +92,7 @@ pub(crate) struct SignalState {
     pub(crate) read_from_files: Signals,
     /// Whether the running thread has just sent SIGKILL.
     pub(crate) may_have_killed: bool,
-    /// Whether the program has asked for signals when files become ready.
+    /// Whether the program has a terminal, or has asked for signals when files become ready.
     pub(crate) come_from_files: bool,
 }
 

@@ -275,3 +275,20 @@ MACHINE_CASE(a_thread_is_named_through_proc) {
     SHOW_ERROR(pthread_getname_np(thread, name, sizeof name));
     SHOW_TEXT(name);
 }
+
+CASE(a_directory_is_deeper_than_the_longest_path) {
+    char name[201] = {0}, path[PATH_MAX];
+    memset(name, 'a', sizeof name - 1);
+    size_t length = strlen(working_directory());
+    for (int depth = 0; depth < 25; depth++) {
+        MUST(mkdir(name, 0700));
+        MUST(chdir(name));
+        length += sizeof name;
+        long result = syscall(SYS_getcwd, path, sizeof path);
+        CHECK(length < PATH_MAX ? result == (long)length + 1 : errno == ENAMETOOLONG);
+    }
+    close(open_file("file"));
+    CHECK(lists(".", "file"));
+    MUST(unlink("file"));
+    for (int depth = 0; depth < 25; depth++) MUST(chdir("..")), MUST(rmdir(name));
+}

@@ -1,6 +1,9 @@
 // Stopping and continuing processes.
 #include "harness.h"
 
+#include <sys/ioctl.h>
+#include <termios.h>
+
 static int status;
 
 static void await_change(pid_t child, int options) {
@@ -120,4 +123,30 @@ CASE(sigtstp_stops_a_group) {
     await_change(child, WUNTRACED);
     kill(-child, SIGKILL);
     await_change(child, 0);
+}
+
+CASE(sigtstp_does_not_stop_an_orphaned_group) {
+    signal(SIGTSTP, SIG_DFL);
+    SHOW_END(IN_CHILD(MUST(setsid()), raise(SIGTSTP)));
+}
+
+CASE(a_terminal_stops_its_foreground_group) {
+    signal(SIGTSTP, SIG_DFL);
+    int keyboard = posix_openpt(O_RDWR | O_NOCTTY);
+    MUST(unlockpt(keyboard));
+    SHOW_END(IN_CHILD({
+        MUST(setsid());
+        int terminal = open(ptsname(keyboard), O_RDWR | O_NOCTTY);
+        MUST(ioctl(terminal, TIOCSCTTY, 0));
+        CHECK(tcgetpgrp(terminal) == getpid() && tcgetsid(terminal) == getpid());
+        pid_t job = IN_CHILD(nap(), read(terminal, &(char){0}, 1));
+        MUST(setpgid(job, job));
+        MUST(tcsetpgrp(terminal, job));
+        CHECK(tcgetpgrp(terminal) == job);
+        sleep_for(SHORT);
+        MUST(write(keyboard, "\032", 1));
+        await_change(job, WUNTRACED);
+        kill(job, SIGKILL);
+        await_change(job, 0);
+    }));
 }

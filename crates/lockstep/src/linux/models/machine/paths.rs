@@ -116,9 +116,9 @@ impl Paths {
         let (mount, is_copy) = self.mount_of(&visible, intent);
         let mut real = self.real(mount, &visible);
         // A final slash or dot requires a directory.
-        match path.rsplit(|&byte| byte == b'/').next() {
+        match path.rsplit(|&byte| byte == b'/').find(|name| !name.is_empty()) {
             Some(b"." | b"..") => real.extend(b"/."),
-            Some(b"") => real.push(b'/'),
+            _ if path.ends_with(b"/") => real.push(b'/'),
             _ => {}
         }
         Resolved { visible, real, is_moved: has_left_start || mount != start, is_copy }
@@ -228,6 +228,7 @@ mod tests {
         for (base, path, expected) in [
             ("", "/nodes", Some("REAL")),
             ("", "//nodes/./n0/", Some("REAL/n0/")),
+            ("", "/nodes/n0/./", Some("REAL/n0/.")),
             ("", "/nodes/n0/../../etc", Some("/etc")),
             ("", "/nodes/missing/../n0", Some("REAL/missing/../n0")),
             ("/", "nodes/n0", Some("REAL/n0")),
