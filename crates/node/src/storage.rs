@@ -146,8 +146,9 @@ impl Storage {
     /// Reads the records that [`append_lines`](Self::append_lines) has written to a file, in order.
     /// A missing file has no records.
     ///
-    /// Syncs first, so that a restarted node may rely on every record. A partial last line left by
-    /// a crash is removed: it was never synced, so nothing depends on it.
+    /// Syncs first, so that a restarted node may rely on every record. A crash may leave a partial
+    /// last line, or zeros in place of some lines. The file is cut off before the first such line:
+    /// that line was never synced, so nothing depends on it or on a later one.
     ///
     /// # Errors
     /// An I/O error, or [`InvalidData`](io::ErrorKind::InvalidData) with the line number if a
@@ -168,7 +169,8 @@ impl Storage {
     /// ```
     pub fn read_lines<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>, StorageError> {
         let bytes = self.read(name)?.unwrap_or_default();
-        let whole = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
+        let intact = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
+        let whole = intact.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
         if whole < bytes.len() {
             self.replace(name, &bytes[..whole])?;
         }

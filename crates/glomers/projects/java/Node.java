@@ -127,8 +127,9 @@ final class Node {
         try (RandomAccessFile file = new RandomAccessFile(new File(dataDirectory, "records.jsonl"), "rw")) {
             byte[] data = new byte[(int) file.length()];
             file.readFully(data);
-            // A kill in the middle of a write can leave an incomplete last line.
-            int end = data.length;
+            // A power failure can leave an incomplete last line, and zeros in place of unsynced data.
+            int end = 0;
+            while (end < data.length && data[end] != 0) end++;
             while (end > 0 && data[end - 1] != '\n') end--;
             file.setLength(end);
             return new String(data, 0, end, StandardCharsets.UTF_8).lines().map(line -> map(Json.read(line))).toList();

@@ -78,8 +78,8 @@ class Node:
         if not (self._records and self._records.exists()):
             return []
         data = self._records.read_bytes()
-        # A kill in the middle of a write can leave an incomplete last line.
-        end = data.rfind(b"\n") + 1
+        # A power failure can leave an incomplete last line, and zeros in place of unsynced data.
+        end = data.partition(b"\0")[0].rfind(b"\n") + 1
         if end < len(data):
             os.truncate(self._records, end)
         return [json.loads(line) for line in data[:end].splitlines()]

@@ -45,8 +45,9 @@ func load[T any](node *maelstrom.Node) []T {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	// A kill in the middle of a write can leave an incomplete last line.
-	if end := bytes.LastIndexByte(data, '\n') + 1; err == nil && end < len(data) {
+	// A power failure can leave an incomplete last line, and zeros in place of unsynced data.
+	intact, _, _ := bytes.Cut(data, []byte{0})
+	if end := bytes.LastIndexByte(intact, '\n') + 1; err == nil && end < len(data) {
 		data, err = data[:end], os.Truncate(path, int64(end))
 	}
 	var records []T

@@ -138,3 +138,13 @@ fn a_corrupt_line_is_reported_and_nothing_is_lost() {
         );
     }
 }
+
+#[test]
+fn records_end_before_a_sector_that_was_never_written() {
+    let (memory, files, _directory) = both();
+    for storage in [&memory, &files] {
+        storage.append("log", b"1\n2\0\0\n4\n").expect("it can be written");
+        assert_eq!(storage.read_lines::<u64>("log").expect("it can be read"), [1]);
+        assert_eq!(text(storage, "log").as_deref(), Some("1\n"));
+    }
+}
