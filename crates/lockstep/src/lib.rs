@@ -65,8 +65,8 @@
 //!   dropped, or this process dies, all of them are killed.
 //! - **Disks.** A sync never waits for a real disk. It takes [virtual
 //!   time](Program::sync_latency), and can [stall or fail](SyncMode). With
-//!   [`Program::keep_synced`], the supervisor remembers the synced data, and
-//!   [`Process::lose_power`] preserves it.
+//!   [`Program::keep_synced`], the supervisor tracks the dirty sectors, and
+//!   [`Process::lose_power`] discards them. Linux AIO completes in virtual time.
 //! - **Sockets.** With [`Program::network`], the caller carries the program's TCP connections, and
 //!   nothing else is reachable; see [`net`].
 //! - **The machine.** With a [`Machine`], the program's paths, file times and statistics are the
@@ -110,10 +110,9 @@
 //! - **The contents of `/proc` and `/sys`**, file times, memory sizes, and `/proc` paths built from
 //!   an id, since the program's ids are not the kernel's. A [`Machine`] covers the common ones, but
 //!   not `/proc/self/maps`.
-//! - **Rare ways to sync.** `io_submit`, `openat2` with `O_SYNC`, and per-write flags (`RWF_DSYNC`)
-//!   make nothing durable here. Writes to a file opened with `O_SYNC` or `O_DSYNC` are durable, but
-//!   take no time, and neither stall nor fail.
-//! - **Rare calls.** Opening a named pipe, and Linux AIO, wait in real time. `io_uring` fails with
+//! - **Rare ways to write.** The model of the disk does not see the `FICLONE` family of ioctls. It
+//!   refuses to poll with Linux AIO, and to move data with `fallocate`.
+//! - **Rare calls.** Opening a named pipe waits in real time. `io_uring` fails with
 //!   `ENOSYS`. File locks do not detect deadlocks. Stop signals are ignored, with a notice.
 //!   Set-user-id files grant no privileges. 32-bit code is rejected. The program can't use
 //!   `ptrace`, so the leak check that a sanitizer runs at exit fails; turn it off with

@@ -60,6 +60,7 @@ pub enum SyncMode {
     Working,
     /// No sync returns until the mode changes, including those in progress.
     Stalled,
-    /// A sync that begins makes nothing durable, and fails with `EIO` after its latency.
+    /// A sync that begins makes nothing durable, and fails with `EIO` after its latency. Later
+    /// syncs may skip its data, until the program writes it again.
     Failing,
 }

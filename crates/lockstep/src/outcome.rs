@@ -99,7 +99,7 @@ pub enum Notice {
     /// The kernel loaded the program at random addresses, which could not be changed.
     DrawnAddresses,
     /// The durable state of the program's files is no longer known, because one of them could not
-    /// be copied.
+    /// be read.
     UnknownDisk {
         /// The error.
         reason: String,
@@ -128,6 +128,18 @@ pub enum Notice {
     /// The real disk that holds the program's files is full, although its machine reports free
     /// space.
     HostDiskFull,
+    /// The program wrote or synced a file outside its directory, which a power failure does not
+    /// affect. It is reported only with [`Program::keep_synced`](crate::Program::keep_synced) and
+    /// a private machine.
+    DataOutside {
+        /// The file.
+        path: String,
+    },
+    /// The program used something that the simulated disk does not support, so the call failed.
+    UnsupportedFileCall {
+        /// The system call, and in parentheses what was unsupported about it.
+        name: String,
+    },
 }
 
 /// What a [`Notice`] may have changed, compared with a run on Linux.
@@ -164,8 +176,9 @@ impl Notice {
             | Notice::UnsupportedCall { .. }
             | Notice::Preempted { .. }
             | Notice::RefusedCall { .. }
+            | Notice::UnsupportedFileCall { .. }
             | Notice::HostDiskFull => Impact::Progress,
-            Notice::UnknownDisk { .. } => Impact::Durability,
+            Notice::UnknownDisk { .. } | Notice::DataOutside { .. } => Impact::Durability,
         }
     }
 }
@@ -265,6 +278,14 @@ impl fmt::Display for Notice {
                 "it read and changed {path}, which is outside its directory and which it did not \
                  create, so the run may depend on earlier runs"
             ),
+            Notice::DataOutside { path } => write!(
+                formatter,
+                "it wrote {path}, which is outside its directory, so a power failure can't affect \
+                 that file; keep its files in its working directory"
+            ),
+            Notice::UnsupportedFileCall { name } => {
+                write!(formatter, "it called {name}, which the simulated disk does not support")
+            }
             Notice::HostDiskFull => formatter.write_str(
                 "the real disk that holds its files is full; free some space, or set TMPDIR to a \
                  directory on another disk",

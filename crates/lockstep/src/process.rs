@@ -127,7 +127,7 @@ impl Process {
         self.tree.file_creations()
     }
 
-    /// Whether the program has called `fsync` or `fdatasync` on a file of its own.
+    /// Whether the program has synced a file through a descriptor other than its standard streams.
     pub fn has_synced(&self) -> bool {
         self.tree.has_synced()
     }
@@ -181,12 +181,12 @@ impl Process {
         self.tree.kill();
     }
 
-    /// Kills the program as a power loss would. Its directory keeps only the synced data and, if
-    /// `may_tear`, a part of the rest, which may end in the middle of a write.
+    /// Kills the program as a power loss would, at the time of the last step. Its directory keeps
+    /// only the durable data and, if `may_tear`, any of the other sectors.
     ///
-    /// A file's content and name survive as of its last sync. Other changes of names, such as
-    /// removals, survive once their directory is synced. Needs [`Program::keep_synced`]: without
-    /// it, all files stay as they are.
+    /// Data is durable once a sync that covers it has returned, or after 30 to 35 seconds. A sync
+    /// of a file also covers its names, and a sync of a directory covers its entries. Needs
+    /// [`Program::keep_synced`]: without it, all files stay as they are.
     ///
     /// # Errors
     ///

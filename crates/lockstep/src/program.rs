@@ -37,7 +37,7 @@ pub struct Program {
     pub(crate) budget: Duration,
     pub(crate) interrupt: Option<&'static AtomicUsize>,
     pub(crate) output_limit: usize,
-    pub(crate) synced_copies: Option<PathBuf>,
+    pub(crate) disk_scratch: Option<PathBuf>,
     pub(crate) sync_latency: RangeInclusive<Duration>,
     pub(crate) machine: Option<Machine>,
 }
@@ -66,7 +66,7 @@ impl Program {
             budget: Duration::from_secs(10),
             interrupt: None,
             output_limit: 64 << 20,
-            synced_copies: None,
+            disk_scratch: None,
             sync_latency: Duration::ZERO..=Duration::ZERO,
             machine: None,
         }
@@ -250,18 +250,21 @@ impl Program {
         self
     }
 
-    /// Keeps copies of what the program syncs below its [directory](Program::directory), so that
-    /// [`Process::lose_power`](crate::Process::lose_power) can restore the durable state. `copies`
-    /// is a directory used only for them, outside the program's directory and on the same file
-    /// system; its previous contents are removed. Each sync compares the file with its copy.
+    /// Tracks which data below the program's [directory](Program::directory) is durable, so that
+    /// [`Process::lose_power`](crate::Process::lose_power) can discard the rest. `copies` is a
+    /// directory for the supervisor's own files, outside the program's directory and on the same
+    /// file system; its previous contents are removed.
+    ///
+    /// What a write overwrites is kept in memory until it is synced or written back. A file with a
+    /// writable shared mapping is copied, and each sync compares its range with the copy.
     #[must_use]
     pub fn keep_synced(mut self, copies: impl Into<PathBuf>) -> Program {
-        self.synced_copies = Some(copies.into());
+        self.disk_scratch = Some(copies.into());
         self
     }
 
-    /// Sets how much virtual time `fsync`, `fdatasync`, `msync` and `sync` take; none by default.
-    /// Each sync's latency is derived from the seed, and short ones are the most frequent.
+    /// Sets how much virtual time a sync or a synchronous write takes; none by default. Each
+    /// sync's latency is derived from the seed, and short ones are the most frequent.
     ///
     /// A sync makes the data that was written before it began durable, but only when it returns.
     #[must_use]

@@ -1,11 +1,189 @@
 //! After a power loss, a program's files contain what it synced, with any of the sync calls.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::Duration;
 
-use glomers_lockstep::{Output, Process};
+use glomers_lockstep::{Machine, Notice, Output, Process, Program, SyncMode};
+use tempfile::TempDir;
 
-use crate::support::{behavior, within_limit};
+use crate::requirements::skip;
+use crate::support::{SECOND_NS, behavior, compile, within_limit};
+
+const PAGE_BYTES: usize = 4096;
+
+/// A program of `disks.c`.
+struct Writer {
+    process: Process,
+    scratch: TempDir,
+}
+
+impl Writer {
+    fn start(arguments: &[&str], has_machine: bool) -> Writer {
+        static BUILT: OnceLock<PathBuf> = OnceLock::new();
+        let scratch = tempfile::tempdir().unwrap();
+        let path = |name: &str| scratch.path().join(name);
+        fs::create_dir(path("n0")).unwrap();
+        fs::write(path("n0/data"), [b'.'; 4 * PAGE_BYTES]).unwrap();
+        let mut program = Program::new(BUILT.get_or_init(|| compile("disks.c", "disks", &[])))
+            .arguments(arguments)
+            .directory(path("n0"))
+            .keep_synced(path("synced"))
+            .sync_latency(Duration::from_millis(1)..=Duration::from_millis(10));
+        if has_machine {
+            program = program.machine(Machine::new(path("machine")));
+        }
+        Writer { process: Process::start(&program).unwrap(), scratch }
+    }
+
+    /// Returns what it printed meanwhile.
+    fn run_until(&mut self, end_ns: u64) -> String {
+        let mut output = Output::default();
+        while let Some(now_ns) = self.process.deadline_ns().filter(|&now_ns| now_ns < end_ns) {
+            self.process.step(now_ns, b"", &mut output).unwrap();
+        }
+        self.process.step(end_ns, b"", &mut output).unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// The letter of each page of its file after a power failure.
+    fn pages_left(&mut self) -> String {
+        self.process.lose_power(false).unwrap();
+        let letter = |page: &[u8]| {
+            assert!(page == [page[0]; PAGE_BYTES], "a page is partly written");
+            char::from(page[0])
+        };
+        fs::read(self.file()).unwrap().chunks(PAGE_BYTES).map(letter).collect()
+    }
+
+    fn file(&self) -> PathBuf {
+        self.scratch.path().join("n0/data")
+    }
+}
+
+#[test]
+fn each_way_to_sync_covers_what_linux_promises() {
+    within_limit(|| {
+        for (way, left) in [
+            ("fsync", "x..."),
+            ("syncfs", "x..."),
+            ("sync_file_range", "...."),
+            ("O_DSYNC", ".a.."),
+            ("O_APPEND", "....a"),
+            ("O_TRUNC", "a"),
+            ("RWF_DSYNC", ".a.."),
+            ("RWF_APPEND", "....a"),
+            ("openat2", ".a.."),
+            ("copies", ".ab."),
+            ("resizes", "...."),
+            ("msync", "..a."),
+            ("mprotect", "xa.."),
+            ("aio", ".a.."),
+            ("aio-sync", "xa.."),
+            ("O_TMPFILE", "a"),
+            ("exchange", "...."),
+        ] {
+            for has_machine in [false, true] {
+                let mut writer = Writer::start(&[way], has_machine);
+                assert_eq!(writer.run_until(SECOND_NS), "done\n", "{way}");
+                assert_eq!(writer.pages_left(), left, "{way}");
+                assert_eq!(writer.process.notices(), [], "{way}");
+            }
+        }
+    });
+}
+
+#[test]
+fn synchronous_writes_stall_and_fail_like_syncs() {
+    within_limit(|| {
+        for way in ["O_DSYNC", "RWF_DSYNC", "aio", "aio-sync"] {
+            for mode in [SyncMode::Stalled, SyncMode::Failing] {
+                let mut writer = Writer::start(&[way], true);
+                writer.process.set_sync_mode(mode);
+                let printed = writer.run_until(SECOND_NS);
+                assert_eq!(printed.is_empty(), mode == SyncMode::Stalled, "{way}: {printed}");
+                assert_eq!(printed.contains("EIO"), mode == SyncMode::Failing, "{way}: {printed}");
+                assert_eq!(writer.pages_left(), "....", "{way}");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_retried_sync_skips_the_data_unless_another_descriptor_missed_the_error() {
+    within_limit(|| {
+        for (arguments, left) in [(&["retry"][..], "...."), (&["retry", "opened twice"], "x...")] {
+            let mut writer = Writer::start(arguments, true);
+            writer.process.set_sync_mode(SyncMode::Failing);
+            assert_eq!(writer.run_until(SECOND_NS / 2), "fsync(file): EIO\n");
+            writer.process.set_sync_mode(SyncMode::Working);
+            assert_eq!(writer.run_until(2 * SECOND_NS), "done\n");
+            assert_eq!(writer.pages_left(), left);
+        }
+    });
+}
+
+#[test]
+fn dirty_data_is_written_back_while_the_program_is_paused() {
+    within_limit(|| {
+        for (seconds, left) in [(29, "...."), (35, "x...")] {
+            let mut writer = Writer::start(&["sync_file_range"], true);
+            writer.run_until(0);
+            writer.process.pause();
+            writer.run_until(seconds * SECOND_NS);
+            assert_eq!(writer.pages_left(), left);
+        }
+    });
+}
+
+#[test]
+fn extended_attributes_survive_as_of_the_last_sync() {
+    within_limit(|| {
+        let mut writer = Writer::start(&["attributes"], true);
+        if writer.run_until(SECOND_NS).contains("EOPNOTSUPP") {
+            return skip("the temporary directory has no extended attributes");
+        }
+        assert_eq!(writer.pages_left(), "x...");
+        let mut value = [0; 16];
+        let length = rustix::fs::getxattr(writer.file(), "user.state", &mut value[..]).unwrap();
+        assert_eq!(&value[..length], b"synced");
+    });
+}
+
+#[test]
+fn what_the_disk_does_not_model_is_refused_and_named() {
+    within_limit(|| {
+        for (way, error, name) in [
+            ("collapse", "EOPNOTSUPP", "`fallocate` (to move the data of a file)"),
+            ("aio-poll", "EINVAL", "`io_submit` (to poll)"),
+        ] {
+            let mut writer = Writer::start(&[way], true);
+            assert!(writer.run_until(SECOND_NS).ends_with(&format!("{error}\ndone\n")), "{way}");
+            let notice = Notice::UnsupportedFileCall { name: name.to_owned() };
+            assert_eq!(writer.process.notices(), [notice]);
+        }
+    });
+}
+
+#[test]
+fn data_outside_the_directory_is_named_unless_it_is_temporary() {
+    within_limit(|| {
+        let outside = tempfile::tempdir().unwrap();
+        let shared = outside.path().canonicalize().unwrap().join("data");
+        for (arguments, is_named) in [
+            (&["outside", shared.to_str().unwrap()][..], true),
+            (&["outside", "/tmp/disks-test", "synced"], true),
+            (&["outside", "/tmp/disks-test"], false),
+            (&["outside", "/dev/shm/disks-test", "synced"], false),
+        ] {
+            let mut writer = Writer::start(arguments, true);
+            assert_eq!(writer.run_until(SECOND_NS), "done\n");
+            let notice = is_named.then(|| Notice::DataOutside { path: arguments[1].to_owned() });
+            assert_eq!(writer.process.notices(), notice.as_slice(), "{arguments:?}");
+        }
+    });
+}
 
 /// Lets the program write its files, then simulates a power loss. Returns its output and its files.
 fn run(keeps_synced: bool, may_tear: bool) -> (String, Vec<String>) {
@@ -69,7 +247,7 @@ fn torn_writes_are_deterministic() {
 }
 
 #[test]
-fn without_copies_all_data_survives() {
+fn without_tracking_all_data_survives() {
     within_limit(|| {
         let (said, files) = run(false, false);
         assert_eq!(said, "0 -1 -1 -1\n");

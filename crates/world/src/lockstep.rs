@@ -387,10 +387,16 @@ impl SteppedProgram for Lockstep {
             return Ok(());
         }
         self.process.lose_power(self.kill_loss == CrashLoss::Torn)?;
-        match self.process.notices().iter().any(|notice| notice.impact() == Impact::Durability) {
-            true => Err(io::Error::other("its synced data was not tracked")),
-            false => Ok(()),
-        }
+        let doubt = self.process.notices().iter().find(|it| it.impact() == Impact::Durability);
+        doubt.map_or(Ok(()), |notice| Err(io::Error::other(notice.to_string())))
+    }
+
+    fn kill_at(&mut self, now: Time) -> io::Result<()> {
+        self.process.kill();
+        // The disk has written data back while the program was idle or paused.
+        let now_ns = self.own_time_ns(now);
+        self.process.step(now_ns, &[], &mut Output::default()).map_err(io::Error::other)?;
+        self.kill()
     }
 
     fn stderr_tail(&self) -> Vec<String> {

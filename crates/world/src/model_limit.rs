@@ -48,6 +48,8 @@ pub enum Deviation {
     WrongFiles,
     /// The program could not be run any further, and was killed.
     Killed,
+    /// The program has read a file that an earlier run may have written.
+    StaleFiles,
 }
 
 impl ModelLimit {
@@ -74,6 +76,7 @@ impl Deviation {
         match (notice.impact(), notice) {
             // The files are right until the power fails, which is a limit of its own.
             (Impact::None | Impact::Durability, _) => Self::None,
+            (_, Notice::EarlierState { .. }) => Self::StaleFiles,
             (Impact::Repeatability, _) => Self::Unrepeatable,
             (_, Notice::Preempted { .. }) => Self::Preemption,
             (_, Notice::HostDiskFull | Notice::TooManyProcesses) => Self::Exhaustion,
@@ -84,7 +87,14 @@ impl Deviation {
 
     /// Whether it can make two runs with the same seed differ.
     pub fn affects_repeatability(self) -> bool {
-        matches!(self, Self::Unrepeatable | Self::Preemption | Self::Exhaustion | Self::Killed)
+        matches!(
+            self,
+            Self::Unrepeatable
+                | Self::Preemption
+                | Self::Exhaustion
+                | Self::Killed
+                | Self::StaleFiles
+        )
     }
 }
 
@@ -98,7 +108,8 @@ mod tests {
         for (notice, deviation, affects_repeatability) in [
             (Notice::LookedAtClockWithoutWaiting, Deviation::None, false),
             (Notice::UnknownDisk { reason: text() }, Deviation::None, false),
-            (Notice::EarlierState { path: text() }, Deviation::Unrepeatable, true),
+            (Notice::EarlierState { path: text() }, Deviation::StaleFiles, true),
+            (Notice::DataOutside { path: text() }, Deviation::None, false),
             (Notice::Preempted { thread: text() }, Deviation::Preemption, true),
             (Notice::UnsupportedCall { name: text() }, Deviation::FailedCall, false),
             (Notice::RefusedCall { name: text() }, Deviation::FailedCall, false),

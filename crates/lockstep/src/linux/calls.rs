@@ -8,15 +8,21 @@
 //! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
 //! - `attempts`: locks and System V objects;
 //! - `sockets`: real sockets; `net`: those of a simulated network;
-//! - `paths`, `open`, `status`, `directories`: the files of a private machine; `syncs`: its disk;
+//! - `paths`, `open`, `status`, `directories`: the files of a private machine;
+//! - `files`, `mappings`, `aio`: ways to write a file; `edits`: announces each write to the models;
+//! - `syncs`: makes files durable;
 //! - `machine`: CPUs and memory, and the calls that would change the real machine.
 
+mod aio;
 mod attempts;
 pub(super) mod buffers;
 mod clock;
 mod directories;
+mod edits;
+mod files;
 pub(super) mod futex;
 mod machine;
+mod mappings;
 mod net;
 mod open;
 mod paths;
@@ -26,7 +32,7 @@ mod reads;
 mod signals;
 mod sockets;
 mod status;
-pub(super) mod syncs;
+mod syncs;
 pub(super) mod table;
 mod timers;
 mod writes;

@@ -3,13 +3,15 @@
 //!
 //! - `clock`: the clocks; `timers`: the timers that follow them; `futexes`: the queues of futexes;
 //! - `storage`: how long syncs take; `disk`: which data survives a power loss;
+//! - `aio`: the contexts of Linux AIO;
 //! - `machine`: the paths, files, statistics and System V objects of a private machine;
 //! - `rng`: seeded random numbers; `cpu_files`: the files that describe the CPUs;
 //! - `spin`: detects a thread that spins on the clock.
 
+pub(super) mod aio;
 pub(super) mod clock;
 pub(super) mod cpu_files;
-mod disk;
+pub(super) mod disk;
 pub(super) mod futexes;
 pub(super) mod machine;
 pub(super) mod rng;

@@ -6,7 +6,7 @@
 //! - `request`: a trapped call, and its handler's decision; `wait`: what a thread waits for;
 //! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
-//! - `streams`: standard input and output;
+//! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
 pub(super) mod budget;
@@ -17,6 +17,7 @@ pub(super) mod request;
 pub(super) mod signals;
 pub(super) mod spinning;
 pub(super) mod streams;
+pub(super) mod syncs;
 pub(super) mod tasks;
 pub(super) mod thread;
 pub(super) mod tree;

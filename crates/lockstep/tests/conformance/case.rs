@@ -69,8 +69,8 @@ impl fmt::Display for Setup {
         formatter.write_str(match (self.has_machine, self.has_network) {
             (false, false) => "under virtual time",
             (true, false) => "on a private machine",
-            (false, true) => "on a simulated network",
-            (true, true) => "on a private machine and a simulated network",
+            (false, true) => "with a simulated network and disk",
+            (true, true) => "on a private machine with a simulated network and disk",
         })
     }
 }
@@ -178,6 +178,8 @@ impl Case {
                 .polls_after_timeout(4);
         }
         if setup.has_network {
+            // Tracking the disk traps further calls too, and needs no setups of its own.
+            program = program.keep_synced(scratch.root.join("n0.synced"));
             let address = Ipv4Addr::new(127, 0, 1, 1);
             program = program.network(Network::new(address, "n0").host("n0", address));
         }

@@ -37,6 +37,7 @@ families! {
     timers, timerfds,
     transfers, ownership, ipc,
     file_times, listings, paths,
+    aio, durable_writes,
 }
 
 fn check_family(program: &'static Path, environment: Environment) {

@@ -76,6 +76,12 @@ pub trait SteppedProgram: fmt::Debug {
     /// If that loss can't be applied, for example because its files can't be written.
     fn kill(&mut self) -> io::Result<()>;
 
+    /// Like [`kill`](Self::kill), for a program whose loss depends on the time since its last step.
+    #[doc(hidden)]
+    fn kill_at(&mut self, _now: Time) -> io::Result<()> {
+        self.kill()
+    }
+
     /// The last lines that it wrote to stderr, free of control characters.
     fn stderr_tail(&self) -> Vec<String> {
         Vec::new()

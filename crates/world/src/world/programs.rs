@@ -371,7 +371,7 @@ impl World {
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };
         let Engine::Stepped(stepped) = &mut program.engine else { return self.end_process(host) };
         self.programs.has_used_network |= stepped.has_network_news().is_some();
-        if let Err(error) = stepped.kill() {
+        if let Err(error) = stepped.kill_at(self.clock.now()) {
             let description = format!(
                 "a power failure could not be simulated, so its files may not be those that a \
                  disk would have kept: {error}"

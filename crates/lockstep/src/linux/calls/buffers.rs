@@ -57,11 +57,24 @@ pub(crate) struct Transfer {
 impl Transfer {
     /// One buffer, whose address and length are two consecutive arguments.
     pub(super) fn of_buffer(call: &Call, address: usize) -> Transfer {
-        let buffer = [call.argument(address), call.argument(address + 1)];
+        Transfer::of_buffers(
+            call.memory,
+            vec![[call.argument(address), call.argument(address + 1)]],
+        )
+    }
+
+    /// The buffer, or the vector of buffers, with this address and length.
+    pub(super) fn of_memory(memory: Memory, array: [u64; 2], is_vector: bool) -> Result<Transfer> {
+        let buffers =
+            if is_vector { read_vector(memory, array[0], array[1])? } else { vec![array] };
+        Ok(Transfer::of_buffers(memory, buffers))
+    }
+
+    fn of_buffers(memory: Memory, buffers: Vec<[u64; 2]>) -> Transfer {
         Transfer {
-            memory: call.memory,
-            buffers: vec![buffer],
-            length: buffer[1].min(MAX_TRANSFER_BYTES) as usize,
+            memory,
+            length: total_length(&buffers),
+            buffers,
             flags: 0,
             name: 0,
             name_length: 0,
@@ -88,8 +101,7 @@ impl Transfer {
                 (transfer.flags, transfer.header) = (second as i32, Some(first));
             }
         }
-        let lengths = transfer.buffers.iter().map(|&[_, length]| length);
-        transfer.length = lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize;
+        transfer.length = total_length(&transfer.buffers);
         Ok(transfer)
     }
 
@@ -156,6 +168,11 @@ pub(super) fn wait_for_room(
     let wait = Wait::for_event(Event::Files(vec![Awaited::Descriptor(request.int(0), WRITABLE)]));
     let deadline = tree.socket_deadline(file, libc::SO_SNDTIMEO);
     Ok(wait.until(deadline, failure(Errno::EAGAIN)).restartable_without_deadline().into())
+}
+
+fn total_length(buffers: &[[u64; 2]]) -> usize {
+    let lengths = buffers.iter().map(|&[_, length]| length);
+    lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize
 }
 
 /// An array of `struct iovec`.

@@ -7,18 +7,20 @@ use std::os::unix::fs::FileExt;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::edits::announce;
 use super::paths::{self, AT, PATH, PathArgument};
-use super::syncs::report_storage_error;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Id, errno_of, procfs};
 use crate::linux::models::cpu_files;
+use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, as_path, below};
 use crate::linux::models::machine::statistics;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::net::host_files;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
+use crate::linux::state::syncs::track;
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
 
@@ -92,6 +94,15 @@ pub(super) fn open(
         request.replace(Sysno::memfd_create, &[name, close_on_exec.into()]);
         return Ok(Action::ExecuteAndFinish(Finish { number: REPLACED, bytes: vec![content] }));
     }
+    tree.storage.has_synchronous_files |= flags & libc::O_DSYNC != 0;
+    if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 && tree.storage.is_tracked() {
+        let real = paths::real_path(request, argument, found.as_ref())?;
+        if !as_path(&real).exists() {
+            track(tree, |disk, inodes| disk.before_naming(&[as_path(&real)], inodes));
+        } else if flags & libc::O_TRUNC != 0 {
+            announce(tree, as_path(&real), Edit::Resize(WHOLE_FILE));
+        }
+    }
     let mut finish = Finish { number: flags as u32 as u64, bytes: Vec::new() };
     if let (Some(machine), Some(found)) = (&mut tree.machine, found) {
         let is_own = machine.paths.is_own(&found.real);
@@ -103,8 +114,7 @@ pub(super) fn open(
             finish.bytes.push(found.real);
         }
     }
-    let is_durable = flags & libc::O_DSYNC != 0 && tree.storage.is_tracked();
-    let needs_finish = is_durable || is_writing && tree.machine.is_some();
+    let needs_finish = is_writing && tree.machine.is_some();
     Ok(if needs_finish { Action::ExecuteAndFinish(finish) } else { Action::Execute })
 }
 
@@ -133,10 +143,6 @@ pub(super) fn opened(tree: &mut Tree, request: &mut Request, finish: &Finish) ->
         } else if flags & libc::O_TRUNC != 0 {
             tree.private_machine().inodes.modify(key, now_ns);
         }
-    }
-    if flags & libc::O_DSYNC != 0 && tree.storage.is_tracked() {
-        tree.storage.write_through(&File::from(tree.tasks.copy(request, descriptor)?));
-        report_storage_error(tree);
     }
     request.as_executed()
 }

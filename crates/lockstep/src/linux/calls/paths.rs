@@ -5,13 +5,16 @@ use std::os::unix::fs::MetadataExt;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::edits::announce;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Result, optional, procfs};
+use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::machine::inodes::{FileKey, key_of, nanoseconds};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, Resolved, as_path, below};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
+use crate::linux::state::syncs::track;
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
 
@@ -20,6 +23,18 @@ use crate::outcome::Notice;
 pub(super) struct PathArgument {
     pub(super) directory: Option<usize>,
     pub(super) path: Option<usize>,
+}
+
+/// What a call changes about a file.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Part {
+    Name,
+    /// It is the call's second argument.
+    Length,
+    /// An extended attribute.
+    Attribute,
+    /// The owner, the permissions or the times.
+    Status,
 }
 
 pub(super) const PATH: PathArgument = path(0);
@@ -111,25 +126,53 @@ pub(super) fn look_up(tree: &mut Tree, request: &mut Request, argument: PathArgu
     Ok(found.and_then(|it| count_query(tree, request, &it.visible)).unwrap_or(Action::Execute))
 }
 
-/// A call that changes files. Its second handler gets their real paths.
+/// A path by which the supervisor reaches a file that a call names. `found` is from [`locate`].
+pub(super) fn real_path(
+    request: &Request,
+    argument: PathArgument,
+    found: Option<&Resolved>,
+) -> Result<Vec<u8>> {
+    if let Some(found) = found {
+        return Ok(found.real.clone());
+    }
+    let start = match argument.descriptor(request) {
+        libc::AT_FDCWD => format!("/proc/{}/cwd", request.tid()),
+        descriptor => format!("/proc/{}/fd/{descriptor}", request.tid()),
+    };
+    let path = argument.read(request)?;
+    Ok(match path.first() {
+        None => start.into(),
+        Some(b'/') => path,
+        Some(_) => [start.as_bytes(), &path].join(&b'/'),
+    })
+}
+
+/// A call that changes a part of some files. Its second handler gets their real paths.
 pub(super) fn change(
     tree: &mut Tree,
     request: &mut Request,
     arguments: &[PathArgument],
+    part: Part,
 ) -> Outcome {
     let mut bytes = Vec::new();
     for &argument in arguments {
-        bytes.push(match locate(tree, request, argument, Intent::Change)? {
-            Some(found) => found.real,
-            None => format!("/proc/{}/fd/{}", request.tid(), argument.descriptor(request)).into(),
-        });
+        let found = locate(tree, request, argument, Intent::Change)?;
+        bytes.push(real_path(request, argument, found.as_ref())?);
     }
-    Ok(Action::ExecuteAndFinish(Finish { number: 0, bytes }))
+    let paths: Vec<_> = bytes.iter().map(|path| as_path(path)).collect();
+    match part {
+        Part::Name => drop(track(tree, |disk, inodes| disk.before_naming(&paths, inodes))),
+        Part::Attribute => drop(track(tree, |disk, _| disk.before_attribute(paths[0]))),
+        Part::Length => announce(tree, paths[0], Edit::Resize(request.argument(1)..WHOLE_FILE.end)),
+        Part::Status => {}
+    }
+    let finish = tree.machine.is_some().then_some(Finish { number: 0, bytes });
+    Ok(finish.map_or(Action::Execute, Action::ExecuteAndFinish))
 }
 
 /// The file is looked up beforehand, since it may remain under another name.
 pub(super) fn unlink(tree: &mut Tree, request: &mut Request, argument: PathArgument) -> Outcome {
-    let action = change(tree, request, &[argument])?;
+    let action = change(tree, request, &[argument], Part::Name)?;
     if let Action::ExecuteAndFinish(Finish { bytes, .. }) = &action
         && let Ok(file) = as_path(&bytes[0]).symlink_metadata()
         && !file.is_dir()
@@ -147,7 +190,7 @@ pub(super) fn link(
     new: PathArgument,
 ) -> Outcome {
     locate(tree, request, old, Intent::Read)?;
-    change(tree, request, &[new])
+    change(tree, request, &[new], Part::Name)
 }
 
 /// The kernel follows a link, so an absolute target must be real.
@@ -155,7 +198,7 @@ pub(super) fn symlink(tree: &mut Tree, request: &mut Request, link: PathArgument
     if PATH.read(request)?.starts_with(b"/") {
         locate(tree, request, PATH, Intent::Read)?;
     }
-    change(tree, request, &[link])
+    change(tree, request, &[link], Part::Name)
 }
 
 fn key_at(path: &[u8]) -> Option<FileKey> {

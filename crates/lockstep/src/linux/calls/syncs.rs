@@ -1,68 +1,101 @@
 //! Calls that make files durable. The thread waits in virtual time.
 
-use std::fs::File;
+use std::fs;
+use std::ops::Range;
+use std::os::fd::OwnedFd;
 
 use nix::libc;
+use nix::sys::stat::{FileStat, fstat};
 
-use crate::linux::kernel::arch::PAGE_BYTES;
+use super::edits::{Use, descriptor_path, report_outside};
 use crate::linux::kernel::{Result, procfs};
-use crate::linux::models::storage::Synced;
+use crate::linux::models::disk::{Scope, WHOLE_FILE};
+use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::storage::Waiter;
 use crate::linux::state::request::{Action, Outcome, Request};
+use crate::linux::state::syncs::{begin, track};
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
-use crate::outcome::Notice;
+use crate::machine::SyncMode;
 
 /// `fsync` and `fdatasync`.
 pub(super) fn sync_file(tree: &mut Tree, request: &mut Request) -> Outcome {
-    let Some(file) = syncable_file(tree, request)? else { return Ok(Action::Execute) };
-    // Loggers sync the standard error stream, which may be a file.
-    tree.storage.has_synced |= request.int(0) > libc::STDERR_FILENO;
-    begin(tree, request, Synced::Files(vec![file]))
+    let descriptor = request.int(0);
+    if !is_syncable(&tree.tasks.copy(request, descriptor)?)? {
+        return Ok(Action::Execute);
+    }
+    let scope = scope_of(tree, request, descriptor, WHOLE_FILE)?;
+    Ok(wait_for(tree, request, scope, 0))
 }
 
 /// `sync`, and `syncfs`, whose argument is ignored.
 pub(super) fn sync_all(tree: &mut Tree, request: &mut Request) -> Outcome {
-    begin(tree, request, Synced::All)
+    Ok(wait_for(tree, request, Scope::All, 0))
 }
 
 /// `sync_file_range` only starts the write-back of a range. As on Linux, it makes nothing durable.
 pub(super) fn sync_range(tree: &mut Tree, request: &mut Request) -> Outcome {
-    Ok(syncable_file(tree, request)?.map_or(Action::Execute, |_| Action::Return(0)))
+    let is_syncable = is_syncable(&tree.tasks.copy(request, request.int(0))?)?;
+    Ok(if is_syncable { Action::Return(0) } else { Action::Execute })
 }
 
-/// `msync`. It syncs the whole of each mapped file.
-pub(super) fn sync_memory(tree: &mut Tree, request: &mut Request) -> Outcome {
-    let (start, flags) = (request.argument(0), request.int(2));
-    if flags & !libc::MS_INVALIDATE != libc::MS_SYNC || start % PAGE_BYTES != 0 {
-        return Ok(Action::Execute);
+/// Whether it is a file or a directory. For anything else, the kernel reports the error.
+pub(super) fn is_syncable(file: &OwnedFd) -> Result<bool> {
+    Ok(matches!(fstat(file)?.st_mode & libc::S_IFMT, libc::S_IFREG | libc::S_IFDIR))
+}
+
+/// Prepares a sync of a range through a descriptor.
+pub(super) fn scope_of(
+    tree: &mut Tree,
+    request: &Request,
+    descriptor: i32,
+    range: Range<u64>,
+) -> Result<Scope> {
+    let status = procfs::file_status(request.tid(), descriptor)?;
+    let key = (status.st_dev, status.st_ino);
+    // Loggers sync the standard error stream, which may be a file.
+    if descriptor > libc::STDERR_FILENO {
+        tree.storage.has_synced = true;
+        check_location(tree, request, descriptor, &status);
     }
-    let end = start.saturating_add(request.argument(1));
-    let mut mappings = procfs::mappings(request.tid())?;
-    mappings.retain(|it| it.is_shared && it.range.start < end && start < it.range.end);
-    let files: Vec<File> = mappings.iter().filter_map(|it| File::open(&it.name).ok()).collect();
-    if files.is_empty() { Ok(Action::Execute) } else { begin(tree, request, Synced::Files(files)) }
+    // Linux reports a lost write once to each open file. Only the caller gets the error here, so
+    // the data is lost only if no other descriptor would have got it.
+    let is_failing = tree.storage.mode == SyncMode::Failing && tree.storage.is_tracked();
+    if is_failing && descriptor_count(tree, key) == 1 {
+        track(tree, |disk, _| disk.fail_sync(key, &range));
+    }
+    Ok(Scope::Ranges(vec![(key, range)]))
 }
 
-/// The file or directory of the call's first argument. For anything else, the kernel reports the
-/// error.
-fn syncable_file(tree: &Tree, request: &Request) -> Result<Option<File>> {
-    let file = File::from(tree.tasks.copy(request, request.int(0))?);
-    Ok(file.metadata().is_ok_and(|it| it.is_file() || it.is_dir()).then_some(file))
+/// Makes the thread wait for a sync. Its call then returns `result`, unless the sync fails.
+pub(super) fn wait_for(
+    tree: &mut Tree,
+    request: &mut Request,
+    scope: Scope,
+    result: i64,
+) -> Action {
+    // No signal interrupts a sync, not even one that is already pending.
+    request.is_signaled = false;
+    let result = begin(tree, Waiter::Thread(request.id), scope, result);
+    result.map_or_else(|| Wait::for_event(Event::Sync).into(), Action::Return)
 }
 
-fn begin(tree: &mut Tree, request: &Request, synced: Synced) -> Outcome {
-    tree.counters.syncs += 1;
-    let result = tree.storage.begin(request.id, tree.counters.syncs, synced, tree.clock.now_ns);
-    report_storage_error(tree);
-    match result {
-        Some(result) => Ok(result.map(|()| Action::Return(0))?),
-        None => Ok(Wait::for_event(Event::Sync).into()),
+fn check_location(tree: &mut Tree, request: &Request, descriptor: i32, status: &FileStat) {
+    if status.st_mode & libc::S_IFMT == libc::S_IFREG
+        && status.st_nlink > 0
+        && let Some(Some(real)) = track(tree, |disk, _| {
+            let real = fs::read_link(descriptor_path(request, descriptor))?;
+            Ok((!disk.contains(&real)).then_some(real))
+        })
+    {
+        report_outside(tree, &real, Use::Sync);
     }
 }
 
-/// Call it after the durable state may have been updated.
-pub(crate) fn report_storage_error(tree: &mut Tree) {
-    if let Some(reason) = tree.storage.error.take() {
-        tree.notice(Notice::UnknownDisk { reason });
-    }
+/// How many descriptors of the program refer to a file.
+fn descriptor_count(tree: &Tree, key: FileKey) -> usize {
+    let tables =
+        tree.tasks.processes.values().map(|it| fs::read_dir(format!("/proc/{}/fd", it.tid)));
+    let descriptors = tables.flatten().flatten().flatten();
+    descriptors.filter(|it| it.path().metadata().is_ok_and(|file| key_of(&file) == key)).count()
 }

@@ -9,8 +9,8 @@ use seccompiler::BpfProgram;
 use super::buffers::Layout::{Addressed, Buffer, Message, Vector};
 use super::paths::{AT, PATH, PathArgument, at, path};
 use super::{
-    attempts, clock, directories, futex, machine, net, open, paths, polls, processes, reads,
-    signals, sockets, status, syncs, timers, writes,
+    aio, attempts, clock, directories, files, futex, machine, mappings, net, open, paths, polls,
+    processes, reads, signals, sockets, status, syncs, timers, writes,
 };
 use crate::linux::kernel::arch;
 use crate::linux::kernel::sys::system_v::ObjectKind::{Memory, Queue, Semaphores};
@@ -37,6 +37,10 @@ enum When {
     Always,
     If(&'static [Condition]),
     OnMachine,
+    /// On a private machine, or if the durable state of the files is tracked.
+    OnDisk,
+    /// Like `If`, but only if that state is tracked.
+    TrackedIf(&'static [Condition]),
     OnNetwork,
     /// Without a network, writes to the supervisor's own pipes are not trapped.
     Written,
@@ -47,10 +51,12 @@ const fn row(names: &'static str, handler: Handler) -> Row {
     Row { names, when: When::Always, handler, finisher: |_, request, _| request.as_executed() }
 }
 
-/// A call that changes the files with these paths.
+/// A call that changes a part of the files with these paths.
 macro_rules! change {
-    ($names:literal, $paths:expr, $finisher:expr) => {
-        row($names, |t, r| paths::change(t, r, &$paths)).then($finisher).when(When::OnMachine)
+    ($names:literal, $paths:expr, $part:ident, $finisher:expr) => {
+        row($names, |t, r| paths::change(t, r, &$paths, paths::Part::$part))
+            .then($finisher)
+            .when(When::OnDisk)
     };
 }
 
@@ -149,19 +155,20 @@ static ROWS: &[Row] = &[
     row("getrandom", reads::getrandom),
     row("mq_timedreceive", |t, r| reads::use_queue(t, r, libc::POLLIN)),
     row("mq_timedsend", |t, r| reads::use_queue(t, r, libc::POLLOUT)),
-    row("write", |t, r| writes::write(t, r, Buffer)).when(When::Written),
-    row("writev pwritev2", |t, r| writes::write(t, r, Vector)).when(When::Written),
-    row("pwrite64", |t, r| writes::write_at(t, r, Buffer)).when(When::OnMachine),
-    row("pwritev", |t, r| writes::write_at(t, r, Vector)).when(When::OnMachine),
+    row("write", |t, r| writes::write(t, r, Buffer)).then(files::written).when(When::Written),
+    row("writev pwritev2", |t, r| writes::write(t, r, Vector)).then(files::written)
+        .when(When::Written),
+    row("pwrite64", |t, r| files::write_at(t, r, Buffer)).then(files::written).when(When::OnDisk),
+    row("pwritev", |t, r| files::write_at(t, r, Vector)).then(files::written).when(When::OnDisk),
     row("sendto", |t, r| writes::write(t, r, Addressed)),
     row("sendmsg", |t, r| writes::write(t, r, Message)),
     row("sendmmsg", net::send_many).when(When::OnNetwork),
-    row("sendfile", writes::sendfile),
-    row("splice", |t, r| writes::splice(t, r, 2, 5)),
+    row("sendfile", writes::sendfile).then(files::written),
+    row("splice", |t, r| writes::splice(t, r, 2, 5)).then(files::written),
     row("tee", |t, r| writes::splice(t, r, 1, 3)),
-    row("copy_file_range", |t, r| writes::resize(t, r, 2, 0)).when(When::OnMachine),
-    row("ftruncate", |t, r| writes::resize(t, r, 0, 0)).when(When::OnMachine),
-    row("fallocate", |t, r| writes::resize(t, r, 0, r.argument(3))).when(When::OnMachine),
+    row("copy_file_range", files::copy_file_range).then(files::written).when(When::OnDisk),
+    row("ftruncate", files::ftruncate).when(When::OnDisk),
+    row("fallocate", files::fallocate).when(When::OnDisk),
     row("dup2 dup3", |t, r| writes::redirect_output(t, r, filter_for_output))
         .when(When::If(&ONTO_OUTPUT)),
     // Locks and System V objects.
@@ -206,8 +213,14 @@ static ROWS: &[Row] = &[
     row("creat", open::creat).then(open::opened),
     row("fsync fdatasync", syncs::sync_file),
     row("sync syncfs", syncs::sync_all),
-    row("msync", syncs::sync_memory),
     row("sync_file_range", syncs::sync_range),
+    row("mmap", mappings::mmap).when(When::TrackedIf(&mappings::SHARED_FILE)),
+    row("mprotect pkey_mprotect", mappings::mprotect).when(When::TrackedIf(&mappings::WRITABLE)),
+    row("msync", mappings::msync),
+    row("io_setup", aio::set_up).then(aio::mapped_ring),
+    row("io_destroy", aio::destroy),
+    row("io_submit", aio::submit),
+    row("io_getevents io_pgetevents", aio::get_events),
     row("getdents64", directories::list).when(When::OnMachine),
     row("getcwd", paths::getcwd).when(When::OnMachine),
     row("readlink", |t, r| paths::readlink(t, r, PATH)).then(paths::read_link)
@@ -228,26 +241,25 @@ static ROWS: &[Row] = &[
     row("statfs", |t, r| status::statfs(t, r, PATH)).then(status::fix_statfs).when(When::OnMachine),
     row("fstatfs", |t, r| status::statfs(t, r, DESCRIPTOR)).then(status::fix_statfs)
         .when(When::OnMachine),
-    change!("mkdir mknod", [PATH], paths::created),
-    change!("mkdirat mknodat", [AT], paths::created),
-    row("rmdir unlink", |t, r| paths::unlink(t, r, PATH)).then(paths::renamed)
-        .when(When::OnMachine),
-    row("unlinkat", |t, r| paths::unlink(t, r, AT)).then(paths::renamed).when(When::OnMachine),
-    change!("rename", [PATH, path(1)], paths::renamed),
-    change!("renameat renameat2", [AT, at(2, 3)], paths::renamed),
-    change!("truncate", [PATH], paths::truncated),
-    change!("chmod chown lchown setxattr lsetxattr removexattr lremovexattr", [PATH],
-        paths::changed),
-    change!("fchmodat fchmodat2 fchownat", [AT], paths::changed),
-    change!("fchmod fchown", [DESCRIPTOR], paths::changed),
-    change!("utime utimes", [PATH], |t, r, f| paths::set_times(t, r, f, 1)),
-    change!("futimesat utimensat", [AT], |t, r, f| paths::set_times(t, r, f, 2)),
-    row("link", |t, r| paths::link(t, r, PATH, path(1))).then(paths::renamed).when(When::OnMachine),
-    row("linkat", |t, r| paths::link(t, r, AT, at(2, 3))).then(paths::renamed)
-        .when(When::OnMachine),
-    row("symlink", |t, r| paths::symlink(t, r, path(1))).then(paths::created).when(When::OnMachine),
-    row("symlinkat", |t, r| paths::symlink(t, r, at(1, 2))).then(paths::created)
-        .when(When::OnMachine),
+    change!("mkdir mknod", [PATH], Name, paths::created),
+    change!("mkdirat mknodat", [AT], Name, paths::created),
+    row("rmdir unlink", |t, r| paths::unlink(t, r, PATH)).then(paths::renamed).when(When::OnDisk),
+    row("unlinkat", |t, r| paths::unlink(t, r, AT)).then(paths::renamed).when(When::OnDisk),
+    change!("rename", [PATH, path(1)], Name, paths::renamed),
+    change!("renameat renameat2", [AT, at(2, 3)], Name, paths::renamed),
+    change!("truncate", [PATH], Length, paths::truncated),
+    change!("setxattr lsetxattr removexattr lremovexattr", [PATH], Attribute, paths::changed),
+    change!("fsetxattr fremovexattr", [DESCRIPTOR], Attribute, paths::changed),
+    change!("setxattrat removexattrat", [AT], Attribute, paths::changed),
+    change!("chmod chown lchown", [PATH], Status, paths::changed),
+    change!("fchmodat fchmodat2 fchownat", [AT], Status, paths::changed),
+    change!("fchmod fchown", [DESCRIPTOR], Status, paths::changed),
+    change!("utime utimes", [PATH], Status, |t, r, f| paths::set_times(t, r, f, 1)),
+    change!("futimesat utimensat", [AT], Status, |t, r, f| paths::set_times(t, r, f, 2)),
+    row("link", |t, r| paths::link(t, r, PATH, path(1))).then(paths::renamed).when(When::OnDisk),
+    row("linkat", |t, r| paths::link(t, r, AT, at(2, 3))).then(paths::renamed).when(When::OnDisk),
+    row("symlink", |t, r| paths::symlink(t, r, path(1))).then(paths::created).when(When::OnDisk),
+    row("symlinkat", |t, r| paths::symlink(t, r, at(1, 2))).then(paths::created).when(When::OnDisk),
     // The machine.
     row("getcpu", machine::getcpu),
     row("sched_getaffinity", machine::get_affinity),
@@ -278,10 +290,13 @@ static BY_NUMBER: LazyLock<Vec<Option<&'static Row>>> = LazyLock::new(|| {
 pub(crate) fn filter_for(program: &Program) -> BpfProgram {
     const INPUT: [Condition; 1] = [Condition::equal(2, libc::STDIN_FILENO)];
     let has_network = program.network.is_some();
+    let is_tracked = program.disk_scratch.is_some();
     compile(|when| match when {
         When::Always => Some(Trap::Always),
         When::If(conditions) => Some(Trap::If(conditions)),
         When::OnMachine => program.machine.as_ref().map(|_| Trap::Always),
+        When::OnDisk => (is_tracked || program.machine.is_some()).then_some(Trap::Always),
+        When::TrackedIf(conditions) => is_tracked.then_some(Trap::If(conditions)),
         When::OnNetwork => has_network.then_some(Trap::Always),
         When::Written => Some(if has_network { Trap::Always } else { Trap::Unless(&OUTPUT) }),
         When::ForGoInput => program.has_go_event_loop.then_some(Trap::If(&INPUT)),

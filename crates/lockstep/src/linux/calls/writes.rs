@@ -10,7 +10,8 @@ use nix::{libc, unistd};
 use seccompiler::BpfProgram;
 
 use super::buffers::{Layout, Transfer, wait_for_room};
-use super::{net, sockets as socket_calls};
+use super::{files, net, sockets as socket_calls};
+use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::poll::{READABLE, WRITABLE, has_event, is_non_blocking};
 use crate::linux::kernel::{optional, procfs, sockets};
 use crate::linux::loader::filter;
@@ -18,7 +19,6 @@ use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::signals::raise_broken_pipe;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Awaited, Event, Wait};
-use crate::outcome::Notice;
 
 /// The most that is written at once. By default no datagram is this large, so none is split.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -30,33 +30,13 @@ pub(super) fn write(tree: &mut Tree, request: &mut Request, layout: Layout) -> O
     }
     match (status.st_mode & libc::S_IFMT, layout) {
         (libc::S_IFREG, Layout::Buffer | Layout::Vector) => {
-            modify(tree, &status, Transfer::of(request, layout)?.length as u64);
-            Ok(Action::Execute)
+            files::write(tree, request, &status, layout)
         }
         (libc::S_IFIFO, Layout::Buffer | Layout::Vector) => {
             write_in_parts(tree, request, layout, true)
         }
         (libc::S_IFSOCK, _) => write_in_parts(tree, request, layout, false),
         _ => Ok(Action::Execute),
-    }
-}
-
-pub(super) fn write_at(tree: &mut Tree, request: &Request, layout: Layout) -> Outcome {
-    resize(tree, request, 0, Transfer::of(request, layout)?.length as u64)
-}
-
-/// A call that changes the file in an argument, and may need this many bytes of the disk.
-pub(super) fn resize(tree: &mut Tree, request: &Request, argument: usize, bytes: u64) -> Outcome {
-    modify(tree, &procfs::file_status(request.tid(), request.int(argument))?, bytes);
-    Ok(Action::Execute)
-}
-
-fn modify(tree: &mut Tree, file: &FileStat, bytes: u64) {
-    if let Some(machine) = &mut tree.machine
-        && machine.inodes.modify((file.st_dev, file.st_ino), tree.clock.unix_time_ns())
-        && !machine.has_room_for(bytes)
-    {
-        tree.notice(Notice::HostDiskFull);
     }
 }
 
@@ -141,8 +121,7 @@ pub(super) fn sendfile(tree: &mut Tree, request: &mut Request) -> Outcome {
         return wait_for_room(tree, request, &file, 0);
     }
     limit_to_room(request, &status, 3);
-    modify(tree, &status, 0);
-    Ok(Action::Execute)
+    files::copy(tree, request, &status)
 }
 
 /// `splice` and `tee`, from the file in the first argument to the one in `target`.
@@ -167,7 +146,10 @@ pub(super) fn splice(
         }
         if argument == target {
             limit_to_room(request, &status, flags - 1);
-            modify(tree, &status, 0);
+            // `tee` writes only to pipes.
+            if request.is(Sysno::splice) {
+                return files::copy(tree, request, &status);
+            }
         }
     }
     Ok(Action::Execute)

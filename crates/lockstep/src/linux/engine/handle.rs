@@ -23,11 +23,11 @@ use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::storage::Storage;
 use crate::linux::net::stack::Stack;
 use crate::linux::state::budget::Budget;
-use crate::linux::state::readiness;
 use crate::linux::state::streams::Streams;
 use crate::linux::state::tasks::Tasks;
 use crate::linux::state::thread::{State, Thread};
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
+use crate::linux::state::{readiness, syncs};
 use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
 use crate::outcome::{Activity, Output, StuckThread, call_name};
@@ -95,6 +95,7 @@ impl Tree {
         self.counters.steps += 1;
         self.clock.now_ns = now_ns;
         self.update_clock_page();
+        syncs::track(self, |disk, _| disk.advance(now_ns));
         self.streams.add_input(input);
         if self.exit.is_some() || self.is_paused {
             return Ok(());

@@ -5,7 +5,6 @@ use nix::errno::Errno;
 
 use super::turn::{self, check_budget};
 use crate::error::StepError;
-use crate::linux::calls::syncs::report_storage_error;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::memory::Memory;
@@ -16,7 +15,7 @@ use crate::linux::models::spin::Workload;
 use crate::linux::state::thread::{Resume, State, Thread};
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Ending, Event};
-use crate::linux::state::{go_monitor, readiness, signals};
+use crate::linux::state::{go_monitor, readiness, signals, syncs};
 use crate::outcome::Notice;
 
 pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
@@ -209,15 +208,7 @@ fn fire_due(tree: &mut Tree) -> bool {
     let timers = signals::fire_timers(tree);
     tree.scheduler.epoch += timers as u64;
     tree.counters.wakeups += (due.len() + timers) as u64;
-    let syncs = tree.storage.finish_due(now_ns);
-    for &(id, result) in &syncs {
-        // The thread may have been killed.
-        if matches!(tree.tasks.threads.get(&id).and_then(Thread::event), Some(Event::Sync)) {
-            tree.make_ready(id, Resume::Return(result.map_or_else(failure, |()| 0)));
-        }
-    }
-    report_storage_error(tree);
-    due.len() + timers + syncs.len() > 0
+    due.len() + timers + syncs::finish_due(tree) > 0
 }
 
 /// Records whether the idle program rests by itself, or has a thread that was made to.

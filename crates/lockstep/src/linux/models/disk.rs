@@ -1,328 +1,258 @@
-//! Models which of a program's files would survive a power loss.
+//! Models which of a program's data would survive a power failure. `docs/src/disks.md` states the
+//! model.
 //!
-//! A file system stores a file's content and its name separately. Syncing a file makes both
-//! durable, as on ext4, XFS and Btrfs. Syncing a directory makes its entries durable: creations,
-//! renames and removals. So a file whose name was synced but whose content was not comes back
-//! empty.
+//! The real files play the part of the page cache: they always have the newest data. Before a call
+//! changes them, the model saves what the call overwrites. A sync discards the saved state that it
+//! covers, and a power failure restores the rest.
 //!
-//! The durable content of each file is kept in a copy. A sync updates the copy when it begins,
-//! since it covers only earlier writes. If the power fails before the sync returns, the update is
-//! undone.
+//! - `content`: the dirty sectors and the length of one file; `shadow`: finds those of a mapping;
+//! - `journal`: the changes of names and extended attributes; `rollback`: undoes them;
+//! - `handle`: a reference to a file that does not depend on its name.
 
 mod content;
+mod handle;
+mod journal;
+mod rollback;
+mod shadow;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
-use std::fs::{self, File, Metadata};
-use std::io::{self, ErrorKind};
-use std::os::fd::AsRawFd;
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::{fs, io, mem};
 
-use self::content::{Access, Undo, copy_file, update_copy, write_part};
+use self::content::{Content, Length};
+pub(crate) use self::content::{Edit, WHOLE_FILE};
+use self::handle::{Handle, if_found};
+use self::journal::Journal;
+use super::machine::inodes::{FileKey, Inodes, key_of};
 use super::rng::Rng;
+
+/// Linux's defaults for `vm.dirty_writeback_centisecs` and `vm.dirty_expire_centisecs`.
+const WRITE_BACK_INTERVAL_NS: u64 = 5_000_000_000;
+const EXPIRY_NS: u64 = 30_000_000_000;
+/// Each dirty file takes a descriptor. Beyond this number the oldest one is written back early, as
+/// Linux does when memory is short.
+const MAX_DIRTY_FILES: usize = 256;
 
 /// The files below one directory.
 #[derive(Debug)]
 pub(crate) struct Disk {
     root: PathBuf,
-    /// A directory with the copies of synced files, each named by its inode.
-    copies: PathBuf,
-    /// The durable names in each directory.
-    names: BTreeMap<FileId, BTreeMap<OsString, Entry>>,
-    /// The files that were opened with `O_SYNC` or `O_DSYNC`.
-    written_through: Vec<FileId>,
-    /// The owner and permissions of each file and directory that has a durable name.
-    access: BTreeMap<FileId, Access>,
-    /// The syncs of files that have begun and not returned, oldest first.
-    pending: Vec<(SyncNumber, FileId, Undo)>,
-    /// The most recently created files that were synced, all with the same creation time. That time
-    /// is coarse, so they are held open: otherwise a new file could get the same [`FileId`].
-    newest: Vec<(FileId, File)>,
+    /// A directory for the model's own files.
+    scratch: PathBuf,
+    /// The files that are dirty or mapped. All others are durable as they are.
+    files: BTreeMap<FileKey, DirtyFile>,
+    journal: Journal,
+    /// The file of the last edit, until its outcome has been examined.
+    edited: Option<FileKey>,
+    /// Orders all changes and syncs.
+    sequence: u64,
+    now_ns: u64,
 }
 
-/// Identifies a sync. Later syncs have higher numbers.
-pub(crate) type SyncNumber = u64;
-
-/// Identifies a file for its lifetime, whatever its name. Inodes are reused, hence the creation
-/// time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct FileId {
-    inode: u64,
-    created: Option<SystemTime>,
+#[derive(Debug)]
+struct DirtyFile {
+    content: Content,
+    /// When it became dirty, as a time and as a sequence number.
+    since: (u64, u64),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Entry {
-    Directory(FileId),
-    File(FileId),
-    Link(PathBuf),
+/// What a sync covers.
+#[derive(Debug)]
+pub(crate) enum Scope {
+    /// Ranges of files or directories, with their names and attributes.
+    Ranges(Vec<(FileKey, Range<u64>)>),
+    All,
+}
+
+/// A sync that has begun. It covers only the changes before it, and only once it has finished.
+#[derive(Debug)]
+pub(crate) struct Flush {
+    sequence: u64,
+    scope: Scope,
+    /// Each range of a dirty file, and the length that it makes durable.
+    ranges: Vec<(FileKey, Range<u64>, Length)>,
 }
 
 impl Disk {
-    /// Treats all existing files as durable. `copies` is created, or emptied if it exists. It must
+    /// Treats all existing files as durable. `scratch` is created, or emptied if it exists. It must
     /// be outside `directory`, on the same file system.
-    pub(crate) fn new(directory: &Path, copies: &Path) -> io::Result<Disk> {
-        let root = directory.canonicalize()?;
-        let mut disk = Disk {
-            root,
-            copies: copies.to_owned(),
-            names: BTreeMap::new(),
-            written_through: Vec::new(),
-            access: BTreeMap::new(),
-            pending: Vec::new(),
-            newest: Vec::new(),
-        };
-        disk.sync_all()?;
-        Ok(disk)
-    }
-
-    /// Records the beginning of a sync of an open file or directory. Ignores one that is outside
-    /// the root, or no longer has a name.
-    pub(crate) fn begin_sync(&mut self, file: &File, number: SyncNumber) -> io::Result<()> {
-        let Some((path, metadata)) = self.find(file) else { return Ok(()) };
-        if metadata.is_file() {
-            let id = FileId::of(&metadata);
-            self.pending.push((number, id, update_copy(&path, &self.copy_of(id))?));
-            self.hold(id, &path)?;
-        }
-        Ok(())
-    }
-
-    /// Records that a sync has returned. It also covers the earlier syncs of the same file.
-    pub(crate) fn finish_sync(&mut self, file: &File, number: SyncNumber) -> io::Result<()> {
-        let id = FileId::of(&file.metadata()?);
-        self.pending.retain(|(other, file, _)| *file != id || *other > number);
-        let Some((path, metadata)) = self.find(file) else { return Ok(()) };
-        if metadata.is_dir() {
-            self.sync_names_in(&path, &metadata)?;
-            self.forget_copies()?;
-        }
-        self.sync_name(&path, &metadata)
-    }
-
-    /// Records a sync that takes no time.
-    fn sync(&mut self, file: &File) -> io::Result<()> {
-        self.begin_sync(file, SyncNumber::MAX)?;
-        self.finish_sync(file, SyncNumber::MAX)
-    }
-
-    /// Records a sync of all files.
-    pub(crate) fn sync_all(&mut self) -> io::Result<()> {
-        ignore_missing(fs::remove_dir_all(&self.copies))?;
-        fs::create_dir(&self.copies)?;
-        self.pending.clear();
-        for (path, metadata) in files_below(&self.root)? {
-            if metadata.is_file() {
-                copy_file(&path, &self.copy_of(FileId::of(&metadata)))?;
-            }
-        }
-        self.sync_all_names()
-    }
-
-    /// From now on each write to this file is synced at once.
-    pub(crate) fn write_through(&mut self, file: &File) -> io::Result<()> {
-        if let Some((_, metadata)) = self.find(file) {
-            self.written_through.push(FileId::of(&metadata));
-            self.sync(file)?;
-        }
-        Ok(())
-    }
-
-    /// Replaces the directory's contents with their durable state. With `rng`, a random part of the
-    /// unsynced data survives too, and may end in the middle of a write.
-    pub(crate) fn lose_power(&mut self, mut rng: Option<&mut Rng>) -> io::Result<()> {
-        for (_, id, undo) in std::mem::take(&mut self.pending).into_iter().rev() {
-            undo.apply(&self.copy_of(id))?;
-        }
-        let mut present = BTreeMap::new();
-        for (path, metadata) in files_below(&self.root)? {
-            let id = FileId::of(&metadata);
-            if self.written_through.contains(&id) {
-                self.sync(&File::open(&path)?)?;
-            }
-            self.access.insert(id, Access::of(&metadata));
-            present.insert(id, path);
-        }
-        if rng.as_mut().is_some_and(|rng| rng.below(2) == 1) {
-            self.sync_all_names()?;
-        }
-        let held = self.copies.join("held");
-        let root = fs::metadata(&self.root)?;
-        self.access.insert(FileId::of(&root), Access::of(&root));
-        let mut directories = vec![(FileId::of(&root), held.clone())];
-        let mut restored = Vec::new();
-        while let Some((id, directory)) = directories.pop() {
-            fs::create_dir(&directory)?;
-            restored.push((id, directory.clone()));
-            for (name, entry) in self.names.get(&id).into_iter().flatten() {
-                let path = directory.join(name);
-                match entry {
-                    Entry::Directory(id) => directories.push((*id, path)),
-                    Entry::Link(target) => symlink(target, path)?,
-                    Entry::File(id) => {
-                        let copy = self.copy_of(*id);
-                        if copy.exists() {
-                            copy_file(&copy, &path)?;
-                        } else {
-                            File::create(&path)?;
-                        }
-                        if let (Some(rng), Some(present)) = (&mut rng, present.get(id)) {
-                            write_part(present, &path, rng)?;
-                        }
-                        restored.push((*id, path));
-                    }
-                }
-            }
-        }
-        // Permissions are set last, since a directory may not be writable.
-        for (id, path) in restored.iter().rev() {
-            self.access.get(id).map_or(Ok(()), |access| access.apply(path))?;
-        }
-        fs::remove_dir_all(&self.root)?;
-        fs::rename(held, &self.root)
-    }
-
-    /// The path and metadata of an open file, if it has a name below the root.
-    fn find(&self, file: &File) -> Option<(PathBuf, Metadata)> {
-        let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()?;
-        let metadata = fs::symlink_metadata(&path).ok()?;
-        path.starts_with(&self.root).then_some((path, metadata))
-    }
-
-    /// Holds a file open if no synced file is newer.
-    fn hold(&mut self, id: FileId, path: &Path) -> io::Result<()> {
-        self.newest.retain(|(held, _)| held.created >= id.created);
-        let is_newest = |(held, _): &(FileId, File)| held.created == id.created && *held != id;
-        if id.created.is_some() && self.newest.iter().all(is_newest) {
-            self.newest.push((id, File::open(path)?));
-        }
-        Ok(())
-    }
-
-    fn copy_of(&self, id: FileId) -> PathBuf {
-        let created = id.created.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
-        self.copies.join(format!("{}-{}", id.inode, created.unwrap_or_default().as_nanos()))
-    }
-
-    /// Makes the entries of a directory durable.
-    fn sync_names_in(&mut self, directory: &Path, metadata: &Metadata) -> io::Result<()> {
-        let mut names = BTreeMap::new();
-        for entry in fs::read_dir(directory)? {
-            let entry = entry?;
-            let metadata = entry.metadata()?;
-            if let Some(found) = Entry::of(&entry.path(), &metadata)? {
-                self.access.insert(FileId::of(&metadata), Access::of(&metadata));
-                names.insert(entry.file_name(), found);
-            }
-        }
-        self.names.insert(FileId::of(metadata), names);
-        Ok(())
-    }
-
-    /// Makes a name durable, with those of the directories that lead to it. A renamed file loses
-    /// its old name.
-    fn sync_name(&mut self, path: &Path, metadata: &Metadata) -> io::Result<()> {
-        let (mut path, mut metadata) = (path, metadata.clone());
-        while path != self.root {
-            let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { break };
-            let Some(entry) = Entry::of(path, &metadata)? else { break };
-            self.access.insert(FileId::of(&metadata), Access::of(&metadata));
-            metadata = fs::metadata(parent)?;
-            let parent_id = FileId::of(&metadata);
-            if self.names.get(&parent_id).and_then(|names| names.get(name)) != Some(&entry) {
-                let has_one_name =
-                    !matches!(entry, Entry::Link(_)) && fs::symlink_metadata(path)?.nlink() == 1;
-                if has_one_name || matches!(entry, Entry::Directory(_)) {
-                    self.names
-                        .values_mut()
-                        .for_each(|names| names.retain(|_, other| *other != entry));
-                }
-                self.names.entry(parent_id).or_default().insert(name.to_owned(), entry);
-            }
-            path = parent;
-        }
-        Ok(())
-    }
-
-    /// Makes all current names durable.
-    fn sync_all_names(&mut self) -> io::Result<()> {
-        self.names.clear();
-        let root = (self.root.clone(), fs::metadata(&self.root)?);
-        for (path, metadata) in files_below(&self.root)?.into_iter().chain([root]) {
-            if metadata.is_dir() {
-                self.sync_names_in(&path, &metadata)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Removes the copies of files that exist neither on the disk nor for the program.
-    fn forget_copies(&self) -> io::Result<()> {
-        let durable =
-            self.names.values().flat_map(BTreeMap::values).filter_map(|entry| match entry {
-                Entry::File(id) => Some(*id),
-                _ => None,
-            });
-        if fs::read_dir(&self.copies)?.count() <= durable.clone().count() {
-            return Ok(());
-        }
-        let present = files_below(&self.root)?;
-        let present = present.iter().map(|(_, metadata)| FileId::of(metadata));
-        let kept: BTreeSet<PathBuf> = durable.chain(present).map(|id| self.copy_of(id)).collect();
-        for entry in fs::read_dir(&self.copies)? {
-            let path = entry?.path();
-            if !kept.contains(&path) {
-                fs::remove_file(path)?;
-            }
-        }
-        Ok(())
-    }
-}
-
-impl FileId {
-    fn of(metadata: &Metadata) -> FileId {
-        FileId { inode: metadata.ino(), created: metadata.created().ok() }
-    }
-}
-
-impl Entry {
-    /// `None` for a socket, a pipe or a device, which have no meaning after a restart.
-    fn of(path: &Path, metadata: &Metadata) -> io::Result<Option<Entry>> {
-        Ok(if metadata.is_dir() {
-            Some(Entry::Directory(FileId::of(metadata)))
-        } else if metadata.is_file() {
-            Some(Entry::File(FileId::of(metadata)))
-        } else if metadata.is_symlink() {
-            Some(Entry::Link(fs::read_link(path)?))
-        } else {
-            None
+    pub(crate) fn new(directory: &Path, scratch: &Path) -> io::Result<Disk> {
+        if_found(fs::remove_dir_all(scratch))?;
+        fs::create_dir(scratch)?;
+        Ok(Disk {
+            root: directory.canonicalize()?,
+            scratch: scratch.to_owned(),
+            files: BTreeMap::new(),
+            journal: Journal::default(),
+            edited: None,
+            sequence: 0,
+            now_ns: 0,
         })
     }
-}
 
-/// Everything below a directory.
-fn files_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
-    let mut files = Vec::new();
-    let mut directories = vec![directory.to_owned()];
-    while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(directory)? {
-            let entry = entry?;
-            let metadata = entry.metadata()?;
-            if metadata.is_dir() {
-                directories.push(entry.path());
+    /// Call it before a call changes the content of a file. Returns the file's real path if it is
+    /// a regular file that is not on this disk.
+    pub(crate) fn before_edit(&mut self, path: &Path, edit: Edit) -> io::Result<Option<PathBuf>> {
+        let sequence = self.next_sequence()?;
+        // The program's own call fails too, or is not about a regular file.
+        let Some(metadata) = path.metadata().ok().filter(fs::Metadata::is_file) else {
+            return Ok(None);
+        };
+        let key = key_of(&metadata);
+        if !self.files.contains_key(&key) {
+            let handle = Handle::follow(path)?;
+            let real = handle.path()?;
+            if !self.contains(&real) {
+                return Ok((metadata.nlink() > 0).then_some(real));
             }
-            files.push((entry.path(), metadata));
+            self.limit_dirty_files()?;
+            let content = Content::new(handle.open()?, sequence)?;
+            self.files.insert(key, DirtyFile { content, since: (self.now_ns, sequence) });
         }
+        let file = self.files.get_mut(&key).expect("the file is dirty");
+        file.content.before_edit(edit, sequence, &self.scratch)?;
+        self.edited = Some(key);
+        Ok(None)
     }
-    // The order must be the same on every machine, because it determines the random choices.
-    files.sort_by(|(one, _), (other, _)| one.cmp(other));
-    Ok(files)
-}
 
-fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
-    result.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    /// Call it before a call adds, removes or replaces these names, all in one atomic step.
+    /// `inodes` has the times of the files, if they are virtual.
+    pub(crate) fn before_naming(
+        &mut self,
+        paths: &[&Path],
+        inodes: Option<&Inodes>,
+    ) -> io::Result<()> {
+        let time = (self.next_sequence()?, self.now_ns);
+        self.journal.before_naming(&self.root, paths, inodes, time)
+    }
+
+    /// Call it before a call changes the extended attributes of a file.
+    pub(crate) fn before_attribute(&mut self, path: &Path) -> io::Result<()> {
+        let time = (self.next_sequence()?, self.now_ns);
+        self.journal.before_attribute(&self.root, path, time)
+    }
+
+    /// Whether a real path is on this disk.
+    pub(crate) fn contains(&self, path: &Path) -> bool {
+        path.starts_with(&self.root)
+    }
+
+    /// The file that has this inode number, if it has a writable mapping.
+    pub(crate) fn mapped_file(&self, inode: u64) -> Option<FileKey> {
+        let mut mapped = self.files.iter().filter(|(_, file)| file.content.is_mapped());
+        mapped.find(|(key, _)| key.1 == inode).map(|(&key, _)| key)
+    }
+
+    pub(crate) fn begin_sync(&mut self, scope: Scope) -> io::Result<Flush> {
+        let sequence = self.next_sequence()?;
+        let covered = match &scope {
+            Scope::Ranges(ranges) => ranges.clone(),
+            Scope::All => self.files.keys().map(|&key| (key, WHOLE_FILE)).collect(),
+        };
+        let mut ranges = Vec::new();
+        for (key, range) in covered {
+            if let Some(file) = self.files.get_mut(&key) {
+                let length = file.content.begin_sync(&range, sequence)?;
+                ranges.push((key, range, length));
+            }
+        }
+        Ok(Flush { sequence, scope, ranges })
+    }
+
+    pub(crate) fn finish_sync(&mut self, flush: Flush) -> io::Result<()> {
+        self.examine_last_call()?;
+        for (key, range, length) in flush.ranges {
+            let Some(file) = self.files.get_mut(&key) else { continue };
+            file.content.finish_sync(&range, flush.sequence, length);
+            if file.content.is_clean()? {
+                self.files.remove(&key);
+            }
+        }
+        match flush.scope {
+            Scope::Ranges(ranges) => {
+                ranges.iter().for_each(|&(key, _)| self.journal.commit(key, flush.sequence));
+            }
+            Scope::All => self.journal.commit_before(flush.sequence),
+        }
+        Ok(())
+    }
+
+    /// Records a sync that fails. Linux then marks the data as clean, so no later sync writes it.
+    pub(crate) fn fail_sync(&mut self, key: FileKey, range: &Range<u64>) -> io::Result<()> {
+        let sequence = self.next_sequence()?;
+        if let Some(file) = self.files.get_mut(&key) {
+            file.content.fail_sync(range, sequence);
+        }
+        Ok(())
+    }
+
+    /// Lets time pass, and writes back what has expired meanwhile.
+    pub(crate) fn advance(&mut self, now_ns: u64) -> io::Result<()> {
+        let last_pass_ns = now_ns - now_ns % WRITE_BACK_INTERVAL_NS;
+        let is_due = mem::replace(&mut self.now_ns, now_ns) < last_pass_ns;
+        let Some(expired_ns) = last_pass_ns.checked_sub(EXPIRY_NS).filter(|_| is_due) else {
+            return Ok(());
+        };
+        self.examine_last_call()?;
+        self.journal.commit_until(expired_ns);
+        let expired = self.files.iter().filter(|(_, file)| file.since.0 <= expired_ns);
+        let expired: Vec<FileKey> = expired.map(|(&key, _)| key).collect();
+        expired.into_iter().try_for_each(|key| self.write_back(key))
+    }
+
+    /// Changes the files to their durable state. With `rng`, a random part of the rest survives
+    /// too.
+    pub(crate) fn lose_power(mut self, mut rng: Option<&mut Rng>) -> io::Result<()> {
+        self.examine_last_call()?;
+        // Inode numbers differ from run to run, so they must not determine the random choices.
+        let mut files: Vec<DirtyFile> = mem::take(&mut self.files).into_values().collect();
+        files.sort_by_key(|file| file.since);
+        for file in files {
+            file.content.lose_power(rng.as_deref_mut())?;
+        }
+        rollback::undo(&self.journal.into_lost(rng), &self.scratch)
+    }
+
+    /// Begins an event of the model.
+    fn next_sequence(&mut self) -> io::Result<u64> {
+        self.examine_last_call()?;
+        // The number in between is for what follows the event immediately.
+        self.sequence += 2;
+        Ok(self.sequence)
+    }
+
+    /// Finds out what the last announced call has done. Only one thread runs at a time, so that
+    /// call has been executed by the next event, and need not be stopped again when it returns.
+    fn examine_last_call(&mut self) -> io::Result<()> {
+        if let Some(file) = self.edited.take().and_then(|key| self.files.get_mut(&key)) {
+            file.content.after_edit()?;
+        }
+        self.journal.after_naming()
+    }
+
+    fn limit_dirty_files(&mut self) -> io::Result<()> {
+        if self.files.len() < MAX_DIRTY_FILES {
+            return Ok(());
+        }
+        let unmapped = self.files.iter().filter(|(_, file)| !file.content.is_mapped());
+        let oldest = unmapped.min_by_key(|(_, file)| file.since).map(|(&key, _)| key);
+        oldest.map_or(Ok(()), |key| self.write_back(key))
+    }
+
+    /// Makes the content of a file durable, but not its name.
+    fn write_back(&mut self, key: FileKey) -> io::Result<()> {
+        let sequence = self.next_sequence()?;
+        let file = self.files.get_mut(&key).expect("the file is dirty");
+        let length = file.content.begin_sync(&WHOLE_FILE, sequence)?;
+        file.content.finish_sync(&WHOLE_FILE, sequence, length);
+        file.since = (self.now_ns, sequence);
+        if file.content.is_clean()? || file.content.is_removed()? && !self.journal.involves(key) {
+            self.files.remove(&key);
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! A program's disk: how long syncs take, the faults that make them stall or fail, and what they
 //! make durable. No sync reaches a real disk.
 
-use std::fs::File;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -9,9 +8,11 @@ use std::time::Duration;
 
 use nix::errno::Errno;
 
-use super::disk::{Disk, SyncNumber};
+use super::aio::{Completion, Contexts};
+use super::disk::{Disk, Flush, Scope};
 use super::rng::{Rng, Stream};
 use crate::linux::kernel::Id;
+use crate::linux::kernel::call::failure;
 use crate::machine::SyncMode;
 use crate::program::Program;
 
@@ -20,6 +21,11 @@ pub(crate) struct Storage {
     pub(crate) mode: SyncMode,
     /// Whether the program has synced a file other than its standard streams.
     pub(crate) has_synced: bool,
+    /// Whether it has opened a file with `O_SYNC` or `O_DSYNC`.
+    pub(crate) has_synchronous_files: bool,
+    /// Whether it has a shared mapping of a file that it could make writable later.
+    pub(crate) has_protected_mappings: bool,
+    pub(crate) aio: Contexts,
     /// The durable state of the files, if the caller asked to track it and that has not failed.
     disk: Option<Disk>,
     /// Why tracking has failed, until that is reported. The files then stay as they are.
@@ -31,29 +37,33 @@ pub(crate) struct Storage {
     rng: Rng,
 }
 
+/// Where the result of a sync goes.
 #[derive(Debug)]
-struct PendingSync {
-    thread: Id,
-    number: SyncNumber,
-    /// `None` if the sync fails.
-    synced: Option<Synced>,
-    end_ns: u64,
+pub(crate) enum Waiter {
+    Thread(Id),
+    Aio(Completion),
 }
 
-/// What a sync makes durable.
 #[derive(Debug)]
-pub(crate) enum Synced {
-    Files(Vec<File>),
-    All,
+struct PendingSync {
+    waiter: Waiter,
+    /// The result of the call.
+    result: i64,
+    /// `None` if the sync fails, or if the disk is not tracked.
+    flush: Option<Flush>,
+    end_ns: u64,
 }
 
 impl Storage {
     pub(crate) fn new(program: &Program, directory: &Path) -> io::Result<Storage> {
-        let copies = program.synced_copies.as_deref();
+        let scratch = program.disk_scratch.as_deref();
         Ok(Storage {
             mode: SyncMode::Working,
             has_synced: false,
-            disk: copies.map(|copies| Disk::new(directory, copies)).transpose()?,
+            has_synchronous_files: false,
+            has_protected_mappings: false,
+            aio: Contexts::default(),
+            disk: scratch.map(|scratch| Disk::new(directory, scratch)).transpose()?,
             error: None,
             pending: Vec::new(),
             latency: program.sync_latency.clone(),
@@ -66,51 +76,52 @@ impl Storage {
         self.disk.is_some()
     }
 
-    /// Begins a sync. Returns its result if it takes no time.
+    /// Updates the durable state, if it is tracked. An error ends the tracking.
+    pub(crate) fn track<T>(&mut self, act: impl FnOnce(&mut Disk) -> io::Result<T>) -> Option<T> {
+        let result = act(self.disk.as_mut()?);
+        result.map_err(|error| (self.disk, self.error) = (None, Some(error.to_string()))).ok()
+    }
+
+    /// Begins a sync, whose call returns `result` unless it fails. If the sync takes no time, this
+    /// returns its waiter and its result.
     pub(crate) fn begin(
         &mut self,
-        thread: Id,
-        number: SyncNumber,
-        synced: Synced,
+        waiter: Waiter,
+        scope: Scope,
+        result: i64,
         now_ns: u64,
-    ) -> Option<nix::Result<()>> {
+    ) -> Option<(Waiter, i64)> {
         let (shortest, longest) = (*self.latency.start(), *self.latency.end());
         // The cube of a uniform fraction: half of all syncs are in the first eighth of the range.
         let fraction = self.rng.below(1 << 20) as f64 / f64::from(1 << 20);
         let extra = longest.saturating_sub(shortest).mul_f64(fraction * fraction * fraction);
         let latency_ns = u64::try_from((shortest + extra).as_nanos()).unwrap_or(u64::MAX);
-        let synced = (self.mode != SyncMode::Failing).then_some(synced);
-        if let Some(Synced::Files(files)) = &synced {
-            self.track(|disk| files.iter().try_for_each(|file| disk.begin_sync(file, number)));
-        }
-        let sync =
-            PendingSync { thread, number, synced, end_ns: now_ns.saturating_add(latency_ns) };
+        let (result, flush) = match self.mode {
+            SyncMode::Failing => (failure(Errno::EIO), None),
+            _ => (result, self.track(|disk| disk.begin_sync(scope))),
+        };
+        let sync = PendingSync { waiter, result, flush, end_ns: now_ns.saturating_add(latency_ns) };
         if latency_ns == 0 && self.mode != SyncMode::Stalled {
-            return Some(self.finish(&sync));
+            return Some(self.finish(sync));
         }
         self.pending.push(sync);
         None
     }
 
-    /// Finishes the syncs that are due, oldest first. Returns their threads and results.
-    pub(crate) fn finish_due(&mut self, now_ns: u64) -> Vec<(Id, nix::Result<()>)> {
+    /// Finishes the syncs that are due, oldest first. Returns their waiters and results.
+    pub(crate) fn finish_due(&mut self, now_ns: u64) -> Vec<(Waiter, i64)> {
         if self.mode == SyncMode::Stalled {
             return Vec::new();
         }
         let due: Vec<_> = self.pending.extract_if(.., |sync| sync.end_ns <= now_ns).collect();
-        due.iter().map(|sync| (sync.thread, self.finish(sync))).collect()
+        due.into_iter().map(|sync| self.finish(sync)).collect()
     }
 
-    fn finish(&mut self, sync: &PendingSync) -> nix::Result<()> {
-        match sync.synced.as_ref().ok_or(Errno::EIO)? {
-            Synced::All => self.track(Disk::sync_all),
-            Synced::Files(files) => {
-                self.track(|disk| {
-                    files.iter().try_for_each(|it| disk.finish_sync(it, sync.number))
-                });
-            }
+    fn finish(&mut self, sync: PendingSync) -> (Waiter, i64) {
+        if let Some(flush) = sync.flush {
+            self.track(|disk| disk.finish_sync(flush));
         }
-        Ok(())
+        (sync.waiter, sync.result)
     }
 
     /// When the next sync returns.
@@ -128,20 +139,9 @@ impl Storage {
         self.pending.clear();
     }
 
-    /// From now on each write to this file is durable at once.
-    pub(crate) fn write_through(&mut self, file: &File) {
-        self.track(|disk| disk.write_through(file));
-    }
-
-    /// Replaces the files of a program that has ended with their durable state.
+    /// Changes the files of a program that has ended to their durable state.
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         let mut rng = Rng::new(self.seed, Stream::Disk);
-        self.disk.take().map_or(Ok(()), |mut disk| disk.lose_power(may_tear.then_some(&mut rng)))
-    }
-
-    fn track(&mut self, act: impl FnOnce(&mut Disk) -> io::Result<()>) {
-        if let Some(Err(error)) = self.disk.as_mut().map(act) {
-            (self.disk, self.error) = (None, Some(error.to_string()));
-        }
+        self.disk.take().map_or(Ok(()), |disk| disk.lose_power(may_tear.then_some(&mut rng)))
     }
 }

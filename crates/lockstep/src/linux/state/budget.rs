@@ -93,6 +93,15 @@ impl Budget {
         self.bound += self.since_bound.elapsed();
     }
 
+    /// Does work of the supervisor for which the program is not charged.
+    pub(crate) fn exempt<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        let Some(metered_from) = &mut self.supervisor_before_step else { return work() };
+        let before = own_cpu_time();
+        let result = work();
+        *metered_from += own_cpu_time().saturating_sub(before);
+        result
+    }
+
     /// Makes the next step begin with a full budget.
     pub(crate) fn renew(&mut self) {
         self.window_start_ns = None;

@@ -64,6 +64,8 @@ pub(crate) enum Event {
     Change,
     /// The thread's sync returns.
     Sync,
+    /// The AIO context with this id has a new event.
+    Aio(u64),
 }
 
 /// A file that a thread waits for.

@@ -25,6 +25,7 @@ fn each_limit_explains_only_what_it_can_cause() {
         (Deviation::LostTraffic, elsewhere, &[Crash, Loop, Stall, Divergence, Loss]),
         (Deviation::LostTraffic, survived, &[Crash, Loop, Stall, Divergence, Loss]),
         (Deviation::WrongFiles, elsewhere, &SYMPTOMS),
+        (Deviation::StaleFiles, survived, &[Crash, Loop, Stall, Divergence, Loss, WrongAnswer]),
         (Deviation::Killed, here, &[Success]),
     ];
     for &(deviation, circumstances, expected) in table {

@@ -1,214 +1,281 @@
-//! Copies and compares the contents of files.
+//! The dirty sectors of one file, and its durable length.
 //!
-//! Databases reserve much more space than they write, so all of this skips holes, and the cost of a
-//! sync is proportional to the data in the file, not to its length.
+//! Each sync and each truncation of the file begins a new epoch, whose number is the sequence number
+//! of that event. The first write to a sector in an epoch saves the sector's previous content. So
+//! the oldest saved version is the durable one, and a sync that finishes discards the versions of
+//! the epochs before it.
 
-use std::fs::{self, File, Metadata, Permissions};
-use std::io::{self, Read, Seek, SeekFrom};
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, lchown};
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
-use std::time::SystemTime;
 
-use nix::errno::Errno;
-use nix::fcntl::{FallocateFlags, fallocate};
-use nix::unistd::{Whence, lseek};
-
+use super::handle::{chunks_of, data_in, read_padded, with_write_access};
+use super::shadow::Shadow;
 use crate::linux::models::rng::Rng;
 
-/// Files are compared in chunks of this size, which fit into the processor's cache.
-const CHUNK_BYTES: u64 = 64 << 10;
-/// The unit in which a changed chunk is written.
-const BLOCK_BYTES: usize = 4096;
-static ZEROS: [u8; CHUNK_BYTES as usize] = [0; CHUNK_BYTES as usize];
+/// No file is longer than the largest `off_t`.
+pub(crate) const WHOLE_FILE: Range<u64> = 0..i64::MAX as u64;
+/// The unit that a disk writes atomically.
+const SECTOR_BYTES: u64 = 512;
+const ZEROS: [u8; SECTOR_BYTES as usize] = [0; SECTOR_BYTES as usize];
+/// How many in 16 dirty sectors of a file a torn power failure loses. One of these is chosen for
+/// each file, so that a single missing sector is as likely as a single surviving one.
+const LOSSES_IN_16: [usize; 6] = [0, 1, 8, 8, 15, 16];
 
-/// What an update changed in a copy.
+/// What a call may do to the content of a file.
+#[derive(Debug, Clone)]
+pub(crate) enum Edit {
+    /// It writes within this range.
+    Write(Range<u64>),
+    /// It zeros or cuts off this range, and may set the length.
+    Resize(Range<u64>),
+    /// It lets the program write through memory from now on.
+    Map,
+}
+
+/// A length of the file. Only a truncation makes a file shorter, so a later length compares as
+/// greater.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Length {
+    /// The epoch of the last truncation.
+    truncated_in: u64,
+    bytes: u64,
+}
+
 #[derive(Debug)]
-pub(super) struct Undo {
-    length: u64,
-    /// The overwritten blocks, each with its offset.
-    blocks: Vec<(u64, Vec<u8>)>,
+pub(super) struct Content {
+    file: File,
+    epoch: u64,
+    /// The previous contents of the dirty sectors, by sector and epoch. `None` is all zeros.
+    versions: BTreeMap<(u64, u64), Option<Box<[u8]>>>,
+    /// The dirty sectors that no sync writes any more, each with the sync that failed.
+    failed: BTreeMap<u64, u64>,
+    durable: Length,
+    /// The length that the program has last set explicitly. Any sync of the file makes it durable.
+    resized: Length,
+    /// The truncations that are not durable, oldest first: the length before, and the one after.
+    truncations: Vec<(u64, Length)>,
+    /// The last edit and the length before it, until its outcome has been examined.
+    edit: Option<(Edit, u64)>,
+    /// `None` unless the file has had a writable mapping.
+    shadow: Option<Shadow>,
 }
 
-impl Undo {
-    /// Restores the content that the copy had before the update.
-    pub(super) fn apply(&self, copy: &Path) -> io::Result<()> {
-        let copy = open_copy(copy)?;
-        for (offset, bytes) in &self.blocks {
-            copy.write_all_at(bytes, *offset)?;
-        }
-        copy.set_len(self.length)
+impl Content {
+    /// The content of a file that is durable as it is.
+    pub(super) fn new(file: File, epoch: u64) -> io::Result<Content> {
+        let length = Length { truncated_in: epoch - 1, bytes: file.metadata()?.len() };
+        Ok(Content {
+            file,
+            epoch,
+            versions: BTreeMap::new(),
+            failed: BTreeMap::new(),
+            durable: length,
+            resized: length,
+            truncations: Vec::new(),
+            edit: None,
+            shadow: None,
+        })
     }
-}
 
-/// Makes `copy` equal to the file at `path`, by writing only the blocks that differ.
-pub(super) fn update_copy(path: &Path, copy: &Path) -> io::Result<Undo> {
-    let (source, target) = (File::open(path)?, open_copy(copy)?);
-    let metadata = source.metadata()?;
-    let mut undo = Undo { length: target.metadata()?.len(), blocks: Vec::new() };
-    let longest = metadata.len().max(undo.length);
-    let mut buffers = vec![0; 2 * CHUNK_BYTES.min(longest) as usize];
-    let (new, old) = buffers.split_at_mut(CHUNK_BYTES.min(longest) as usize);
-    let mut zero_chunks: Vec<Range<u64>> = Vec::new();
-    let mut offset = 0;
-    while let Some(data) = next_data(&source, &target, offset)? {
-        offset = data.start - data.start % CHUNK_BYTES;
-        while offset < data.end {
-            let length = CHUNK_BYTES.min(longest - offset) as usize;
-            let (new, old) = (&mut new[..length], &mut old[..length]);
-            read_padded(&source, new, offset)?;
-            read_padded(&target, old, offset)?;
-            let blocks = new.chunks(BLOCK_BYTES).zip(old.chunks(BLOCK_BYTES));
-            for ((new, old), at) in blocks.zip((offset..).step_by(BLOCK_BYTES)) {
-                if new != old {
-                    undo.blocks.extend((at < undo.length).then(|| (at, old.to_vec())));
-                    target.write_all_at(new, at)?;
+    pub(super) fn is_mapped(&self) -> bool {
+        self.shadow.is_some()
+    }
+
+    pub(super) fn is_removed(&self) -> io::Result<bool> {
+        Ok(self.file.metadata()?.nlink() == 0)
+    }
+
+    /// Whether a power failure can't change the file before its next edit.
+    pub(super) fn is_clean(&self) -> io::Result<bool> {
+        let is_saved = !self.versions.is_empty() || !self.truncations.is_empty();
+        Ok(!is_saved && !self.is_mapped() && self.length()? == self.durable.bytes)
+    }
+
+    /// Saves the sectors that an edit may overwrite.
+    pub(super) fn before_edit(
+        &mut self,
+        edit: Edit,
+        sequence: u64,
+        scratch: &Path,
+    ) -> io::Result<()> {
+        let length = self.length()?;
+        let (Edit::Write(range) | Edit::Resize(range)) = &edit else {
+            if self.shadow.is_none() {
+                self.shadow = Some(Shadow::new(&self.file, scratch)?);
+            }
+            return Ok(());
+        };
+        let range = aligned(range);
+        let existing = range.start..range.end.min(length.next_multiple_of(SECTOR_BYTES));
+        self.find_stores(&existing)?;
+        let rewritten = self.failed.range(sectors(&range)).map(|(&sector, _)| sector);
+        for sector in rewritten.collect::<Vec<_>>() {
+            self.failed.remove(&sector);
+        }
+        let is_write = matches!(edit, Edit::Write(_));
+        let chunks = if is_write {
+            chunks_of(existing).collect()
+        } else {
+            self.epoch = sequence;
+            data_in(&[&self.file], &existing)?
+        };
+        for chunk in chunks.iter().map(aligned) {
+            let bytes = read_padded(&self.file, &chunk)?;
+            for (sector, old) in sectors(&chunk).zip(bytes.chunks(ZEROS.len())) {
+                // Whether zeros are a hole depends on the real file system.
+                if is_write || old != ZEROS {
+                    self.versions.entry((sector, self.epoch)).or_insert_with(|| version(old));
                 }
             }
-            if *new == ZEROS {
-                match zero_chunks.last_mut() {
-                    Some(last) if last.end == offset => last.end += CHUNK_BYTES,
-                    _ => zero_chunks.push(offset..offset + CHUNK_BYTES),
+        }
+        self.edit = Some((edit, length));
+        Ok(())
+    }
+
+    /// Records how the last edit has changed the length. It may have failed, or written less.
+    pub(super) fn after_edit(&mut self) -> io::Result<()> {
+        let Some((edit, before)) = self.edit.take() else { return Ok(()) };
+        let after = self.length()?;
+        match edit {
+            Edit::Write(range) if after > before => {
+                for sector in sectors(&(range.start.max(before)..after)) {
+                    self.versions.entry((sector, self.epoch)).or_insert(None);
                 }
             }
-            offset += CHUNK_BYTES;
+            Edit::Resize(_) if after > before => self.resized.bytes = after,
+            Edit::Resize(_) if after < before => {
+                self.resized = Length { truncated_in: self.epoch, bytes: after };
+                self.truncations.push((before, self.resized));
+                self.epoch += 1;
+                self.shadow.as_ref().map_or(Ok(()), |shadow| shadow.truncate(after))?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the length that the sync makes durable: enough to read its range.
+    pub(super) fn begin_sync(&mut self, range: &Range<u64>, sequence: u64) -> io::Result<Length> {
+        self.find_stores(&aligned(range))?;
+        self.epoch = sequence;
+        let bytes = self.resized.bytes.max(range.end).min(self.length()?);
+        Ok(Length { bytes, ..self.resized })
+    }
+
+    /// Syncs may finish in any order.
+    pub(super) fn finish_sync(&mut self, range: &Range<u64>, sequence: u64, length: Length) {
+        let is_covered = |(_, after): &&(u64, Length)| after.truncated_in < sequence;
+        self.commit_truncations(self.truncations.iter().take_while(is_covered).count());
+        self.discard_versions(range, sequence);
+        self.durable = self.durable.max(length);
+    }
+
+    /// A store that repeats the failed data can't be seen, so a mapped file stays dirty.
+    pub(super) fn fail_sync(&mut self, range: &Range<u64>, sequence: u64) {
+        if !self.is_mapped() {
+            for (&(sector, _), _) in self.versions.range(versions_in(range)) {
+                self.failed.entry(sector).or_insert(sequence);
+            }
         }
     }
-    target.set_len(metadata.len())?;
-    // The holes only make later syncs faster.
-    let _result = punch_holes(path, &metadata, &target, &zero_chunks);
-    Ok(undo)
-}
 
-/// Opens a copy for an update. It is created if it is missing.
-fn open_copy(copy: &Path) -> io::Result<File> {
-    File::options().read(true).write(true).create(true).truncate(false).open(copy)
-}
-
-/// The next range at or after `offset` in which one of two files has data.
-fn next_data(one: &File, other: &File, offset: u64) -> io::Result<Option<Range<u64>>> {
-    let ranges = [data_from(one, offset)?, data_from(other, offset)?];
-    Ok(ranges.into_iter().flatten().min_by_key(|range| range.start))
-}
-
-fn data_from(file: &File, offset: u64) -> io::Result<Option<Range<u64>>> {
-    match lseek(file, offset as i64, Whence::SeekData) {
-        Ok(start) => Ok(Some(start as u64..lseek(file, start, Whence::SeekHole)? as u64)),
-        // The rest of the file is a hole, or empty.
-        Err(Errno::ENXIO) => Ok(None),
-        Err(error) => Err(error.into()),
+    /// Changes the file to its durable content. With `rng`, any of the newer sectors survive too.
+    pub(super) fn lose_power(mut self, rng: Option<&mut Rng>) -> io::Result<()> {
+        self.find_stores(&WHOLE_FILE)?;
+        if let Some(rng) = rng {
+            self.write_back_at_random(rng)?;
+        }
+        let modified = self.file.metadata()?.modified()?;
+        let file = with_write_access(&self.file, |path| File::options().write(true).open(path))?;
+        let mut restored = None;
+        for (&(sector, _), old) in self.versions.range(versions_in(&(0..self.durable.bytes))) {
+            if restored.replace(sector) != Some(sector) {
+                file.write_all_at(old.as_deref().unwrap_or(&ZEROS), sector * SECTOR_BYTES)?;
+            }
+        }
+        file.set_len(self.durable.bytes)?;
+        file.set_modified(modified)
     }
-}
 
-/// Fills the buffer from `offset` on, with zeros beyond the end of the file.
-fn read_padded(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-    let mut filled = 0;
-    while filled < buffer.len() {
-        match file.read_at(&mut buffer[filled..], offset + filled as u64)? {
-            0 => break,
-            count => filled += count,
+    /// Makes a random part of the dirty state durable.
+    fn write_back_at_random(&mut self, rng: &mut Rng) -> io::Result<()> {
+        // A truncation is atomic. If it is lost, so is everything after it.
+        self.commit_truncations(rng.below(self.truncations.len() + 1));
+        let (newest_length, lost_from) = match self.truncations.first() {
+            Some(&(before, after)) => (before, after.truncated_in),
+            None => (self.length()?, u64::MAX),
+        };
+        let loss = LOSSES_IN_16[rng.below(LOSSES_IN_16.len())];
+        // Some file systems write appended data before the length that covers it.
+        let intact_from = [self.durable.bytes / SECTOR_BYTES, u64::MAX][rng.below(2)];
+        let dirty: Vec<_> = self.versions.keys().filter(|key| key.1 < lost_from).copied().collect();
+        for versions in dirty.chunk_by(|one, other| one.0 == other.0) {
+            let is_stale = versions[0].0 < intact_from && rng.below(16) < loss;
+            let written = if is_stale { rng.below(versions.len()) } else { versions.len() };
+            for key in &versions[..written] {
+                self.versions.remove(key);
+            }
+        }
+        let growth = newest_length.saturating_sub(self.durable.bytes);
+        let part = rng.below(growth as usize + 1) as u64;
+        self.durable.bytes += [0, part, part, growth][rng.below(4)];
+        Ok(())
+    }
+
+    /// Makes the oldest truncations durable.
+    fn commit_truncations(&mut self, count: usize) {
+        for (_, after) in self.truncations.drain(..count).collect::<Vec<_>>() {
+            self.discard_versions(&(after.bytes..WHOLE_FILE.end), after.truncated_in + 1);
+            self.durable = self.durable.max(after);
         }
     }
-    buffer[filled..].fill(0);
-    Ok(())
-}
 
-/// Turns ranges of zeros into holes, in a program's file and in its copy. PostgreSQL, for one,
-/// reserves its log by writing zeros. The file's content and modification time stay the same.
-fn punch_holes(
-    path: &Path,
-    before: &Metadata,
-    copy: &File,
-    zeros: &[Range<u64>],
-) -> io::Result<()> {
-    if zeros.is_empty() {
-        return Ok(());
-    }
-    let file = File::options().write(true).open(path)?;
-    let flags = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
-    for range in zeros {
-        for file in [&file, copy] {
-            fallocate(file, flags, range.start as i64, (range.end - range.start) as i64)?;
+    /// Makes the sectors of a range durable as they were when an epoch began.
+    fn discard_versions(&mut self, range: &Range<u64>, epoch: u64) {
+        let has_failed = |sector| self.failed.get(sector).is_some_and(|&failed| failed < epoch);
+        let versions = self.versions.range(versions_in(range)).map(|(key, _)| key);
+        let older = versions.filter(|(sector, saved_in)| *saved_in < epoch && !has_failed(sector));
+        for key in older.copied().collect::<Vec<_>>() {
+            self.versions.remove(&key);
         }
     }
-    file.set_modified(before.modified()?)
-}
 
-/// Copies a file's content without its holes.
-pub(super) fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
-    let (mut source, mut copy) = (File::open(from)?, File::create(to)?);
-    let mut offset = 0;
-    while let Some(data) = data_from(&source, offset)? {
-        source.seek(SeekFrom::Start(data.start))?;
-        copy.seek(SeekFrom::Start(data.start))?;
-        io::copy(&mut (&source).take(data.end - data.start), &mut copy)?;
-        offset = data.end;
-    }
-    copy.set_len(source.metadata()?.len())
-}
-
-/// The owner and permissions of a file. Some servers refuse files that others own or may read.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Access {
-    user: u32,
-    group: u32,
-    mode: u32,
-    modified: Option<SystemTime>,
-}
-
-impl Access {
-    pub(super) fn of(metadata: &Metadata) -> Access {
-        let modified = metadata.modified().ok();
-        Access { user: metadata.uid(), group: metadata.gid(), mode: metadata.mode(), modified }
+    /// Saves the sectors of an aligned range that the program has changed through memory.
+    fn find_stores(&mut self, range: &Range<u64>) -> io::Result<()> {
+        let Some(shadow) = &self.shadow else { return Ok(()) };
+        shadow.update(&self.file, range, SECTOR_BYTES, |offset, old| {
+            let key = (offset / SECTOR_BYTES, self.epoch);
+            self.versions.entry(key).or_insert_with(|| version(old));
+        })
     }
 
-    pub(super) fn apply(self, path: &Path) -> io::Result<()> {
-        self.modified.map_or(Ok(()), |time| File::open(path)?.set_modified(time))?;
-        // Only root may change the owner, and only the programs of root can have another one.
-        let _result = lchown(path, Some(self.user), Some(self.group));
-        fs::set_permissions(path, Permissions::from_mode(self.mode))
+    fn length(&self) -> io::Result<u64> {
+        Ok(self.file.metadata()?.len())
     }
 }
 
-/// Copies a part of the difference between two files, up to a random byte.
-pub(super) fn write_part(from: &Path, to: &Path, rng: &mut Rng) -> io::Result<()> {
-    let (source, target) = (File::open(from)?, File::options().read(true).write(true).open(to)?);
-    let lengths = [source.metadata()?.len(), target.metadata()?.len()];
-    let Some((first, last)) = difference(&source, &target, lengths)? else { return Ok(()) };
-    let end = first + rng.below((last - first + 2) as usize) as u64;
-    let mut bytes = vec![0; 64 << 10];
-    let mut at = first;
-    while at < end.min(lengths[0]) {
-        let count = bytes.len().min((end.min(lengths[0]) - at) as usize);
-        source.read_exact_at(&mut bytes[..count], at)?;
-        target.write_all_at(&bytes[..count], at)?;
-        at += count as u64;
-    }
-    if end > last { target.set_len(lengths[0]) } else { Ok(()) }
+fn version(sector: &[u8]) -> Option<Box<[u8]>> {
+    (sector != ZEROS).then(|| sector.into())
 }
 
-/// The first and the last byte in which two files of these lengths differ.
-fn difference(one: &File, other: &File, lengths: [u64; 2]) -> io::Result<Option<(u64, u64)>> {
-    let common = lengths[0].min(lengths[1]);
-    let mut buffers = [vec![0; 64 << 10], vec![0; 64 << 10]];
-    let (mut first, mut last) = (None, None);
-    let mut at = 0;
-    while at < common {
-        let count = buffers[0].len().min((common - at) as usize);
-        for (file, buffer) in [one, other].into_iter().zip(&mut buffers) {
-            file.read_exact_at(&mut buffer[..count], at)?;
-        }
-        let [one, other] = &buffers;
-        if one[..count] != other[..count] {
-            let differs = |index: &usize| one[*index] != other[*index];
-            first = first.or((0..count).find(differs).map(|index| at + index as u64));
-            last = (0..count).rfind(differs).map(|index| at + index as u64);
-        }
-        at += count as u64;
-    }
-    if lengths[0] != lengths[1] {
-        first = first.or(Some(common));
-        last = Some(lengths[0].max(lengths[1]) - 1);
-    }
-    Ok(first.zip(last))
+/// The sectors that overlap a range of bytes.
+fn sectors(range: &Range<u64>) -> Range<u64> {
+    let end = range.end.min(WHOLE_FILE.end);
+    if range.start < end { range.start / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES) } else { 0..0 }
+}
+
+/// The bytes of those sectors.
+fn aligned(range: &Range<u64>) -> Range<u64> {
+    let sectors = sectors(range);
+    sectors.start * SECTOR_BYTES..sectors.end * SECTOR_BYTES
+}
+
+/// The keys of their versions.
+fn versions_in(range: &Range<u64>) -> Range<(u64, u64)> {
+    let sectors = sectors(range);
+    (sectors.start, 0)..(sectors.end, 0)
 }

@@ -1,12 +1,17 @@
-use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::os::unix::fs::{FileExt, PermissionsExt, symlink};
 
-use super::super::rng::Stream;
 use super::*;
+use crate::linux::models::rng::Stream;
 
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// Plays the parts of a program and of the handlers of its calls. At first, the file `log` exists.
 struct Test {
     _scratch: tempfile::TempDir,
     directory: PathBuf,
-    disk: Disk,
+    disk: Option<Disk>,
 }
 
 impl Test {
@@ -15,203 +20,298 @@ impl Test {
         let directory = scratch.path().join("n1");
         fs::create_dir(&directory).unwrap();
         fs::write(directory.join("log"), "one ").unwrap();
-        let disk = Disk::new(&directory, &scratch.path().join("n1.synced")).unwrap();
+        let disk = Some(Disk::new(&directory, &scratch.path().join("n1.synced")).unwrap());
         Test { _scratch: scratch, directory, disk }
     }
 
-    fn write(&self, name: &str, text: &str) {
-        fs::write(self.directory.join(name), text).unwrap();
+    fn disk(&mut self) -> &mut Disk {
+        self.disk.as_mut().unwrap()
     }
 
-    fn rename(&self, from: &str, to: &str) {
-        fs::rename(self.directory.join(from), self.directory.join(to)).unwrap();
+    fn path(&self, name: &str) -> PathBuf {
+        self.directory.join(name)
     }
 
-    fn sync(&mut self, name: &str) {
-        self.disk.sync(&File::open(self.directory.join(name)).unwrap()).unwrap();
+    fn key(&self, name: &str) -> FileKey {
+        key_of(&self.path(name).metadata().unwrap())
     }
 
-    /// The directory's names and contents after a power loss.
-    fn left(&mut self) -> String {
-        self.disk.lose_power(None).unwrap();
-        self.read()
+    fn edit(&mut self, name: &str, edit: Edit) -> File {
+        let path = self.path(name);
+        assert_eq!(self.disk().before_edit(&path, edit).unwrap(), None);
+        File::options().write(true).open(path).unwrap()
     }
 
-    fn read(&self) -> String {
-        let file = |(path, metadata): &(PathBuf, Metadata)| {
-            let content =
-                if metadata.is_dir() { "/".into() } else { fs::read_to_string(path).unwrap() };
-            format!("{}: {content}", path.strip_prefix(&self.directory).unwrap().display())
-        };
-        files_below(&self.directory).unwrap().iter().map(file).collect::<Vec<_>>().join(", ")
+    fn write(&mut self, name: &str, offset: usize, bytes: &[u8]) {
+        let range = offset as u64..(offset + bytes.len()) as u64;
+        self.edit(name, Edit::Write(range)).write_all_at(bytes, offset as u64).unwrap();
+    }
+
+    fn truncate(&mut self, name: &str, length: usize) {
+        let length = length as u64;
+        self.edit(name, Edit::Resize(length..WHOLE_FILE.end)).set_len(length).unwrap();
+    }
+
+    fn begin_sync(&mut self, name: &str, range: Range<u64>) -> Flush {
+        let scope = Scope::Ranges(vec![(self.key(name), range)]);
+        self.disk().begin_sync(scope).unwrap()
+    }
+
+    fn sync(&mut self, name: &str, range: Range<u64>) {
+        let flush = self.begin_sync(name, range);
+        self.disk().finish_sync(flush).unwrap();
+    }
+
+    /// Runs commands that are separated by commas.
+    fn run(&mut self, script: &str) {
+        for command in script.split(", ") {
+            let words: Vec<&str> = command.split(' ').collect();
+            let paths: Vec<PathBuf> = words[1..].iter().map(|name| self.path(name)).collect();
+            let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
+            if !matches!(words[0], "sync" | "put" | "wait") {
+                self.disk().before_naming(&paths, None).unwrap();
+            }
+            match words[..] {
+                ["create", _] => drop(File::create_new(paths[0]).unwrap()),
+                ["mkdir", _] => fs::create_dir(paths[0]).unwrap(),
+                ["rmdir", _] => fs::remove_dir(paths[0]).unwrap(),
+                ["remove", _] => fs::remove_file(paths[0]).unwrap(),
+                ["rename", _, _] => fs::rename(paths[0], paths[1]).unwrap(),
+                ["link", _, _] => fs::hard_link(paths[0], paths[1]).unwrap(),
+                ["symlink", target, _] => symlink(target, paths[1]).unwrap(),
+                ["sync", name] => self.sync(name, WHOLE_FILE),
+                ["put", name, text] => {
+                    self.truncate(name, 0);
+                    self.write(name, 0, text.as_bytes());
+                }
+                ["wait", seconds] => {
+                    let now_ns = self.disk().now_ns + seconds.parse::<u64>().unwrap() * SECOND_NS;
+                    self.disk().advance(now_ns).unwrap();
+                }
+                _ => panic!("unknown command: {command}"),
+            }
+        }
+    }
+
+    /// A torn power failure has a seed.
+    fn lose_power(&mut self, seed: Option<u64>) {
+        let mut rng = seed.map(|seed| Rng::new(seed, Stream::Disk));
+        self.disk.take().unwrap().lose_power(rng.as_mut()).unwrap();
+    }
+
+    fn log_after(mut self, seed: Option<u64>) -> Vec<u8> {
+        self.lose_power(seed);
+        fs::read(self.path("log")).unwrap()
+    }
+}
+
+/// The names and contents below a directory.
+fn list(directory: &Path) -> String {
+    let describe = |entry: io::Result<fs::DirEntry>| {
+        let (name, path) = entry.map(|entry| (entry.file_name(), entry.path())).unwrap();
+        match fs::read_link(&path) {
+            Ok(target) => format!("{}->{}", name.display(), target.display()),
+            Err(_) if path.is_dir() => format!("{}/[{}]", name.display(), list(&path)),
+            Err(_) => format!("{}={}", name.display(), fs::read_to_string(path).unwrap().trim()),
+        }
+    };
+    let entries: BTreeSet<String> = fs::read_dir(directory).unwrap().map(describe).collect();
+    Vec::from_iter(entries).join(" ")
+}
+
+/// The states that torn power failures leave after a script.
+fn torn_states(script: &str) -> BTreeSet<String> {
+    let state = |seed| {
+        let mut test = Test::new();
+        test.run(script);
+        test.lose_power(Some(seed));
+        list(&test.directory)
+    };
+    (0..200).map(state).collect()
+}
+
+#[test]
+fn a_power_failure_leaves_what_was_synced() {
+    for (script, left) in [
+        ("put log two, create new, put new a", "log=one"),
+        ("put log two, sync log, put log three", "log=two"),
+        // A sync of a file covers its name, and the directories that were made for it.
+        (
+            "mkdir d, mkdir d/e, create d/e/f, put d/e/f a, sync d/e/f, create d/g",
+            "d/[e/[f=a]] log=one",
+        ),
+        ("create new, put new two, sync new, rename new log", "log=one new=two"),
+        ("create new, put new two, sync new, rename new log, sync .", "log=two"),
+        ("create new, put new two, sync new, rename new log, sync log", "log=two"),
+        // A sync of a directory covers no content.
+        ("create new, put new two, rename new log, sync .", "log="),
+        ("put log two, remove log", "log=one"),
+        ("put log two, sync log, remove log, create log", "log=two"),
+        ("remove log, sync .", ""),
+        ("rename log old, create log, sync log", "log= old=one"),
+        // A rename is atomic, whichever directory is synced.
+        ("mkdir d, sync d, rename log d/log, sync .", "d/[log=one]"),
+        ("mkdir d, sync d, rename log d/log, sync d", "d/[log=one]"),
+        ("mkdir d, sync d, link log d/log, remove log, sync .", "d/[log=one]"),
+        ("mkdir d, rename log d/log, sync d, rename d e, remove e/log, rmdir e", "d/[log=one]"),
+        ("mkdir d, rename log d/log, sync d, remove d/log, rmdir d, sync .", ""),
+        ("link log other, sync ., put other two, sync other", "log=two other=two"),
+        ("symlink log a, symlink log b, sync ., remove a, rename b c", "a->log b->log log=one"),
+        // Data and names are written back after 30 to 35 seconds.
+        ("wait 1, create new, put new a, wait 33", "log=one"),
+        ("wait 1, create new, put new a, wait 34, put log two", "log=one new=a"),
+    ] {
+        let mut test = Test::new();
+        test.run(script);
+        test.lose_power(None);
+        assert_eq!(list(&test.directory), left, "after {script}");
     }
 }
 
 #[test]
-fn unsynced_data_is_lost() {
+fn a_removed_file_returns_with_its_links_and_permissions() {
     let mut test = Test::new();
-    test.write("log", "one two ");
-    test.sync("log");
-    test.write("log", "one two three ");
-    test.write("new", "never synced");
-    assert_eq!(test.left(), "log: one two ");
+    fs::set_permissions(test.path("log"), PermissionsExt::from_mode(0o400)).unwrap();
+    test.run("link log other, sync ., remove log, remove other");
+    test.lose_power(None);
+    assert_eq!(test.key("log"), test.key("other"));
+    assert_eq!(test.path("log").metadata().unwrap().mode() & 0o777, 0o400);
 }
 
 #[test]
-fn the_first_sync_of_a_file_makes_its_name_durable() {
-    let mut test = Test::new();
-    fs::create_dir_all(test.directory.join("data/segments")).unwrap();
-    test.write("data/segments/1", "a");
-    test.sync("data/segments/1");
-    test.write("data/segments/2", "b");
-    assert_eq!(test.left(), "data: /, data/segments: /, data/segments/1: a, log: one ");
+fn a_torn_power_failure_keeps_the_names_up_to_any_point() {
+    let expected = ["log=one", "a= log=one", "log="].map(String::from);
+    assert_eq!(torn_states("create a, rename a log"), expected.into());
 }
 
 #[test]
-fn a_rename_is_durable_once_the_directory_or_file_is_synced() {
-    for (synced, left) in
-        [("", "log: one , log.new: two "), (".", "log: two "), ("log", "log: two ")]
+fn a_torn_truncation_never_mixes_old_and_new_data() {
+    let expected = ["one", "", "a", "ab", "\0", "\0\0"].map(|text| format!("log={text}"));
+    assert_eq!(torn_states("put log ab"), expected.into());
+}
+
+#[test]
+fn a_torn_overwrite_leaves_any_subset_of_whole_sectors() {
+    let subset = |seed| {
+        let mut test = Test::new();
+        test.write("log", 0, &[b'a'; 3 * 512]);
+        test.run("sync log");
+        test.write("log", 0, &[b'b'; 3 * 512]);
+        let log = test.log_after(Some(seed));
+        assert!(log.chunks(512).all(|sector| sector == [sector[0]; 512]), "seed {seed}");
+        [log[0], log[512], log[1024]]
+    };
+    assert_eq!((0..200).map(subset).collect::<BTreeSet<_>>().len(), 8);
+}
+
+#[test]
+fn a_sync_covers_earlier_writes_once_it_has_finished() {
+    for (finished, left) in
+        [(&[][..], "one "), (&[0], "two"), (&[1], "three four"), (&[1, 0], "three four")]
     {
         let mut test = Test::new();
-        test.write("log.new", "two ");
-        test.sync("log.new");
-        test.rename("log.new", "log");
-        if !synced.is_empty() {
-            test.sync(synced);
+        let mut flushes = ["two", "three four"].map(|text| {
+            test.truncate("log", 0);
+            test.write("log", 0, text.as_bytes());
+            Some(test.begin_sync("log", WHOLE_FILE))
+        });
+        test.run("put log five");
+        for &index in finished {
+            test.disk().finish_sync(flushes[index].take().unwrap()).unwrap();
         }
-        assert_eq!(test.left(), left, "{synced:?} was synced");
+        assert_eq!(test.log_after(None), left.as_bytes(), "{finished:?} finished");
     }
 }
 
 #[test]
-fn a_synced_name_without_synced_content_is_an_empty_file() {
+fn a_sync_of_a_range_covers_that_range_and_the_truncations() {
     let mut test = Test::new();
-    test.write("log.new", "two ");
-    test.rename("log.new", "log");
-    test.sync(".");
-    assert_eq!(test.left(), "log: ");
+    test.write("log", 0, &[b'a'; 4 * 512]);
+    test.run("sync log");
+    test.truncate("log", 0);
+    test.write("log", 0, &[b'b'; 3 * 512]);
+    test.sync("log", 512..1024);
+    assert!(test.log_after(None) == [[0; 512], [b'b'; 512]].concat());
 }
 
 #[test]
-fn a_private_directory_stays_private() {
+fn the_data_of_a_failed_sync_is_lost_unless_it_is_written_again() {
     let mut test = Test::new();
-    let private = test.directory.join("data");
-    fs::create_dir(&private).unwrap();
-    fs::set_permissions(&private, PermissionsExt::from_mode(0o700)).unwrap();
-    test.sync("data");
-    assert_eq!(test.left(), "data: /, log: one ");
-    assert_eq!(fs::metadata(&private).unwrap().mode() & 0o777, 0o700);
+    test.write("log", 0, &[b'a'; 2 * 512]);
+    let key = test.key("log");
+    test.disk().fail_sync(key, &WHOLE_FILE).unwrap();
+    test.write("log", 0, &[b'b'; 512]);
+    test.write("log", 1024, &[b'c'; 512]);
+    test.run("sync log, wait 60");
+    assert!(test.log_after(None) == [[b'b'; 512], [0; 512], [b'c'; 512]].concat());
 }
 
 #[test]
-fn a_removed_file_reappears_unless_the_directory_is_synced() {
-    for (is_synced, left) in [(false, "log: one "), (true, "")] {
-        let mut test = Test::new();
-        fs::remove_file(test.directory.join("log")).unwrap();
-        if is_synced {
-            test.sync(".");
-            assert_eq!(fs::read_dir(&test.disk.copies).unwrap().count(), 0);
-        }
-        assert_eq!(test.left(), left);
+fn nothing_is_kept_about_durable_files() {
+    let mut test = Test::new();
+    test.run("create new, put new a, put log b, sync new, sync log");
+    assert!(test.disk().files.is_empty());
+    for index in 0..2 * MAX_DIRTY_FILES {
+        test.run(&format!("create {index}, put {index} a"));
     }
-}
-
-#[test]
-fn write_through_files_need_no_sync() {
-    let mut test = Test::new();
-    test.write("term", "");
-    test.disk.write_through(&File::open(test.directory.join("term")).unwrap()).unwrap();
-    test.write("term", "3");
-    assert_eq!(test.left(), "log: one , term: 3");
-}
-
-#[test]
-fn a_torn_write_ends_anywhere() {
-    let mut logs = BTreeSet::new();
-    let mut rng = Rng::new(1, Stream::Disk);
-    for _ in 0..200 {
-        let mut test = Test::new();
-        test.write("log", "one two ");
-        test.disk.lose_power(Some(&mut rng)).unwrap();
-        logs.insert(test.read());
-    }
-    let expected: BTreeSet<String> =
-        (0..="two ".len()).map(|end| format!("log: one {}", &"two "[..end])).collect();
-    assert_eq!(logs, expected);
+    assert_eq!(test.disk().files.len(), MAX_DIRTY_FILES);
+    test.run("wait 35");
+    assert!(test.disk().files.is_empty());
 }
 
 #[test]
 fn holes_stay_holes() {
     let mut test = Test::new();
-    let file = File::create(test.directory.join("reserved")).unwrap();
-    file.set_len(1 << 30).unwrap();
-    file.write_all_at(b"end", 1 << 29).unwrap();
-    test.sync("reserved");
-    test.disk.lose_power(None).unwrap();
-    let left = File::open(test.directory.join("reserved")).unwrap();
-    let mut end = [0; 3];
+    test.truncate("log", 1 << 30);
+    test.write("log", 1 << 29, b"end");
+    test.edit("log", Edit::Map);
+    test.run("sync log, put log a, remove log");
+    test.lose_power(None);
+    let (left, mut end) = (File::open(test.path("log")).unwrap(), [0; 3]);
     left.read_exact_at(&mut end, 1 << 29).unwrap();
     let metadata = left.metadata().unwrap();
     assert_eq!((&end, metadata.len()), (b"end", 1 << 30));
     assert!(metadata.blocks() < 100, "{} blocks", metadata.blocks());
 }
 
+/// The reference is a copy of the file after each change.
 #[test]
-fn a_sync_covers_earlier_writes_once_it_returns() {
-    for (returned, left) in
-        [(&[][..], "one "), (&[1], "two"), (&[2], "three four"), (&[2, 1], "three four")]
-    {
-        let mut test = Test::new();
-        let file = File::open(test.directory.join("log")).unwrap();
-        for (number, text) in [(1, "two"), (2, "three four")] {
-            test.write("log", text);
-            test.disk.begin_sync(&file, number).unwrap();
-        }
-        test.write("log", "five");
-        for &number in returned {
-            test.disk.finish_sync(&file, number).unwrap();
-        }
-        assert_eq!(test.left(), format!("log: {left}"), "{returned:?} returned");
-    }
-}
-
-#[test]
-fn random_changes_are_synced_or_undone_exactly() {
-    const SPAN: usize = 400_000;
-    let mut rng = Rng::new(2, Stream::Disk);
-    for _ in 0..30 {
-        let mut test = Test::new();
-        let path = test.directory.join("log");
-        let file = File::options().write(true).open(&path).unwrap();
-        let mut durable = fs::read(&path).unwrap();
-        for number in 0..8 {
-            match rng.below(3) {
-                0 => file.set_len(rng.below(SPAN) as u64).unwrap(),
-                byte => {
-                    let bytes = vec![(byte as u8 - 1) * (number + 1); rng.below(SPAN / 2)];
-                    file.write_all_at(&bytes, rng.below(SPAN) as u64).unwrap();
+fn random_changes_leave_only_sectors_that_the_file_has_had_since_its_last_sync() {
+    const SPAN: usize = 6000;
+    let sector = |bytes: &[u8], index: usize, length: usize| -> Vec<u8> {
+        (0..length).map(|at| bytes.get(index * 512 + at).copied().unwrap_or(0)).collect()
+    };
+    for seed in 0..600 {
+        let (mut test, mut rng) = (Test::new(), Rng::new(seed, Stream::Program));
+        let mapping = (seed % 3 == 0).then(|| test.edit("log", Edit::Map));
+        let mut states = vec![b"one ".to_vec()];
+        let (mut pending, mut durable) = (Vec::new(), 0);
+        for byte in 1..20 {
+            let (offset, length) = (rng.below(SPAN), states.last().unwrap().len());
+            let bytes = vec![byte * u8::from(rng.below(4) > 0); rng.below(SPAN / 3)];
+            match (rng.below(6), &mapping) {
+                (0, _) => test.truncate("log", offset),
+                (1, _) => pending.push((test.begin_sync("log", WHOLE_FILE), states.len() - 1)),
+                (2, _) if !pending.is_empty() => {
+                    let (flush, state) = pending.remove(rng.below(pending.len()));
+                    test.disk().finish_sync(flush).unwrap();
+                    durable = durable.max(state);
                 }
+                (3 | 4, Some(mapping)) if offset + bytes.len() <= length => {
+                    mapping.write_all_at(&bytes, offset as u64).unwrap();
+                }
+                _ => test.write("log", offset, &bytes),
             }
-            let written = fs::read(&path).unwrap();
-            test.disk.begin_sync(&file, number.into()).unwrap();
-            assert!(fs::read(&path).unwrap() == written, "the sync changed the file");
-            if rng.below(2) == 0 {
-                test.disk.finish_sync(&file, number.into()).unwrap();
-                durable = written;
-            }
+            states.push(fs::read(test.path("log")).unwrap());
         }
-        test.disk.lose_power(None).unwrap();
-        assert!(fs::read(&path).unwrap() == durable);
+        let is_torn = seed % 2 == 0;
+        let (left, possible) = (test.log_after(is_torn.then_some(seed)), &states[durable..]);
+        assert!(is_torn || left == possible[0], "seed {seed}");
+        assert!(possible.iter().any(|state| state.len() <= left.len()), "seed {seed}");
+        assert!(possible.iter().any(|state| state.len() >= left.len()), "seed {seed}");
+        for (index, bytes) in left.chunks(512).enumerate() {
+            let has_had = |state: &Vec<u8>| sector(state, index, bytes.len()) == bytes;
+            assert!(possible.iter().any(has_had), "seed {seed}, sector {index}");
+        }
     }
-}
-
-#[test]
-fn a_log_that_is_reserved_with_zeros_is_read_only_once() {
-    let mut test = Test::new();
-    let path = test.directory.join("log");
-    fs::write(&path, vec![0; 4 << 20]).unwrap();
-    test.sync("log");
-    let metadata = fs::metadata(&path).unwrap();
-    assert_eq!(metadata.len(), 4 << 20);
-    assert!(metadata.blocks() < 100, "{} blocks", metadata.blocks());
 }

@@ -1,0 +1,101 @@
+//! Calls that change the content of a regular file. The kernel executes them, and a synchronous
+//! write then waits like a sync.
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::stat::FileStat;
+
+use super::buffers::{Layout, Transfer};
+use super::edits::{Write, announce, descriptor_path, modify, range_at};
+use super::syncs::{scope_of, wait_for};
+use crate::linux::kernel::arch::Sysno;
+use crate::linux::kernel::{Result, procfs};
+use crate::linux::models::disk::{Edit, WHOLE_FILE};
+use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::tree::Tree;
+use crate::outcome::Notice;
+
+/// `pwrite64` and `pwritev`.
+pub(super) fn write_at(tree: &mut Tree, request: &Request, layout: Layout) -> Outcome {
+    write(tree, request, &procfs::file_status(request.tid(), request.int(0))?, layout)
+}
+
+/// Any call that writes buffers to the file with this status.
+pub(super) fn write(
+    tree: &mut Tree,
+    request: &Request,
+    status: &FileStat,
+    layout: Layout,
+) -> Outcome {
+    let (offset, flags) = match request.name() {
+        "pwritev2" => (Some(request.argument(3)).filter(|&it| it != u64::MAX), request.int(5)),
+        "pwrite64" | "pwritev" => (Some(request.argument(3)), 0),
+        _ => (None, 0),
+    };
+    let length = Transfer::of(request, layout)?.length as u64;
+    modify(tree, status, length);
+    execute(tree, request, status, &Write { descriptor: request.int(0), offset, length, flags })
+}
+
+pub(super) fn copy_file_range(tree: &mut Tree, request: &mut Request) -> Outcome {
+    copy(tree, request, &procfs::file_status(request.tid(), request.int(2))?)
+}
+
+/// `sendfile`, `splice` or `copy_file_range` into the file with this status.
+pub(super) fn copy(tree: &mut Tree, request: &Request, status: &FileStat) -> Outcome {
+    modify(tree, status, 0);
+    let (offset, length) = match request.argument(3) {
+        _ if status.st_mode & libc::S_IFMT != libc::S_IFREG => return Ok(Action::Execute),
+        length if request.is(Sysno::sendfile) => (None, length),
+        0 => (None, request.argument(4)),
+        address => (Some(request.memory.u64(address)?), request.argument(4)),
+    };
+    execute(tree, request, status, &Write { descriptor: target(request), offset, length, flags: 0 })
+}
+
+fn execute(tree: &mut Tree, request: &Request, status: &FileStat, write: &Write) -> Outcome {
+    if status.st_mode & libc::S_IFMT != libc::S_IFREG || !write.matters(tree) {
+        return Ok(Action::Execute);
+    }
+    let file = tree.tasks.copy(request, write.descriptor)?;
+    let (offset, is_synchronous) = write.announce(tree, request, &file)?;
+    Ok(if is_synchronous { Action::finish_with(offset) } else { Action::Execute })
+}
+
+/// Syncs what a synchronous write has written at an offset.
+pub(super) fn written(tree: &mut Tree, request: &mut Request, offset: &Finish) -> Outcome {
+    let count @ 1.. = request.result() else { return request.as_executed() };
+    let scope = scope_of(tree, request, target(request), range_at(offset.number, count as u64))?;
+    Ok(wait_for(tree, request, scope, count))
+}
+
+/// The descriptor to which a call writes.
+fn target(request: &Request) -> i32 {
+    request.int(if request.is(Sysno::splice) || request.is(Sysno::copy_file_range) { 2 } else { 0 })
+}
+
+pub(super) fn ftruncate(tree: &mut Tree, request: &mut Request) -> Outcome {
+    resize(tree, request, Edit::Resize(request.argument(1)..WHOLE_FILE.end), 0)?;
+    Ok(Action::Execute)
+}
+
+pub(super) fn fallocate(tree: &mut Tree, request: &mut Request) -> Outcome {
+    const MOVES: i32 = libc::FALLOC_FL_COLLAPSE_RANGE | libc::FALLOC_FL_INSERT_RANGE;
+    const KEEPS: i32 = libc::FALLOC_FL_KEEP_SIZE | libc::FALLOC_FL_UNSHARE_RANGE;
+    if request.has_flag(1, MOVES) && tree.storage.is_tracked() {
+        let name = "`fallocate` (to move the data of a file)".to_owned();
+        tree.notice(Notice::UnsupportedFileCall { name });
+        return Err(Errno::EOPNOTSUPP.into());
+    }
+    let (offset, length) = (request.argument(2), request.argument(3));
+    let zeroed = if request.has_flag(1, !KEEPS) { range_at(offset, length) } else { 0..0 };
+    resize(tree, request, Edit::Resize(zeroed), length)?;
+    Ok(Action::Execute)
+}
+
+/// The call may need this many bytes of the real disk.
+fn resize(tree: &mut Tree, request: &Request, edit: Edit, bytes: u64) -> Result<()> {
+    modify(tree, &procfs::file_status(request.tid(), request.int(0))?, bytes);
+    announce(tree, &descriptor_path(request, request.int(0)), edit);
+    Ok(())
+}
