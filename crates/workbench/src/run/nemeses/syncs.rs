@@ -10,9 +10,9 @@ pub(crate) const STALL: Definition = Definition {
     name: "sync-stall",
     doc: "makes the fsync calls of some nodes hang; needs a program under virtual time",
     explanation: "\
-Each time, some nodes are chosen at random. None of their fsync, fdatasync, msync and sync calls
-returns until the fault ends, and nothing becomes durable meanwhile. Their other threads keep
-running. A node that restarts has a working disk.
+Each time, some nodes are chosen at random. None of their syncs and synchronous writes returns
+until the fault ends, or makes anything durable meanwhile. Their other threads keep running. A node
+that restarts has a working disk.
 
 It finds leaders that keep sending heartbeats although they can't commit. Together with `kill` and
 --nemesis-kill-storage unsynced-lost, it finds replies that are sent before their sync returns.",
@@ -26,12 +26,12 @@ pub(crate) const FAILURE: Definition = Definition {
     name: "sync-failure",
     doc: "makes the fsync calls of some nodes fail with EIO; needs virtual time",
     explanation: "\
-Each time, some nodes are chosen at random. Their fsync, fdatasync, msync and sync calls fail with
-EIO, and make nothing durable. A node may exit after such a failure: it is not blamed, and restarts
-at once with a working disk.
+Each time, some nodes are chosen at random. Their syncs and synchronous writes fail with EIO, and
+make nothing durable. A node may exit after such a failure: it is not blamed, and restarts at once
+with a working disk.
 
 Together with `kill` and --nemesis-kill-storage unsynced-lost, it finds nodes that ignore the result
-of a sync.",
+of a sync, and programs that retry a failed sync without writing its data again.",
     settings: &[&FAILING_NODES],
     build: Some(|settings| {
         Target::generator(settings, &FAILING_NODES, |nodes| Fault::Disk(DiskFault::Failure, nodes))
