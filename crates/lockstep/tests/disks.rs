@@ -22,10 +22,10 @@ struct Writer {
 impl Writer {
     fn start(arguments: &[&str], has_machine: bool) -> Writer {
         static BUILT: OnceLock<PathBuf> = OnceLock::new();
-        let scratch = tempfile::tempdir().unwrap();
+        let scratch = tempfile::tempdir().expect("a temporary directory");
         let path = |name: &str| scratch.path().join(name);
-        fs::create_dir(path("n0")).unwrap();
-        fs::write(path("n0/data"), [b'.'; 4 * PAGE_BYTES]).unwrap();
+        fs::create_dir(path("n0")).expect("a new directory");
+        fs::write(path("n0/data"), [b'.'; 4 * PAGE_BYTES]).expect("it can be written");
         let mut program = Program::new(BUILT.get_or_init(|| compile("disks.c", "disks", &[])))
             .arguments(arguments)
             .directory(path("n0"))
@@ -34,27 +34,27 @@ impl Writer {
         if has_machine {
             program = program.machine(Machine::new(path("machine")));
         }
-        Writer { process: Process::start(&program).unwrap(), scratch }
+        Writer { process: Process::start(&program).expect("it starts"), scratch }
     }
 
     /// Returns what it printed meanwhile.
     fn run_until(&mut self, end_ns: u64) -> String {
         let mut output = Output::default();
         while let Some(now_ns) = self.process.deadline_ns().filter(|&now_ns| now_ns < end_ns) {
-            self.process.step(now_ns, b"", &mut output).unwrap();
+            self.process.step(now_ns, b"", &mut output).expect("it becomes idle");
         }
-        self.process.step(end_ns, b"", &mut output).unwrap();
-        String::from_utf8(output.stdout).unwrap()
+        self.process.step(end_ns, b"", &mut output).expect("it becomes idle");
+        String::from_utf8(output.stdout).expect("text")
     }
 
     /// The letter of each page of its file after a power failure.
     fn pages_left(&mut self) -> String {
-        self.process.lose_power(false).unwrap();
+        self.process.lose_power(false).expect("its files can be written");
         let letter = |page: &[u8]| {
             assert!(page == [page[0]; PAGE_BYTES], "a page is partly written");
             char::from(page[0])
         };
-        fs::read(self.file()).unwrap().chunks(PAGE_BYTES).map(letter).collect()
+        fs::read(self.file()).expect("the file exists").chunks(PAGE_BYTES).map(letter).collect()
     }
 
     fn file(&self) -> PathBuf {
@@ -163,6 +163,26 @@ fn what_the_disk_does_not_model_is_refused_and_named() {
             let notice = Notice::UnsupportedFileCall { name: name.to_owned() };
             assert_eq!(writer.process.notices(), [notice]);
         }
+    });
+}
+
+#[test]
+fn cloning_fails_as_on_ext4() {
+    within_limit(|| {
+        let mut writer = Writer::start(&["clone"], true);
+        assert!(writer.run_until(SECOND_NS).ends_with("EOPNOTSUPP\ndone\n"));
+        assert_eq!(writer.process.notices(), []);
+    });
+}
+
+/// Each of the program's syncs compares all of a long mapped file.
+#[test]
+fn the_model_does_not_use_the_budget_of_the_program() {
+    within_limit(|| {
+        let mut writer = Writer::start(&["compared"], true);
+        fs::write(writer.file(), vec![b'.'; 32 << 20]).unwrap();
+        writer.process.set_budget(Duration::from_millis(200));
+        assert_eq!(writer.run_until(2 * SECOND_NS), "done\n");
     });
 }
 

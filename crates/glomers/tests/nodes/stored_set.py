@@ -9,8 +9,8 @@ path = os.path.join(os.environ["GLOMERS_DATA_DIR"], "elements")
 elements = []
 if os.path.exists(path):
     with open(path) as file:
-        # A kill may leave the last line unfinished. That value was never acknowledged.
-        elements = [json.loads(line) for line in file if line.endswith("\n")]
+        # A kill may leave a line unfinished, or zeros in its place. That value was never acknowledged.
+        elements = [json.loads(line) for line in file if line.endswith("\n") and "\0" not in line]
 with open(path, "w") as file:
     file.writelines(json.dumps(element) + "\n" for element in elements)
 

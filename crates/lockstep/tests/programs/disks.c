@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
+#include <linux/fs.h>
 #include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/syscall.h>
@@ -100,6 +102,11 @@ int main(int count, char **arguments) {
     MUST(creat("data", 0600));
   }
   WAY("collapse") MUST(fallocate(file, FALLOC_FL_COLLAPSE_RANGE, 0, PAGE));
+  WAY("clone") MUST(ioctl(file, FICLONE, open("data", O_RDONLY)));
+  WAY("compared") {
+    map(file, PROT_WRITE);
+    for (int i = 0; i < 100; i++) fsync(file);
+  }
   WAY("msync") {
     char *memory = memset(map(file, PROT_WRITE), 'a', 3 * PAGE);
     MUST(msync(memory + PAGE, 1, MS_SYNC));

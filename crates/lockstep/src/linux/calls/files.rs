@@ -3,17 +3,28 @@
 
 use nix::errno::Errno;
 use nix::libc;
-use nix::sys::stat::FileStat;
+use nix::sys::stat::{FileStat, fstat};
 
 use super::buffers::{Layout, Transfer};
 use super::edits::{Write, announce, descriptor_path, modify, range_at};
 use super::syncs::{scope_of, wait_for};
 use crate::linux::kernel::arch::Sysno;
-use crate::linux::kernel::{Result, procfs};
+use crate::linux::kernel::{Result, procfs, sys};
+use crate::linux::loader::filter::Condition;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
+
+/// The ioctls that make a file share the data of another one.
+const CLONE_REQUESTS: [i32; 2] = [libc::FICLONE as i32, libc::FICLONERANGE as i32];
+pub(super) const CLONES: [Condition; 2] =
+    [Condition::equal(1, CLONE_REQUESTS[0]), Condition::equal(1, CLONE_REQUESTS[1])];
+
+/// Whatever the real file system is, these ioctls fail as on ext4. Programs then copy the data.
+pub(super) fn refuse_clone(request: &Request) -> Result<()> {
+    if CLONE_REQUESTS.contains(&request.int(1)) { Err(Errno::EOPNOTSUPP.into()) } else { Ok(()) }
+}
 
 /// `pwrite64` and `pwritev`.
 pub(super) fn write_at(tree: &mut Tree, request: &Request, layout: Layout) -> Outcome {
@@ -43,13 +54,22 @@ pub(super) fn copy_file_range(tree: &mut Tree, request: &mut Request) -> Outcome
 
 /// `sendfile`, `splice` or `copy_file_range` into the file with this status.
 pub(super) fn copy(tree: &mut Tree, request: &Request, status: &FileStat) -> Outcome {
+    if status.st_mode & libc::S_IFMT != libc::S_IFREG {
+        return Ok(Action::Execute);
+    }
     modify(tree, status, 0);
-    let (offset, length) = match request.argument(3) {
-        _ if status.st_mode & libc::S_IFMT != libc::S_IFREG => return Ok(Action::Execute),
-        length if request.is(Sysno::sendfile) => (None, length),
-        0 => (None, request.argument(4)),
-        address => (Some(request.memory.u64(address)?), request.argument(4)),
+    let (source, offset, limit) = match request.argument(3) {
+        limit if request.is(Sysno::sendfile) => (1, None, limit),
+        0 => (0, None, request.argument(4)),
+        address => (0, Some(request.memory.u64(address)?), request.argument(4)),
     };
+    // Programs pass a huge limit to copy all that there is.
+    let source = tree.tasks.copy(request, request.int(source))?;
+    let length = limit.min(match fstat(&source)? {
+        file if file.st_mode & libc::S_IFMT == libc::S_IFIFO => sys::unread_bytes(&source) as u64,
+        file if file.st_size > 0 => file.st_size as u64,
+        _ => limit,
+    });
     execute(tree, request, status, &Write { descriptor: target(request), offset, length, flags: 0 })
 }
 

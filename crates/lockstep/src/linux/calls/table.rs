@@ -45,6 +45,7 @@ enum When {
     /// Without a network, writes to the supervisor's own pipes are not trapped.
     Written,
     ForGoInput,
+    ForIoctl,
 }
 
 const fn row(names: &'static str, handler: Handler) -> Row {
@@ -204,7 +205,7 @@ static ROWS: &[Row] = &[
         .then(sockets::named),
     row("listen", net::setup::listen).when(When::OnNetwork),
     row("shutdown", net::setup::shut_down).when(When::OnNetwork),
-    row("ioctl", net::queries::ioctl).when(When::If(&net::queries::REQUESTS)),
+    row("ioctl", ioctl).when(When::ForIoctl),
     row("uname", |_, _| Ok(Action::finish())).then(net::queries::uname).when(When::OnNetwork),
     // Files.
     row("open", |t, r| open::open(t, r, PATH, r.int(1))).then(open::opened),
@@ -271,6 +272,14 @@ static ROWS: &[Row] = &[
          delete_module acct iopl ioperm vhangup", |t, r| Err(machine::refuse(t, r.name()))),
 ];
 
+static IOCTLS: LazyLock<Vec<Condition>> =
+    LazyLock::new(|| [&net::queries::REQUESTS[..], &files::CLONES].concat());
+
+fn ioctl(tree: &mut Tree, request: &mut Request) -> Outcome {
+    files::refuse_clone(request)?;
+    net::queries::ioctl(tree, request)
+}
+
 /// The row of the call with this number.
 pub(crate) fn row_of(number: i64) -> Option<&'static Row> {
     *BY_NUMBER.get(usize::try_from(number).ok()?)?
@@ -300,6 +309,7 @@ pub(crate) fn filter_for(program: &Program) -> BpfProgram {
         When::OnNetwork => has_network.then_some(Trap::Always),
         When::Written => Some(if has_network { Trap::Always } else { Trap::Unless(&OUTPUT) }),
         When::ForGoInput => program.has_go_event_loop.then_some(Trap::If(&INPUT)),
+        When::ForIoctl => Some(Trap::If(&IOCTLS)),
     })
 }
 

@@ -1,9 +1,9 @@
 //! The dirty sectors of one file, and its durable length.
 //!
-//! Each sync and each truncation of the file begins a new epoch, whose number is the sequence number
-//! of that event. The first write to a sector in an epoch saves the sector's previous content. So
-//! the oldest saved version is the durable one, and a sync that finishes discards the versions of
-//! the epochs before it.
+//! Each sync and each truncation of the file begins a new epoch, which has that event's sequence
+//! number. The first write to a sector in an epoch saves the sector's previous content. So the
+//! oldest saved version is the durable one, and a sync that finishes discards the versions of the
+//! epochs before it.
 
 use std::collections::BTreeMap;
 use std::fs::File;
