@@ -7,7 +7,7 @@
 //! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
 //! - `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
-//! - `streams`: standard input and output;
+//! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
 pub(super) mod budget;
@@ -19,6 +19,7 @@ pub(super) mod request;
 pub(super) mod signals;
 pub(super) mod spinning;
 pub(super) mod streams;
+pub(super) mod syncs;
 pub(super) mod tasks;
 pub(super) mod thread;
 pub(super) mod tree;

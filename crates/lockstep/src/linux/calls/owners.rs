@@ -17,18 +17,13 @@ const TIOCSPGRP: i32 = libc::TIOCSPGRP as i32;
 const TIOCGSID: i32 = libc::TIOCGSID as i32;
 const TIOCSCTTY: i32 = libc::TIOCSCTTY as i32;
 
-/// The trapped requests. Those of the network include the ones about owners.
-pub(super) const REQUESTS: [Condition; 6] = {
-    let [interfaces, queue] = net::queries::REQUESTS;
-    [
-        interfaces,
-        queue,
-        Condition::equal(1, TIOCGPGRP),
-        Condition::equal(1, TIOCSPGRP),
-        Condition::equal(1, TIOCGSID),
-        Condition::equal(1, TIOCSCTTY),
-    ]
-};
+/// The trapped requests about terminals. Those about owners are among the network's.
+pub(super) const REQUESTS: [Condition; 4] = [
+    Condition::equal(1, TIOCGPGRP),
+    Condition::equal(1, TIOCSPGRP),
+    Condition::equal(1, TIOCGSID),
+    Condition::equal(1, TIOCSCTTY),
+];
 
 pub(super) fn ioctl(tree: &mut Tree, request: &mut Request) -> Outcome {
     match request.int(1) {
