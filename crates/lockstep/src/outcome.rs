@@ -77,7 +77,8 @@ pub enum Notice {
     /// The program kept reading the clock or yielding instead of waiting, so it was paused to let
     /// time pass.
     LookedAtClockWithoutWaiting,
-    /// A process received a stop signal such as SIGSTOP, which was ignored.
+    /// No longer occurs: a stop signal now stops its process.
+    #[doc(hidden)]
     IgnoredStopSignal,
     /// A process died of SIGSYS: it made a system call of another instruction set, such as `int
     /// 0x80`, or one that its own filter forbids.
@@ -100,7 +101,7 @@ pub enum Notice {
     /// The kernel loaded the program at random addresses, which could not be changed.
     DrawnAddresses,
     /// The durable state of the program's files is no longer known, because one of them could not
-    /// be copied.
+    /// be read.
     UnknownDisk {
         /// The error.
         reason: String,
@@ -129,6 +130,18 @@ pub enum Notice {
     /// The real disk that holds the program's files is full, although its machine reports free
     /// space.
     HostDiskFull,
+    /// The program wrote or synced a file outside its directory, which a power failure does not
+    /// affect. It is reported only with [`Program::keep_synced`](crate::Program::keep_synced) and
+    /// a private machine.
+    DataOutside {
+        /// The file.
+        path: String,
+    },
+    /// The program used something that the simulated disk does not support, so the call failed.
+    UnsupportedFileCall {
+        /// The system call, and in parentheses what was unsupported about it.
+        name: String,
+    },
 }
 
 /// What a [`Notice`] may have changed, compared with a run on Linux.
@@ -165,8 +178,9 @@ impl Notice {
             | Notice::UnsupportedCall { .. }
             | Notice::Preempted { .. }
             | Notice::RefusedCall { .. }
+            | Notice::UnsupportedFileCall { .. }
             | Notice::HostDiskFull => Impact::Progress,
-            Notice::UnknownDisk { .. } => Impact::Durability,
+            Notice::UnknownDisk { .. } | Notice::DataOutside { .. } => Impact::Durability,
         }
     }
 }
@@ -204,6 +218,8 @@ pub enum Activity {
         /// The name of the call.
         call: &'static str,
     },
+    /// It is the first thread of a process that a signal such as SIGSTOP has stopped.
+    Stopped,
 }
 
 impl fmt::Display for Notice {
@@ -267,6 +283,14 @@ impl fmt::Display for Notice {
                 "it read and changed {path}, which is outside its directory and which it did not \
                  create, so the run may depend on earlier runs"
             ),
+            Notice::DataOutside { path } => write!(
+                formatter,
+                "it wrote {path}, which is outside its directory, so a power failure can't affect \
+                 that file; keep its files in its working directory"
+            ),
+            Notice::UnsupportedFileCall { name } => {
+                write!(formatter, "it called {name}, which the simulated disk does not support")
+            }
             Notice::HostDiskFull => formatter.write_str(
                 "the real disk that holds its files is full; free some space, or set TMPDIR to a \
                  directory on another disk",

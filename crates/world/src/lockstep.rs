@@ -237,8 +237,6 @@ pub(crate) fn start_in_lockstep(
 /// The paths at which a program finds its directory and its assertion file, wherever it is.
 fn own_paths(directory: &Path, model: MachineModel) -> (PathBuf, PathBuf) {
     let directory = match model {
-        // A program in a web page sees no other directory.
-        _ if cfg!(target_os = "wasi") => return (".".into(), ASSERTION_FILE.into()),
         MachineModel::Private => machine::visible_directory(directory),
         MachineModel::Shared => path::absolute(directory).unwrap_or_else(|_| directory.into()),
     };
@@ -387,10 +385,16 @@ impl SteppedProgram for Lockstep {
             return Ok(());
         }
         self.process.lose_power(self.kill_loss == CrashLoss::Torn)?;
-        match self.process.notices().iter().any(|notice| notice.impact() == Impact::Durability) {
-            true => Err(io::Error::other("its synced data was not tracked")),
-            false => Ok(()),
-        }
+        let doubt = self.process.notices().iter().find(|it| it.impact() == Impact::Durability);
+        doubt.map_or(Ok(()), |notice| Err(io::Error::other(notice.to_string())))
+    }
+
+    fn kill_at(&mut self, now: Time) -> io::Result<()> {
+        self.process.kill();
+        // The disk has written data back while the program was idle or paused.
+        let now_ns = self.own_time_ns(now);
+        self.process.step(now_ns, &[], &mut Output::default()).map_err(io::Error::other)?;
+        self.kill()
     }
 
     fn stderr_tail(&self) -> Vec<String> {

@@ -5,18 +5,21 @@
 //! - `tasks`: the threads and processes, and their ids; `thread`: one of them;
 //! - `request`: a trapped call, and its handler's decision; `wait`: what a thread waits for;
 //! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
+//! - `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
-//! - `streams`: standard input and output;
+//! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
 pub(super) mod budget;
 pub(super) mod go_event_loop;
 pub(super) mod go_monitor;
+pub(super) mod jobs;
 pub(super) mod readiness;
 pub(super) mod request;
 pub(super) mod signals;
 pub(super) mod spinning;
 pub(super) mod streams;
+pub(super) mod syncs;
 pub(super) mod tasks;
 pub(super) mod thread;
 pub(super) mod tree;

@@ -57,11 +57,24 @@ pub(crate) struct Transfer {
 impl Transfer {
     /// One buffer, whose address and length are two consecutive arguments.
     pub(super) fn of_buffer(call: &Call, address: usize) -> Transfer {
-        let buffer = [call.argument(address), call.argument(address + 1)];
+        Transfer::of_buffers(
+            call.memory,
+            vec![[call.argument(address), call.argument(address + 1)]],
+        )
+    }
+
+    /// The buffer, or the vector of buffers, with this address and length.
+    pub(super) fn of_memory(memory: Memory, array: [u64; 2], is_vector: bool) -> Result<Transfer> {
+        let buffers =
+            if is_vector { read_vector(memory, array[0], array[1])? } else { vec![array] };
+        Ok(Transfer::of_buffers(memory, buffers))
+    }
+
+    fn of_buffers(memory: Memory, buffers: Vec<[u64; 2]>) -> Transfer {
         Transfer {
-            memory: call.memory,
-            buffers: vec![buffer],
-            length: buffer[1].min(MAX_TRANSFER_BYTES) as usize,
+            memory,
+            length: total_length(&buffers),
+            buffers,
             flags: 0,
             name: 0,
             name_length: 0,
@@ -82,30 +95,21 @@ impl Transfer {
             }
             Layout::Message => return Transfer::of_message(memory, first, second as i32),
         }
-        Ok(transfer.measured())
+        transfer.length = total_length(&transfer.buffers);
+        Ok(transfer)
     }
 
     /// The arguments in the `struct msghdr` at this location.
     pub(super) fn of_message(memory: Memory, header: u64, flags: i32) -> Result<Transfer> {
         let [name, name_length, vector, count, _, control_length] = memory.words(header)?;
-        let transfer = Transfer {
-            memory,
-            buffers: read_vector(memory, vector, count)?,
-            length: 0,
+        Ok(Transfer {
             flags,
             name,
             name_length: u64::from(name_length as u32),
             has_control_data: control_length > 0,
             header: Some(header),
-        };
-        Ok(transfer.measured())
-    }
-
-    /// Computes the total length.
-    fn measured(mut self) -> Transfer {
-        let lengths = self.buffers.iter().map(|&[_, length]| length);
-        self.length = lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize;
-        self
+            ..Transfer::of_memory(memory, [vector, count], true)?
+        })
     }
 
     /// The address and length of each piece of memory in a range of the buffers.
@@ -179,6 +183,11 @@ pub(super) fn wait_for_room(
     let wait = Wait::for_event(Event::Files(vec![Awaited::Descriptor(request.int(0), WRITABLE)]));
     let deadline = tree.socket_deadline(file, libc::SO_SNDTIMEO);
     Ok(wait.until(deadline, failure(Errno::EAGAIN)).restartable_without_deadline().into())
+}
+
+fn total_length(buffers: &[[u64; 2]]) -> usize {
+    let lengths = buffers.iter().map(|&[_, length]| length);
+    lengths.fold(0, u64::saturating_add).min(MAX_TRANSFER_BYTES) as usize
 }
 
 /// An array of `struct iovec`.
