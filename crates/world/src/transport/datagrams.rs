@@ -136,7 +136,7 @@ impl Stack<'_> {
                 }
             }
             Some(Err(_)) => {
-                self.record_datagram(sent, DatagramEvent::Dropped(DropReason::Overflow))
+                self.record_datagram(sent, DatagramEvent::Dropped(DropReason::Overflow));
             }
         }
     }

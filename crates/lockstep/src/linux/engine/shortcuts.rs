@@ -22,6 +22,7 @@ use crate::linux::kernel::call::Call;
 use crate::linux::loader::clock_page::Permits;
 use crate::linux::loader::shortcuts::install;
 use crate::linux::models::futexes::{ANY, Word};
+use crate::linux::net::stack::Stack;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::tree::Tree;
 use crate::linux::state::{go_event_loop, spinning};
@@ -44,7 +45,7 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
         process: thread.process,
         waiters: tree.futexes.private_addresses(tree.tasks.process(id).space).into_iter(),
         may_wake: !thread.spin.has_looped,
-        may_read: may_use_files && !tree.net.as_ref().is_some_and(|it| it.has_readable_udp()),
+        may_read: may_use_files && !tree.net.as_ref().is_some_and(Stack::has_readable_udp),
         may_read_input,
         // A simulated socket may have an error that the kernel does not know.
         may_read_empty: tree.net.is_none(),
