@@ -32,6 +32,17 @@ fn names_and_interfaces_are_those_of_the_simulated_machine() {
     });
 }
 
+#[test]
+fn the_table_of_sockets_is_that_of_the_simulated_machine() {
+    within_limit(|| {
+        let _outside = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let listener = "socket 0: 127.0.0.1, state 10, on port 7000\n";
+        let ends = "socket 1: 127.0.0.1, state 1, to port 7000\n\
+                    socket 2: 127.0.0.1, state 1, on port 7000\n";
+        assert_eq!(run(&host(&["table"])).stdout, [listener, ends, ends].concat());
+    });
+}
+
 /// The test's own sockets stand for the outside. Each address is a different case on the simulated
 /// network: the machine itself, another host, and an unknown address.
 #[test]

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char buffer[1 << 20];
@@ -29,6 +30,32 @@ static char *ip_of(void *address) { return inet_ntoa(((struct sockaddr_in *)addr
 
 static void set(int socket, int level, int name, int value) {
     setsockopt(socket, level, name, &value, sizeof value);
+}
+
+// Prints the machine's TCP sockets, as `ss` finds them: a listener, and both ends of a connection.
+static void table(void) {
+    struct sockaddr_in address = {AF_INET, htons(7000), {htonl(INADDR_LOOPBACK)}};
+    int sockets[] = {socket(AF_INET, SOCK_STREAM, 0), socket(AF_INET, SOCK_STREAM, 0), -1};
+    bind(sockets[0], (struct sockaddr *)&address, sizeof address);
+    listen(sockets[0], 1);
+    connect(sockets[1], (struct sockaddr *)&address, sizeof address);
+    sockets[2] = accept(sockets[0], NULL, NULL);
+    for (int round = 0; round < 2; round++) {
+        FILE *file = fopen(round ? "/proc/self/net/tcp" : "/proc/net/tcp", "r");
+        unsigned local, port, peer_port, state;
+        unsigned long inode;
+        while (fgets(buffer, 1000, file)) {
+            const char *format = "%*d: %x:%x %*x:%x %x %*s %*s %*s %*d %*d %lu";
+            if (sscanf(buffer, format, &local, &port, &peer_port, &state, &inode) != 5) continue;
+            int index = 0;
+            for (struct stat it; index < 3; index++)
+                if (!fstat(sockets[index], &it) && it.st_ino == inode) break;
+            printf("socket %d: %s, state %d, %s port 7000\n", index,
+                   inet_ntoa((struct in_addr){local}), state, port == 7000 ? "on" : "to");
+        }
+        fclose(file);
+        close(sockets[0]);
+    }
 }
 
 static void identity(void) {
@@ -110,6 +137,7 @@ int main(int count, char **arguments) {
     setvbuf(stdout, NULL, _IOLBF, 0);
     const char *name = arguments[1];
     if (!strcmp(name, "identity")) identity();
+    if (!strcmp(name, "table")) table();
     if (!strcmp(name, "reach")) reach(arguments[2], atoi(arguments[3]), atoi(arguments[4]));
     if (!strcmp(name, "unsupported")) unsupported();
     if (!strcmp(name, "client")) client();

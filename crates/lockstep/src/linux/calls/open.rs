@@ -74,6 +74,9 @@ pub(super) fn open(
         return Err(Errno::ENOENT.into());
     }
     if is_writing && SETTINGS.iter().any(|setting| below(path, setting).is_some()) {
+        if flags & libc::O_CREAT == 0 && !as_path(path).exists() {
+            return Err(Errno::ENOENT.into());
+        }
         let name = format!(
             "`{}` (to write {})",
             request.name(),
@@ -87,7 +90,7 @@ pub(super) fn open(
     }
     if !is_writing
         && flags & libc::O_DIRECTORY == 0
-        && let Some(content) = replacement(tree, request.id, path)
+        && let Some(content) = replacement(tree, request.id, path)?
     {
         let close_on_exec = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
         let name = request.borrow(&[0])?;
@@ -154,12 +157,19 @@ fn is_hidden(path: &[u8], is_private: bool) -> bool {
 }
 
 /// The content that replaces a file, if it has a replacement.
-fn replacement(tree: &mut Tree, id: Id, path: &[u8]) -> Option<Vec<u8>> {
+fn replacement(tree: &mut Tree, id: Id, path: &[u8]) -> nix::Result<Option<Vec<u8>>> {
+    let in_proc = below(path, PROCESSES).unwrap_or_default();
+    if let Some(stack) = &mut tree.net
+        && let [.., b"net", name] = in_proc.split(|&byte| byte == b'/').collect::<Vec<_>>()[..]
+        && let Some(table) = stack.table(name)?
+    {
+        return Ok(Some(table.into_bytes()));
+    }
     let about_hosts = tree.program.network.as_ref().and_then(|it| host_files::content(it, path));
-    about_hosts.or_else(|| {
+    Ok(about_hosts.or_else(|| {
         let about_cpus = cpu_files::content(path, tree.program.cpu_count);
         about_cpus.or_else(|| statistics_file(tree, id, path)).map(String::into_bytes)
-    })
+    }))
 }
 
 fn statistics_file(tree: &mut Tree, id: Id, path: &[u8]) -> Option<String> {

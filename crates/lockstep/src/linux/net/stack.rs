@@ -1,11 +1,13 @@
 //! All sockets of one machine.
 //!
 //! - `ports`: binding, and finding the listener for an address;
+//! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection.
 
 mod handshake;
 mod ports;
+mod table;
 mod transfer;
 
 use std::collections::{BTreeMap, VecDeque};
