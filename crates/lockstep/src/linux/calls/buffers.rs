@@ -93,16 +93,23 @@ impl Transfer {
                 transfer.flags = request.argument(3) as i32;
                 (transfer.name, transfer.name_length) = (request.argument(4), request.argument(5));
             }
-            Layout::Message => {
-                let [name, name_length, vector, count, _, control_length] = memory.words(first)?;
-                transfer.buffers = read_vector(memory, vector, count)?;
-                (transfer.name, transfer.name_length) = (name, u64::from(name_length as u32));
-                transfer.has_control_data = control_length > 0;
-                (transfer.flags, transfer.header) = (second as i32, Some(first));
-            }
+            Layout::Message => return Transfer::of_message(memory, first, second as i32),
         }
         transfer.length = total_length(&transfer.buffers);
         Ok(transfer)
+    }
+
+    /// The arguments in the `struct msghdr` at this location.
+    pub(super) fn of_message(memory: Memory, header: u64, flags: i32) -> Result<Transfer> {
+        let [name, name_length, vector, count, _, control_length] = memory.words(header)?;
+        Ok(Transfer {
+            flags,
+            name,
+            name_length: u64::from(name_length as u32),
+            has_control_data: control_length > 0,
+            header: Some(header),
+            ..Transfer::of_memory(memory, [vector, count], true)?
+        })
     }
 
     /// The address and length of each piece of memory in a range of the buffers.
@@ -118,11 +125,11 @@ impl Transfer {
 
     /// Reads at most `limit` bytes of the buffers, after the first `start`.
     pub(crate) fn read(&self, start: usize, limit: usize) -> Result<Vec<u8>> {
-        let mut bytes = Vec::new();
-        for (address, length) in self.pieces(start, limit.min(self.length.saturating_sub(start))) {
-            let end = bytes.len();
-            bytes.resize(end + length, 0);
-            self.memory.read(address, &mut bytes[end..])?;
+        let mut bytes = vec![0; limit.min(self.length.saturating_sub(start))];
+        let mut end = 0;
+        for (address, length) in self.pieces(start, bytes.len()) {
+            self.memory.read(address, &mut bytes[end..end + length])?;
+            end += length;
         }
         Ok(bytes)
     }
@@ -140,6 +147,14 @@ impl Transfer {
     /// The destination of a send, if it names one.
     pub(super) fn destination(&self) -> Result<Option<SocketAddrV4>> {
         (self.name != 0).then(|| read_address(self.memory, self.name, self.name_length)).transpose()
+    }
+
+    /// Writes a received datagram, as far as it fits, and its sender. Returns the call's result.
+    pub(super) fn write_datagram(&self, bytes: &[u8], sender: &[u8]) -> Result<usize> {
+        self.write(0, bytes)?;
+        self.write_sender(sender, if bytes.len() > self.length { libc::MSG_TRUNC } else { 0 })?;
+        let wants_full_length = self.flags & libc::MSG_TRUNC != 0;
+        Ok(if wants_full_length { bytes.len() } else { bytes.len().min(self.length) })
     }
 
     /// Writes the sender's address and the flags of a received message, which has no control data.

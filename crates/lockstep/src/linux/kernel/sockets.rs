@@ -6,7 +6,7 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
-use rustix::event::epoll;
+use rustix::event::{Timespec, epoll};
 use rustix::net::{
     self, AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, Shutdown,
     SocketAddrUnix, SocketFlags, SocketType,
@@ -25,12 +25,22 @@ pub(crate) fn stream() -> nix::Result<OwnedFd> {
     net::socket_with(AddressFamily::UNIX, SocketType::STREAM, FLAGS, None).map_err(errno)
 }
 
-/// Makes a socket listen on an abstract name, with the largest backlog that is permitted.
-pub(crate) fn listen(socket: &OwnedFd, name: &str) -> nix::Result<()> {
+/// Creates a non-blocking datagram socket.
+pub(crate) fn datagram() -> nix::Result<OwnedFd> {
+    net::socket_with(AddressFamily::UNIX, SocketType::DGRAM, FLAGS, None).map_err(errno)
+}
+
+/// Gives a socket an abstract name.
+pub(crate) fn bind(socket: &OwnedFd, name: &str) -> nix::Result<()> {
     SocketAddrUnix::new_abstract_name(name.as_bytes())
         .and_then(|address| net::bind(socket, &address))
-        .and_then(|()| net::listen(socket, i32::MAX))
         .map_err(errno)
+}
+
+/// Makes a socket listen on an abstract name, with the largest backlog that is permitted.
+pub(crate) fn listen(socket: &OwnedFd, name: &str) -> nix::Result<()> {
+    bind(socket, name)?;
+    net::listen(socket, i32::MAX).map_err(errno)
 }
 
 /// Connects a socket to an abstract name.
@@ -38,6 +48,12 @@ pub(crate) fn connect(socket: &OwnedFd, name: &str) -> nix::Result<()> {
     SocketAddrUnix::new_abstract_name(name.as_bytes())
         .and_then(|address| net::connect(socket, &address))
         .map_err(errno)
+}
+
+/// Clears the peer of a datagram socket.
+pub(crate) fn disconnect(socket: &OwnedFd) {
+    // It can't fail for a Unix datagram socket.
+    let _result = net::connect_unspec(socket);
 }
 
 pub(crate) fn accept(listener: &OwnedFd) -> nix::Result<OwnedFd> {
@@ -111,4 +127,35 @@ pub(crate) fn epoll() -> nix::Result<OwnedFd> {
 /// Adds a file to an `epoll`, without asking for any event.
 pub(crate) fn add_to_epoll(set: &OwnedFd, file: &OwnedFd) -> nix::Result<()> {
     epoll::add(set, file, epoll::EventData::new_u64(0), epoll::EventFlags::empty()).map_err(errno)
+}
+
+/// Makes an `epoll` report each hang-up of a socket once, under this key.
+pub(crate) fn watch_hangups(set: &OwnedFd, socket: impl AsFd, key: u64) -> nix::Result<()> {
+    let (data, flags) = (epoll::EventData::new_u64(key), epoll::EventFlags::ET);
+    match epoll::add(set, &socket, data, flags) {
+        Err(rustix::io::Errno::EXIST) => epoll::modify(set, &socket, data, flags),
+        result => result,
+    }
+    .map_err(errno)
+}
+
+/// The key of each socket that has hung up since the last call, and whether it has an error.
+pub(crate) fn take_hangups(set: &OwnedFd) -> Vec<(u64, bool)> {
+    const BATCH: usize = 64;
+    let mut hangups = Vec::new();
+    loop {
+        let mut space = [MaybeUninit::<epoll::Event>::uninit(); BATCH];
+        // Without a timeout, the call can't be interrupted.
+        let Ok((events, _)) = epoll::wait(set, &mut space, Some(&Timespec::default())) else {
+            return hangups;
+        };
+        for &epoll::Event { flags, data, .. } in &*events {
+            if flags.contains(epoll::EventFlags::HUP) {
+                hangups.push((data.u64(), flags.contains(epoll::EventFlags::ERR)));
+            }
+        }
+        if events.len() < BATCH {
+            return hangups;
+        }
+    }
 }

@@ -47,18 +47,20 @@ pub(crate) enum State {
         /// Whether `connect` has returned the outcome of the handshake.
         is_connect_reported: bool,
     },
-    Udp {
-        peer: Option<SocketAddrV4>,
-    },
+    /// The stack keeps the rest of its state apart, so that a datagram finds its socket without a
+    /// pass over all connections.
+    Udp,
     /// A socket that queries the network interfaces.
-    Netlink {
-        replies: VecDeque<Vec<u8>>,
-    },
+    Netlink { replies: VecDeque<Vec<u8>> },
 }
 
 impl Socket {
     pub(crate) fn is_tcp(&self) -> bool {
-        !matches!(self.state, State::Udp { .. } | State::Netlink { .. })
+        !matches!(self.state, State::Udp | State::Netlink { .. })
+    }
+
+    pub(crate) fn is_udp(&self) -> bool {
+        matches!(self.state, State::Udp)
     }
 
     pub(crate) fn is_netlink(&self) -> bool {
@@ -89,6 +91,8 @@ pub(super) struct Connection {
     pub(super) has_sent_shutdown: bool,
     /// The settings that the caller was last told.
     pub(super) keep_alive: Option<KeepAlive>,
+    /// Increases whenever its socket may have become ready.
+    pub(super) version: u64,
 }
 
 impl Connection {
@@ -112,8 +116,16 @@ impl Connection {
             input: Input::Open,
             has_sent_shutdown: false,
             keep_alive: None,
+            version: 0,
         }
     }
+}
+
+/// A connection at one moment. Its socket can't become ready while this is current.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Snapshot {
+    pub(super) connection: ConnectionId,
+    pub(super) version: u64,
 }
 
 /// Where the other end of a connection is.

@@ -3,25 +3,28 @@
 //! - `ports`: binding, and finding the listener for an address;
 //! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
-//! - `transfer`: sending, receiving, and the end of a connection.
+//! - `transfer`: sending, receiving, and the end of a connection;
+//! - `datagrams`: UDP.
 
+mod datagrams;
 mod handshake;
 mod ports;
 mod table;
 mod transfer;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 
 use super::options::Options;
-use super::socket::{Connection, Inode, Phase, Route, Socket, State, UNBOUND};
+use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State, UNBOUND};
+use super::udp::UdpSocket;
 use super::wire::Wiring;
 use crate::linux::kernel::{sockets, sys};
 use crate::linux::models::rng::Rng;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Network, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, Network, SocketEvent};
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
@@ -34,16 +37,24 @@ pub(crate) struct Stack {
     sockets: BTreeMap<Inode, Socket>,
     sweep_at_sockets: usize,
     connections: BTreeMap<ConnectionId, Connection>,
+    /// The connections with inbound data for which the receive buffer had no room.
+    congested: BTreeSet<ConnectionId>,
+    /// The connections within this machine that no listener has admitted yet.
+    unadmitted: BTreeSet<ConnectionId>,
+    udp: BTreeMap<Inode, UdpSocket>,
     next_socket: u64,
     next_connection: u64,
     next_port: u16,
     /// Events for the caller.
     events: Vec<SocketEvent>,
+    /// Datagrams for the caller, and how much memory they take.
+    outgoing: Vec<Datagram>,
+    outgoing_bytes: usize,
     /// Events of connections within this machine, each with the end that it is for.
     looped: VecDeque<(ConnectionId, SocketEvent)>,
     /// Whether a socket of the program may have become ready.
     pub(crate) has_news: bool,
-    /// Whether a connection failed because the supervisor had no descriptor left.
+    /// Whether a call failed because the supervisor had no descriptor left.
     pub(crate) is_exhausted: bool,
 }
 
@@ -55,10 +66,15 @@ impl Stack {
             sockets: BTreeMap::new(),
             sweep_at_sockets: MIN_SWEEP_SOCKETS,
             connections: BTreeMap::new(),
+            congested: BTreeSet::new(),
+            unadmitted: BTreeSet::new(),
+            udp: BTreeMap::new(),
             next_socket: 0,
             next_connection: 0,
             next_port: ports::first_ephemeral(rng),
             events: Vec::new(),
+            outgoing: Vec::new(),
+            outgoing_bytes: 0,
             looped: VecDeque::new(),
             has_news: false,
             is_exhausted: false,
@@ -71,6 +87,10 @@ impl Stack {
             self.sweep()?;
         }
         let inode = self.wiring.track(near)?;
+        if matches!(state, State::Udp) {
+            let socket = UdpSocket::new(near, inode).inspect_err(|_| self.is_exhausted = true)?;
+            self.udp.insert(inode, socket);
+        }
         self.next_socket += 1;
         let socket =
             Socket { number: self.next_socket, local: UNBOUND, options: Options::default(), state };
@@ -85,6 +105,7 @@ impl Stack {
         self.sockets.retain(|inode, socket| {
             open.contains(inode) || matches!(socket.state, State::Connected(_))
         });
+        self.udp.retain(|inode, _| open.contains(inode));
         self.sweep_at_sockets = MIN_SWEEP_SOCKETS.max(2 * self.sockets.len());
         Ok(())
     }
@@ -110,8 +131,19 @@ impl Stack {
     fn add_connection(&mut self, connection: Connection) -> ConnectionId {
         let id = ConnectionId(self.next_connection);
         self.next_connection += 1;
+        self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
         self.connections.insert(id, connection);
         id
+    }
+
+    /// `None` unless the inode is that of a socket with a connection.
+    pub(crate) fn snapshot(&self, inode: Inode) -> Option<Snapshot> {
+        let (id, connection) = self.contains(inode).then(|| self.connection_of(inode))??;
+        Some(Snapshot { connection: id, version: connection.version })
+    }
+
+    pub(crate) fn is_current(&self, snapshot: Snapshot) -> bool {
+        self.connections.get(&snapshot.connection).is_some_and(|it| it.version == snapshot.version)
     }
 
     /// Whether an address means this machine.
@@ -126,8 +158,8 @@ impl Stack {
     }
 
     pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddrV4> {
-        if let State::Udp { peer } = self.socket(inode).state {
-            return peer;
+        if let Some(socket) = self.udp.get(&inode) {
+            return socket.peer;
         }
         let (_, connection) = self.connection_of(inode)?;
         (connection.phase == Phase::Established).then_some(connection.remote)
@@ -143,6 +175,7 @@ impl Stack {
         match &mut self.socket_mut(inode).state {
             State::Rejected { error, .. } => error.take(),
             State::Failed { error, .. } => sockets::take_error(near).then_some(*error),
+            State::Udp => self.udp.get_mut(&inode)?.take_error(near),
             _ => None,
         }
     }

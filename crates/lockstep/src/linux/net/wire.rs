@@ -9,9 +9,9 @@
 //! - One last byte always stays unread. Closing the far end therefore raises `POLLERR` and
 //!   `ECONNRESET` at the near end.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -20,6 +20,7 @@ use nix::sys::stat::fstat;
 
 use crate::linux::kernel::{Tid, sockets};
 use crate::linux::loader::launch::forking;
+use crate::net::ConnectionId;
 
 /// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
 /// may depend on the order of inodes.
@@ -46,7 +47,7 @@ impl Wire {
 
     /// Connects to a listener of the program. The near end exists once the program accepts it.
     pub(super) fn to_listener(listener: Inode) -> nix::Result<Wire> {
-        let far = spare_socket()?;
+        let far = spare(sockets::stream()?)?;
         sockets::connect(&far, &name(listener))?;
         Ok(Wire::new(far))
     }
@@ -93,12 +94,6 @@ impl Wire {
     }
 }
 
-impl AsFd for Wire {
-    fn as_fd(&self) -> BorrowedFd<'_> {
-        self.far.as_fd()
-    }
-}
-
 /// Creates the wires of a machine, and tracks which of its sockets are still open.
 #[derive(Debug)]
 pub(super) struct Wiring {
@@ -107,6 +102,8 @@ pub(super) struct Wiring {
     /// An `epoll` with all of the program's sockets. It doesn't hold them open, and the kernel
     /// removes each one when its last descriptor is closed.
     open: OwnedFd,
+    /// An `epoll` with the far end of each connection, so that idle ones are never polled.
+    hangups: OwnedFd,
 }
 
 impl Wiring {
@@ -117,7 +114,11 @@ impl Wiring {
         let listener = sockets::stream()?;
         let inode = fstat(&listener)?.st_ino;
         listen(&listener, inode)?;
-        Ok(Wiring { listener: (listener, inode), open: sockets::epoll()? })
+        Ok(Wiring {
+            listener: (listener, inode),
+            open: sockets::epoll()?,
+            hangups: sockets::epoll()?,
+        })
     }
 
     /// Begins to track a socket of the program.
@@ -139,10 +140,22 @@ impl Wiring {
         Ok(inodes.collect())
     }
 
+    /// Begins to watch the wire of a new connection.
+    pub(super) fn watch(&self, wire: &Wire, id: ConnectionId) -> nix::Result<()> {
+        sockets::watch_hangups(&self.hangups, &wire.far, id.0)
+    }
+
+    /// The connections whose near end has been closed, or shut down in both directions, since the
+    /// last call, and whether each was closed with unread data. Some may have ended already.
+    pub(super) fn take_hangups(&self) -> BTreeMap<ConnectionId, bool> {
+        let hangups = sockets::take_hangups(&self.hangups).into_iter();
+        hangups.map(|(key, has_error)| (ConnectionId(key), has_error)).collect()
+    }
+
     /// Gives an unconnected socket of the program a far end.
     pub(super) fn attach(&self, near: &OwnedFd) -> nix::Result<Wire> {
         let (listener, inode) = &self.listener;
-        drop(spare_socket()?);
+        drop(spare(sockets::stream()?)?);
         sockets::connect(near, &name(*inode))?;
         loop {
             let far = sockets::accept(listener)?;
@@ -155,22 +168,22 @@ impl Wiring {
     }
 }
 
-/// Creates a socket, unless the supervisor is short of descriptors. It keeps a quarter of them for
-/// other uses, such as the copies that it makes to handle a call.
-fn spare_socket() -> nix::Result<OwnedFd> {
-    let socket = sockets::stream()?;
+/// Returns a new socket, unless the supervisor is short of descriptors. It keeps a quarter of them
+/// for other uses, such as the copies that it makes to handle a call.
+pub(super) fn spare(socket: OwnedFd) -> nix::Result<OwnedFd> {
     let (limit, _) = getrlimit(Resource::RLIMIT_NOFILE)?;
     // The kernel assigns the lowest free number.
     if (socket.as_raw_fd() as u64) < limit / 4 * 3 { Ok(socket) } else { Err(Errno::ENOBUFS) }
 }
 
-/// Makes a socket listen, under a name that no other socket of this machine has.
+/// Makes a socket listen under its [`name`].
 pub(super) fn listen(socket: &OwnedFd, inode: Inode) -> nix::Result<()> {
     sockets::listen(socket, &name(inode))
 }
 
-fn name(listener: Inode) -> String {
-    format!("glomers-tcp-{}-{listener}", std::process::id())
+/// An abstract name that no other socket of the real machine has.
+pub(super) fn name(socket: Inode) -> String {
+    format!("glomers-{}-{socket}", std::process::id())
 }
 
 /// Waits for any program that another thread is starting. Until its exec it may hold a copy of one
