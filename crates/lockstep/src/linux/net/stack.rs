@@ -1,6 +1,7 @@
 //! All sockets of one machine.
 //!
 //! - `ports`: binding, and finding the listener for an address;
+//! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection;
 //! - `datagrams`: UDP.
@@ -8,6 +9,7 @@
 mod datagrams;
 mod handshake;
 mod ports;
+mod table;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
