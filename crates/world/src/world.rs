@@ -15,6 +15,7 @@ mod turn;
 use std::fmt;
 use std::time::Duration;
 
+use glomers_lockstep::Process;
 use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Outputs, Random, Router, Time};
 use glomers_protocol::text;
 
@@ -275,7 +276,7 @@ impl World {
     /// system does not say.
     pub fn is_stopped(&mut self, host: HostIndex) -> bool {
         let host = &mut self.hosts[host.slot()];
-        let threads = host.lockstep().map(|process| process.stuck_threads()).unwrap_or_default();
+        let threads = host.lockstep().map(Process::stuck_threads).unwrap_or_default();
         threads.iter().any(|thread| thread.activity == glomers_lockstep::Activity::Stopped)
             || host.process_mut().is_some_and(RealProcess::is_stopped)
     }
