@@ -115,8 +115,8 @@ impl Process {
         self.tree.has_news()
     }
 
-    /// Whether the program may have changed files in its last step. Always true where that can't be
-    /// known.
+    /// Whether the program may have changed its own files in its last step, other than through a
+    /// mapping. Always true where that can't be known.
     pub fn may_have_written(&self) -> bool {
         self.tree.may_have_written()
     }

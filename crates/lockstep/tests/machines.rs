@@ -179,7 +179,7 @@ fn a_call_that_blocks_in_the_kernel_is_named() {
 }
 
 #[test]
-fn a_program_that_has_only_read_files_has_not_written() {
+fn only_a_step_that_changes_a_file_has_written() {
     within_limit(|| {
         let scratch = tempfile::tempdir().unwrap();
         let may_have_written = |command: &[&str]| {
@@ -187,11 +187,13 @@ fn a_program_that_has_only_read_files_has_not_written() {
             let machine = Machine::new(scratch.path().join("machine"));
             let mut process =
                 Process::start(&program.directory(scratch.path()).machine(machine)).unwrap();
-            process.step(0, b"", &mut Output::default()).unwrap();
-            assert_eq!(process.exit_status(), None, "{command:?} waits for input");
-            process.may_have_written()
+            ["", "", "input"].map(|input| {
+                process.step(0, input.as_bytes(), &mut Output::default()).unwrap();
+                assert_eq!(process.exit_status(), None, "{command:?} waits for input");
+                process.may_have_written()
+            })
         };
-        assert!(may_have_written(&["tee", "file"]));
-        assert!(!may_have_written(&["cat", "file", "-"]));
+        assert_eq!(may_have_written(&["tee", "file"]), [true, false, true]);
+        assert_eq!(may_have_written(&["cat", "file", "-"]), [false; 3]);
     });
 }

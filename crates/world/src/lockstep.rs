@@ -332,12 +332,12 @@ impl SteppedProgram for Lockstep {
     }
 
     fn take_reports(&mut self) -> Vec<Report> {
-        let creations = self.process.file_creations();
-        let is_unchanged =
-            creations.is_some() && creations == mem::replace(&mut self.file_creations, creations);
         if !self.process.may_have_written() {
             return Vec::new();
         }
+        let creations = self.process.file_creations();
+        let is_unchanged =
+            creations.is_some() && creations == mem::replace(&mut self.file_creations, creations);
         if !is_unchanged {
             self.assertions.open_current();
         }

@@ -121,14 +121,19 @@ impl Reader {
         if content == self.known {
             return Ok(());
         }
-        let is_intact = content.len() >= self.known.len()
-            && self.known.iter().zip(&content).all(|(old, new)| old == new || *old == 0);
+        let is_extended = content.starts_with(&self.known);
+        let is_intact = is_extended
+            || content.len() >= self.known.len()
+                && self.known.iter().zip(&content).all(|(old, new)| old == new || *old == 0);
         if !is_intact {
             (self.start, self.known) = (0, Vec::new());
             content = self.read_rest()?;
         }
-        let mut next = 0;
-        for end in memchr::memchr_iter(b'\n', &content) {
+        // Usually lines were only appended, and the known ones need no comparison.
+        let unchanged = if is_extended { &self.known[..] } else { &[] };
+        let first = memchr::memrchr(b'\n', unchanged).map_or(0, |end| end + 1);
+        let mut next = first;
+        for end in memchr::memchr_iter(b'\n', &content[first..]).map(|end| first + end) {
             let hole_end = memchr::memrchr(0, &content[next..end]).map_or(0, |last| last + 1);
             let line = next + hole_end..=end;
             if self.known.get(line.clone()) != Some(&content[line.clone()]) {

@@ -166,11 +166,13 @@ fn wait_for_epoll(
         return Ok(Action::Execute);
     }
     let (mask, epoll) = (SignalMask::at(request, mask)?, tree.tasks.copy(request, request.int(0))?);
-    if fstat(&epoll)
-        .is_ok_and(|it| matches!(it.st_mode & libc::S_IFMT, libc::S_IFIFO | libc::S_IFSOCK))
+    let checked = &mut tree.tasks.thread_mut(request.id).epoll;
+    if *checked != Some(request.int(0))
+        && matches!(fstat(&epoll)?.st_mode & libc::S_IFMT, libc::S_IFIFO | libc::S_IFSOCK)
     {
         return Err(Errno::EINVAL.into());
     }
+    *checked = Some(request.int(0));
     let files = vec![Awaited::Copy(epoll, READABLE)];
     wait_for_files(tree, request, files, timeout_ns, |wait| wait.masked(mask))
 }
@@ -188,7 +190,11 @@ fn wait_for_files(
     mut timeout_ns: Option<u64>,
     adjust: impl FnOnce(Wait) -> Wait,
 ) -> Outcome {
-    if request.is_ready || is_any_ready(tree, request, &files) {
+    if request.is_ready {
+        return Ok(Action::Execute);
+    }
+    let files = with_copies(tree, request, files);
+    if is_any_ready(tree, request, &files) {
         return Ok(Action::Execute);
     }
     if timeout_ns == Some(0) {
@@ -198,16 +204,16 @@ fn wait_for_files(
         }
         timeout_ns = Some(SHORTEST_WAIT_NS);
     }
-    let wait = Wait::for_event(Event::Files(with_copies(tree, request, files)));
+    let wait = Wait::for_event(Event::Files(files));
     Ok(adjust(wait.until(timeout_ns.map(|ns| tree.clock.after(ns)), 0)).into())
 }
 
-/// Replaces a few descriptors with copies, if no other thread can close them during the wait. A
-/// server has processes that wait for long beside busy ones, which would otherwise cost new copies
-/// after each turn.
+/// Replaces a few descriptors with copies, if no other thread can close them during the wait.
+/// Each check of the wait would otherwise cost new copies.
 fn with_copies(tree: &Tree, request: &Request, files: Vec<Awaited>) -> Vec<Awaited> {
     let is_alone = || tree.tasks.threads_of(tree.tasks.thread(request.id).process).len() == 1;
-    if tree.net.is_none() || files.len() > MAX_KEPT || !is_alone() {
+    let has_descriptor = files.iter().any(|file| matches!(file, Awaited::Descriptor(..)));
+    if !has_descriptor || files.len() > MAX_KEPT || !is_alone() {
         return files;
     }
     let copy = |file| match file {

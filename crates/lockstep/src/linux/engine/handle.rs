@@ -96,6 +96,9 @@ impl Tree {
         self.clock.now_ns = now_ns;
         self.update_clock_page();
         syncs::track(self, |disk, _| disk.advance(now_ns));
+        if let Some(machine) = &mut self.machine {
+            machine.changes_before_step = machine.inodes.changes;
+        }
         self.streams.add_input(input);
         if self.exit.is_some() || self.is_paused {
             return Ok(());
@@ -157,9 +160,9 @@ impl Tree {
         })
     }
 
-    /// A private machine sees every call that takes a path.
+    /// A private machine sees every call that changes one of its files.
     pub(crate) fn may_have_written(&self) -> bool {
-        self.file_creations() != Some(0)
+        self.machine.as_ref().is_none_or(|it| it.inodes.changes > it.changes_before_step)
     }
 
     pub(crate) fn file_creations(&self) -> Option<u64> {

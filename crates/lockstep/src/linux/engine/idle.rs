@@ -42,8 +42,7 @@ pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
         // The kernel first: a thread that it resumes may write what another thread waits for.
         let has_news = check_blocked_threads(tree)?
             || poll_files(tree)
-            || retry_refused(tree)?
-            || check_polled_memory(tree)
+            || has_rare_wait(tree) && (retry_refused(tree)? || check_polled_memory(tree))
             || check_signals_from_files(tree)
             || fire_due(tree);
         if !has_news {
@@ -53,6 +52,11 @@ pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
         }
     }
     Ok(())
+}
+
+/// Whether a thread waits to retry a call, or for a change of memory.
+fn has_rare_wait(tree: &Tree) -> bool {
+    tree.tasks.threads.values().any(|it| matches!(it.event(), Some(Event::Change | Event::Spin(_))))
 }
 
 fn is_due(tree: &Tree, thread: &Thread) -> bool {

@@ -40,6 +40,8 @@ pub(crate) struct PrivateMachine {
     pub(crate) objects: Objects,
     /// How often the program has opened a file for writing, or changed one by its path.
     pub(crate) modifications: u64,
+    /// The number of changes to its own files when the last step began.
+    pub(crate) changes_before_step: u64,
     /// Whether the program may have opened one of its own files, whose status is virtual.
     pub(crate) may_have_own_descriptors: bool,
     /// How many more bytes are known to fit on the real disk.
@@ -85,6 +87,7 @@ impl PrivateMachine {
             order: Order::new(seed),
             objects: Objects::default(),
             modifications: 0,
+            changes_before_step: 0,
             may_have_own_descriptors: false,
             room_bytes: 0,
             scratch,

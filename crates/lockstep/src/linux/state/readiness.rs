@@ -1,7 +1,7 @@
 //! Whether the files that a thread waits for are ready. The supervisor polls copies of their
 //! descriptors, without blocking.
 
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 
 use nix::libc;
 use nix::poll::{PollFd, PollFlags};
@@ -25,7 +25,29 @@ enum Polled {
 }
 
 pub(crate) fn is_any_ready(tree: &Tree, request: &Request, files: &[Awaited]) -> bool {
+    if files.len() > 1
+        && tree.signals.read_from_files == 0
+        && let Some(copies) = copies_in(files)
+    {
+        let mut polled: Vec<_> = copies.clone().map(to_poll).collect();
+        return poll_now(&mut polled).is_err()
+            || copies.zip(&polled).any(|((_, events), found)| has_polled(found, events));
+    }
     files.iter().any(|file| matches!(poll_file(tree, request, file), Polled::Ready))
+}
+
+/// The files and their events, if all of them are copies.
+fn copies_in(files: &[Awaited]) -> Option<impl Iterator<Item = (BorrowedFd<'_>, i16)> + Clone> {
+    files.iter().all(|file| matches!(file, Awaited::Copy(..))).then(|| {
+        files.iter().filter_map(|file| match file {
+            Awaited::Copy(file, events) => Some((file.as_fd(), *events)),
+            _ => None,
+        })
+    })
+}
+
+fn to_poll((file, events): (BorrowedFd<'_>, i16)) -> PollFd<'_> {
+    PollFd::new(file, PollFlags::from_bits_retain(events))
 }
 
 fn poll_file(tree: &Tree, request: &Request, file: &Awaited) -> Polled {
@@ -77,6 +99,9 @@ pub(crate) fn is_ready(tree: &Tree, id: Id) -> bool {
 
 /// Those of these parked threads that wait for a file that is ready. One call polls all copies.
 pub(crate) fn ready_threads(tree: &mut Tree, waiting: &[Id]) -> Vec<Id> {
+    if waiting.is_empty() {
+        return Vec::new();
+    }
     for &id in waiting {
         let is_known = tree.tasks.thread(id).park().is_some_and(|park| park.is_without_signals);
         let is_without_signals = is_known || signals_to_read(tree, id) == 0;
@@ -87,16 +112,10 @@ pub(crate) fn ready_threads(tree: &mut Tree, waiting: &[Id]) -> Vec<Id> {
     let copies = |id: Id| {
         let park = tree.tasks.thread(id).park().filter(|park| park.is_without_signals)?;
         let Event::Files(files) = &park.wait.event else { return None };
-        files.iter().all(|file| matches!(file, Awaited::Copy(..))).then(|| {
-            files.iter().filter_map(|file| match file {
-                Awaited::Copy(file, events) => Some((file.as_fd(), *events)),
-                _ => None,
-            })
-        })
+        copies_in(files)
     };
     let all = waiting.iter().filter_map(|&id| copies(id)).flatten();
-    let mut polled: Vec<_> =
-        all.map(|(file, events)| PollFd::new(file, PollFlags::from_bits_retain(events))).collect();
+    let mut polled: Vec<_> = all.map(to_poll).collect();
     let is_polled = polled.is_empty() || poll_now(&mut polled).is_ok();
     let mut results = polled.iter();
     let result_of = |&id: &Id| {

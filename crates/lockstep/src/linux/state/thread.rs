@@ -33,6 +33,8 @@ pub(crate) struct Thread {
     pub(crate) signals_seen: u64,
     /// Signals for its process that another thread has passed on to it.
     pub(crate) forwarded: Vec<SignalInfo>,
+    /// The descriptor of its last `epoll_wait`, whose type need not be checked again.
+    pub(crate) epoll: Option<i32>,
     pub(crate) spin: ThreadSpin,
     /// Its last sleep, if it is the monitor of a Go program.
     pub(crate) tick: Option<Tick>,
@@ -126,6 +128,7 @@ impl Thread {
             clear_tid,
             is_exiting: false,
             will_block: None,
+            epoll: None,
             signals_seen: 0,
             forwarded: Vec::new(),
             spin: ThreadSpin::default(),

@@ -29,7 +29,8 @@ pub(crate) struct Inodes {
     files: BTreeMap<FileKey, Inode>,
     count: u64,
     roots: Vec<PathBuf>,
-    has_changes: bool,
+    /// The number of changes since the program started.
+    pub(crate) changes: u64,
 }
 
 /// Times are in nanoseconds since 1970. Reading does not change the access time, as with `noatime`.
@@ -45,7 +46,7 @@ pub(crate) struct Inode {
 impl Inodes {
     /// Adopts the files below these directories.
     pub(super) fn new(roots: Vec<PathBuf>, now_ns: u64) -> Inodes {
-        let mut inodes = Inodes { files: BTreeMap::new(), count: 0, roots, has_changes: false };
+        let mut inodes = Inodes { files: BTreeMap::new(), count: 0, roots, changes: 0 };
         for (_, metadata) in inodes.walk() {
             let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
             let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
@@ -53,7 +54,7 @@ impl Inodes {
             let is_real = (0..NS_PER_S).contains(&(changed - modified));
             inodes.add(key_of(&metadata), if is_real { now_ns.into() } else { modified });
         }
-        inodes.has_changes = false;
+        inodes.changes = 0;
         inodes
     }
 
@@ -73,7 +74,7 @@ impl Inodes {
     /// Records a change of a file's attributes. Returns its entry, if it is the program's own.
     pub(crate) fn change(&mut self, key: FileKey, now_ns: u64) -> Option<&mut Inode> {
         let inode = self.files.get_mut(&key)?;
-        (inode.changed, self.has_changes) = (now_ns.into(), true);
+        (inode.changed, self.changes) = (now_ns.into(), self.changes + 1);
         Some(inode)
     }
 
@@ -83,7 +84,7 @@ impl Inodes {
     }
 
     pub(super) fn store_times(&self) {
-        for (path, metadata) in if self.has_changes { self.walk() } else { Vec::new() } {
+        for (path, metadata) in if self.changes > 0 { self.walk() } else { Vec::new() } {
             let Some(inode) = self.get(key_of(&metadata)) else { continue };
             let time = TimeSpec::from(Duration::from_nanos(inode.modified.max(0) as u64));
             // If this fails, the file appears to have changed at the next start.
@@ -95,7 +96,7 @@ impl Inodes {
         let number = FIRST_NUMBER + self.count;
         let inode = Inode { number, accessed: time, modified: time, changed: time, created: time };
         self.files.insert(key, inode);
-        (self.count, self.has_changes) = (self.count + 1, true);
+        (self.count, self.changes) = (self.count + 1, self.changes + 1);
     }
 
     /// The roots and everything below them, in an order that is the same on every file system.
