@@ -35,7 +35,8 @@ impl Machine {
     }
 
     /// Keeps what the program creates in `/tmp` and `/var/tmp` in this directory, where a later
-    /// start finds it again. The caller removes it. By default those files end with the program.
+    /// start finds it again. A power failure affects it like the program's own directory, and the
+    /// caller removes it. By default those files end with the program.
     #[must_use]
     pub fn temporary_files(mut self, directory: impl Into<PathBuf>) -> Machine {
         self.temporary_files = Some(directory.into());

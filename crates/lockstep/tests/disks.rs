@@ -32,7 +32,7 @@ impl Writer {
             .keep_synced(path("synced"))
             .sync_latency(Duration::from_millis(1)..=Duration::from_millis(10));
         if has_machine {
-            program = program.machine(Machine::new(path("machine")));
+            program = program.machine(Machine::new(path("machine")).temporary_files(path("tmp")));
         }
         Writer { process: Process::start(&program).expect("it starts"), scratch }
     }
@@ -90,6 +90,18 @@ fn each_way_to_sync_covers_what_linux_promises() {
                 assert_eq!(writer.pages_left(), left, "{way}");
                 assert_eq!(writer.process.notices(), [], "{way}");
             }
+        }
+    });
+}
+
+#[test]
+fn a_file_from_the_temporary_directory_has_only_its_synced_data() {
+    within_limit(|| {
+        for (way, left) in [("temporary", "a"), ("unsynced-temporary", "")] {
+            let mut writer = Writer::start(&[way], true);
+            assert_eq!(writer.run_until(SECOND_NS), "done\n", "{way}");
+            assert_eq!(writer.pages_left(), left, "{way}");
+            assert_eq!(writer.process.notices(), [], "{way}");
         }
     });
 }
@@ -193,8 +205,7 @@ fn data_outside_the_directory_is_named_unless_it_is_temporary() {
         let shared = outside.path().canonicalize().unwrap().join("data");
         for (arguments, is_named) in [
             (&["outside", shared.to_str().unwrap()][..], true),
-            (&["outside", "/tmp/disks-test", "synced"], true),
-            (&["outside", "/tmp/disks-test"], false),
+            (&["outside", "/tmp/disks-test", "synced"], false),
             (&["outside", "/dev/shm/disks-test", "synced"], false),
         ] {
             let mut writer = Writer::start(arguments, true);

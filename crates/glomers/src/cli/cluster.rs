@@ -60,7 +60,12 @@ pub(super) fn prepare(
             }
         });
     match prepared {
-        Ok(()) => Ok(file),
+        Ok(warnings) => {
+            for warning in warnings {
+                output::note(&format!("warning: {warning}"));
+            }
+            Ok(file)
+        }
         Err(PrepareError::File(mistake)) => Err(invalid(mistake)),
         Err(PrepareError::Interrupted) => Err(ExecuteError::Canceled.into()),
         Err(PrepareError::Run(error)) => Err(TestError::Run(error).into()),

@@ -2,12 +2,13 @@
 //! before that machine was corrected.
 
 use std::fs;
+use std::os::unix::net::UnixDatagram;
 use std::time::UNIX_EPOCH;
 
 use glomers_workbench::plan::Date;
 use serde_json::Value;
 
-use crate::support::{Ended, Sandbox, has_virtual_time, program};
+use crate::support::{Ended, Sandbox, has_virtual_time, is_installed, program};
 
 const TEST: &str = "test --virtual -w echo --bin ./node --time-limit 1 --seed 1";
 
@@ -137,4 +138,22 @@ fn a_replay_of_an_earlier_revision_says_if_it_may_differ() {
     sandbox.write_program("node", &format!("{late}sleep 0.001; echo \"$line\"; done\n"));
     assert!(warns("replay"));
     assert!(!warns("replay"), "the replay was stored with the latest revision");
+}
+
+#[test]
+fn a_prepare_command_that_reaches_a_socket_outside_the_run_gets_a_warning() {
+    let Some(sandbox) = project("").filter(|_| is_installed("python3", "--version")) else {
+        return;
+    };
+    let _outside = UnixDatagram::bind(sandbox.path().join("outside")).unwrap();
+    let send = "import socket, sys\n\
+                socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b'x', sys.argv[1])";
+    sandbox.write("send.py", send);
+    let server = "prepare = 'python3 {here}/send.py {here}/outside'\nrun = 'sleep 99'";
+    sandbox.write(
+        "cluster.toml",
+        format!("version = 1\n[server.s]\n{server}\n[client]\nrun = './node'"),
+    );
+    let ended = sandbox.glomers("test --cluster cluster.toml -w echo -n 1 --time-limit 1 --seed 1");
+    ended.expect_code(0).expect_noted(&["warning: Node prepare under virtual time: it opened"]);
 }

@@ -137,6 +137,13 @@ int main(int count, char **arguments) {
     MUST(rename("new", "data"));
     fsync(directory);
   }
+  if (strstr(arguments[1], "temporary")) {
+    int other = MUST(creat("/tmp/disks-test", 0600));
+    write(other, page('a'), PAGE);
+    WAY("temporary") fsync(other);
+    MUST(rename("/tmp/disks-test", "data"));
+    fsync(directory);
+  }
   WAY("exchange") {
     fsync(creat("other", 0600));
     MUST(renameat2(directory, "other", directory, "data", RENAME_EXCHANGE));

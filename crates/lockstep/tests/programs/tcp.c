@@ -95,6 +95,12 @@ static void options(void) {
     SHOW(get(server, IPPROTO_TCP, TCP_KEEPIDLE));
     SHOW(get(server, SOL_SOCKET, SO_ACCEPTCONN));
     SHOW(get(server, IPPROTO_TCP, TCP_INFO) & 255);
+    // An address that is reserved for documentation, and that no machine has.
+    struct sockaddr_in foreign = address("192.0.2.77", 0);
+    int unused = tcp(0);
+    SHOW(bind(unused, (void *)&foreign, sizeof foreign));
+    SHOW(set(unused, IPPROTO_IP, IP_FREEBIND, 1));
+    SHOW(bind(unused, (void *)&foreign, sizeof foreign));
 }
 
 static void ports(void) {

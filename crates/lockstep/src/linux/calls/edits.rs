@@ -96,18 +96,17 @@ pub(super) fn announce(tree: &mut Tree, path: &Path, edit: Edit) {
     }
 }
 
-/// Reports a regular file outside the program's directory, if it may hold data that a power failure
-/// should affect. A temporary file does only if the program syncs it, and a cache never does.
+/// Reports a regular file that is not on the program's disk, if it may hold data that a power
+/// failure should affect. A cache does only if the program syncs it.
 pub(super) fn report_outside(tree: &mut Tree, real: &Path, usage: Use) {
     let Some(machine) = &tree.machine else { return };
     let real = real.as_os_str().as_bytes();
     let private = machine.paths.visible(real);
     let path = private.as_deref().unwrap_or(real);
     let is_in = |directories: &[&[u8]]| directories.iter().any(|it| below(path, it).is_some());
-    let is_temporary = private.is_some() && is_in(&[b"/tmp", b"/var/tmp"]);
     let name = String::from_utf8_lossy(path);
     let is_harmless = is_in(&[PROCESSES, b"/sys", b"/dev"])
-        || usage == Use::Change && (is_temporary || name.to_ascii_lowercase().contains("cache"));
+        || usage == Use::Change && name.to_ascii_lowercase().contains("cache");
     if !is_harmless {
         tree.notice(Notice::DataOutside { path: name.escape_debug().to_string() });
     }

@@ -35,10 +35,10 @@ const EXPIRY_NS: u64 = 30_000_000_000;
 /// Linux does when memory is short.
 const MAX_DIRTY_FILES: usize = 256;
 
-/// The files below one directory.
+/// The files below some directories.
 #[derive(Debug)]
 pub(crate) struct Disk {
-    root: PathBuf,
+    roots: Vec<PathBuf>,
     /// A directory for the model's own files.
     scratch: PathBuf,
     /// The files that are dirty or mapped. All others are durable as they are.
@@ -77,12 +77,12 @@ pub(crate) struct Flush {
 
 impl Disk {
     /// Treats all existing files as durable. `scratch` is created, or emptied if it exists. It must
-    /// be outside `directory`, on the same file system.
-    pub(crate) fn new(directory: &Path, scratch: &Path) -> io::Result<Disk> {
+    /// be outside `directories`, on the same file system.
+    pub(crate) fn new(directories: &[&Path], scratch: &Path) -> io::Result<Disk> {
         if_found(fs::remove_dir_all(scratch))?;
         fs::create_dir(scratch)?;
         Ok(Disk {
-            root: directory.canonicalize()?,
+            roots: directories.iter().map(|it| it.canonicalize()).collect::<Result<_, _>>()?,
             scratch: scratch.to_owned(),
             files: BTreeMap::new(),
             journal: Journal::default(),
@@ -125,18 +125,18 @@ impl Disk {
         inodes: Option<&Inodes>,
     ) -> io::Result<()> {
         let time = (self.next_sequence()?, self.now_ns);
-        self.journal.before_naming(&self.root, paths, inodes, time)
+        self.journal.before_naming(&self.roots, paths, inodes, time)
     }
 
     /// Call it before a call changes the extended attributes of a file.
     pub(crate) fn before_attribute(&mut self, path: &Path) -> io::Result<()> {
         let time = (self.next_sequence()?, self.now_ns);
-        self.journal.before_attribute(&self.root, path, time)
+        self.journal.before_attribute(&self.roots, path, time)
     }
 
     /// Whether a real path is on this disk.
     pub(crate) fn contains(&self, path: &Path) -> bool {
-        path.starts_with(&self.root)
+        self.roots.iter().any(|root| path.starts_with(root))
     }
 
     /// The file that has this inode number, if it has a writable mapping.

@@ -55,15 +55,19 @@ struct PendingSync {
 }
 
 impl Storage {
+    /// The directories of the program's machine must exist.
     pub(crate) fn new(program: &Program, directory: &Path) -> io::Result<Storage> {
         let scratch = program.disk_scratch.as_deref();
+        // Programs write a file in `/tmp`, and then rename it into their directory.
+        let temporary = program.machine.as_ref().and_then(|it| it.temporary_files.as_deref());
+        let directories: Vec<_> = [directory].into_iter().chain(temporary).collect();
         Ok(Storage {
             mode: SyncMode::Working,
             has_synced: false,
             has_synchronous_files: false,
             has_protected_mappings: false,
             aio: Contexts::default(),
-            disk: scratch.map(|scratch| Disk::new(directory, scratch)).transpose()?,
+            disk: scratch.map(|scratch| Disk::new(&directories, scratch)).transpose()?,
             error: None,
             pending: Vec::new(),
             latency: program.sync_latency.clone(),

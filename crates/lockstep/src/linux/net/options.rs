@@ -15,6 +15,7 @@ pub(crate) const REUSE_ADDRESS: Key = (SOL_SOCKET, libc::SO_REUSEADDR);
 pub(crate) const REUSE_PORT: Key = (SOL_SOCKET, libc::SO_REUSEPORT);
 pub(crate) const LINGER: Key = (SOL_SOCKET, libc::SO_LINGER);
 pub(crate) const PACKET_INFO: Key = (IPPROTO_IP, libc::IP_PKTINFO);
+pub(crate) const FREE_BIND: Key = (IPPROTO_IP, libc::IP_FREEBIND);
 const KEEP_ALIVE: Key = (SOL_SOCKET, libc::SO_KEEPALIVE);
 const KEEP_IDLE: Key = (IPPROTO_TCP, libc::TCP_KEEPIDLE);
 const KEEP_INTERVAL: Key = (IPPROTO_TCP, libc::TCP_KEEPINTVL);
@@ -57,6 +58,7 @@ const INTEGERS: &[(Key, Values, i32)] = &[
     ((IPPROTO_TCP, libc::TCP_LINGER2), ANY, 60),
     ((IPPROTO_TCP, libc::TCP_DEFER_ACCEPT), ANY, 0),
     ((IPPROTO_TCP, libc::TCP_FASTOPEN), NON_NEGATIVE, 0),
+    ((IPPROTO_TCP, libc::TCP_FASTOPEN_CONNECT), Values::Range(0, 1), 0),
     ((IPPROTO_TCP, libc::TCP_NOTSENT_LOWAT), ANY, 0),
     ((IPPROTO_TCP, libc::TCP_USER_TIMEOUT), NON_NEGATIVE, 0),
     ((IPPROTO_IP, libc::IP_TOS), ANY, 0),
@@ -65,6 +67,7 @@ const INTEGERS: &[(Key, Values, i32)] = &[
     ((IPPROTO_IP, libc::IP_MTU_DISCOVER), NON_NEGATIVE, 1),
     ((IPPROTO_IP, libc::IP_MULTICAST_ALL), Values::Flag, 1),
     (PACKET_INFO, Values::Flag, 0),
+    (FREE_BIND, Values::Flag, 0),
     ((IPPROTO_IP, libc::IP_RECVERR), Values::Flag, 0),
 ];
 

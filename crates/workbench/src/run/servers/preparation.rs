@@ -58,10 +58,11 @@ pub fn prepare(
     signal: &'static AtomicUsize,
     on_start: &mut dyn FnMut(&str),
 ) -> Result<(), PrepareError> {
-    prepare_at(None, file, launcher, signal, on_start)
+    prepare_at(None, file, launcher, signal, on_start).map(drop)
 }
 
-/// Like [`prepare`], for runs with this [date](crate::plan::Plan::date).
+/// Like [`prepare`], for runs with this [date](crate::plan::Plan::date). Returns the warnings about
+/// the commands, such as that one has reached a socket outside the run.
 ///
 /// # Errors
 /// As [`prepare`].
@@ -71,11 +72,12 @@ pub fn prepare_at(
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
     on_start: &mut dyn FnMut(&str),
-) -> Result<(), PrepareError> {
+) -> Result<Vec<String>, PrepareError> {
     let commands = command::preparations(file, &file.parse()?)?;
+    let mut warnings = Vec::new();
     for command in &commands {
         on_start(&command.name);
-        run(command, date, launcher, signal)?;
+        warnings.extend(run(command, date, launcher, signal)?);
     }
     if !commands.is_empty() {
         let image = Image::read(&launcher.directory).map_err(|error| {
@@ -83,7 +85,7 @@ pub fn prepare_at(
         })?;
         file.image = Some(Arc::new(image));
     }
-    Ok(())
+    Ok(warnings)
 }
 
 fn run(
@@ -91,7 +93,7 @@ fn run(
     date: Option<Date>,
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
-) -> Result<(), PrepareError> {
+) -> Result<Vec<String>, PrepareError> {
     let mut options = WorldOptions::new(ClockKind::Virtual, 0);
     options.limits.cpu_time = CPU_LIMIT;
     let mut world = World::new(options, Journal::hash_only());
@@ -112,7 +114,9 @@ fn run(
             return Err(PrepareError::Interrupted);
         }
         match exit {
-            Some(exit) if exit.status.success() => return Ok(()),
+            Some(exit) if exit.status.success() => {
+                return Ok(world.notes().iter().map(ToString::to_string).collect());
+            }
             Some(mut exit) => {
                 exit::attribute(&mut exit, &logs);
                 break (exit.status.to_string(), Exit::of(&exit).hint());

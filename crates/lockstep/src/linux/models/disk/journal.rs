@@ -46,10 +46,10 @@ pub(super) struct Name {
 }
 
 impl Journal {
-    /// `time` is the sequence number and the time of the call. Ignores names outside `root`.
+    /// `time` is the sequence number and the time of the call. Ignores names outside `roots`.
     pub(super) fn before_naming(
         &mut self,
-        root: &Path,
+        roots: &[PathBuf],
         paths: &[&Path],
         inodes: Option<&Inodes>,
         (sequence, time_ns): (u64, u64),
@@ -57,7 +57,7 @@ impl Journal {
         let mut names = Vec::new();
         for path in paths {
             let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { continue };
-            let Some(directory) = find_below(root, parent)? else { continue };
+            let Some(directory) = find_below(roots, parent)? else { continue };
             let before = match Handle::at(&directory.link().join(name)) {
                 Err(error) if is_bad_path(&error) => continue,
                 result => if_found(result)?,
@@ -90,11 +90,11 @@ impl Journal {
 
     pub(super) fn before_attribute(
         &mut self,
-        root: &Path,
+        roots: &[PathBuf],
         path: &Path,
         (sequence, time_ns): (u64, u64),
     ) -> io::Result<()> {
-        if let Some(file) = find_below(root, path)? {
+        if let Some(file) = find_below(roots, path)? {
             let attributes = Some(file.attributes().map(|attributes| (file, attributes))?);
             self.push(Change { sequence, time_ns, names: Vec::new(), attributes });
         }
@@ -187,14 +187,15 @@ impl Name {
     }
 }
 
-/// The file at a path, if it exists and is below `root`.
-fn find_below(root: &Path, path: &Path) -> io::Result<Option<Handle>> {
+/// The file at a path, if it exists and is below one of `roots`.
+fn find_below(roots: &[PathBuf], path: &Path) -> io::Result<Option<Handle>> {
     let found = match Handle::follow(path) {
         Err(error) if is_bad_path(&error) => None,
         result => if_found(result)?,
     };
     let Some(file) = found else { return Ok(None) };
-    Ok(file.path()?.starts_with(root).then_some(file))
+    let real = file.path()?;
+    Ok(roots.iter().any(|root| real.starts_with(root)).then_some(file))
 }
 
 /// Whether the program's own call fails with this error too.

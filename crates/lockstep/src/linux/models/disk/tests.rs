@@ -20,7 +20,7 @@ impl Test {
         let directory = scratch.path().join("n1");
         fs::create_dir(&directory).unwrap();
         fs::write(directory.join("log"), "one ").unwrap();
-        let disk = Some(Disk::new(&directory, &scratch.path().join("n1.synced")).unwrap());
+        let disk = Some(Disk::new(&[&directory], &scratch.path().join("n1.synced")).unwrap());
         Test { _scratch: scratch, directory, disk }
     }
 

@@ -8,7 +8,7 @@ use nix::errno::Errno;
 
 use super::Stack;
 use crate::linux::models::rng::Rng;
-use crate::linux::net::options::{REUSE_ADDRESS, REUSE_PORT};
+use crate::linux::net::options::{FREE_BIND, REUSE_ADDRESS, REUSE_PORT};
 use crate::linux::net::socket::{Inode, Socket};
 
 /// Linux's default range of ephemeral ports.
@@ -22,7 +22,7 @@ pub(super) fn first_ephemeral(rng: &mut Rng) -> u16 {
 impl Stack {
     pub(crate) fn bind(&mut self, inode: Inode, requested: SocketAddrV4) -> nix::Result<()> {
         let mut address = requested;
-        if !self.is_own(*address.ip()) {
+        if !self.is_own(*address.ip()) && !self.socket(inode).options.is_on(FREE_BIND) {
             return Err(Errno::EADDRNOTAVAIL);
         }
         if self.socket(inode).local.port() != 0 {
