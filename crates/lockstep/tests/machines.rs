@@ -137,6 +137,11 @@ fn statistics_do_not_depend_on_the_real_process() {
 }
 
 #[test]
+fn shared_memory_is_another_device_than_the_disk() {
+    within_limit(|| assert_eq!(Node::start(&["devices"]).run_until(SECOND_NS), "nnnyy\n"));
+}
+
+#[test]
 fn shared_memory_and_semaphores_are_private_and_removed() {
     within_limit(|| {
         let mut nodes = [Node::start(&["objects"]), Node::start(&["objects"])];

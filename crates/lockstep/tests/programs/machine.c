@@ -150,12 +150,24 @@ static void deadlines(void) {
   pause();
 }
 
+// Prints for each file whether it is on the device of /dev/shm.
+static void devices(void) {
+  struct stat memory, it;
+  stat("/dev/shm", &memory);
+  mkdir("/dev/shm/glomers-devices", 0700);
+  int files[] = {open(".", O_RDONLY), creat("log", 0600), open("/tmp", O_TMPFILE | O_RDWR, 0600),
+                 creat("/dev/shm/glomers-devices/log", 0600), open("/dev/shm", O_TMPFILE | O_RDWR, 0600)};
+  for (int i = 0; i < 5; i++) putchar(fstat(files[i], &it) ? '?' : it.st_dev == memory.st_dev ? 'y' : 'n');
+  putchar('\n');
+}
+
 int main(int count, char **arguments) {
   setvbuf(stdout, NULL, _IOLBF, 0);
   const char *name = arguments[1];
   if (!strcmp(name, "appends")) appends();
   if (!strcmp(name, "paths")) paths();
   if (!strcmp(name, "statistics")) statistics(atoi(arguments[2]));
+  if (!strcmp(name, "devices")) devices();
   if (!strcmp(name, "objects")) objects();
   if (!strcmp(name, "deadlines")) deadlines();
   if (!strcmp(name, "opens-a-pipe")) open((mkfifo("pipe", 0600), "pipe"), atoi(arguments[2]));

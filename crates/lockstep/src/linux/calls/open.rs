@@ -14,6 +14,7 @@ use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Id, errno_of, procfs};
 use crate::linux::models::cpu_files;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
+use crate::linux::models::machine::inodes::Volume;
 use crate::linux::models::machine::paths::{Intent, PROCESSES, as_path, below};
 use crate::linux::models::machine::statistics;
 use crate::linux::models::rng::{Rng, Stream};
@@ -139,10 +140,13 @@ pub(super) fn opened(tree: &mut Tree, request: &mut Request, finish: &Finish) ->
         let status = procfs::file_status(request.tid(), descriptor)?;
         let key = (status.st_dev, status.st_ino);
         if let Some(path) = bytes.pop() {
-            let is_own = paths::modify_parent(tree, &path);
-            tree.private_machine().inodes.create(key, is_own, now_ns);
+            let volume = paths::modify_parent(tree, &path);
+            tree.private_machine().inodes.create(key, volume, now_ns);
         } else if flags & libc::O_TMPFILE == libc::O_TMPFILE {
-            tree.private_machine().inodes.create(key, true, now_ns);
+            let parent = paths::parent_of(&procfs::file_path(request.tid(), descriptor)?);
+            let inodes = &mut tree.private_machine().inodes;
+            let volume = parent.and_then(|it| inodes.get(it)).map_or(Volume::Disk, |it| it.volume);
+            inodes.create(key, Some(volume), now_ns);
         } else if flags & libc::O_TRUNC != 0 {
             tree.private_machine().inodes.modify(key, now_ns);
         }

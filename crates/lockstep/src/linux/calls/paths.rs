@@ -10,7 +10,7 @@ use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Result, optional, procfs};
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
-use crate::linux::models::machine::inodes::{FileKey, key_of, nanoseconds};
+use crate::linux::models::machine::inodes::{FileKey, Volume, key_of, nanoseconds};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, Resolved, as_path, below};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
@@ -79,7 +79,7 @@ pub(super) fn resolve(
         machine.modifications += 1;
         machine.may_have_own_descriptors = true;
         if let Some(key) = key_at(&found.real).filter(|_| found.is_copy) {
-            machine.inodes.create(key, true, tree.clock.unix_time_ns());
+            machine.inodes.create(key, Some(Volume::Disk), tree.clock.unix_time_ns());
         }
         let is_outside = found.is_copy || !machine.paths.is_own(&found.real);
         if is_outside
@@ -205,11 +205,17 @@ fn key_at(path: &[u8]) -> Option<FileKey> {
     as_path(path).symlink_metadata().ok().as_ref().map(key_of)
 }
 
-/// Records that a directory has gained or lost an entry. Returns whether it is the program's own.
-pub(super) fn modify_parent(tree: &mut Tree, path: &[u8]) -> bool {
+/// Records that a directory has gained or lost an entry. Returns its volume, if it is the
+/// program's own.
+pub(super) fn modify_parent(tree: &mut Tree, path: &[u8]) -> Option<Volume> {
     let now_ns = tree.clock.unix_time_ns();
-    let parent = as_path(path).parent().and_then(|parent| parent.metadata().ok());
-    parent.is_some_and(|parent| tree.private_machine().inodes.modify(key_of(&parent), now_ns))
+    let (parent, inodes) = (parent_of(path)?, &mut tree.private_machine().inodes);
+    inodes.modify(parent, now_ns);
+    Some(inodes.get(parent)?.volume)
+}
+
+pub(super) fn parent_of(path: &[u8]) -> Option<FileKey> {
+    Some(key_of(&as_path(path).parent()?.metadata().ok()?))
 }
 
 /// Applies `record` to each path of a call that has succeeded.
@@ -229,18 +235,18 @@ fn record_each(
 
 pub(super) fn created(tree: &mut Tree, request: &mut Request, paths: &Finish) -> Outcome {
     record_each(tree, request, &paths.bytes, |tree, path, now_ns| {
-        let is_own = modify_parent(tree, path);
-        key_at(path).inspect(|&key| tree.private_machine().inodes.create(key, is_own, now_ns));
+        let volume = modify_parent(tree, path);
+        key_at(path).inspect(|&key| tree.private_machine().inodes.create(key, volume, now_ns));
     })
 }
 
 /// A name has been added, removed or replaced.
 pub(super) fn renamed(tree: &mut Tree, request: &mut Request, paths: &Finish) -> Outcome {
     record_each(tree, request, &paths.bytes, |tree, path, now_ns| {
-        let is_own = modify_parent(tree, path);
+        let volume = modify_parent(tree, path);
         let inodes = &mut tree.private_machine().inodes;
         if let Some(key) = key_at(path).filter(|&key| inodes.change(key, now_ns).is_none()) {
-            inodes.create(key, is_own, now_ns);
+            inodes.create(key, volume, now_ns);
         }
     })
 }

@@ -14,8 +14,6 @@ use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::tree::Tree;
 
-/// The major and minor number of the device that holds the program's own files.
-const DEVICE: (u64, u64) = (259, 255);
 const BLOCK_BYTES: u64 = 4096;
 
 pub(super) fn stat(
@@ -53,7 +51,8 @@ pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) 
     if let Some(inode) = tree.private_machine().inodes.get(key) {
         let mode = status.get(offset_of!(libc::stat, st_mode)) as u32;
         let [size, sectors] = sizes(mode, status.get(offset_of!(libc::stat, st_size)));
-        status.set(offset_of!(libc::stat, st_dev), &[makedev(DEVICE.0, DEVICE.1), inode.number]);
+        let (major, minor) = inode.volume.device();
+        status.set(offset_of!(libc::stat, st_dev), &[makedev(major, minor), inode.number]);
         status.set(offset_of!(libc::stat, st_size), &[size, BLOCK_BYTES, sectors]);
         let times = [inode.accessed, inode.modified, inode.changed].map(timespec);
         status.set(offset_of!(libc::stat, st_atime), times.as_flattened());
@@ -75,7 +74,8 @@ pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish)
         status.set(inode, &[own.number]);
         let all = [own.accessed, own.created, own.changed, own.modified].map(timespec);
         status.set(times, all.as_flattened());
-        status.set(device, &[DEVICE.0 | DEVICE.1 << 32]);
+        let (major, minor) = own.volume.device();
+        status.set(device, &[major | minor << 32]);
         request.memory.write(buffer.number, &status.0)?;
     }
     request.as_executed()

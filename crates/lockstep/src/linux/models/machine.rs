@@ -66,9 +66,9 @@ impl PrivateMachine {
             None => scratch.clone(),
         };
         let mut own = vec![directory.canonicalize()?];
-        let mut mounts = Vec::new();
+        let (shared_memory, mut mounts) = (scratch.join("shm"), Vec::new());
         for (visible, real, host) in [
-            ("/dev/shm", scratch.join("shm"), HostEntries::Directories),
+            ("/dev/shm", shared_memory.clone(), HostEntries::Directories),
             ("/tmp", temporary.join("tmp"), HostEntries::DirectoriesAndFiles),
             ("/var/tmp", temporary.join("var"), HostEntries::DirectoriesAndFiles),
         ] {
@@ -82,7 +82,7 @@ impl PrivateMachine {
         }
         Ok(PrivateMachine {
             paths: Paths::new(mounts, &own[0]),
-            inodes: Inodes::new(own, now_ns),
+            inodes: Inodes::new(own, &shared_memory, now_ns),
             outside: OutsideFiles::default(),
             order: Order::new(seed),
             objects: Objects::default(),

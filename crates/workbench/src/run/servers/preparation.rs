@@ -61,8 +61,8 @@ pub fn prepare(
     prepare_at(None, file, launcher, signal, on_start).map(drop)
 }
 
-/// Like [`prepare`], for runs with this [date](crate::plan::Plan::date). Returns the warnings about
-/// the commands, such as that one has reached a socket outside the run.
+/// Like [`prepare`], for runs with this [date](crate::plan::Plan::date). Returns a warning for
+/// each reason why the files may differ next time, such as a socket outside the run.
 ///
 /// # Errors
 /// As [`prepare`].
@@ -115,7 +115,9 @@ fn run(
         }
         match exit {
             Some(exit) if exit.status.success() => {
-                return Ok(world.notes().iter().map(ToString::to_string).collect());
+                let limits = world.model_limits().iter();
+                let unrepeatable = limits.filter(|it| it.deviation.affects_repeatability());
+                return Ok(unrepeatable.map(ToString::to_string).collect());
             }
             Some(mut exit) => {
                 exit::attribute(&mut exit, &logs);

@@ -33,9 +33,28 @@ pub(crate) struct Inodes {
     pub(crate) changes: u64,
 }
 
+/// A file system of the machine. Programs tell them apart by their device numbers: InnoDB does not
+/// sync a log that is on the device of `/dev/shm`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Volume {
+    Disk,
+    SharedMemory,
+}
+
+impl Volume {
+    /// The major and the minor number.
+    pub(crate) fn device(self) -> (u64, u64) {
+        match self {
+            Volume::Disk => (259, 255),
+            Volume::SharedMemory => (259, 254),
+        }
+    }
+}
+
 /// Times are in nanoseconds since 1970. Reading does not change the access time, as with `noatime`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Inode {
+    pub(crate) volume: Volume,
     pub(crate) number: u64,
     pub(crate) accessed: i128,
     pub(crate) modified: i128,
@@ -44,15 +63,17 @@ pub(crate) struct Inode {
 }
 
 impl Inodes {
-    /// Adopts the files below these directories.
-    pub(super) fn new(roots: Vec<PathBuf>, now_ns: u64) -> Inodes {
+    /// Adopts the files below these directories, one of which is `shared_memory`.
+    pub(super) fn new(roots: Vec<PathBuf>, shared_memory: &Path, now_ns: u64) -> Inodes {
         let mut inodes = Inodes { files: BTreeMap::new(), count: 0, roots, changes: 0 };
-        for (_, metadata) in inodes.walk() {
+        for (path, metadata) in inodes.walk() {
             let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
             let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
             // The change time is always real, so a modification time just before it is real too.
             let is_real = (0..NS_PER_S).contains(&(changed - modified));
-            inodes.add(key_of(&metadata), if is_real { now_ns.into() } else { modified });
+            let volume =
+                if path.starts_with(shared_memory) { Volume::SharedMemory } else { Volume::Disk };
+            inodes.add(key_of(&metadata), volume, if is_real { now_ns.into() } else { modified });
         }
         inodes.changes = 0;
         inodes
@@ -62,10 +83,11 @@ impl Inodes {
         self.files.get(&key)
     }
 
-    /// Records a new file. The kernel may have reused the key of a removed one.
-    pub(crate) fn create(&mut self, key: FileKey, is_own: bool, now_ns: u64) {
-        if is_own {
-            self.add(key, now_ns.into());
+    /// Records a new file, which is the program's own if it has a volume. The kernel may have
+    /// reused the key of a removed one.
+    pub(crate) fn create(&mut self, key: FileKey, volume: Option<Volume>, now_ns: u64) {
+        if let Some(volume) = volume {
+            self.add(key, volume, now_ns.into());
         } else {
             self.files.remove(&key);
         }
@@ -92,9 +114,10 @@ impl Inodes {
         }
     }
 
-    fn add(&mut self, key: FileKey, time: i128) {
+    fn add(&mut self, key: FileKey, volume: Volume, time: i128) {
         let number = FIRST_NUMBER + self.count;
-        let inode = Inode { number, accessed: time, modified: time, changed: time, created: time };
+        let inode =
+            Inode { volume, number, accessed: time, modified: time, changed: time, created: time };
         self.files.insert(key, inode);
         (self.count, self.changes) = (self.count + 1, self.changes + 1);
     }
