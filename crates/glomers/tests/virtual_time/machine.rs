@@ -8,7 +8,8 @@ use std::time::UNIX_EPOCH;
 use glomers_workbench::plan::Date;
 use serde_json::Value;
 
-use crate::support::{Ended, Sandbox, has_virtual_time, is_installed, program};
+use crate::support::requirements::is_installed;
+use crate::support::{Ended, Sandbox, has_virtual_time, program};
 
 const TEST: &str = "test --virtual -w echo --bin ./node --time-limit 1 --seed 1";
 
