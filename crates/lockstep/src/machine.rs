@@ -25,13 +25,14 @@ pub struct Machine {
     pub(crate) scratch: PathBuf,
     pub(crate) alias: Option<(PathBuf, PathBuf)>,
     pub(crate) temporary_files: Option<PathBuf>,
+    pub(crate) append_only: Option<PathBuf>,
 }
 
 impl Machine {
     /// A machine that keeps its temporary files in the directory `scratch`, which is used for
     /// nothing else. It is emptied when the program starts, and removed when the program ends.
     pub fn new(scratch: impl Into<PathBuf>) -> Machine {
-        Machine { scratch: scratch.into(), alias: None, temporary_files: None }
+        Machine { scratch: scratch.into(), alias: None, temporary_files: None, append_only: None }
     }
 
     /// Keeps what the program creates in `/tmp` and `/var/tmp` in this directory, where a later
@@ -40,6 +41,14 @@ impl Machine {
     #[must_use]
     pub fn temporary_files(mut self, directory: impl Into<PathBuf>) -> Machine {
         self.temporary_files = Some(directory.into());
+        self
+    }
+
+    /// Makes every write to this file of the program's directory append, and ignores its
+    /// truncation. The caller then finds all that was written during a step.
+    #[must_use]
+    pub fn append_only(mut self, name: impl Into<PathBuf>) -> Machine {
+        self.append_only = Some(name.into());
         self
     }
 

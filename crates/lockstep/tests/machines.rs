@@ -137,7 +137,7 @@ fn statistics_do_not_depend_on_the_real_process() {
 }
 
 #[test]
-fn shared_memory_is_another_device_than_the_disk() {
+fn shared_memory_and_the_disk_are_different_devices() {
     within_limit(|| assert_eq!(Node::start(&["devices"]).run_until(SECOND_NS), "nnnyy\n"));
 }
 

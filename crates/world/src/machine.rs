@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use glomers_lockstep::{Machine, Program};
 
+use crate::node_files::ASSERTION_FILE;
+
 /// Where a node sees the directory that contains its own.
 const VISIBLE_PARENT: &str = "/glomers-nodes";
 /// The latency of a sync ranges from that of a fast SSD to that of a hard disk.
@@ -63,7 +65,9 @@ pub(crate) fn configure(
     if cfg!(target_os = "wasi") {
         return program;
     }
-    let mut machine = Machine::new(beside(".machine")).temporary_files(beside(".tmp"));
+    let mut machine = Machine::new(beside(".machine"))
+        .temporary_files(beside(".tmp"))
+        .append_only(ASSERTION_FILE);
     if let Some((parent, _)) = aliased(directory) {
         machine = machine.alias(parent, VISIBLE_PARENT);
     }

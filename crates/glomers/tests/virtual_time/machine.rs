@@ -158,3 +158,17 @@ fn a_prepare_command_that_reaches_a_socket_outside_the_run_gets_a_warning() {
     let ended = sandbox.glomers("test --cluster cluster.toml -w echo -n 1 --time-limit 1 --seed 1");
     ended.expect_code(0).expect_noted(&["warning: Node prepare under virtual time: it opened"]);
 }
+
+#[test]
+fn an_assertion_survives_an_immediate_truncation_of_its_file() {
+    let file = "\"$ANTITHESIS_SDK_LOCAL_OUTPUT\"";
+    let failure = r#"{"antithesis_assert": {"assert_type": "always", "display_type": "Always",
+        "hit": true, "must_hit": true, "condition": false, "id": "early", "message": "early",
+        "location": {"file": "node", "function": "", "class": "", "begin_line": 1,
+        "begin_column": 1}}}"#;
+    for truncation in [": >", "truncate -s 0"] {
+        let script = format!("echo '{}' > {file}; {truncation} {file}", failure.replace('\n', ""));
+        let Some(sandbox) = project(&script) else { return };
+        test(&sandbox, "").expect_code(1).expect_said(&["early"]);
+    }
+}

@@ -95,6 +95,11 @@ fn target(request: &Request) -> i32 {
 }
 
 pub(super) fn ftruncate(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if let Some(machine) = &tree.machine
+        && machine.is_append_only(&procfs::file_path(request.tid(), request.int(0))?)
+    {
+        return Ok(Action::Return(0));
+    }
     resize(tree, request, Edit::Resize(request.argument(1)..WHOLE_FILE.end), 0)?;
     Ok(Action::Execute)
 }

@@ -50,7 +50,7 @@ pub(super) fn open(
     tree: &mut Tree,
     request: &mut Request,
     argument: PathArgument,
-    flags: i32,
+    mut flags: i32,
 ) -> Outcome {
     let is_writing = flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) != 0;
     let named = argument.read(request)?;
@@ -97,6 +97,14 @@ pub(super) fn open(
         let name = request.borrow(&[0])?;
         request.replace(Sysno::memfd_create, &[name, close_on_exec.into()]);
         return Ok(Action::ExecuteAndFinish(Finish { number: REPLACED, bytes: vec![content] }));
+    }
+    if let (Some(machine), Some(found)) = (&tree.machine, &found)
+        && is_writing
+        && machine.is_append_only(&found.real)
+        && let (Some(index), "open" | "openat") = (argument.path, request.name())
+    {
+        flags = flags & !libc::O_TRUNC | libc::O_APPEND;
+        request.replace_argument(index + 1, flags as u64);
     }
     tree.storage.has_synchronous_files |= flags & libc::O_DSYNC != 0;
     if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 && tree.storage.is_tracked() {

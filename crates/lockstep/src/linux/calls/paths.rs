@@ -163,6 +163,9 @@ pub(super) fn change(
     match part {
         Part::Name => drop(track(tree, |disk, inodes| disk.before_naming(&paths, inodes))),
         Part::Attribute => drop(track(tree, |disk, _| disk.before_attribute(paths[0]))),
+        Part::Length if tree.machine.as_ref().is_some_and(|it| it.is_append_only(&bytes[0])) => {
+            return Ok(Action::Return(0));
+        }
         Part::Length => announce(tree, paths[0], Edit::Resize(request.argument(1)..WHOLE_FILE.end)),
         Part::Status => {}
     }

@@ -47,6 +47,8 @@ pub(crate) struct PrivateMachine {
     /// How many more bytes are known to fit on the real disk.
     room_bytes: u64,
     scratch: PathBuf,
+    /// The real path of the file that is never truncated.
+    append_only: Option<PathBuf>,
 }
 
 impl PrivateMachine {
@@ -81,6 +83,7 @@ impl PrivateMachine {
             mounts.push(Mount::new(visible, &real.canonicalize()?, HostEntries::None));
         }
         Ok(PrivateMachine {
+            append_only: machine.append_only.as_ref().map(|name| own[0].join(name)),
             paths: Paths::new(mounts, &own[0]),
             inodes: Inodes::new(own, &shared_memory, now_ns),
             outside: OutsideFiles::default(),
@@ -92,6 +95,10 @@ impl PrivateMachine {
             room_bytes: 0,
             scratch,
         })
+    }
+
+    pub(crate) fn is_append_only(&self, real: &[u8]) -> bool {
+        self.append_only.as_deref() == Some(paths::as_path(real))
     }
 
     /// Whether the real disk has room for a write to one of the program's files.
