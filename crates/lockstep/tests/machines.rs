@@ -9,7 +9,7 @@ use std::time::Duration;
 use glomers_lockstep::{Machine, Output, Process, Program, SyncMode};
 use tempfile::TempDir;
 
-use crate::support::{SECOND_NS, compile, within_limit};
+use crate::support::{SECOND_NS, compile, run, within_limit};
 
 /// A program of `machine.c` on a private machine.
 struct Node {
@@ -133,6 +133,19 @@ fn statistics_do_not_depend_on_the_real_process() {
         assert_eq!(small, large);
         assert!(!small.contains("unreadable") && small.ends_with("48 GiB free\n"), "{small}");
         assert!(small.contains("/comm: machine\n") && small.contains("VmRSS:"), "{small}");
+    });
+}
+
+#[test]
+fn the_files_of_an_inherited_directory_keep_their_times() {
+    within_limit(|| {
+        let scratch = tempfile::tempdir().unwrap();
+        let modified = || fs::metadata("Cargo.toml").unwrap().modified().unwrap();
+        let before = modified();
+        let program = Program::new("touch").arguments(["/tmp/glomers-touched"]);
+        let ended = run(&program.machine(Machine::new(scratch.path().join("machine"))));
+        assert!(ended.status.unwrap().success());
+        assert_eq!(modified(), before);
     });
 }
 

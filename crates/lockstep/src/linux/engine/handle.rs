@@ -41,7 +41,8 @@ impl Tree {
         let shared_cpu = if program.shares_cpu { SharedCpu::of_this_thread() } else { None };
         program.cpu = program.cpu.or(shared_cpu.as_ref().map(|shared| shared.number));
         let directory = program.directory.as_deref().unwrap_or(Path::new("."));
-        let new_machine = |it| PrivateMachine::new(it, directory, seed, program.unix_time_ns);
+        let new_machine =
+            |it| PrivateMachine::new(it, program.directory.as_deref(), seed, program.unix_time_ns);
         let machine = program.machine.as_ref().map(new_machine).transpose()?;
         let storage = Storage::new(&program, directory)?;
         let new_stack = |network| Stack::new(network, &mut Rng::new(seed, Stream::Ports));

@@ -52,10 +52,11 @@ pub(crate) struct PrivateMachine {
 }
 
 impl PrivateMachine {
-    /// `directory` is the program's own, and `now_ns` its time of day.
+    /// `directory` is the program's own, and `now_ns` its time of day. Without one, the program runs
+    /// in the caller's directory, whose files keep their real times.
     pub(crate) fn new(
         machine: &Machine,
-        directory: &Path,
+        directory: Option<&Path>,
         seed: u64,
         now_ns: u64,
     ) -> io::Result<PrivateMachine> {
@@ -67,7 +68,8 @@ impl PrivateMachine {
             Some(path) => create_directory(path, 0o711)?,
             None => scratch.clone(),
         };
-        let mut own = vec![directory.canonicalize()?];
+        let working = directory.unwrap_or(Path::new(".")).canonicalize()?;
+        let mut own = Vec::from_iter(directory.map(|_| working.clone()));
         let (shared_memory, mut mounts) = (scratch.join("shm"), Vec::new());
         for (visible, real, host) in [
             ("/dev/shm", shared_memory.clone(), HostEntries::Directories),
@@ -83,8 +85,8 @@ impl PrivateMachine {
             mounts.push(Mount::new(visible, &real.canonicalize()?, HostEntries::None));
         }
         Ok(PrivateMachine {
-            append_only: machine.append_only.as_ref().map(|name| own[0].join(name)),
-            paths: Paths::new(mounts, &own[0]),
+            append_only: machine.append_only.as_ref().map(|name| working.join(name)),
+            paths: Paths::new(mounts, &working),
             inodes: Inodes::new(own, &shared_memory, now_ns),
             outside: OutsideFiles::default(),
             order: Order::new(seed),
