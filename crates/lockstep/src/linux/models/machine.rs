@@ -52,8 +52,8 @@ pub(crate) struct PrivateMachine {
 }
 
 impl PrivateMachine {
-    /// `directory` is the program's own, and `now_ns` its time of day. Without one, the program runs
-    /// in the caller's directory, whose files keep their real times.
+    /// `directory` is the program's own, and `now_ns` its time of day. Without one, the program
+    /// runs in the caller's directory, whose files keep their real times.
     pub(crate) fn new(
         machine: &Machine,
         directory: Option<&Path>,
