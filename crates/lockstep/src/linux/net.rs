@@ -8,7 +8,7 @@
 //! - `wire`: the Unix sockets, and how they are made to look like TCP sockets;
 //! - `options`: socket options;
 //! - `socket`: the state of one socket and of one connection;
-//! - `udp`: the state of a UDP socket, and the Unix socket that stands in for it;
+//! - `udp`: the state of a UDP socket, and the Unix socket that replaces it;
 //! - `stack`: all sockets of a machine, and the operations on them;
 //! - `host_files`, `interfaces`: what the program learns about its host.
 

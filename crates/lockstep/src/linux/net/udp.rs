@@ -1,4 +1,4 @@
-//! The state of a UDP socket, and the Unix socket that stands in for it.
+//! The state of a UDP socket, and the Unix socket that replaces it.
 //!
 //! The program holds the *near* end of a pair of datagram sockets, and the supervisor holds the
 //! *far* end. Received datagrams wait at the near end, so `poll` and `FIONREAD` see them. Their
