@@ -21,7 +21,7 @@ pub(crate) struct Location {
 
 impl Log {
     pub(crate) fn insert(&mut self, offset: u64, location: Location) {
-        debug_assert!(
+        assert!(
             offset >= self.final_end,
             "offset {offset} comes after the log was final up to {}",
             self.final_end

@@ -113,7 +113,7 @@ fn arrow(svg: &mut String, from: (f64, f64), to: (f64, f64), center: (f64, f64),
         bend.1 + away,
         Escaped(&shortened(&label)),
     );
-    debug_assert!(written.is_ok(), "writing to a string cannot fail");
+    written.expect("writing to a string cannot fail");
 }
 
 fn transaction(svg: &mut String, (x, y): (f64, f64), number: usize, operation: &Value) {
@@ -142,7 +142,7 @@ fn transaction(svg: &mut String, (x, y): (f64, f64), number: usize, operation: &
         y + 14.0,
         Escaped(&shortened(&value)),
     );
-    debug_assert!(written.is_ok(), "writing to a string cannot fail");
+    written.expect("writing to a string cannot fail");
 }
 
 /// Where the line from the middle of one box towards another leaves the box.

@@ -269,7 +269,7 @@ impl World {
         let written = program.input.write_to(&mut input, |arrival, body| {
             self.network.delivered(now, arrival, body, &mut self.records);
         });
-        debug_assert!(written.is_ok(), "memory takes whatever is written");
+        written.expect("memory takes whatever is written");
         let outcome = stepped.step(now, &input, &mut output);
         let mut reports = stepped.take_reports();
         self.programs.has_used_network |= stepped.has_network_news().is_some();
