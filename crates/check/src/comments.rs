@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use crate::checker::jepsen_finding;
 use crate::linear::Linearizability;
-use crate::linear::models::Set;
+use crate::linear::models::{Builtin, Set};
 use crate::moment::Moment;
 use crate::sort::CompactSort;
 use crate::wording::report_first;
@@ -24,7 +24,7 @@ use crate::{Checker, Finding, FindingKind, Mode, Name, Operation, Validity, Valu
 pub struct Comments {
     mode: Mode,
     /// Never locked: the mutex only makes this type `Sync` and unwind safe.
-    set: Mutex<Linearizability<Set>>,
+    set: Mutex<Linearizability<Builtin>>,
     /// The number of each insert, by value.
     numbers: FxHashMap<Value, u32>,
     inserts: Vec<Insert>,
@@ -55,7 +55,7 @@ struct Lacking<'a> {
 impl Comments {
     /// A checker in this mode.
     pub fn new(mode: Mode) -> Self {
-        let set = Mutex::new(Linearizability::new(Set));
+        let set = Mutex::new(Linearizability::new(Builtin::Set(Set)));
         Self {
             mode,
             set,
@@ -67,7 +67,7 @@ impl Comments {
         }
     }
 
-    fn set(&mut self) -> &mut Linearizability<Set> {
+    fn set(&mut self) -> &mut Linearizability<Builtin> {
         self.set.get_mut().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -147,7 +147,9 @@ impl Checker for Comments {
     }
 
     fn finish(mut self: Box<Self>) -> Verdict {
-        let mut set = Box::new(std::mem::replace(self.set(), Linearizability::new(Set))).finish();
+        let mut set =
+            Box::new(std::mem::replace(self.set(), Linearizability::new(Builtin::Set(Set))))
+                .finish();
         if self.reads.is_empty() {
             set = Verdict::unknown("No read succeeded, so nothing was checked.");
         }

@@ -13,7 +13,7 @@
 //! ```
 
 use crate::coverage::Required;
-use crate::linear::models::{Keyed, Log, MultiRegister, Mutex, Queue, Register, Set};
+use crate::linear::models::{Builtin, Keyed, Log, MultiRegister, Mutex, Queue, Register, Set};
 use crate::linear::{Linearizability, Model as Object};
 use crate::name::are_equal;
 use crate::scope::Scope;
@@ -135,10 +135,11 @@ pub enum Keys {
 }
 
 /// Every checker, in the order in which `--help` lists them.
-pub const ALL: &[Entry] = ENTRIES;
+pub const ALL: &[Entry] = &ENTRIES;
 
-/// A static, because the closures in a constant are compiled again in every crate that uses it.
-static ENTRIES: &[Entry] = &[
+/// A static array, because the closures in a constant or behind a reference are compiled again in
+/// every crate that uses them.
+static ENTRIES: [Entry; 27] = [
     entry("echo", &[], "Every reply repeats exactly what was sent.", echo),
     entry(
         "register",
@@ -152,32 +153,35 @@ static ENTRIES: &[Entry] = &[
         &[Takes::Keys, Takes::Initial],
         "A register as Knossos checks it: a read of nil matches any value, and failed operations \
          are ignored.",
-        |options| linear(Register::new(options.initial.clone(), Mode::Compat), options),
+        |options| linear(register_model(options, Mode::Compat), options),
     ),
     entry(
         "multi-register",
         &[Takes::Initial],
         "Linearizable transactions that read and write several registers. Decided by search, so \
          only for short histories.",
-        |options| Box::new(search(MultiRegister::new(options.initial.clone()), options)),
+        |options| {
+            let model = Builtin::MultiRegister(MultiRegister::new(options.initial.clone()));
+            Box::new(search(model, options))
+        },
     ),
     entry("mutex", &[Takes::Keys], "A linearizable lock: acquire and release.", |options| {
-        linear(Mutex, options)
+        linear(Builtin::Mutex(Mutex), options)
     }),
     entry(
         "set",
         &[Takes::Keys],
         "A linearizable set: add one element, and read all of them.",
-        |options| linear(Set, options),
+        |options| linear(Builtin::Set(Set), options),
     ),
     entry("queue", &[Takes::Keys], "A linearizable FIFO queue: enqueue and dequeue.", |options| {
-        linear(Queue, options)
+        linear(Builtin::Queue(Queue), options)
     }),
     entry(
         "log",
         &[Takes::Keys],
         "A linearizable append-only log: append one item, and read or get all of them.",
-        |options| linear(Log, options),
+        |options| linear(Builtin::Log(Log), options),
     ),
     entry(
         "list-append",
@@ -383,14 +387,18 @@ fn echo(options: &CheckOptions) -> Box<dyn Checker> {
 }
 
 fn register(options: &CheckOptions) -> Box<dyn Checker> {
-    let of = |mode| Register::new(options.initial.clone(), mode);
+    let of = |mode| register_model(options, mode);
     if options.is_workload && options.mode == Mode::Strict && options.keys == Keys::InValue {
         return options.compared(|mode| search(of(mode), options).by_key());
     }
     linear(of(options.mode), options)
 }
 
-fn linear<M: Object + 'static>(model: M, options: &CheckOptions) -> Box<dyn Checker> {
+fn register_model(options: &CheckOptions, mode: Mode) -> Builtin {
+    Builtin::Register(Register::new(options.initial.clone(), mode))
+}
+
+fn linear(model: Builtin, options: &CheckOptions) -> Box<dyn Checker> {
     match options.keys {
         Keys::None => Box::new(search(model, options)),
         Keys::InValue => Box::new(search(model, options).by_key()),

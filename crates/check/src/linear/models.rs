@@ -1,5 +1,6 @@
 //! Models of the common objects.
 
+mod builtin;
 mod keyed;
 mod log;
 mod multi_register;
@@ -8,7 +9,9 @@ mod queue;
 mod register;
 mod set;
 mod stack;
+mod wrapped_monitor;
 
+pub(crate) use builtin::Builtin;
 pub use keyed::{Keyed, KeyedState};
 pub use log::{Log, LogAction, LogState};
 pub use multi_register::{MicroOperation, MultiRegister, MultiRegisterState};

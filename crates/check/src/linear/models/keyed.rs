@@ -1,13 +1,11 @@
 //! Many objects of one kind, each under its key.
 
-mod monitor;
-
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rustc_hash::FxHashMap;
 
-use self::monitor::KeyedMonitor;
+use super::wrapped_monitor::WrappedMonitor;
 use crate::Value;
 use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 
@@ -137,6 +135,11 @@ impl<M: Model> Model for Keyed<M> {
     }
 
     fn monitor(&self) -> Option<Box<dyn Monitor<Self::Action>>> {
-        Some(Box::new(KeyedMonitor::new(self.model.monitor()?)))
+        // Each key is a component, so a monitor sees only one key.
+        Some(Box::new(WrappedMonitor {
+            monitor: self.model.monitor()?,
+            unwrap: |(_, action): &Self::Action| action,
+            replace: |(key, _), action| (key.clone(), action),
+        }))
     }
 }
