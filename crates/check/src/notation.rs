@@ -97,6 +97,16 @@ fn code_unit(text: &str) -> Option<u32> {
     u32::from_str_radix(digits, 16).ok()
 }
 
+/// A table that is true at the index of each of these bytes.
+pub(crate) const fn byte_set(mut bytes: &[u8]) -> [bool; 256] {
+    let mut table = [false; 256];
+    while let [byte, rest @ ..] = bytes {
+        table[*byte as usize] = true;
+        bytes = rest;
+    }
+    table
+}
+
 /// Finds an item that occurs twice. Small collections, which are nearly all, are compared pairwise.
 pub(crate) fn repeated<'a, T: Ord>(items: impl Iterator<Item = &'a T> + Clone) -> Option<&'a T> {
     if items.clone().nth(16).is_none() {

@@ -32,7 +32,7 @@ impl<'a> Envelope<'a> {
     /// # Errors
     /// If the line is not an envelope. The error says what was expected and what was found.
     pub fn parse(line: &'a str) -> Result<Self, EnvelopeError> {
-        match serde_json::from_str::<Parts<'a>>(line) {
+        match Parts::split(line).map_or_else(|| serde_json::from_str(line), Ok) {
             Ok(parts) if json_text::is_object(parts.body) => {
                 Ok(Self { src: parts.src, dest: parts.dest, body: parts.body, line })
             }
@@ -152,6 +152,26 @@ struct Parts<'a> {
     body: &'a RawValue,
 }
 
+impl<'a> Parts<'a> {
+    /// The fast path, for a line in the form that [`write_envelope`] produces.
+    fn split(line: &'a str) -> Option<Self> {
+        let mut rest = line.strip_suffix('\n').unwrap_or(line).strip_prefix('{')?;
+        if let Some(id) = rest.strip_prefix("\"id\":") {
+            let digits = id.bytes().take_while(u8::is_ascii_digit).count();
+            rest = id[digits..].strip_prefix(',').filter(|_| digits > 0 && !id.starts_with('0'))?;
+        }
+        let name = |text: &'a str| {
+            text.split_at(
+                text.bytes().take_while(|it| !matches!(it, ..b' ' | b'"' | b'\\')).count(),
+            )
+        };
+        let (src, rest) = name(rest.strip_prefix("\"src\":\"")?);
+        let (dest, rest) = name(rest.strip_prefix("\",\"dest\":\"")?);
+        let body = rest.strip_prefix("\",\"body\":")?.strip_suffix('}')?;
+        Some(Self { src: src.into(), dest: dest.into(), body: serde_json::from_str(body).ok()? })
+    }
+}
+
 #[derive(Deserialize)]
 struct LooseParts<'a> {
     #[serde(borrow)]
@@ -164,12 +184,31 @@ struct LooseParts<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Envelope, write_envelope};
+    use super::{Envelope, Parts, write_envelope};
 
     #[track_caller]
     fn refuses(line: &str, expected: &str) {
         let error = Envelope::parse(line).expect_err("the line is not an envelope").to_string();
         assert!(error.contains(expected), "{error:?} does not say {expected:?}");
+    }
+
+    #[test]
+    fn the_fast_path_agrees_with_the_parser_after_any_edit_of_a_character() {
+        let mut line = Vec::new();
+        write_envelope(&mut line, Some(10), "n1", "lin-kv", br#"{"a":[1,"}"]}"#);
+        let line = String::from_utf8(line).expect("JSON is UTF-8");
+        assert!(Parts::split(&line).is_some());
+        let edits = (0..line.len()).flat_map(|at| [at..at, at..at + 1]);
+        for range in edits {
+            for new in ('\0'..='\u{80}').map(String::from).chain([String::new()]) {
+                let mut line = line.clone();
+                line.replace_range(range.clone(), &new);
+                let Some(fast) = Parts::split(&line) else { continue };
+                let slow: Parts<'_> = serde_json::from_str(&line).expect(&line);
+                let fields = [fast, slow].map(|it| (it.src, it.dest, it.body.get()));
+                assert_eq!(fields[0], fields[1], "{line}");
+            }
+        }
     }
 
     #[test]

@@ -5,6 +5,9 @@
 
 use crate::{MAX_DEPTH, Name, Value, notation};
 
+/// Few operations have more fields.
+const OPERATION_FIELDS: usize = 8;
+
 /// An EDN syntax error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {reason}")]
@@ -101,45 +104,51 @@ impl<'a> Parser<'a> {
     /// The next value, or `None` at the end of the text.
     fn form(&mut self) -> Result<Option<Value>, ReadError> {
         self.skip_blanks()?;
-        let Some(byte) = self.peek() else { return Ok(None) };
-        Ok(Some(match byte {
-            b'"' => self.string()?,
-            b'(' => Value::List(self.nested(1, b')')?),
-            b'[' => Value::Vector(self.nested(1, b']')?),
-            b'{' => self.map()?,
-            b'#' => self.dispatch()?,
-            b'\\' => self.character()?,
-            b')' | b']' | b'}' => {
-                return Err(self.error(format!("unmatched `{}`", char::from(byte))));
-            }
-            _ => self.token()?,
-        }))
+        self.peek().map(|byte| self.value(byte)).transpose()
+    }
+
+    /// The value that begins with the next byte, which is `byte`.
+    fn value(&mut self, byte: u8) -> Result<Value, ReadError> {
+        match byte {
+            b'"' => self.string(),
+            b'(' => self.nested(1, b')').map(Value::List),
+            b'[' => self.nested(1, b']').map(Value::Vector),
+            b'{' => self.map(),
+            b'#' => self.dispatch(),
+            b'\\' => self.character(),
+            b')' | b']' | b'}' => Err(self.error(format!("unmatched `{}`", char::from(byte)))),
+            _ => self.token(),
+        }
     }
 
     fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.position).copied()
     }
 
+    #[inline]
     fn skip_blanks(&mut self) -> Result<(), ReadError> {
         loop {
-            let rest = &self.text.as_bytes()[self.position..];
-            match rest {
+            match self.text.as_bytes()[self.position..] {
                 [b' ' | b',' | b'\t'..=b'\r', ..] => self.position += 1,
-                [b';', ..] => {
-                    self.position +=
-                        rest.iter().position(|&byte| byte == b'\n').unwrap_or(rest.len());
-                }
-                [b'#', b'_', ..] => {
-                    self.position += 2;
-                    self.enter()?;
-                    self.prefixed(|| {
-                        "expected a value after `#_`, found the end of the text".to_owned()
-                    })?;
-                    self.depth -= 1;
-                }
+                [b';', ..] | [b'#', b'_', ..] => self.skip_comment()?,
                 _ => return Ok(()),
             }
         }
+    }
+
+    /// Skips the line after a `;`, or the value after a `#_`.
+    #[cold]
+    fn skip_comment(&mut self) -> Result<(), ReadError> {
+        let rest = &self.text[self.position..];
+        if rest.starts_with(';') {
+            self.position += rest.find('\n').unwrap_or(rest.len());
+            return Ok(());
+        }
+        self.position += 2;
+        self.enter()?;
+        self.prefixed(|| "expected a value after `#_`, found the end of the text".to_owned())?;
+        self.depth -= 1;
+        Ok(())
     }
 
     /// The value that a prefix belongs to.
@@ -167,37 +176,43 @@ impl<'a> Parser<'a> {
         let start = self.position;
         self.position += open;
         let mut items = Vec::new();
-        loop {
-            self.skip_blanks()?;
-            if self.peek() == Some(close) {
-                self.position += 1;
-                self.depth -= 1;
-                return Ok(items);
-            }
-            match self.form()? {
-                Some(item) => items.push(item),
-                None => {
-                    self.position = start;
-                    return Err(self.error(format!(
-                        "the text ends before the closing `{}`",
-                        char::from(close)
-                    )));
-                }
-            }
+        while let Some(byte) = self.next_element(start, close)? {
+            items.push(self.value(byte)?);
         }
+        Ok(items)
+    }
+
+    /// The first byte of the next element in the collection that began at `start`. At the closing
+    /// bracket, leaves the collection and returns `None`.
+    #[inline]
+    fn next_element(&mut self, start: usize, close: u8) -> Result<Option<u8>, ReadError> {
+        self.skip_blanks()?;
+        let Some(byte) = self.peek() else {
+            self.position = start;
+            let close = char::from(close);
+            return Err(self.error(format!("the text ends before the closing `{close}`")));
+        };
+        if byte == close {
+            self.position += 1;
+            self.depth -= 1;
+            return Ok(None);
+        }
+        Ok(Some(byte))
     }
 
     fn map(&mut self) -> Result<Value, ReadError> {
-        let items = self.nested(1, b'}')?;
-        if items.len() % 2 == 1 {
-            self.position -= 1;
-            let key = &items[items.len() - 1];
-            return Err(self.error(format!("the key {key} has no value")));
-        }
-        let mut entries = Vec::with_capacity(items.len() / 2);
-        let mut items = items.into_iter();
-        while let (Some(key), Some(value)) = (items.next(), items.next()) {
-            entries.push((key, value));
+        self.enter()?;
+        let start = self.position;
+        self.position += 1;
+        // An outermost map is usually an operation.
+        let mut entries = Vec::with_capacity(if self.depth == 1 { OPERATION_FIELDS } else { 0 });
+        while let Some(byte) = self.next_element(start, b'}')? {
+            let key = self.value(byte)?;
+            let Some(byte) = self.next_element(start, b'}')? else {
+                self.position -= 1;
+                return Err(self.error(format!("the key {key} has no value")));
+            };
+            entries.push((key, self.value(byte)?));
         }
         if let Some(key) = notation::repeated(entries.iter().map(|(key, _)| key)) {
             return Err(self.error(format!("the key {key} appears twice in one map")));
@@ -304,13 +319,20 @@ impl<'a> Parser<'a> {
             return Err(self.error("expected a character after the backslash"));
         };
         let first = 1 + character.len_utf8();
-        let end = rest[first..].find(is_delimiter).map_or(rest.len(), |end| first + end);
-        self.take(end).map(|token| Value::Symbol(Name::new(token)))
+        self.take(first + token_length(&rest[first..])).map(|token| Value::Symbol(Name::new(token)))
     }
 
+    #[inline]
     fn token_text(&mut self) -> Result<&'a str, ReadError> {
         let rest = &self.text[self.position..];
-        self.take(rest.find(is_delimiter).unwrap_or(rest.len()))
+        // Fast path: a token of printable ASCII needs no second pass.
+        let is_plain = |byte: &u8| byte.is_ascii_graphic() && !is_delimiter(*byte);
+        let length = rest.bytes().take_while(is_plain).count();
+        if rest.as_bytes().get(length).is_some_and(|&byte| is_delimiter(byte)) {
+            self.position += length;
+            return Ok(&rest[..length]);
+        }
+        self.take(token_length(rest))
     }
 
     /// The next bytes as a name. Names are printed as they are, so control characters are rejected.
@@ -328,26 +350,26 @@ impl<'a> Parser<'a> {
     fn token(&mut self) -> Result<Value, ReadError> {
         let start = self.position;
         let token = self.token_text()?;
-        let value = match token {
-            "nil" => Some(Value::Nil),
-            "true" => Some(Value::Bool(true)),
-            "false" => Some(Value::Bool(false)),
-            _ => match token.strip_prefix(':') {
-                Some(name) => (!name.is_empty()).then(|| Value::Keyword(Name::new(name))),
-                None if is_numeric(token) => number(token),
-                None => Some(Value::Symbol(Name::new(token))),
-            },
-        };
-        value.ok_or_else(|| {
-            self.position = start;
-            let shown: String = token.chars().take(80).flat_map(char::escape_debug).collect();
-            match is_numeric(token) {
-                true => {
-                    self.error(format!("`{shown}` is not a number that can be represented exactly"))
-                }
-                false => self.error(format!("`{shown}` is neither a number nor a name")),
-            }
-        })
+        match token.as_bytes() {
+            [b':'] => Err(self.token_error(start, "neither a number nor a name")),
+            [b':', ..] => Ok(Value::Keyword(Name::new(&token[1..]))),
+            [b'0'..=b'9', ..] | [b'-' | b'+', b'0'..=b'9', ..] => number(token).ok_or_else(|| {
+                self.token_error(start, "not a number that can be represented exactly")
+            }),
+            b"nil" => Ok(Value::Nil),
+            b"true" => Ok(Value::Bool(true)),
+            b"false" => Ok(Value::Bool(false)),
+            _ => Ok(Value::Symbol(Name::new(token))),
+        }
+    }
+
+    /// An error about the token that was just read.
+    #[cold]
+    fn token_error(&mut self, start: usize, reason: &str) -> ReadError {
+        let token = self.text[start..self.position].chars().take(80);
+        let shown: String = token.flat_map(char::escape_debug).collect();
+        self.position = start;
+        self.error(format!("`{shown}` is {reason}"))
     }
 
     #[cold]
@@ -357,13 +379,13 @@ impl<'a> Parser<'a> {
     }
 }
 
-fn is_delimiter(character: char) -> bool {
-    matches!(character, ' ' | '\t'..='\r' | ',' | ';' | '"' | '(' | ')' | '[' | ']' | '{' | '}')
+fn is_delimiter(byte: u8) -> bool {
+    static DELIMITERS: [bool; 256] = notation::byte_set(b" \t\n\x0b\x0c\r,;\"()[]{}");
+    DELIMITERS[usize::from(byte)]
 }
 
-fn is_numeric(token: &str) -> bool {
-    let unsigned = token.strip_prefix(['-', '+']).unwrap_or(token);
-    unsigned.starts_with(|character: char| character.is_ascii_digit())
+fn token_length(text: &str) -> usize {
+    text.bytes().position(is_delimiter).unwrap_or(text.len())
 }
 
 fn number(token: &str) -> Option<Value> {

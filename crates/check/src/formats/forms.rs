@@ -4,6 +4,7 @@ use std::io::{self, BufRead};
 
 use super::MAX_ENTRY_BYTES;
 use crate::HistoryError;
+use crate::notation::byte_set;
 
 /// Splits a text into its outermost maps, regardless of line breaks. A vector or array around all
 /// of them is stripped.
@@ -59,11 +60,15 @@ struct Scan {
     comment: bool,
 }
 
+/// Whether each byte can change the state of a scan, even without a backslash before it.
+static IS_SYNTAX: [bool; 256] = byte_set(b"\n\\\";{[(}])");
+
 impl Scan {
     /// Whether the form ends at this byte.
     fn end_at(&mut self, byte: u8) -> End {
         match byte {
             _ if self.escaped => self.escaped = false,
+            _ if !IS_SYNTAX[usize::from(byte)] => {}
             b'\n' if self.comment => self.comment = false,
             _ if self.comment => {}
             b'\\' => self.escaped = true,
@@ -106,15 +111,15 @@ impl<R: BufRead> Forms<R> {
                 break;
             }
             let mut count = buffer.len();
-            for (context, &byte) in buffer.iter().enumerate() {
+            for (index, &byte) in buffer.iter().enumerate() {
                 match scan.end_at(byte) {
                     End::No => continue,
                     // Leave the bracket to the enclosing sequence, or to the parser, which reports
                     // it.
                     End::Before if matches!(self.context, Context::Within { .. }) => {
-                        count = context;
+                        count = index;
                     }
-                    End::Before | End::Here => count = context + 1,
+                    End::Before | End::Here => count = index + 1,
                 }
                 is_whole = true;
                 break;
@@ -123,7 +128,7 @@ impl<R: BufRead> Forms<R> {
             if self.text.len() + taken.len() > MAX_ENTRY_BYTES {
                 return Err(HistoryError::TooLong { line, limit: MAX_ENTRY_BYTES });
             }
-            self.line += taken.iter().filter(|byte| **byte == b'\n').count();
+            self.line += memchr::memchr_iter(b'\n', taken).count();
             self.text.extend_from_slice(taken);
             self.source.consume(count);
         }
