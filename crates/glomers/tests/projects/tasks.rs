@@ -21,7 +21,7 @@ fn check(file: &str, cases: &[Case<'_>]) {
     sandbox.write("cut.txt", "at 0s for 1s cut n0 from n1\n");
     // Kafka clients poll nothing until they are assigned keys, which is rare.
     let rate = if file == "kafka.py" { 300 } else { 150 };
-    let short = format!("--virtual --seed 1 --rate {rate} --time-limit 1 --recovery-time 2");
+    let short = format!("--virtual --seed 1 --rate {rate} --time-limit 1");
     let mut wrong = Vec::new();
     for (name, challenge, edits, kind) in cases {
         let edit = |text: String, (old, new): &(&str, &str)| {
@@ -29,7 +29,8 @@ fn check(file: &str, cases: &[Case<'_>]) {
             text.replacen(old, new, 1)
         };
         sandbox.write_program(file, &edits.iter().fold(read(file), edit));
-        let ended = sandbox.glomers(format!("test {challenge} --bin {file} {short}"));
+        let recovery = if challenge.contains("--recovery-time") { "" } else { "--recovery-time 2" };
+        let ended = sandbox.glomers(format!("test {challenge} --bin {file} {short} {recovery}"));
         let run: Value = serde_json::from_str(&sandbox.read("run.json")).expect("it is JSON");
         let found = run["headline"]["kind"].as_str();
         let is_expected = kind.is_none_or(|kinds| kinds.split(" or ").any(|it| Some(it) == found));
@@ -155,6 +156,12 @@ fn each_requirement_of_challenge_6_is_checked() {
                 Some("diverged or missing-write"),
             ),
             (
+                "a batch is sent although it is not full",
+                PARTITIONED,
+                &[("if writes:", "if len(writes) >= 20:")],
+                Some("diverged or missing-write"),
+            ),
+            (
                 "nodes reply in a partition",
                 PARTITIONED,
                 &[("return {", wait)],
@@ -187,6 +194,12 @@ fn other_correct_designs_pass() {
         "txn.py",
         &[
             ("the solution", PARTITIONED, &[], None),
+            (
+                "replication takes the whole recovery time",
+                "6c --nemesis-script cut.txt --recovery-time 6",
+                &[("INTERVAL_MS = 50", "INTERVAL_MS = 6000")],
+                None,
+            ),
             ("only requests trigger replication", PARTITIONED, &on_demand, None),
         ],
     );

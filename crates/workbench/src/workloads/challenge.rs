@@ -1,7 +1,9 @@
-//! The operations that `--checks challenge` adds: final reads of every key on every node.
+//! The operations that `--checks challenge` adds: final reads of every key on every node, and
+//! after faults a last write on each.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -35,28 +37,95 @@ pub(crate) fn is_checked(plan: &Plan) -> bool {
 
 /// The function and the argument of an operation that reads these keys.
 type Read = fn(&[Value]) -> (&'static str, Value);
+/// The same for an operation that writes a key.
+type Write = fn(Value) -> (&'static str, Value);
 type SharedKeys = Rc<RefCell<BTreeSet<Value>>>;
 
 /// With `--checks challenge`, starts a workload's final phase by reading every written key.
-pub(super) fn with_final_reads(workload: Workload, plan: &Plan, read: Read) -> Workload {
+///
+/// The backlog of a fault can flush writes that a node would otherwise hold back forever. So with
+/// `write`, each node then writes a new key, which gets the recovery time to reach the others.
+pub(super) fn with_final_reads(
+    workload: Workload,
+    plan: &Plan,
+    read: Read,
+    write: Option<Write>,
+) -> Workload {
     if !is_checked(plan) {
         return workload;
     }
-    let keys = SharedKeys::default();
-    let reads = FinalReads {
-        keys: Rc::clone(&keys),
-        read,
-        batches: Vec::new(),
-        readers: vec![Reader::default(); plan.nodes.len().min(plan.concurrency)],
-        round: 0,
-        round_due: Time::ZERO,
-        then: workload.final_generator,
+    let (keys, threads) = (SharedKeys::default(), plan.nodes.len().min(plan.concurrency));
+    let reads = |max_rounds| -> Box<dyn Generator> {
+        Box::new(FinalReads {
+            keys: Rc::clone(&keys),
+            read,
+            batches: Vec::new(),
+            readers: vec![Reader::default(); threads],
+            round: 0,
+            max_rounds,
+            round_due: Time::ZERO,
+        })
     };
+    let mut phases = VecDeque::from([reads(MAX_ROUNDS)]);
+    if let Some(write) = write.filter(|_| plan.has_faults() && threads > 1) {
+        let waits = plan.recovery.div_duration_f64(ROUND_PAUSE).ceil() as usize;
+        phases.push_back(Box::new(LastWrites {
+            keys: Rc::clone(&keys),
+            write,
+            threads: 0..threads,
+        }));
+        phases.push_back(reads(MAX_ROUNDS.saturating_add(waits)));
+    }
+    phases.extend(workload.final_generator);
     Workload {
         generator: Box::new(WrittenKeys { inner: workload.generator, keys }),
-        final_generator: Some(Box::new(reads)),
+        final_generator: Some(Box::new(Phases(phases))),
         ..workload
     }
+}
+
+/// One or more generators in turn.
+struct Phases(VecDeque<Box<dyn Generator>>);
+
+impl Generator for Phases {
+    fn next(&mut self, context: &mut Context<'_>) -> Next {
+        loop {
+            match self.0[0].next(context) {
+                Next::Done if self.0.len() == 1 => return Next::Done,
+                Next::Done if !context.free.are_all() => return Next::WhenFree,
+                Next::Done => drop(self.0.pop_front()),
+                next => return next,
+            }
+        }
+    }
+
+    fn observe(&mut self, thread: usize, operation: &Operation) {
+        self.0[0].observe(thread, operation);
+    }
+}
+
+/// Writes one new key per thread, and leaves only these in `keys`.
+struct LastWrites {
+    keys: SharedKeys,
+    write: Write,
+    threads: Range<usize>,
+}
+
+impl Generator for LastWrites {
+    fn next(&mut self, _: &mut Context<'_>) -> Next {
+        let Some(thread) = self.threads.next() else { return Next::Done };
+        let mut keys = self.keys.borrow_mut();
+        let highest = keys.iter().rev().find_map(Value::as_int);
+        let key = Value::Int(highest.map_or(0, |key| key + 1));
+        if thread == 0 {
+            keys.clear();
+        }
+        keys.insert(key.clone());
+        let (f, value) = (self.write)(key);
+        Next::Operation(OperationRequest::new(thread, f, value).with("final?", true))
+    }
+
+    fn observe(&mut self, _: usize, _: &Operation) {}
 }
 
 /// Records the keys that a generator's operations write.
@@ -91,9 +160,8 @@ struct FinalReads {
     /// The first threads, of which each has a different node.
     readers: Vec<Reader>,
     round: usize,
+    max_rounds: usize,
     round_due: Time,
-    /// The workload's own final operations.
-    then: Option<Box<dyn Generator>>,
 }
 
 /// One thread's progress in a round.
@@ -112,7 +180,7 @@ impl FinalReads {
 
     fn start_round(&mut self, now: Time) {
         if self.round == 0 {
-            let keys = Vec::from_iter(self.keys.take());
+            let keys = Vec::from_iter(self.keys.borrow().iter().cloned());
             self.batches = keys.chunks(KEYS_PER_READ).map(<[_]>::to_vec).collect();
         } else {
             let is_settled = |batch: &usize| {
@@ -120,7 +188,8 @@ impl FinalReads {
                 first.is_some() && self.readers.iter().all(|it| it.results.get(batch) == first)
             };
             let batches = std::mem::take(&mut self.batches).into_iter().enumerate();
-            let open = batches.filter(|(batch, _)| self.round < MAX_ROUNDS && !is_settled(batch));
+            let open =
+                batches.filter(|(batch, _)| self.round < self.max_rounds && !is_settled(batch));
             self.batches = open.map(|(_, keys)| keys).collect();
             self.round_due = now + ROUND_PAUSE;
         }
@@ -135,7 +204,7 @@ impl Generator for FinalReads {
             self.start_round(context.now);
         }
         if self.batches.is_empty() {
-            return self.then.as_mut().map_or(Next::Done, |then| then.next(context));
+            return Next::Done;
         }
         if context.now < self.round_due {
             return Next::Later(self.round_due);
@@ -151,9 +220,7 @@ impl Generator for FinalReads {
     }
 
     fn observe(&mut self, thread: usize, operation: &Operation) {
-        if let Some(then) = self.then.as_mut().filter(|_| self.batches.is_empty()) {
-            then.observe(thread, operation);
-        } else if let Some(reader) = self.readers.get_mut(thread)
+        if let Some(reader) = self.readers.get_mut(thread)
             && !operation.is_invoke()
         {
             if operation.is_ok() {

@@ -118,7 +118,8 @@ fn every_generated_operation_can_be_replayed() {
         // Making the replay panics if an operation is refused.
         let replay = simulation.run(refuse).replay;
         let operations = replay.plan().operations.as_ref().map_or(0, Vec::len);
-        assert!(operations > 100, "{name}: {operations} operations");
+        // Clients that retried without a pause would execute far more.
+        assert!((101..10_000).contains(&operations), "{name}: {operations} operations");
         assert_eq!(replay.to_string().parse(), Ok(replay), "{name}");
     }
 }

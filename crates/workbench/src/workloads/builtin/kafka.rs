@@ -131,8 +131,8 @@ fn build(plan: &Plan) -> Workload {
     // exist.
     let ends_as_group = has_group && max_length == 1 && !challenge::is_checked(plan);
     // Stored plans of revision 0 replay without final polls if no offset is known.
-    let catch_up = CatchUp::new(ends_as_group, plan.revision > 0, progress);
+    let catch_up = CatchUp::new(ends_as_group, plan.revision, progress);
     let workload = Workload::new(traffic, LogClient::default())
         .ending_with(TimeLimit::new(CATCH_UP_LIMIT, catch_up));
-    challenge::with_final_reads(workload, plan, |keys| (LIST_COMMITS, keys.to_vec().into()))
+    challenge::with_final_reads(workload, plan, |keys| (LIST_COMMITS, keys.to_vec().into()), None)
 }

@@ -8,7 +8,14 @@ pub(crate) const DEFINITION: Definition = Definition {
     name: "txn-rw-register",
     doc: "Transactions that read and write registers.",
     rpcs: &[&TXN],
-    build: |plan| challenge::with_final_reads(transactions::workload(plan, &TXN, "w"), plan, read),
+    build: |plan| {
+        challenge::with_final_reads(
+            transactions::workload(plan, &TXN, "w"),
+            plan,
+            read,
+            Some(write),
+        )
+    },
     settings: &[
         &transactions::CONSISTENCY_MODELS,
         &transactions::KEY_COUNT,
@@ -37,4 +44,8 @@ const WRITE: Shape = Shape::Tuple(&[Shape::Word("w"), Shape::Any, Shape::Any]);
 fn read(keys: &[Value]) -> (&'static str, Value) {
     let step = |key: &Value| Value::Vector(vec![Value::keyword("r"), key.clone(), Value::Nil]);
     (TXN.name, Value::Vector(keys.iter().map(step).collect()))
+}
+
+fn write(key: Value) -> (&'static str, Value) {
+    (TXN.name, Value::Vector(vec![Value::Vector(vec![Value::keyword("w"), key, Value::Int(1)])]))
 }

@@ -32,6 +32,8 @@ pub(super) struct CatchUp {
     /// Whether each client polls once even if no offset is known, as when the nodes hung before the
     /// first send completed. That poll shows whether they have recovered.
     always_polls: bool,
+    /// The pause after a failed subscription.
+    retry_pause: Duration,
     progress: Rc<RefCell<Progress>>,
     threads: Vec<Thread>,
     /// When a poll last brought something new to its client.
@@ -46,6 +48,7 @@ struct Thread {
     awaited: Offsets,
     must_poll: bool,
     poll_due: Time,
+    assign_due: Time,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -56,12 +59,15 @@ enum Step {
 }
 
 impl CatchUp {
-    pub(super) fn new(
-        has_group: bool,
-        always_polls: bool,
-        progress: Rc<RefCell<Progress>>,
-    ) -> Self {
-        Self { has_group, always_polls, progress, threads: Vec::new(), advanced_at: Time::ZERO }
+    pub(super) fn new(has_group: bool, revision: u32, progress: Rc<RefCell<Progress>>) -> Self {
+        Self {
+            has_group,
+            always_polls: revision > 0,
+            retry_pause: if revision >= 4 { MEAN_PAUSE } else { Duration::ZERO },
+            progress,
+            threads: Vec::new(),
+            advanced_at: Time::ZERO,
+        }
     }
 
     fn act(&mut self, number: usize, now: Time, random: &mut Random) -> OperationRequest {
@@ -103,6 +109,7 @@ impl Generator for CatchUp {
                 awaited: awaited.clone(),
                 must_poll: self.always_polls && progress.highest.is_empty(),
                 poll_due: context.now,
+                assign_due: context.now,
             };
             self.threads = context.processes.iter().map(|_| thread()).collect();
             self.advanced_at = context.now;
@@ -117,10 +124,12 @@ impl Generator for CatchUp {
             .enumerate()
             .filter(|(_, thread)| thread.must_poll || !thread.awaited.is_empty())
         {
+            let step_due =
+                if thread.step == Step::Poll { thread.poll_due } else { thread.assign_due };
             if !context.free.contains(number) {
                 waits = true;
-            } else if thread.step == Step::Poll && thread.poll_due > context.now {
-                due = Some(due.map_or(thread.poll_due, |due: Time| due.min(thread.poll_due)));
+            } else if step_due > context.now {
+                due = Some(due.map_or(step_due, |due: Time| due.min(step_due)));
             } else {
                 return Next::Operation(self.act(number, context.now, context.random));
             }
@@ -147,6 +156,9 @@ impl Generator for CatchUp {
         if has_lost_its_keys {
             thread.step = Step::Assign;
         }
+        if operation.f == SUBSCRIBE.name && !operation.is_ok() {
+            thread.assign_due = Time::from_ns(operation.time_ns) + self.retry_pause;
+        }
         let polled = Reached::by(operation).polled;
         let is_new = |(key, offset): (&String, &i64)| {
             thread.polled.get(key).is_none_or(|before| before < offset)
@@ -170,6 +182,7 @@ impl Generator for CatchUp {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::Plan;
     use crate::workloads::generator::FreeThreads;
 
     struct Bench {
@@ -214,7 +227,7 @@ mod tests {
         let progress =
             Progress { highest: sent.clone(), unseen: Reached { sent, polled: Offsets::new() } };
         Bench {
-            generator: CatchUp::new(has_group, true, Rc::new(RefCell::new(progress))),
+            generator: CatchUp::new(has_group, Plan::REVISION, Rc::new(RefCell::new(progress))),
             random: Random::derive(1, "workload"),
             now: Time::ZERO,
         }
