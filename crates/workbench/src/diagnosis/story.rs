@@ -6,7 +6,7 @@ mod keyed;
 pub(super) mod states;
 mod steps;
 
-use glomers_check::{Text, text};
+use glomers_check::{FindingKind, Text, text};
 use glomers_protocol::NodeId;
 use rustc_hash::FxHashMap;
 
@@ -70,8 +70,10 @@ impl Story {
         // The operations of a finding about the whole run are only examples.
         let is_witness = case.question.kind.is_some() && !case.question.is_about_run();
         let mut has_reply = false;
+        let is_about_commit = case.question.is_one_of(&[FindingKind::WrongCommit]);
+        let routine = if is_about_commit { "poll" } else { "commit_offsets" };
         for request in run.requests_of(call).take(MAX_REQUESTS) {
-            let is_routine = request.kind() == Some("commit_offsets") && call.has_result();
+            let is_routine = request.kind() == Some(routine) && call.has_result();
             let importance = match is_witness {
                 true if is_routine => Importance::Minor,
                 true => Importance::Witness,

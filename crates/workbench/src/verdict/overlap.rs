@@ -82,10 +82,7 @@ impl Overlap {
                 "`{f}` affected no node and no link, {times}: it chose no node, or only nodes that \
                  were already in that state."
             );
-            warnings.push(
-                Warning::new(WarningKind::IdleFault, idle, sentence)
-                    .with_hint("run more nodes, or let the fault choose more of them."),
-            );
+            warnings.push(Warning::new(WarningKind::IdleFault, idle, sentence));
         }
         for (name, _) in self.has_affected.iter().filter(|(_, has_affected)| !**has_affected) {
             let reason = if name == "reset" { "had no open connection" } else { "made no sync" };

@@ -1,6 +1,7 @@
 //! The nodes that a case involves, and the period that it is about.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
@@ -11,6 +12,9 @@ use crate::diagnosis::faults;
 use crate::diagnosis::question::Limit;
 use crate::diagnosis::recording::{Fault, Transfer};
 use crate::diagnosis::step::Step;
+
+/// For about this long after a fault, nodes elect a leader and catch up.
+const AFTERMATH: Duration = Duration::from_secs(1);
 
 /// The part of a run that can have caused a failure.
 pub(in crate::diagnosis) struct Scope<'a> {
@@ -99,7 +103,12 @@ impl<'a> Scope<'a> {
             fault.rule().is_some_and(Fault::is_partition)
                 && fault.ended.is_none_or(|at| at.sequence >= start)
         });
-        let first = partition.or(last.filter(|_| is_stall));
+        let began = case.involved().map(|request| request.sent.time).min();
+        let is_aftermath = case.question.is_about_register()
+            && last.and_then(|fault| fault.ended).zip(began).is_some_and(|(ended, began)| {
+                ended.sequence < start && began.since(ended.time) < AFTERMATH
+            });
+        let first = partition.or(last.filter(|_| is_stall || is_aftermath));
         self.period.start = first.map_or(start, |fault| fault.began.sequence);
     }
 }

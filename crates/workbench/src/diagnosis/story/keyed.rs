@@ -1,4 +1,4 @@
-//! Summarizes polls and transactions, of which only the keys in question matter.
+//! Summarizes polls, commits and transactions, of which only the keys in question matter.
 
 use glomers_check::{Piece, Text, text};
 use serde_json::Value as Json;
@@ -20,7 +20,7 @@ pub(super) fn polled_key<'a>(focus: &'a Focus, request: &Body, reply: &Body) -> 
 
 /// ` key "7" from offset 4`.
 pub(super) fn poll_request(key: &str, request: &Body) -> Text {
-    match request.get("offsets").and_then(|offsets| offsets.get(key)) {
+    match offset_of(key, request) {
         Some(offset) => text!(" key {} from offset {}", json(&key.into()), json(offset)),
         None => text!(" without key {}", json(&key.into())),
     }
@@ -55,6 +55,31 @@ pub(super) fn poll_result(focus: &Focus, key: &str, reply: &Body) -> Option<Text
         true => text!("{noun} {}", offsets),
         false => text!("{noun} {} ({})", offsets, Text::join(cited, ", ")),
     })
+}
+
+/// ` key "7" at offset 4`.
+pub(super) fn commit(focus: &Focus, request: &Body) -> Option<Text> {
+    let (key, offset) = focus.keys.iter().find_map(|key| Some((key, offset_of(key, request)?)))?;
+    Some(text!(" key {} at offset {}", json(&key.as_str().into()), json(offset)))
+}
+
+/// ` key "7"`, and `offset 4` if there is a reply.
+pub(super) fn listed_commit(
+    focus: &Focus,
+    request: &Body,
+    reply: Option<&Body>,
+) -> Option<(Text, Option<Text>)> {
+    let mut keys = request.get("keys")?.as_array()?.iter();
+    let key = keys.find(|key| focus.keys.contains(&plain(key)))?;
+    let result = reply.map(|reply| match offset_of(&plain(key), reply) {
+        Some(offset) => text!("offset {}", json(offset)),
+        None => "no offset".into(),
+    });
+    Some((text!(" key {}", json(key)), result))
+}
+
+fn offset_of<'a>(key: &str, body: &'a Body) -> Option<&'a Json> {
+    body.get("offsets")?.get(key)
 }
 
 /// ` [r 19 [1,2]] … [append 19 6]`. A transaction without a key in question is shown in full.

@@ -110,19 +110,29 @@ impl Recording {
         step
     }
 
-    /// The summary of a client's poll or transaction, and its outcome if it succeeded.
+    /// The summary of a client's request about several keys, and its outcome if it succeeded.
     fn summarize_keyed(&self, request: &Transfer) -> Option<(Text, Option<Text>)> {
         let call = self.call_of(request).filter(|_| request.src.is_client())?;
         let is_ok = call.outcome() == Some(OperationKind::Ok);
         let reply = self.acknowledgment(request).filter(|_| is_ok).map(Transfer::json);
         let (body, focus) = (request.json(), &self.focus);
-        if request.kind() != Some("poll") {
-            let parts = keyed::transaction(focus, reply.as_ref().unwrap_or(&body))?;
-            return Some((parts, reply.map(|_| ", committed".into())));
+        let returned = |result: Option<Text>| result.map(|it| text!(", returned {}", it));
+        match request.kind()? {
+            "poll" => {
+                let key = keyed::polled_key(focus, &body, reply.as_ref().unwrap_or(&body))?;
+                let result = reply.and_then(|reply| keyed::poll_result(focus, key, &reply));
+                Some((keyed::poll_request(key, &body), returned(result)))
+            }
+            "commit_offsets" => Some((keyed::commit(focus, &body)?, None)),
+            "list_committed_offsets" => {
+                let (key, result) = keyed::listed_commit(focus, &body, reply.as_ref())?;
+                Some((key, returned(result)))
+            }
+            _ => {
+                let parts = keyed::transaction(focus, reply.as_ref().unwrap_or(&body))?;
+                Some((parts, reply.map(|_| ", committed".into())))
+            }
         }
-        let key = keyed::polled_key(focus, &body, reply.as_ref().unwrap_or(&body))?;
-        let result = reply.and_then(|reply| keyed::poll_result(focus, key, &reply));
-        Some((keyed::poll_request(key, &body), result.map(|it| text!(", returned {}", it))))
     }
 
     /// When a request was answered, if another operation in question began before that. The other

@@ -58,6 +58,37 @@ fn a_pause_earlier_in_the_same_partition_is_listed() {
 }
 
 #[test]
+fn a_fault_that_has_just_ended_is_listed_for_a_register() {
+    for (other_calls, expected) in [(0, 1), (400, 0)] {
+        let mut script = Script::new();
+        FAULTS[3](&mut script, "n0");
+        for _ in 0..other_calls {
+            script.call("n1", json!({"type": "read", "key": 2}), json!({"value": 0}));
+        }
+        let write = script.call("n0", json!({"type": "write", "key": 1, "value": 3}), json!({}));
+        let read = script.call("n2", json!({"type": "read", "key": 1}), json!({"value": 2}));
+        let trail = script.explain(&Finding::of("not-linearizable", "", [write, read]));
+        assert_eq!(faults(&trail).len(), expected, "{trail}");
+    }
+}
+
+#[test]
+fn a_wrong_commit_shows_only_the_key_in_question() {
+    let mut script = Script::new();
+    let commit = json!({"type": "commit_offsets", "offsets": {"1": 9, "7": 4}});
+    let list = json!({"type": "list_committed_offsets", "keys": ["1", "7"]});
+    let commit = script.call("n0", commit, json!({}));
+    let list = script.call("n0", list, json!({"offsets": {"1": 9, "7": 5}}));
+    assert_eq!(
+        key_steps(&script.explain(&about_key("wrong-commit", &[commit, list], "7", &[4]))),
+        [
+            r#"commit_offsets key "7" at offset 4, acknowledged"#,
+            r#"list_committed_offsets key "7", returned offset 5"#
+        ]
+    );
+}
+
+#[test]
 fn the_witness_outranks_any_number_of_faults_also_when_stored() {
     let mut script = Script::new();
     let write = script.call("n0", json!({"type": "write", "key": 1, "value": 3}), json!({}));

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_check::{Finding, FindingKind, Process, Value};
+use glomers_check::{Finding, FindingKind, Process, Subject, Value};
 use glomers_protocol::NodeId;
 
 use super::{Call, Problems, Requirement, json, polled};
@@ -81,6 +81,7 @@ impl Requirement for Commits {
                         offset.map_or("no offset for it".to_owned(), |it| format!("offset {it}"))
                     );
                     Finding::new(sentence, [commit.completed, read])
+                        .about_all([Subject::entry(key, &Value::Nil)])
                 });
             }
         }
