@@ -51,6 +51,7 @@ use super::cluster::{Cluster, NodeKind};
 use crate::plan::FaultScript;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
+use crate::workloads::generator::Aim;
 
 /// The definition of a random fault.
 pub struct Definition {
@@ -254,9 +255,9 @@ impl Nemesis {
             .min()
     }
 
-    /// The index of the node that the adversary is attacking.
-    pub(crate) fn victim(&self) -> Option<usize> {
-        self.adversary.as_ref()?.victim()
+    /// The load that the adversary's current attack needs.
+    pub(crate) fn aim(&self) -> Option<Aim> {
+        self.adversary.as_ref()?.aim()
     }
 
     /// Whether no fault has been active within this time before `now`.

@@ -220,8 +220,8 @@ impl<'a> Runner<'a> {
                 self.record_step(step)?;
             }
             self.clients.follow_members(&mut self.cluster, &mut self.world);
-            let victim = self.nemesis.victim().filter(|_| self.plan.load.is_aimed);
-            self.clients.free.favor(victim, self.plan.nodes.len());
+            let aim = self.nemesis.aim().filter(|_| self.plan.load.is_aimed);
+            self.clients.free.favor(aim, self.plan.nodes.len());
             let wake = loop {
                 match generator.next(&mut self.clients.context(now)) {
                     Next::Operation(request) => self.invoke(generator, request),

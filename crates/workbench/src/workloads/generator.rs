@@ -15,6 +15,7 @@ use glomers_check::{Name, Operation, Value};
 use glomers_node::{Random, Time};
 pub use scripted::Scripted;
 pub use threads::FreeThreads;
+pub(crate) use threads::{Aim, Wanted};
 
 /// What a generator may look at.
 pub struct Context<'a> {
@@ -284,7 +285,7 @@ mod tests {
     #[test]
     fn a_favored_node_gets_most_operations_while_it_has_free_threads() {
         let (mut random, mut free) = (Random::derive(1, "workload"), FreeThreads::all(6));
-        free.favor(Some(1), 3);
+        free.favor(Some(Aim { node: 1, wanted: None }), 3);
         let mut favored = |free: &FreeThreads| {
             (0..1000).filter(|_| free.pick(&mut random).expect("a thread is free") % 3 == 1).count()
         };

@@ -36,6 +36,7 @@ use self::traffic::Traffic;
 use super::fault::Fault;
 use super::{Definition, FaultContext, InjectionId};
 use crate::plan::Plan;
+use crate::workloads::generator::Aim;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "adversary",
@@ -136,6 +137,7 @@ impl Adversary {
         let traffic = Rc::new(RefCell::new(Traffic::new(&plan.nodes, DEFAULT_FAILOVER)));
         if plan.revision >= 4 {
             traffic.borrow_mut().expect_slow_replies();
+            traffic.borrow_mut().chain_follow_ups();
         }
         let watched = Rc::clone(&traffic);
         world.watch(move |event| watched.borrow_mut().observe(event));
@@ -219,15 +221,19 @@ impl Adversary {
             self.phase_due = combination.due();
         } else if matches!(self.phase, Phase::Starting | Phase::BackingOff) {
             self.phase_due = self.phase_due.min(now + self.failover);
+        } else if is_write && self.style.has_interrupted() && self.victims().next().is_some() {
+            // A longer absence would end with a snapshot, which repairs the victim's state.
+            self.end_all(now + TICK, |_| true);
+            self.phase_due = now + self.failover;
         }
     }
 
-    /// The index of the node that should get most operations: the one that was attacked last.
-    pub(super) fn victim(&self) -> Option<usize> {
+    /// Most operations should go to the node that was attacked last.
+    pub(super) fn aim(&self) -> Option<Aim> {
         match &self.combination {
-            Some(combination) => combination.favors_victim().then_some(combination.victim),
+            Some(combination) => combination.aim(),
             None if self.style.tactic == Tactic::Race => None,
-            None => self.victims().next_back().map(|(_, attack)| attack.node),
+            None => self.victims().next_back().map(|(_, it)| Aim { node: it.node, wanted: None }),
         }
     }
 

@@ -21,6 +21,9 @@ const DEFAULT_FAULTS: [&str; 6] =
 const AIMABLE: [&str; 5] = ["partition", "one-way", "slow", "pause", "kill"];
 /// The adversary only sets clocks back, so this fault also stays a random one.
 const CLOCK: &str = "clock";
+/// One seed in this many has only the random faults that are named beside the adversary. It is
+/// coprime to the number of tactics, so each of them loses an equal share of its turns.
+const RANDOM_PERIOD: u64 = 5;
 /// The fraction of the adversary's seeds that also have random faults, which disturb its aim.
 const MIXED: f64 = 1.0 / 3.0;
 
@@ -65,14 +68,13 @@ pub(super) fn choose_adversary(plan: &mut Plan, random: &mut Random) -> bool {
     };
     let mut allowed: Vec<&str> =
         AIMABLE.into_iter().filter(|fault| is_named(fault) && !is_customized(fault)).collect();
-    let probability = match is_named(ADVERSARY) {
-        true if plan.nemesis.len() == 1 => 1.0,
-        true => 0.75,
-        false if allowed.is_empty() || plan.nodes.len() < 2 => 0.0,
-        false if plan.host_kind() == HostKind::ServersWithTest => 0.0,
-        false => 0.5,
+    let is_heads = random.chance(0.5);
+    let is_chosen = match is_named(ADVERSARY) {
+        true => plan.nemesis.len() == 1 || plan.seed % RANDOM_PERIOD != RANDOM_PERIOD - 1,
+        false if allowed.is_empty() || plan.nodes.len() < 2 => false,
+        false => is_heads && plan.host_kind() != HostKind::ServersWithTest,
     };
-    if !random.chance(probability) {
+    if !is_chosen {
         plan.nemesis.retain(|name| name != ADVERSARY);
         return false;
     }
@@ -108,7 +110,7 @@ mod tests {
             plan.settings.set(setting, value).expect("a valid value");
         }
         let allowed = (0..100).filter_map(|seed| {
-            let mut plan = plan.clone();
+            let mut plan = Plan { seed, ..plan.clone() };
             let is_aimed = choose_adversary(&mut plan, &mut Random::derive(seed, "test"));
             is_aimed.then(|| plan.settings.text(&FAULTS).to_owned())
         });

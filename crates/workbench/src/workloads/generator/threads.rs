@@ -8,8 +8,23 @@ pub struct FreeThreads {
     free: Vec<usize>,
     /// The position of each thread in `free`, or `BUSY`.
     position: Vec<usize>,
-    /// The index of a favored node, and the number of nodes.
-    favored: Option<(usize, usize)>,
+    /// The aim, and the number of nodes.
+    favored: Option<(Aim, usize)>,
+}
+
+/// The load that an attack needs. A workload may ignore what is `wanted`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Aim {
+    /// The index of the node that should get most operations.
+    pub(crate) node: usize,
+    pub(crate) wanted: Option<Wanted>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wanted {
+    Reads,
+    /// Changes of one key, without a rival on another node.
+    Writes,
 }
 
 const BUSY: usize = usize::MAX;
@@ -23,16 +38,20 @@ impl FreeThreads {
     }
 
     /// Makes [`pick`](Self::pick) favor the threads of one node, or of none.
-    pub(crate) fn favor(&mut self, node: Option<usize>, node_count: usize) {
-        self.favored = node.map(|node| (node, node_count));
+    pub(crate) fn favor(&mut self, aim: Option<Aim>, node_count: usize) {
+        self.favored = aim.map(|aim| (aim, node_count));
+    }
+
+    pub(crate) fn wanted(&self) -> Option<Wanted> {
+        self.favored?.0.wanted
     }
 
     /// A random free thread. Each is equally likely, unless a sweep aims the load at one node.
     pub fn pick(&self, random: &mut Random) -> Option<usize> {
-        if let Some((node, node_count)) = self.favored {
+        if let Some((Aim { node, wanted }, node_count)) = self.favored {
             let favored = || self.free.iter().copied().filter(|thread| thread % node_count == node);
             let count = favored().count() as u64;
-            if count > 0 && random.chance(FAVOR) {
+            if count > 0 && (wanted == Some(Wanted::Writes) || random.chance(FAVOR)) {
                 return favored().nth(random.below(count) as usize);
             }
         }

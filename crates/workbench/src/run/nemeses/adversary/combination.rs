@@ -23,9 +23,10 @@ use glomers_node::{Random, Time};
 
 use super::attack::{Attack, Move};
 use super::tactic::{Tactic, skewed};
+use crate::workloads::generator::{Aim, Wanted};
 
 /// Some protocols have no follow-ups.
-const MAX_FOLLOW_UP_WAIT: Duration = Duration::from_millis(200);
+const MAX_FOLLOW_UP_WAIT: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
@@ -64,16 +65,15 @@ enum Target {
 }
 
 /// The moves, each with its probability in the tactics `stale` and `rollback`.
-fn grammar(skew: Duration) -> [(Move, Target, RangeInclusive<Stage>, [f64; 2]); 12] {
+fn grammar(skew: Duration) -> [(Move, Target, RangeInclusive<Stage>, [f64; 2]); 11] {
     use Stage::{Crash, Lag, Narrow, Prepare, Replace, Wake};
     [
         (Move::Isolate, Target::Victim, Crash..=Wake, [1.0, 1.0]),
-        (Move::CutPeer, Target::ToWitnesses, Lag..=Lag, [0.0, 0.6]),
+        (Move::CutPeer, Target::ToWitnesses, Lag..=Lag, [0.0, 0.8]),
         (Move::CutPeer, Target::ToOthers, Narrow..=Narrow, [0.0, 0.9]),
         (Move::HoldNext, Target::ToWitnesses, Prepare..=Crash, [0.0, 0.8]),
-        (Move::HoldNext, Target::ToWitnesses, Lag..=Crash, [0.0, 0.8]),
-        (Move::HoldNext, Target::ToWitnesses, Lag..=Crash, [0.0, 0.8]),
-        (Move::HoldNext, Target::ToWitnesses, Narrow..=Replace, [0.3, 0.2]),
+        (Move::HoldNext, Target::ToWitnesses, Lag..=Crash, [0.0, 0.9]),
+        (Move::HoldNext, Target::ToWitnesses, Narrow..=Replace, [0.3, 0.1]),
         (Move::HoldNext, Target::FromPeers, Narrow..=Replace, [0.7, 0.0]),
         (Move::Restart, Target::Witnesses, Crash..=Crash, [0.2, 0.4]),
         (Move::Restart, Target::Victim, Crash..=Crash, [0.1, 0.2]),
@@ -166,9 +166,28 @@ impl Combination {
         }
     }
 
-    /// Whether most operations should go to the victim.
-    pub(super) fn favors_victim(&self) -> bool {
-        matches!(self.stage, Some(Stage::Lag | Stage::Narrow | Stage::Wake))
+    /// The moves that also hold the follow-up in flight, unless it has ended the lag.
+    pub(super) fn repeat_holds(&mut self) -> Vec<Attack> {
+        let mut holds = Vec::new();
+        if self.stage == Some(Stage::Lag) && self.missing_cues > 0 {
+            for attack in self.moves_at(RangeInclusive::start) {
+                if attack.action == Move::HoldNext && !holds.contains(&attack) {
+                    holds.push(attack);
+                    self.moves.push((attack, Stage::Lag..=Stage::Crash));
+                }
+            }
+        }
+        holds
+    }
+
+    /// The victim gets the writes that it may lose, and then the reads that would miss newer ones.
+    pub(super) fn aim(&self) -> Option<Aim> {
+        let wanted = match self.stage? {
+            Stage::Lag | Stage::Narrow => Wanted::Writes,
+            Stage::Wake => Wanted::Reads,
+            Stage::Prepare | Stage::Crash | Stage::Replace => return None,
+        };
+        Some(Aim { node: self.victim, wanted: Some(wanted) })
     }
 
     fn moves_at(&self, bound: fn(&RangeInclusive<Stage>) -> &Stage) -> Vec<Attack> {
@@ -196,16 +215,18 @@ impl Setup {
             _ => {
                 let narrow = wait(Duration::ZERO, 1 + random.below(3) / 2, longest / 4);
                 let lag = units(skewed(random, (0.1, 0.6)));
-                (wait(lag, 1 + random.below(3), lag + MAX_FOLLOW_UP_WAIT), narrow, units(0.1))
+                (wait(lag, 2 + random.below(2), lag + MAX_FOLLOW_UP_WAIT), narrow, units(0.1))
             }
         };
+        // The previous victim's retries would disturb the steps of the new one.
+        let settled = if tactic == Tactic::Stale { 1 } else { 1 + random.below(5) };
         vec![
             (Stage::Wake, fixed(wake)),
             (Stage::Replace, wait(absence, 1 + random.below(4), longest)),
             (Stage::Crash, fixed(Move::RESTART_TIME)),
             (Stage::Narrow, narrow),
             (Stage::Lag, lag),
-            (Stage::Prepare, wait(units(0.3), 1, longest)),
+            (Stage::Prepare, wait(units(0.3), settled, longest)),
         ]
     }
 

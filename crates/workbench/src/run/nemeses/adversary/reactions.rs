@@ -14,6 +14,9 @@ impl Adversary {
             if signal == (Signal::FollowUp { node: combination.victim }) {
                 combination.observe(now, Cue::FollowUp);
                 self.phase_due = combination.due();
+                for hold in combination.repeat_holds() {
+                    self.plan(now + TICK, Step::Begin(hold));
+                }
             }
             return;
         }

@@ -122,6 +122,11 @@ impl Style {
             && self.interruptions.as_ref().is_some_and(|planned| !planned.is_empty())
     }
 
+    /// Whether all planned interruptions have happened.
+    pub(super) fn has_interrupted(&self) -> bool {
+        self.tactic == Tactic::Interrupt && self.interruptions.as_ref().is_some_and(Vec::is_empty)
+    }
+
     /// Plans what follows an attack on an established leader: its successor is interrupted at
     /// once, the next leader a few steps later, and the third can overwrite what they have left.
     pub(super) fn plan_interruptions(&mut self, random: &mut Random) {

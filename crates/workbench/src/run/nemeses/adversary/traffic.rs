@@ -3,7 +3,8 @@
 //! - A message is *novel* if its sender has not sent its [`Kind`] for a while. Heartbeats are not
 //!   novel; a request for votes is, and so is each vote.
 //! - A *follow-up* is a request that a node sends in reaction to a reply, early after a novel
-//!   round: each step by which a new leader establishes itself.
+//!   round: each step by which a new leader establishes itself. The replies to pipelined requests
+//!   count as one step.
 //! - Two nodes are *rivals* if a third replies to the same kind of request from both in a row.
 //!
 //! Each write to a TCP connection counts as a message, of which only the size is known.
@@ -51,15 +52,24 @@ pub(super) struct Traffic {
     reply_time: Duration,
     /// The first few distinct types, hashed.
     types: Vec<u64>,
-    /// The requests in flight.
-    requests: FxHashMap<Carrier, Kind>,
+    /// Whether a follow-up needs a reply to the previous one, as it does since revision 4.
+    chains_follow_ups: bool,
+    in_flight: FxHashMap<Carrier, InFlight>,
     /// How many requests of each kind were sent.
     counts: FxHashMap<Kind, u64>,
     signals: Vec<Signal>,
 }
 
-/// What carries a request: the message or the datagram with this number, or one direction of a
-/// connection.
+#[derive(Clone, Copy)]
+struct InFlight {
+    /// `None` for a reply.
+    request: Option<Kind>,
+    /// When the request was sent: this one, or the one that it answers.
+    asked_at: Time,
+}
+
+/// What carries a request or a reply: the message or the datagram with this number, or one
+/// direction of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Carrier {
     Message(u64),
@@ -75,7 +85,11 @@ struct Node {
     /// The last request that it replied to, and the sender.
     last_reply: Option<(Kind, usize)>,
     follow_ups_left: u32,
-    last_follow_up: Option<Kind>,
+    last_follow_up: Option<(Kind, Time)>,
+    /// When the last request from each peer was sent.
+    asked_at: Vec<Time>,
+    /// When it sent the request whose reply arrived last.
+    answered: Time,
     /// When it last sent each kind.
     sent: FxHashMap<u64, Time>,
 }
@@ -89,6 +103,8 @@ impl Traffic {
             last_reply: None,
             follow_ups_left: 0,
             last_follow_up: None,
+            asked_at: vec![Time::ZERO; ids.len()],
+            answered: Time::ZERO,
             sent: FxHashMap::default(),
         };
         Self {
@@ -96,7 +112,8 @@ impl Traffic {
             memory,
             reply_time: INSTANT,
             types: Vec::new(),
-            requests: FxHashMap::default(),
+            chains_follow_ups: false,
+            in_flight: FxHashMap::default(),
             counts: FxHashMap::default(),
             signals: Vec::new(),
         }
@@ -105,6 +122,10 @@ impl Traffic {
     /// Allows for a sync before each reply, until the protocol turns out to mark its replies.
     pub(super) fn expect_slow_replies(&mut self) {
         self.reply_time = REACTION;
+    }
+
+    pub(super) fn chain_follow_ups(&mut self) {
+        self.chains_follow_ups = true;
     }
 
     pub(super) fn forget_after(&mut self, memory: Duration) {
@@ -132,7 +153,7 @@ impl Traffic {
     /// Whether a node's last follow-up is a frequent kind of request, such as an append, and not a
     /// step of an election. `None` if the messages are opaque.
     pub(super) fn is_routine(&self, node: usize) -> Option<bool> {
-        let count = self.counts.get(&self.nodes[node].last_follow_up?)?;
+        let count = self.counts.get(&self.nodes[node].last_follow_up?.0)?;
         (self.types.len() >= READABLE)
             .then(|| self.counts.values().all(|other| *other <= 4 * count))
     }
@@ -189,7 +210,7 @@ impl Traffic {
                 self.sent(now, link, carrier, kind, REACTION);
             }
             DatagramEvent::Delivered => self.delivered(now, link, carrier),
-            _ => drop(self.requests.remove(&carrier)),
+            _ => drop(self.in_flight.remove(&carrier)),
         }
     }
 
@@ -200,7 +221,13 @@ impl Traffic {
     }
 
     fn delivered(&mut self, now: Time, (src, dest): (usize, usize), carrier: Carrier) {
-        self.nodes[dest].exchanges.receive(now, src, self.requests.remove(&carrier));
+        let (node, message) = (&mut self.nodes[dest], self.in_flight.remove(&carrier));
+        node.exchanges.receive(now, src, message.and_then(|it| it.request));
+        match message {
+            Some(InFlight { request: Some(_), asked_at }) => node.asked_at[src] = asked_at,
+            Some(InFlight { request: None, asked_at }) => node.answered = asked_at,
+            None => {}
+        }
     }
 
     /// Handles a message, which is a reply if a request from `dest` arrived within `reply_time`.
@@ -217,6 +244,8 @@ impl Traffic {
             match node.exchanges.send(now, dest, kind, Some(reply_time)) {
                 Role::Request { is_repeated, is_reaction } => (is_repeated, is_reaction),
                 Role::Reply(request) => {
+                    let reply = InFlight { request: None, asked_at: node.asked_at[dest] };
+                    self.in_flight.entry(carrier).or_insert(reply);
                     if let Some((same, first)) = node.last_reply.replace((request, dest))
                         && same == request
                         && first != dest
@@ -229,13 +258,15 @@ impl Traffic {
                     return;
                 }
             };
-        if is_reaction && node.follow_ups_left > 0 {
+        let is_same_step =
+            self.chains_follow_ups && node.last_follow_up.is_some_and(|(_, at)| node.answered < at);
+        if is_reaction && !is_same_step && node.follow_ups_left > 0 {
             node.follow_ups_left -= 1;
-            node.last_follow_up = Some(kind);
+            node.last_follow_up = Some((kind, now));
             self.signals.push(Signal::FollowUp { node: src });
         }
         let is_round = is_repeated || self.nodes.len() == 2;
-        self.requests.insert(carrier, kind);
+        self.in_flight.insert(carrier, InFlight { request: Some(kind), asked_at: now });
         *self.counts.entry(kind).or_default() += 1;
         self.nodes.iter_mut().for_each(|node| node.activity *= 0.9);
         self.nodes[src].activity += if is_round { 1.0 } else { 0.1 };
@@ -402,6 +433,19 @@ mod tests {
             let expected = (step < MAX_FOLLOW_UPS).then_some(Signal::FollowUp { node: 0 });
             assert_eq!(cluster.send(ms + 1, 0, &[1], append), expected.as_slice(), "step {step}");
         }
+    }
+
+    #[test]
+    fn the_replies_to_one_round_cause_one_follow_up() {
+        let mut cluster = Cluster::new();
+        cluster.0.chain_follow_ups();
+        let (append, ack) = (r#"{"type":"append"}"#, r#"{"type":"append_ok","in_reply_to":1}"#);
+        cluster.send(0, 0, &[1, 2], append);
+        let follow_ups = [(10, 1), (20, 2), (30, 1)].map(|(ms, peer)| {
+            cluster.send(ms, peer, &[0], ack);
+            cluster.send(ms + 1, 0, &[peer], append).len()
+        });
+        assert_eq!(follow_ups, [1, 0, 1]);
     }
 
     #[test]

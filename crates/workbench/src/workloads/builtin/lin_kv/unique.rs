@@ -9,6 +9,7 @@
 
 use glomers_check::OperationKind;
 
+use crate::workloads::generator::Wanted;
 use crate::workloads::prelude::*;
 
 /// A key is retired after this many operations with an unknown outcome, because each of them makes
@@ -17,7 +18,9 @@ const MAX_UNKNOWN: u32 = 12;
 /// One key in this many is not a chain, beginning with the first.
 const KEYS_PER_OVERWRITTEN: u64 = 4;
 /// The fraction of the operations that read a retired key, which a node may have lost since.
-const REVISITS: f64 = 0.1;
+const REVISITS: f64 = 0.15;
+/// How many of a register's last retired keys they choose from.
+const REVISITED_KEYS: u64 = 5;
 
 pub(super) struct UniqueValues {
     registers: [Register; 2],
@@ -32,12 +35,16 @@ pub(super) struct UniqueValues {
 struct Register {
     key: u64,
     last_observed: Option<Value>,
+    /// The value of the last change in progress, while consecutive changes go to one node.
+    pending: Option<Value>,
+    /// Whether a compare-and-set has failed since a value was last observed.
+    is_outdated: bool,
     unknown_count: u32,
 }
 
 impl Register {
     fn new(key: u64) -> Self {
-        Self { key, last_observed: None, unknown_count: 0 }
+        Self { key, last_observed: None, pending: None, is_outdated: false, unknown_count: 0 }
     }
 
     fn is_chain(&self) -> bool {
@@ -49,15 +56,32 @@ impl UniqueValues {
     pub(super) fn new(deletes: f64, is_skewed: bool) -> Self {
         Self { registers: [0, 1].map(Register::new), last_value: 0, deletes, is_skewed }
     }
+
+    /// A change of the busier key, which succeeds if the earlier ones do.
+    fn next_change(&mut self, thread: usize) -> OperationRequest {
+        self.last_value += 1;
+        let (register, new) = (&mut self.registers[1], Value::from(self.last_value));
+        let from = register.pending.replace(new.clone()).or_else(|| register.last_observed.clone());
+        let (f, argument) = match from {
+            Some(from) => ("cas", Value::Vector(vec![from, new])),
+            None => ("write", new),
+        };
+        OperationRequest::new(thread, f, Value::Vector(vec![register.key.into(), argument]))
+    }
 }
 
 impl Generator for UniqueValues {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
         let Some(thread) = context.free.pick(context.random) else { return Next::WhenFree };
+        let wanted = context.free.wanted();
+        if wanted == Some(Wanted::Writes) && !self.registers[1].is_outdated {
+            return Next::Operation(self.next_change(thread));
+        }
+        self.registers[1].pending = None;
         let choices = if self.is_skewed { 4 } else { 2 };
         let register = &self.registers[context.random.below(choices).min(1) as usize];
         if self.is_skewed && register.key >= 2 && context.random.chance(REVISITS) {
-            let age = 1 + context.random.below((register.key / 2).min(3));
+            let age = 1 + context.random.below((register.key / 2).min(REVISITED_KEYS));
             let value = Value::Vector(vec![Value::from(register.key - 2 * age), Value::Nil]);
             return Next::Operation(OperationRequest::new(thread, "read", value));
         }
@@ -67,6 +91,7 @@ impl Generator for UniqueValues {
         };
         let (f, argument) = match context.random.below(6) {
             0..3 => ("read", Value::Nil),
+            _ if wanted == Some(Wanted::Reads) => ("read", Value::Nil),
             3 if !register.is_chain() && context.random.chance(self.deletes) => {
                 ("delete", Value::Nil)
             }
@@ -84,6 +109,9 @@ impl Generator for UniqueValues {
         let Some([key, argument]) = operation.value.as_sequence() else { return };
         let is_current = |register: &&mut Register| Value::from(register.key) == *key;
         let Some(register) = self.registers.iter_mut().find(is_current) else { return };
+        if operation.is_ok() || (operation.kind == OperationKind::Fail && operation.f == "cas") {
+            register.is_outdated = !operation.is_ok();
+        }
         match (operation.kind, argument.as_sequence()) {
             (OperationKind::Ok, Some([_, to])) => register.last_observed = Some(to.clone()),
             (OperationKind::Ok, _) if argument.as_int().is_some() => {
