@@ -23,8 +23,10 @@ fn make_test(unit: &str, integration: &str) -> Ended {
     let requirements = shared.join("requirements.rs");
     let header = format!("#[allow(dead_code)] #[path = {requirements:?}] mod requirements;");
     sandbox.write("tests/integration.rs", format!("{header}\n{integration}"));
-    std::os::unix::fs::symlink(shared.join("run"), sandbox.path().join("tests/run"))
-        .expect("the sandbox is writable");
+    for name in ["run", "rustc"] {
+        std::os::unix::fs::symlink(shared.join(name), sandbox.path().join("tests").join(name))
+            .expect("the sandbox is writable");
+    }
     let mut script = sandbox.workbench("sh".as_ref(), "tests/run");
     sandbox.run(script.env("CARGO_TARGET_DIR", "target").env_remove("GLOMERS_NO_SKIPS"))
 }
