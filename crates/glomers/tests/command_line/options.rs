@@ -189,7 +189,7 @@ fn observe(fixture: &Sandbox, line: &str) -> (Observation, String) {
     let Ended { code, stdout, stderr } = &ended;
     assert!(matches!(code, Some(0..=2)), "glomers {line}\nended with {code:?}:\n{stdout}{stderr}");
     static VARYING: LazyLock<Regex> = LazyLock::new(|| {
-        let lines = r"(?m)^.*(glomers (test|sweep) |virtual in | in [0-9.]+ s).*$";
+        let lines = r"(?m)^.*(glomers (test|sweep) |virtual in | (in|about) [0-9.]+ s).*$";
         Regex::new(&format!("[0-9]{{8}}T[0-9.]+Z|{lines}")).expect("it is a pattern")
     });
     let own = sandbox.path().display().to_string();
