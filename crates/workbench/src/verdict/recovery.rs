@@ -21,6 +21,8 @@ use crate::workloads::clients::{ReplyLog, is_timeout};
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
 /// How long requests must fail without any fault before the failure counts as permanent.
 const PERMANENT: Duration = Duration::from_secs(8);
+/// After a fault, they must also fail for this fraction of the recovery time.
+const PERMANENT_AFTER_FAULT: f64 = 0.8;
 /// Fewer failed requests in a row may be bad luck.
 const MIN_FAILED: u64 = 3;
 
@@ -30,6 +32,7 @@ pub(super) struct Recovery {
     threads: Vec<Thread>,
     counted: Counted,
     node_count: usize,
+    recovery_time: Duration,
     has_failure_without_fault: bool,
 }
 
@@ -66,6 +69,7 @@ impl Recovery {
             has_failure_without_fault: false,
             counted: Counted::default(),
             node_count: plan.endpoints().len(),
+            recovery_time: plan.recovery,
         }
     }
 
@@ -122,6 +126,12 @@ impl Recovery {
         // A replay lists its operations, and a shrunk one may have none after the faults.
         let is_unconfirmed = self.counted.served == 0 && (failed > 0 || plan.operations.is_none());
         let (validity, finding) = match violation {
+            // The election timeouts of real servers can exceed the default recovery time.
+            Some(finding) if plan.host_kind().has_servers() && phase.fault_changed_at.is_some() => {
+                let hint = "If the servers need longer, raise --recovery-time.";
+                let sentence = format!("{} {hint}", finding.sentence);
+                (Validity::Invalid, Some(finding.with_text(sentence)))
+            }
             Some(finding) => (Validity::Invalid, Some(finding)),
             None if !is_required => return None,
             None if is_unconfirmed => {
@@ -137,6 +147,13 @@ impl Recovery {
         };
         let entries = [("answered-count", self.counted.served), ("unanswered-count", failed)];
         Some(Verdict { findings: Vec::from_iter(finding), ..Verdict::new(validity, entries) })
+    }
+
+    /// Whether no fault can explain a failure at this time.
+    fn is_past_recovery(&self, phase: &Phase, time_ns: u64) -> bool {
+        let allowed =
+            phase.fault_changed_at.map(|_| self.recovery_time.mul_f64(PERMANENT_AFTER_FAULT));
+        phase.fault_free_for(time_ns) >= PERMANENT.max(allowed.unwrap_or_default())
     }
 
     /// Whether some nodes, but not all, turned clients away. Correct followers may do that.
@@ -157,7 +174,7 @@ impl Recovery {
             &self.counted;
         let unanswered: u64 = replies.unanswered().map(|(_, count)| count).sum();
         let is_permanent =
-            phase.fault_changed_at.is_some() && phase.fault_free_for(*last_failure_ns) >= PERMANENT;
+            phase.fault_changed_at.is_some() && self.is_past_recovery(phase, *last_failure_ns);
         let is_slow = phase.is_final && unanswered < *timed_out;
         // Clients that wait for their timeouts invoke few operations, so unanswered requests from
         // before the grace period count as well.
@@ -213,7 +230,8 @@ impl Recovery {
             // Final reads may be far more expensive than other requests, so they are not enough.
             let final_timeouts: u64 = threads.map(|thread| thread.final_timeouts).sum();
             if unanswered < MIN_FAILED.max(final_timeouts + 1)
-                || silence.min(phase.fault_free_for(timeout_ns)) < PERMANENT
+                || silence < PERMANENT
+                || !self.is_past_recovery(phase, timeout_ns)
             {
                 return None;
             }

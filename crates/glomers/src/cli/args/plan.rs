@@ -124,8 +124,8 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "FRACTION", value_parser = values::availability)]
     availability: Option<AvailabilityGoal>,
 
-    /// Time for the nodes to recover from faults before a workload's final operations. In seconds,
-    /// or with a unit.
+    /// Time for the nodes to recover from faults, before a workload's final operations or the end
+    /// of a sweep's run. In seconds, or with a unit.
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = values::seconds)]
     recovery_time: Duration,
 

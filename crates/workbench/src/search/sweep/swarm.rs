@@ -41,7 +41,7 @@ pub struct Swarm {
 
 /// The time limit of seed 0, if seeds grow. Every second seed adds a second.
 const FIRST_LENGTH_S: u64 = 10;
-/// The length of the period without faults at the end of a run.
+/// The minimum length of the period without faults at the end of a run.
 const CALM_PERIOD: Duration = Duration::from_secs(10);
 /// The rate that the busiest seeds reach at least.
 const BUSY_HZ: f64 = 100.0;
@@ -232,8 +232,8 @@ fn add_calm_period(plan: &mut Plan) {
         *script =
             FaultScript::new(format!("{}\nat {} heal\n", script.text(), Span(plan.time_limit)));
     }
-    plan.liveness = CALM_PERIOD;
-    plan.time_limit = plan.time_limit.saturating_add(CALM_PERIOD);
+    plan.liveness = CALM_PERIOD.max(plan.recovery);
+    plan.time_limit = plan.time_limit.saturating_add(plan.liveness);
 }
 
 /// The largest mean of a long-tailed latency with which correct nodes still pass. `None` if a
@@ -323,6 +323,16 @@ mod tests {
                 assert_eq!(varied.liveness, CALM_PERIOD);
                 crate::run::CheckedPlan::new(varied).expect("the plan is valid");
             }
+        }
+    }
+
+    #[test]
+    fn a_long_recovery_time_extends_the_calm_period() {
+        for (recovery_s, expected_s) in [(1, 10), (45, 45)] {
+            let recovery = Duration::from_secs(recovery_s);
+            let plan =
+                Plan { nemesis: vec!["kill".to_owned()], recovery, ..Plan::new("lin-kv", 0) };
+            assert_eq!(vary(&plan, Swarm::ALL, 1).0.liveness.as_secs(), expected_s);
         }
     }
 
