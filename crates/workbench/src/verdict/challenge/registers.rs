@@ -1,8 +1,9 @@
 //! Writes to registers must take effect, in the same order on every node.
 //!
 //! The order of two nodes' writes is the nodes' choice, since they can't coordinate during a
-//! partition. So a write counts as overwritten only by a later write on the same node. With several
-//! nodes, a read may miss other transactions' writes until the final reads.
+//! partition. So a write counts as overwritten only by a later write on the same node, or by a
+//! transaction that read it first, as Maelstrom also assumes. With several nodes, a read may miss
+//! other transactions' writes until the final reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -175,7 +176,10 @@ impl Register {
     fn missed_by(&self, read: &Access, is_due: impl Fn(&Access) -> bool) -> Option<&Access> {
         let source = self.source(read);
         let replaces = |write: &Access| match source {
-            Some(source) => source.node == write.node && source.precedes(write),
+            Some(source) if source.node == write.node => source.precedes(write),
+            Some(source) => self.reads.iter().any(|seen| {
+                seen.invoked == write.invoked && seen.precedes(write) && seen.value == source.value
+            }),
             None => read.value.is_nil(),
         };
         self.writes.iter().rfind(|write| write.precedes(read) && is_due(write) && replaces(write))
@@ -189,6 +193,12 @@ impl Register {
             }
             Some(source) if source.invoked == missed.invoked => {
                 format!("the transaction that wrote this value then wrote {value}")
+            }
+            Some(source) if source.node != missed.node => {
+                format!(
+                    "a transaction on {} had read this value and then written {value}",
+                    missed.node
+                )
             }
             Some(_) => format!("{} had acknowledged a later write of {value}", missed.node),
             None => format!("{} had acknowledged a write of {value}", missed.node),

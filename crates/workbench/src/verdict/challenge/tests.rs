@@ -49,6 +49,19 @@ fn only_a_later_acknowledged_write_on_the_same_node_must_win() {
 }
 
 #[test]
+fn a_write_must_win_over_the_value_that_its_transaction_read() {
+    for (second, expected) in [
+        ("n1 ok txn [[:r 0 1] [:w 0 2]]", "missing-write"),
+        ("n1 ok txn [[:r 0 nil] [:w 0 2]]", "valid"),
+        ("n1 info txn [[:r 0 1] [:w 0 2]]", "valid"),
+    ] {
+        let reads = ["n0 final txn [[:r 0 1]]", "n1 final txn [[:r 0 1]]"];
+        let lines = ["n0 ok txn [[:w 0 1]]", second, reads[0], reads[1]];
+        assert_eq!(check("txn-rw-register", &lines), expected, "{second}");
+    }
+}
+
+#[test]
 fn a_key_without_a_final_read_on_one_node_is_unknown() {
     let lines = ["n0 ok txn [[:w 0 1]]", "n0 final txn [[:r 0 1]]", "n1 final txn [[:r 1 nil]]"];
     assert_eq!(check("txn-rw-register", &lines), "unknown");
