@@ -101,7 +101,13 @@ impl Run {
 
     /// The option, as name and value, that checks the parts of its task that Maelstrom doesn't.
     pub(crate) fn checks(&self) -> Option<(&'static str, &'static str)> {
-        matches!(self.workload(), "kafka" | "txn-rw-register").then_some(("checks", "challenge"))
+        let is_needed = match self.workload() {
+            "kafka" | "txn-rw-register" => true,
+            // A write that a fault loses is more visible if its key stays in use.
+            "lin-kv" => !self.options.contains("--nemesis"),
+            _ => false,
+        };
+        is_needed.then_some(("checks", "challenge"))
     }
 
     /// The official options, followed by [`checks`](Self::checks).

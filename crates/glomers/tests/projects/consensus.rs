@@ -108,6 +108,36 @@ fn a_node_that_refuses_requests_or_uses_a_service_does_not_pass() {
 }
 
 #[test]
+fn a_store_that_confuses_keys_does_not_pass_7a() {
+    let Some(sandbox) = project() else { return };
+    let cas_creates = "    if request['type'] == 'cas':\n        \
+        store.setdefault(request['key'], request['from'])\n    key = request[\"key\"]";
+    for replacement in ["    key = 0", cas_creates] {
+        let node = forwarder("n0", "True").replace("    key = request[\"key\"]", replacement);
+        rewrite(&sandbox, |_| node);
+        challenge(&sandbox, "7a").expect_code(1);
+        assert_eq!(failure(&sandbox), "not-linearizable");
+    }
+}
+
+/// The first run of 7b has no latency, so it accepts both mistakes.
+#[test]
+fn raft_needs_random_timeouts_and_indefinite_errors_for_7b() {
+    for (right, wrong, kind) in [
+        ("random.uniform(1, 2)", "1", "recovery"),
+        ("node.rpc(self.leader,", "definite(self.leader,", "not-linearizable"),
+    ] {
+        let Some(sandbox) = project() else { return };
+        let definite = "async def definite(*arguments):\n    try:\n        \
+            return await node.rpc(*arguments)\n    except RpcError as error:\n        \
+            raise RpcError(error.code or 11, error.text)\nraft = Raft()";
+        rewrite(&sandbox, |text| text.replace(right, wrong).replace("raft = Raft()", definite));
+        challenge(&sandbox, "7b --time-limit 15").expect_code(1);
+        assert_eq!(failure(&sandbox), kind);
+    }
+}
+
+#[test]
 fn raft_without_storage_does_not_pass_7c() {
     let Some(sandbox) = project() else { return };
     rewrite(&sandbox, |text| {

@@ -13,8 +13,8 @@ use super::prelude::*;
 
 pub(super) const CHECKS: Setting = Setting {
     name: "checks",
-    doc: "What to check: standard, or challenge to also read every key on every node at the end \
-        and require what challenges 5 and 6 ask for",
+    doc: "What to check: standard, or challenge to add the operations and requirements of \
+        challenges 5 to 7a",
     default: "standard",
     kind: SettingKind::Word(&["standard", "challenge"]),
 };

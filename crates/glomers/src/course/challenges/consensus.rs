@@ -65,6 +65,14 @@ const PARTITIONS: Run = Run {
     figures: AVAILABILITY,
 };
 
+/// Without latency, a partition never separates a request from its reply, and votes never split.
+const SHORT_PARTITIONS: Run = Run {
+    options: "-w lin-kv --node-count 3 --concurrency 2n --time-limit 15 --rate 50 --latency 20 \
+        --nemesis partition --nemesis-interval 0.25",
+    targets: &[NO_SERVICES],
+    figures: AVAILABILITY,
+};
+
 const KILLS: Run = Run {
     options: "-w lin-kv --node-count 3 --concurrency 2n --time-limit 30 --rate 50 --nemesis-script \
         builtin:kills",
@@ -96,7 +104,7 @@ pub const CONSENSUS: &[Challenge] = &[
         number: "7b",
         title: "Consensus under partitions",
         advice: advice::STORE_PARTITIONED,
-        runs: &[PARTITIONS],
+        runs: &[PARTITIONS, SHORT_PARTITIONS],
         node: "lin-kv",
         node_arguments: &[],
         published: "",

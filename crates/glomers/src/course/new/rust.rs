@@ -161,6 +161,11 @@ impl Test {
     fn new(run: &Run) -> Self {
         let mut calls = format!("Simulation::new(\"{}\")", run.workload());
         let mut node_count = 1;
+        let interval = run.settings().find(|(name, _)| *name == "nemesis-interval");
+        let period = match interval {
+            Some((_, seconds)) => format!("from_secs_f64({seconds})"),
+            None => "from_secs(10)".to_owned(),
+        };
         for (name, value) in run.settings().chain(run.checks()) {
             let call = match name {
                 "node-count" => {
@@ -175,7 +180,8 @@ impl Test {
                 "time-limit" => format!("time_limit(Duration::from_secs({value}))"),
                 "latency" => format!("latency({value}.0, LatencyDistribution::Constant)"),
                 "availability" => "availability(AvailabilityGoal::Total)".to_owned(),
-                "nemesis" => format!("nemesis(&[\"{value}\"], Duration::from_secs(10))"),
+                "nemesis" => format!("nemesis(&[\"{value}\"], Duration::{period})"),
+                "nemesis-interval" => continue,
                 "nemesis-script" => "nemesis_script(faults)".to_owned(),
                 name => format!("setting(\"{name}\", \"{value}\")"),
             };
@@ -186,6 +192,7 @@ impl Test {
         }
         let name = match run.script() {
             Some(script) if script.contains("kill") => "tolerates_kills",
+            _ if interval.is_some() => "tolerates_short_partitions",
             _ if run.options.contains("--nemesis") => "tolerates_partitions",
             _ => "solves_the_challenge",
         };

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use self::unique::UniqueValues;
+use crate::workloads::challenge;
 use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
@@ -14,7 +15,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     doc: "A linearizable key-value store: reads, writes and compare-and-sets of single keys.",
     rpcs: &[&READ, &WRITE, &CAS, &DELETE],
     build,
-    settings: &[&DELETES],
+    settings: &[&DELETES, &challenge::CHECKS],
     checker: registry::named("register"),
     keys: Keys::InValue,
 };
@@ -69,6 +70,10 @@ const DELETES: Setting = Setting {
 /// an unknown outcome makes it harder to check.
 const PROCESSES_PER_KEY: usize = 20;
 
+/// With `--checks challenge`, a key is also replaced after this many operations. A run without
+/// faults would otherwise have one key, and hardly any operations on a missing key.
+const OPERATIONS_PER_KEY: usize = 200;
+
 /// There are few values, so that a compare-and-set has a chance to succeed.
 const VALUES: u64 = 5;
 
@@ -79,7 +84,8 @@ fn build(plan: &Plan) -> Workload {
     if plan.load.is_aimed {
         return Workload::new(UniqueValues::new(deletes, plan.revision >= 4), client);
     }
-    Workload::new(Registers::new(plan.concurrency, plan.endpoints().len(), deletes), client)
+    let max_operations = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };
+    Workload::new(Registers::new(plan, deletes, max_operations), client)
 }
 
 /// Groups of threads, each at work on one key at a time: half of a group reads, the others write
@@ -93,20 +99,26 @@ struct Registers {
     next_key: u64,
     /// The share of the writes that delete.
     deletes: f64,
+    /// The number of operations after which a key is replaced.
+    max_operations: usize,
 }
 
+/// A group's current key, and the processes and operations that have used it.
+#[derive(Default)]
 struct Group {
     key: u64,
     processes: BTreeSet<u64>,
+    operations: usize,
 }
 
 impl Registers {
     /// A group has two threads per node, so that every node is read from and written to. With fewer
     /// threads, all form one group.
-    fn new(thread_count: usize, node_count: usize, deletes: f64) -> Self {
+    fn new(plan: &Plan, deletes: f64, max_operations: usize) -> Self {
+        let (thread_count, node_count) = (plan.concurrency, plan.endpoints().len());
         let group_size = (2 * node_count).min(thread_count);
         let group_count = thread_count / group_size;
-        let groups = (0..group_count as u64).map(|key| Group { key, processes: BTreeSet::new() });
+        let groups = (0..group_count as u64).map(|key| Group { key, ..Group::default() });
         let is_mixed = thread_count < 2 * node_count;
         Self {
             groups: groups.collect(),
@@ -114,6 +126,7 @@ impl Registers {
             is_mixed,
             next_key: group_count as u64,
             deletes,
+            max_operations,
         }
     }
 
@@ -131,14 +144,14 @@ impl Generator for Registers {
         let (group, index) = self.position(thread);
         let process = context.processes[thread];
         let limit = PROCESSES_PER_KEY.max(2 * self.group_size);
-        let Group { key, processes } = &mut self.groups[group];
-        if processes.insert(process) && processes.len() > limit {
-            *key = self.next_key;
+        let group = &mut self.groups[group];
+        group.processes.insert(process);
+        if group.processes.len() > limit || group.operations == self.max_operations {
+            *group = Group { key: self.next_key, processes: [process].into(), operations: 0 };
             self.next_key += 1;
-            processes.clear();
-            processes.insert(process);
         }
-        let key = Value::from(*key);
+        group.operations += 1;
+        let key = Value::from(group.key);
         // Half of the operations are reads; the others write once for every two compare-and-sets.
         let reads =
             if self.is_mixed { context.random.chance(0.5) } else { index < self.group_size / 2 };

@@ -177,13 +177,14 @@ impl Attempt {
             results.get("valid?").and_then(Validity::from_value) == Some(Validity::Valid);
         let checked = results.get("workload").and_then(|workload| workload.get("challenge"));
         let is_unchecked = challenge.runs[part].checks().is_some() && checked.is_none();
-        let targets = if is_unchecked { UNCHECKED_TARGETS } else { challenge.runs[part].targets };
+        let substitutes = if is_unchecked { UNCHECKED_TARGETS } else { &[] };
+        let mut targets = challenge.runs[part].targets.iter().chain(substitutes);
         Self {
             part,
             program: run.program.clone(),
             directory: directory.to_owned(),
             sentence: run.sentence.clone().unwrap_or_default(),
-            has_passed: is_valid && targets.iter().all(is_met),
+            has_passed: is_valid && targets.all(is_met),
             is_unchecked,
             fails_checks: checked.and_then(|checked| checked.get("valid?")?.as_bool())
                 == Some(false),
@@ -374,7 +375,10 @@ mod tests {
         for part in [0, 1] {
             add_run(store, part as u32, "7c", part, "/mine", [0.0; 3], true);
         }
-        assert_eq!([standing(store, "7b"), standing(store, "7c")], ["solved", "one run left"]);
+        assert_eq!([standing(store, "7b"), standing(store, "7c")], ["one run left"; 2]);
+        add_run(store, 2, "7b", 1, "/mine", [0.0; 3], true);
+        add_run(store, 3, "7a", 0, "/mine", [0.0; 3], true);
+        assert_eq!([standing(store, "7a"), standing(store, "7b")], ["solved"; 2]);
         for (has_passed, expected) in [(false, "failed"), (true, "solved")] {
             let result = SweepResult { has_passed, sentence: String::new(), run: None };
             result.write(&store.join("lin-kv/20261201T000000")).expect("writable");
