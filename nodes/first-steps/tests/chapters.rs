@@ -145,11 +145,11 @@ fn chapter_2() {
 fn chapters_3a_to_3c() {
     broadcast(1).run(naive::Alone::router).assert_valid();
     shown("3b-failure", &report(&broadcast(5).run(naive::Alone::router)));
-    shown("3b-fixed", &metrics(&broadcast(5).run(naive::Flood::router)));
+    broadcast(5).run(naive::Flood::router).assert_valid();
     shown("3c-failure", &report(&partitioned(broadcast(5)).run(naive::Flood::router)));
     broadcast(1).run(fast).assert_valid();
     broadcast(5).run(fast).assert_valid();
-    shown("3c-fixed", &metrics(&partitioned(broadcast(5)).run(fast)));
+    partitioned(broadcast(5)).run(fast).assert_valid();
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn chapter_3e() {
 #[test]
 fn chapter_4() {
     shown("4-failure", &report(&g_counter().run(naive::Counter::router)));
-    shown("4-fixed", &metrics(&g_counter().run(Counter::router)));
+    g_counter().run(Counter::router).assert_valid();
 }
 
 /// With long-tailed latency, some writes arrive after they have timed out, and after later writes.
@@ -227,8 +227,7 @@ fn chapters_6b_and_6c() {
     shown("6c-failure", &report(&slow.run(naive::Transactions::router)));
     txn(2, "read-uncommitted").run(Transactions::router).assert_valid();
     available(partitioned(txn(2, "read-uncommitted"))).run(Transactions::router).assert_valid();
-    let fixed = available(partitioned(txn(2, "read-committed"))).run(Transactions::router);
-    shown("6c-fixed", &metrics(&fixed));
+    available(partitioned(txn(2, "read-committed"))).run(Transactions::router).assert_valid();
 }
 
 fn lin_kv() -> Simulation {
@@ -241,7 +240,7 @@ fn chapter_lin_kv() {
     let shorter = lin_kv().time_limit(5 * SECOND);
     shown("lin-kv-failure", &report(&shorter.run(naive::Copies::router)));
     let cut_off = lin_kv().nemesis(&["partition"], 3 * SECOND);
-    shown("lin-kv-fixed", &metrics(&cut_off.run(Raft::router)));
+    cut_off.run(Raft::router).assert_valid();
 }
 
 #[test]

@@ -84,14 +84,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_book_shows_the_page_that_is_printed() {
+    fn the_book_mentions_every_topic() {
         let read = |name: &str| {
             let path = format!("{}/../../docs/src/{name}.md", env!("CARGO_MANIFEST_DIR"));
             std::fs::read_to_string(path).expect("the page of the book is there")
         };
         let book = read("faults") + &read("consistency-models");
-        let shown = page("seq-kv").expect("seq-kv is explained");
-        assert!(book.contains(&shown), "the book differs from `glomers explain seq-kv`:\n{shown}");
         for (name, _) in topics() {
             assert!(book.contains(&format!("`{name}`")), "the book does not mention {name}");
         }

@@ -33,20 +33,13 @@ pub(crate) struct DocArguments {
 /// Longer lines are hard to read, however wide the terminal is.
 const MAX_COLUMNS: usize = 100;
 
-/// The environment variables of the workbench, of nodes, and of tests in Rust.
-const ENVIRONMENT: [(&str, &str); 7] = [
+/// The environment variables that Rust nodes and their tests read.
+const ENVIRONMENT: [(&str, &str); 4] = [
     (
         "GLOMERS_LOG",
         "The log level of Rust nodes: `error`, `warn`, `info` (the default), `debug` (every line \
          received and sent) or `trace`.",
     ),
-    (
-        "GLOMERS_NODE_SEED",
-        "Set for each node: a seed for the node's random numbers, derived from the run's seed. \
-         Rust nodes use it automatically.",
-    ),
-    ("GLOMERS_DATA_DIR", "Set for each node: its own directory, which survives a kill."),
-    ("ANTITHESIS_SDK_LOCAL_OUTPUT", "Set for each node: the file for its assertions."),
     ("GLOMERS_SEEDS", "In `cargo test`: how many seeds `glomers_workbench::seeds` returns."),
     ("GLOMERS_FIRST_SEED", "In `cargo test`: the first of those seeds."),
     (
@@ -82,7 +75,12 @@ fn reference_page(command_line: &Command) -> String {
     for (status, meaning) in ExitStatus::MEANINGS {
         let _ = writeln!(page, "| {} | {meaning} |", status.code());
     }
-    page.push_str("\n## Environment\n\n| variable | meaning |\n|---|---|\n");
+    page.push_str(
+        "\n## Environment\n\n\
+         Glomers also [sets variables](protocol.md#the-process) for each node.\n\n\
+         | variable | meaning |\n\
+         |---|---|\n",
+    );
     for (name, meaning) in ENVIRONMENT {
         let _ = writeln!(page, "| `{name}` | {meaning} |");
     }
