@@ -89,8 +89,7 @@ fn a_fixed_leader_passes_7a_but_not_7b() {
     let Some(sandbox) = project() else { return };
     rewrite(&sandbox, |_| forwarder("n2", "True"));
     challenge(&sandbox, "7a --time-limit 3").expect_code(0);
-    challenge(&sandbox, "7b").expect_code(1);
-    assert_eq!(failure(&sandbox), "limit: availability.longest-outage<5s");
+    challenge(&sandbox, "7b").expect_code(1).expect_said(&["The longest outage must be below"]);
 }
 
 #[test]
@@ -124,7 +123,7 @@ fn a_store_that_confuses_keys_does_not_pass_7a() {
 #[test]
 fn raft_needs_random_timeouts_and_indefinite_errors_for_7b() {
     for (right, wrong, kind) in [
-        ("random.uniform(1, 2)", "1", "recovery"),
+        ("random.uniform(1, 2)", "1", "stats"),
         ("node.rpc(self.leader,", "definite(self.leader,", "not-linearizable"),
     ] {
         let Some(sandbox) = project() else { return };

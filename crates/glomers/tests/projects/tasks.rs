@@ -145,7 +145,7 @@ fn each_requirement_of_challenge_6_is_checked() {
             ),
             (
                 "one winner for all keys",
-                "6b --max-writes-per-key 3 --key-count 2",
+                "6b --nemesis-script cut.txt --max-writes-per-key 3 --key-count 2",
                 &winner_per_key,
                 Some("G0"),
             ),

@@ -311,8 +311,8 @@ mod tests {
         let [traffic, median, max] = metrics;
         let results = format!(
             "{{:net {{:servers {{:msgs-per-op {traffic}}} :services {{:msg-count 0}}}} \
-             :availability {{:longest-outage 0}} :workload {{:stable-latencies {{0.5 {median} 1 \
-             {max}}}}} :valid? {is_valid}}}"
+             :availability {{:longest-outage 0 :ok-fraction 1}} :workload {{:stable-latencies \
+             {{0.5 {median} 1 {max}}}}} :valid? {is_valid}}}"
         );
         fs::write(directory.join(files::RESULTS_EDN), results).expect("writable");
     }
