@@ -61,8 +61,8 @@ const MACHINE_CAPABILITIES: CapabilitySet = CapabilitySet::SYS_TIME
 
 /// A lock held while a child has copies of this process's descriptors: from fork until exec.
 ///
-/// A program sees the end of a pipe only when no such copy is left. So code that closes a pipe to
-/// signal its end takes this lock too. Otherwise the timing would depend on what other threads
+/// A program sees that a socket is closed only when no such copy is left. So code that closes one
+/// to signal its end takes this lock too. Otherwise the timing would depend on what other threads
 /// start. (A child forked by other code in this process also has copies, until its exec.)
 pub(crate) fn forking() -> MutexGuard<'static, ()> {
     static FORKING: Mutex<()> = Mutex::new(());
