@@ -74,7 +74,8 @@ impl LoggedError {
     }
 
     fn quote(summary: &str, lines: &[&str]) -> Self {
-        let shown = |line: &str| excerpt(line.replace('\t', "    ").as_bytes(), LINE_CHARS);
+        let shown =
+            |line: &str| excerpt(line.trim_end().replace('\t', "    ").as_bytes(), LINE_CHARS);
         let lines = frames::own_frames(lines);
         let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
         // Python prints the innermost frame last; all other runtimes print it first.

@@ -137,6 +137,13 @@ fn a_long_trace_is_cut_and_escaped() {
 }
 
 #[test]
+fn a_carriage_return_at_the_end_of_a_line_is_not_quoted() {
+    let error =
+        LoggedError::final_line(&["BOOT FAILED\r", "no such file\r"]).expect("it has lines");
+    assert_eq!(error.lines, ["BOOT FAILED", "no such file"]);
+}
+
+#[test]
 fn only_the_frames_of_the_user_s_code_are_quoted() {
     let go = "panic: x\n\ngoroutine 6 [running]:\nsort.Slice({0x1, 0x2})\n\
         \t/usr/lib/go/src/sort/slice.go:9 +0x1\nmain.(*log).add({{0x1ddc, 0x2}})\n\
