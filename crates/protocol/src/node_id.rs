@@ -23,6 +23,7 @@ pub struct NodeId(CompactString);
 
 impl NodeId {
     /// The name as it appears on the wire.
+    #[inline]
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -42,6 +43,7 @@ impl NodeId {
     }
 
     /// Whether this is a client's name: a `c` followed only by digits.
+    #[inline]
     pub fn is_client(&self) -> bool {
         match self.0.strip_prefix('c') {
             Some(digits) => !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()),
@@ -69,24 +71,28 @@ impl From<&NodeId> for NodeId {
 }
 
 impl AsRef<str> for NodeId {
+    #[inline]
     fn as_ref(&self) -> &str {
         self.as_str()
     }
 }
 
 impl Borrow<str> for NodeId {
+    #[inline]
     fn borrow(&self) -> &str {
         self.as_str()
     }
 }
 
 impl PartialEq<str> for NodeId {
+    #[inline]
     fn eq(&self, other: &str) -> bool {
         self.as_str() == other
     }
 }
 
 impl PartialEq<&str> for NodeId {
+    #[inline]
     fn eq(&self, other: &&str) -> bool {
         self.as_str() == *other
     }

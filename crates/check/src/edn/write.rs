@@ -98,7 +98,10 @@ fn write_float(formatter: &mut Formatter<'_>, value: f64) -> fmt::Result {
 fn write_string(formatter: &mut Formatter<'_>, text: &str) -> fmt::Result {
     formatter.write_char('"')?;
     let mut plain_from = 0;
-    for (position, character) in text.char_indices() {
+    let is_plain = |byte: u8| matches!(byte, b' '..=b'~') && byte != b'"' && byte != b'\\';
+    let start = text.bytes().position(|byte| !is_plain(byte)).unwrap_or(text.len());
+    for (offset, character) in text[start..].char_indices() {
+        let position = start + offset;
         if !character.is_control() && character != '"' && character != '\\' {
             continue;
         }

@@ -3,7 +3,7 @@
 use glomers_node::Time;
 use glomers_workbench::trace::{EventKind, HostEvent, Message};
 use glomers_world::HostRole;
-use glomers_world::journal::Record;
+use glomers_world::journal::{Entry, Record};
 
 use super::{Event, MAX_MESSAGES, Messages};
 
@@ -16,9 +16,12 @@ impl Messages {
     }
 
     /// Like `observe_record`, and returns what happened, so that a record is decoded only once.
+    /// `None` for a message that the diagram has no room for.
     pub(crate) fn read(&mut self, record: Record) -> Option<EventKind> {
-        if self.messages.len() == MAX_MESSAGES {
-            self.reader.ignore_new_fates();
+        // In a long run, most messages are beyond the limit.
+        if self.messages.len() == MAX_MESSAGES && matches!(record.entry, Entry::Sent { .. }) {
+            self.omitted += 1;
+            return None;
         }
         let event = self.reader.read(record)?;
         let time_ns = event.position.world_time.as_ns();

@@ -55,6 +55,11 @@ fn items_beyond_the_limit_are_counted() {
     }
     assert_eq!(messages.marks.len(), 2 * MAX_MESSAGES);
     assert!(messages.draw("flood").finish().contains("The first 1,500 of 20,000 messages"));
+
+    let (src, dest) = (NodeId::from("n0"), NodeId::from("n1"));
+    let entry = Entry::Sent { message: 20_000, src, claimed_src: None, dest, body: "{}".into() };
+    messages.observe_record(&Record { sequence: 0, time: Time::ZERO, entry });
+    assert!(messages.draw("flood").finish().contains("The first 1,500 of 20,001 messages"));
 }
 
 #[test]
