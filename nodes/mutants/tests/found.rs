@@ -1,8 +1,8 @@
 //! A sweep finds every mutant, and raises no alarm for the original nodes.
 //!
 //! `GLOMERS_MUTANTS=all cargo test --release -p mutants -- --nocapture` tries all mutants, and
-//! prints the results for `docs/src/measurements.md`. `GLOMERS_MUTANTS=kafka/` tries those of one
-//! node, and by default one mutant per node is tried.
+//! prints how many seeds each took. `GLOMERS_MUTANTS=kafka/` tries those of one node, and by
+//! default one mutant per node is tried.
 //! `GLOMERS_SEEDS` sets the number of seeds for the originals.
 
 use std::io::{Write, stdout};

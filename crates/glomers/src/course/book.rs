@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn former_pages_and_headings_are_found() {
-        assert_eq!(lookup(REDIRECTS, "figures"), Some("measurements"));
+        assert_eq!(lookup(REDIRECTS, "figures"), Some("virtual-time#speed"));
         for (name, target) in REDIRECTS {
             assert!(page(name).is_ok() && page(target).is_ok(), "{name}: {target}");
         }

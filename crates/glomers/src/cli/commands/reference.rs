@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use anstyle::Style;
 use clap::builder::PossibleValue;
 use clap::{Arg, Args, Command};
+use glomers_workbench::run::registry;
 
 use crate::cli::args::workload;
 use crate::cli::error::CliError;
@@ -131,7 +132,9 @@ fn section(
             && offers(test, option)
             && !matches!(option.get_long(), Some("format" | "quiet"))
     };
-    let is_shown = |argument: &&Arg| !argument.is_hide_set() && !is_repeated(argument);
+    let is_shown = |argument: &&Arg| {
+        !argument.is_hide_set() && !is_repeated(argument) && !belongs_to_a_fault(argument)
+    };
     let mut rows = String::new();
     let mut shared: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for argument in command.get_arguments().filter(is_shown) {
@@ -146,6 +149,9 @@ fn section(
     if !rows.is_empty() {
         let _ = write!(text, "\n| option | meaning |\n|---|---|\n{rows}");
     }
+    if title == "test" {
+        text.push_str("\nEach fault has further options, which `glomers explain FAULT` lists.\n");
+    }
     for (home, names) in shared {
         let anchor = home.replace(' ', "-");
         let _ = writeln!(text, "\nAs for [`{home}`](#glomers-{anchor}): {}.", names.join(", "));
@@ -154,6 +160,12 @@ fn section(
         text.push_str(&section(part, &format!("{title} {}", part.get_name()), test, homes));
     }
     text
+}
+
+/// Whether an option is a setting of one fault, such as `--nemesis-loss-probability`.
+fn belongs_to_a_fault(option: &Arg) -> bool {
+    let name = option.get_id().as_str();
+    name.starts_with("nemesis-") && !registry::owners(name).is_empty()
 }
 
 fn row(argument: &Arg) -> String {

@@ -39,12 +39,13 @@ pub fn reference() -> String {
     for data_type in functions::ALL {
         let names: Vec<String> =
             data_type.checkers.iter().map(|name| format!("`{name}`")).collect();
-        let names = names.join(", ");
+        let mut names = names.join(", ");
         for function in data_type.functions {
             let Function { name, takes, output, .. } = function;
             let _ = writeln!(
                 page,
-                "| {names} | `{name}` | {} | {} |",
+                "| {} | `{name}` | {} | {} |",
+                std::mem::take(&mut names),
                 describe_argument(*takes),
                 describe_output(*output)
             );
