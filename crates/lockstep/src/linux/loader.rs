@@ -1,6 +1,7 @@
 //! Starts a program under `ptrace`, and prepares each executable before its first instruction.
 //!
 //! - `launch`: fork, attach and exec; `filter`: the seccomp filter that it installs;
+//! - `forks`: keeps a new child's copies of descriptors from affecting other programs;
 //! - `addresses`: undoes address space randomization; `sanitizers`: programs that need other
 //!   addresses;
 //! - `stack`: replaces the random bytes that the kernel gave the program;
@@ -11,6 +12,7 @@
 mod addresses;
 pub(super) mod clock_page;
 pub(super) mod filter;
+pub(super) mod forks;
 pub(super) mod inbox;
 pub(super) mod launch;
 mod sanitizers;

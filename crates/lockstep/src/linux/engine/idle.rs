@@ -11,7 +11,7 @@ use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::procfs::is_asleep;
 use crate::linux::kernel::ptrace::{self, Status};
 use crate::linux::kernel::watchdog::sleep_briefly;
-use crate::linux::loader::launch::await_forks;
+use crate::linux::loader::forks::await_forks;
 use crate::linux::models::spin::Workload;
 use crate::linux::state::thread::{Resume, State, Thread};
 use crate::linux::state::tree::Tree;

@@ -1,8 +1,10 @@
 //! The supervisor's own calls on Unix sockets. No call blocks or raises SIGPIPE.
 
+use std::collections::BTreeSet;
+use std::fs;
 use std::io::IoSliceMut;
 use std::mem::MaybeUninit;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -127,6 +129,19 @@ pub(crate) fn epoll() -> nix::Result<OwnedFd> {
 /// Adds a file to an `epoll`, without asking for any event.
 pub(crate) fn add_to_epoll(set: &OwnedFd, file: &OwnedFd) -> nix::Result<()> {
     epoll::add(set, file, epoll::EventData::new_u64(0), epoll::EventFlags::empty()).map_err(errno)
+}
+
+/// The inodes of the files in an `epoll`. The kernel removes a file when its last descriptor is
+/// closed.
+pub(crate) fn inodes_in_epoll(set: &OwnedFd) -> nix::Result<BTreeSet<u64>> {
+    let path = format!("/proc/self/fdinfo/{}", set.as_raw_fd());
+    let text = fs::read_to_string(path).map_err(|_| Errno::EMFILE)?;
+    let watched = text.lines().filter(|line| line.starts_with("tfd:"));
+    let inodes = watched.filter_map(|line| {
+        let inode = line.split_ascii_whitespace().find_map(|word| word.strip_prefix("ino:"))?;
+        u64::from_str_radix(inode, 16).ok()
+    });
+    Ok(inodes.collect())
 }
 
 /// Makes an `epoll` report each hang-up of a socket once, under this key.

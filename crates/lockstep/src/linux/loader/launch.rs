@@ -21,7 +21,6 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{env, fs, ptr};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -33,6 +32,7 @@ use rustix::thread::{
 };
 use seccompiler::BpfProgram;
 
+use super::forks::forking;
 use crate::error::StartError;
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Tid, arch, sys};
@@ -58,23 +58,6 @@ const MACHINE_CAPABILITIES: CapabilitySet = CapabilitySet::SYS_TIME
     .union(CapabilitySet::NET_ADMIN)
     .union(CapabilitySet::WAKE_ALARM)
     .union(CapabilitySet::BPF);
-
-/// A lock held while a child has copies of this process's descriptors: from fork until exec.
-///
-/// A program sees that a socket is closed only when no such copy is left. So code that closes one
-/// to signal its end takes this lock too. Otherwise the timing would depend on what other threads
-/// start. (A child forked by other code in this process also has copies, until its exec.)
-pub(crate) fn forking() -> MutexGuard<'static, ()> {
-    static FORKING: Mutex<()> = Mutex::new(());
-    // It guards nothing that a panic could leave half done.
-    FORKING.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Waits for any program that another thread is starting. Until its exec it may hold a copy of one
-/// of this program's descriptors, which would hide that a socket or pipe has been closed.
-pub(crate) fn await_forks() {
-    drop(forking());
-}
 
 /// A program that has been loaded and has not run yet: its one thread is in the exec stop.
 pub(crate) struct Launched {

@@ -10,7 +10,6 @@
 //!   `ECONNRESET` at the near end.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
@@ -19,8 +18,8 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::stat::fstat;
 
 use crate::linux::kernel::{Tid, sockets};
-pub(super) use crate::linux::loader::launch::await_forks;
-use crate::linux::loader::launch::forking;
+pub(super) use crate::linux::loader::forks::await_forks;
+use crate::linux::loader::forks::close_everywhere;
 use crate::net::ConnectionId;
 
 /// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
@@ -88,10 +87,7 @@ impl Wire {
 
     /// Raises an error at the near end.
     pub(super) fn reset(self) {
-        let _guard = forking();
-        // A child that other code in this process has just forked would delay the close.
-        sockets::shut_down(&self.far, libc::SHUT_RDWR);
-        drop(self.far);
+        close_everywhere(self.far);
     }
 }
 
@@ -131,14 +127,7 @@ impl Wiring {
     /// The tracked sockets that are still open.
     pub(super) fn open_sockets(&self) -> nix::Result<BTreeSet<Inode>> {
         await_forks();
-        let path = format!("/proc/self/fdinfo/{}", self.open.as_raw_fd());
-        let text = fs::read_to_string(path).map_err(|_| Errno::EMFILE)?;
-        let watched = text.lines().filter(|line| line.starts_with("tfd:"));
-        let inodes = watched.filter_map(|line| {
-            let inode = line.split_ascii_whitespace().find_map(|word| word.strip_prefix("ino:"))?;
-            Inode::from_str_radix(inode, 16).ok()
-        });
-        Ok(inodes.collect())
+        sockets::inodes_in_epoll(&self.open)
     }
 
     /// Begins to watch the wire of a new connection.

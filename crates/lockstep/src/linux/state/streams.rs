@@ -1,22 +1,18 @@
 //! The program's standard input and output, as pipes.
 
 use std::io::{self, Write};
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, OwnedFd};
 
 use nix::errno::Errno;
-use nix::fcntl::{OFlag, open};
-use nix::poll::{PollFd, PollFlags, poll};
-use nix::sys::stat::{FileStat, Mode, fstat};
+use nix::poll::{PollFd, PollFlags};
+use nix::sys::stat::{FileStat, fstat};
 use nix::unistd;
 
 use crate::error::StepError;
 use crate::linux::kernel::poll::poll_now;
 use crate::linux::kernel::sys;
+use crate::linux::loader::forks::close_everywhere;
 use crate::outcome::Output;
-
-/// How long to wait for other copies of stdin's write end to be closed. Only a program that opens
-/// its own stdin for writing reaches this limit.
-const CLOSE_TIMEOUT_MS: u16 = 3000;
 
 #[derive(Debug)]
 pub(crate) struct Streams {
@@ -114,7 +110,7 @@ impl Streams {
         }
         if let Some(stdin) = self.stdin.take_if(|_| self.is_closing_input && self.input.is_empty())
         {
-            close_and_await_end(stdin);
+            close_everywhere(stdin);
             has_news = true;
         }
         Ok(has_news)
@@ -199,18 +195,6 @@ impl Streams {
     }
 }
 
-/// Closes the write end of a pipe, and waits until its readers can see the end of the file. A child
-/// that any thread of this process has just forked holds a copy of that end until its exec.
-fn close_and_await_end(writer: OwnedFd) {
-    let flags = OFlag::O_RDONLY | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
-    let path = format!("/proc/self/fd/{}", writer.as_raw_fd());
-    let reader = open(path.as_str(), flags, Mode::empty());
-    drop(writer);
-    let Ok(reader) = reader else { return };
-    let mut hang_up = [PollFd::new(reader.as_fd(), PollFlags::empty())];
-    while poll(&mut hang_up, CLOSE_TIMEOUT_MS) == Err(Errno::EINTR) {}
-}
-
 /// Reads until the pipe is empty. A short read says that it is, which saves another call.
 fn read_available(
     stream: &OwnedFd,
@@ -229,32 +213,5 @@ fn read_available(
             Err(Errno::EINTR) => {}
             Err(error) => return Err(StepError::Io(error.into())),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::thread;
-    use std::time::Duration;
-
-    use super::*;
-
-    #[test]
-    fn input_ends_although_a_forked_child_briefly_holds_the_pipe() {
-        let pipe = || unistd::pipe2(OFlag::O_NONBLOCK | OFlag::O_CLOEXEC).unwrap();
-        let (programs_end, stdin) = pipe();
-        let copy = stdin.try_clone().unwrap();
-        let mut streams = Streams::new(stdin, pipe().0, pipe().0, 0).unwrap();
-        streams.add_input(b"last");
-        streams.close_input();
-        let child = thread::spawn(move || {
-            thread::sleep(Duration::from_millis(50));
-            drop(copy);
-        });
-
-        assert!(streams.feed().unwrap());
-        assert_eq!(unistd::read(&programs_end, &mut [0; 8]), Ok(4));
-        assert_eq!(unistd::read(&programs_end, &mut [0; 8]), Ok(0));
-        child.join().unwrap();
     }
 }
