@@ -45,6 +45,8 @@ mod envelope;
 mod error;
 mod header;
 pub mod init;
+#[doc(hidden)]
+pub mod internal;
 mod json;
 mod json_text;
 pub mod members;

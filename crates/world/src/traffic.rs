@@ -8,13 +8,12 @@
 //! - a part for each client request in that second, for operations that take many round trips;
 //! - a reserve that each request adds to and that doesn't expire, for the backlog after a fault.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
 
 use glomers_node::{NodeId, Time};
+use glomers_protocol::internal::message_type;
 use glomers_protocol::text::{excerpt, grouped, list};
-use serde::Deserialize;
 
 use crate::ids::HostRole;
 use crate::network::{DropReason, Endpoint};
@@ -134,7 +133,7 @@ impl TrafficMeter {
             self.reserve += RESERVE_PER_REQUEST_AND_LINK * self.link_count();
         } else if dest.role != HostRole::Client {
             self.second.sent += 1;
-            self.count_of_type(&message_type(body)).increment();
+            self.count_of_type(message_type(body).as_deref().unwrap_or(NO_TYPE)).increment();
             if dest.role == HostRole::Service {
                 self.to_services.increment();
             }
@@ -232,38 +231,9 @@ fn insert_ranked<T>(ranking: &mut Vec<(T, u64)>, item: T, count: u64) {
     }
 }
 
-fn message_type(body: &str) -> Cow<'_, str> {
-    #[derive(Deserialize)]
-    struct Peek<'a> {
-        #[serde(borrow, rename = "type")]
-        kind: Cow<'a, str>,
-    }
-    // Most libraries write the type first, which saves parsing the body.
-    if let Some(rest) = body.strip_prefix(r#"{"type":""#)
-        && let Some(end) = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\'))
-        && rest.as_bytes()[end] == b'"'
-    {
-        return Cow::Borrowed(&rest[..end]);
-    }
-    serde_json::from_str::<Peek<'_>>(body).map_or(Cow::Borrowed(NO_TYPE), |peek| peek.kind)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_type_is_found_anywhere_in_the_body() {
-        for (body, expected) in [
-            (r#"{"type":"gossip","values":[1]}"#, "gossip"),
-            (r#"{"entry":{"type":"inner"}, "type": "append"}"#, "append"),
-            (r#"{"type":"a\"b"}"#, "a\"b"),
-            (r#"{"type":7}"#, NO_TYPE),
-            ("{}", NO_TYPE),
-        ] {
-            assert_eq!(message_type(body), expected, "{body}");
-        }
-    }
 
     #[test]
     fn the_number_of_types_is_bounded_and_their_names_are_escaped() {

@@ -6,21 +6,15 @@
 //! the node sends to a peer (it knows its name by then), and replies to its own requests never
 //! wait.
 
-use std::borrow::Cow;
-
 use glomers_protocol::Body as _;
 use glomers_protocol::init::InitOk;
+use glomers_protocol::internal::message_type;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 /// Whether a body answers init.
 pub(super) fn is_init_ok(body: &str) -> bool {
-    #[derive(Deserialize)]
-    struct Peek<'a> {
-        #[serde(borrow, rename = "type")]
-        kind: Cow<'a, str>,
-    }
-    serde_json::from_str::<Peek<'_>>(body).is_ok_and(|peek| peek.kind == InitOk::TYPE)
+    message_type(body).is_some_and(|kind| kind == InitOk::TYPE)
 }
 
 /// Whether a body answers a request.

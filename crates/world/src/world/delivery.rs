@@ -136,6 +136,7 @@ impl World {
         let (src, dest) = (self.network.src_name(arrival), self.network.endpoint(arrival.dest));
         let Host::Local(core) = &mut self.hosts[arrival.dest.slot()] else { return };
         let dest_id = dest.id.as_str();
+        let body = if arrival.sent.is_some() { body } else { BodyText::Parsed(body.parsed()) };
         let input = match &arrival.sent {
             Some(sent) => Input::Sent { src, body: body.as_str(), sent },
             None => Input::Message { src, dest: dest_id, body: body.parsed() },

@@ -1,7 +1,6 @@
 //! The behavior of a run as a set of features, and an estimate of how many features are still
 //! unseen.
 
-use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::collections::hash_map::Entry;
@@ -10,8 +9,9 @@ use std::hash::{BuildHasher, Hash};
 use std::rc::Rc;
 
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::message_type;
 use glomers_world::{Connection, ConnectionEvent, MessageEnd, MessageEvent, Side, World, services};
-use rustc_hash::{FxBuildHasher, FxHashMap};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::text::count;
@@ -32,15 +32,9 @@ pub struct BehaviorHandle(Rc<RefCell<Observer>>);
 
 #[derive(Debug, Default)]
 struct Observer {
-    features: BTreeSet<u64>,
+    features: FxHashSet<u64>,
     /// The last two messages of each node, as hashes of direction and type.
     recent: FxHashMap<NodeId, [u64; 2]>,
-}
-
-#[derive(Deserialize)]
-struct Body<'a> {
-    #[serde(borrow, rename = "type")]
-    kind: Cow<'a, str>,
 }
 
 impl Behavior {
@@ -70,7 +64,7 @@ impl Behavior {
 impl BehaviorHandle {
     /// Returns the features so far, and clears them.
     pub fn take(&self) -> Behavior {
-        Behavior { features: std::mem::take(&mut self.0.borrow_mut().features) }
+        Behavior { features: self.0.borrow_mut().features.drain().collect() }
     }
 }
 
@@ -83,7 +77,7 @@ impl Observer {
         if node.is_client() || services::find(node.as_str()).is_some() {
             return;
         }
-        let Ok(Body { kind }) = serde_json::from_str(event.body) else { return };
+        let Some(kind) = message_type(event.body) else { return };
         self.add(node, hash(&(event.end == MessageEnd::Sent, kind.as_bytes())));
     }
 
