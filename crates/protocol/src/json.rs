@@ -2,21 +2,19 @@
 //!
 //! Equality is that of Clojure's `=`, which Maelstrom's services use.
 
+mod canonical;
+
 use std::borrow::Cow;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
+use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
+use self::canonical::canonical;
 use crate::text;
-
-/// A value nested more deeply than this is compared as text. Parsing is recursive, and a node's
-/// output must not be able to overflow the stack.
-const MAX_DEPTH: usize = 128;
 
 /// A JSON value that keeps its original text, but is compared by value. Cheap to clone.
 ///
@@ -51,10 +49,9 @@ pub struct Json {
 }
 
 impl Json {
-    /// Creates a value from its text. Costs a pass over the text, plus a parse for an object or an
-    /// array.
+    /// Creates a value from its text. Costs a pass over the text.
     pub fn new(text: Box<RawValue>) -> Self {
-        let canonical = match canonical(text.get()) {
+        let canonical = match canonical(&text) {
             Cow::Borrowed(_) => None,
             Cow::Owned(canonical) => Some(canonical.into()),
         };
@@ -123,106 +120,6 @@ impl fmt::Debug for Json {
     }
 }
 
-/// The canonical text. Borrows if `text` is already canonical, as most values are: integers,
-/// `true`, `false`, `null`, and strings without escapes.
-fn canonical(text: &str) -> Cow<'_, str> {
-    match text.as_bytes().first() {
-        Some(b'{' | b'[') if depth(text) > MAX_DEPTH => Cow::Borrowed(text),
-        Some(b'{' | b'[') => {
-            let mut out = String::with_capacity(text.len());
-            // A key may contain an unpaired surrogate, which JSON allows but Rust's strings do not.
-            // Such an object is compared as text.
-            match write_canonical(text, &mut out) {
-                Some(()) => Cow::Owned(out),
-                None => Cow::Borrowed(text),
-            }
-        }
-        Some(b'"') => canonical_string(text),
-        Some(b'-' | b'0'..=b'9') => canonical_number(text),
-        _ => Cow::Borrowed(text),
-    }
-}
-
-fn write_canonical(text: &str, out: &mut String) -> Option<()> {
-    match text.as_bytes().first() {
-        Some(b'{') => {
-            let members: BTreeMap<String, &RawValue> = serde_json::from_str(text).ok()?;
-            out.push('{');
-            for (index, (name, value)) in members.iter().enumerate() {
-                if index > 0 {
-                    out.push(',');
-                }
-                write!(out, "{}:", serde_json::to_string(name).ok()?).ok()?;
-                write_canonical(value.get(), out)?;
-            }
-            out.push('}');
-        }
-        Some(b'[') => {
-            let elements: Vec<&RawValue> = serde_json::from_str(text).ok()?;
-            out.push('[');
-            for (index, element) in elements.iter().enumerate() {
-                if index > 0 {
-                    out.push(',');
-                }
-                write_canonical(element.get(), out)?;
-            }
-            out.push(']');
-        }
-        _ => out.push_str(&canonical(text)),
-    }
-    Some(())
-}
-
-fn canonical_string(text: &str) -> Cow<'_, str> {
-    if !text.contains('\\') {
-        return Cow::Borrowed(text);
-    }
-    let decoded =
-        serde_json::from_str::<String>(text).and_then(|decoded| serde_json::to_string(&decoded));
-    decoded.map_or(Cow::Borrowed(text), Cow::Owned)
-}
-
-fn canonical_number(text: &str) -> Cow<'_, str> {
-    if text == "-0" {
-        return Cow::Owned("0".into());
-    }
-    if !text.contains(['.', 'e', 'E']) {
-        return Cow::Borrowed(text);
-    }
-    match text.parse::<f64>() {
-        // Rust would print `inf`, which is not JSON. Every parser reads `1e999` as infinity.
-        Ok(number) if number.is_infinite() => {
-            Cow::Owned(if number > 0.0 { "1e999" } else { "-1e999" }.into())
-        }
-        // Minus zero is zero. `{:?}` always prints a point or an exponent, so no float looks like
-        // an integer.
-        Ok(number) => Cow::Owned(format!("{:?}", number + 0.0)),
-        Err(_) => Cow::Borrowed(text),
-    }
-}
-
-/// How deeply the arrays and objects of a JSON text are nested.
-fn depth(text: &str) -> usize {
-    let (mut depth, mut deepest) = (0_usize, 0);
-    let mut bytes = text.bytes();
-    let mut is_in_string = false;
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'"' => is_in_string = !is_in_string,
-            // Backslashes occur only in strings. Skip the escaped character, so that it can't end
-            // the string.
-            b'\\' => drop(bytes.next()),
-            b'{' | b'[' if !is_in_string => {
-                depth += 1;
-                deepest = deepest.max(depth);
-            }
-            b'}' | b']' if !is_in_string => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-    }
-    deepest
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -278,8 +175,12 @@ mod tests {
     }
 
     #[test]
-    fn brackets_in_strings_do_not_nest() {
-        assert_eq!(depth(r#"["[[\"[[",{"]]\\":[]}]"#), 3);
+    fn only_brackets_outside_of_strings_count_toward_the_depth() {
+        let nested =
+            |depth: usize, text| format!("{}{text}{}", "[".repeat(depth), "]".repeat(depth));
+        let (tight, loose) = (r#""[[\"[[",{"]]\\":[]}"#, r#""[[\"[[", {"]]\\": [ ]}"#);
+        check_equal(&nested(126, tight), &nested(126, loose), true);
+        check_equal(&nested(127, tight), &nested(127, loose), false);
     }
 
     #[test]
@@ -328,6 +229,19 @@ mod tests {
                 let again = json(value.canonical());
                 prop_assert_eq!(again.canonical(), value.canonical());
             }
+        }
+
+        #[test]
+        fn canonical_texts_are_compact_with_sorted_keys(
+            members in prop::collection::vec(("[a!#\"\né]{0,2}", any_value()), 0..5)
+        ) {
+            let member = |(key, value): &(String, _)| {
+                format!("{} : {value:#}", serde_json::Value::from(key.as_str()))
+            };
+            let members: Vec<String> = members.iter().map(member).collect();
+            let text = format!("[{{ {} }}]", members.join(" , "));
+            let parsed: serde_json::Value = serde_json::from_str(&text).expect("the text is JSON");
+            prop_assert_eq!(json(&text).canonical().to_owned(), parsed.to_string());
         }
 
         #[test]
