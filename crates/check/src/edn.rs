@@ -10,3 +10,4 @@ mod write;
 pub use pretty::pretty;
 pub(crate) use read::{Part, read_part};
 pub use read::{ReadError, read, read_forms};
+pub(crate) use write::write_value;

@@ -25,6 +25,15 @@ pub fn require_coverage(checker: Guarded, entry: &Entry) -> Guarded {
     checker.requiring(entry.coverage)
 }
 
+/// Replaces `edn` and `text` with an entry's lines of `history.edn` and `history.txt`, without
+/// their newlines.
+pub fn history_lines(operation: &Operation, edn: &mut String, text: &mut String) {
+    edn.clear();
+    text.clear();
+    let written = operation.write_edn(edn).and_then(|()| operation.write_text(text));
+    written.expect("writing to a string cannot fail");
+}
+
 /// A reader of any source.
 pub type AnyReader = Reader<BufReader<Box<dyn Read>>>;
 

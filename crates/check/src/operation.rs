@@ -1,9 +1,10 @@
 //! Operations: the requests of clients and their outcomes.
 
-use std::fmt::{self, Write as _};
+use std::fmt::{self, Write};
 
 use serde::{Deserialize, Serialize};
 
+use crate::edn::write_value;
 use crate::{Name, Value};
 
 /// One entry of a history: an invocation or a completion.
@@ -220,46 +221,57 @@ impl Operation {
     pub fn to_text_line(&self) -> String {
         const USUAL_BYTES: usize = 128;
         let mut line = String::with_capacity(USUAL_BYTES);
-        write!(line, "{}\t:{}\t:{}\t{}", self.process, self.kind, self.f, self.value)
-            .expect("writing to a string cannot fail");
-        match &self.error {
-            None => {}
-            // Upstream prints a string error without quotes.
-            Some(Value::String(text)) => {
-                line.push('\t');
-                line.extend(
-                    text.chars()
-                        .map(|character| if character.is_control() { ' ' } else { character }),
-                );
-            }
-            Some(error) => {
-                line.push('\t');
-                line.push_str(&error.to_string());
-            }
-        }
+        self.write_text(&mut line).expect("writing to a string cannot fail");
         line
+    }
+
+    /// Appends the entry's line of `history.txt`.
+    pub(crate) fn write_text(&self, line: &mut String) -> fmt::Result {
+        match self.process {
+            Process::Client(number) => line.push_str(itoa::Buffer::new().format(number)),
+            Process::Nemesis => line.push_str(":nemesis"),
+        }
+        line.extend(["\t:", self.kind.name(), "\t:", &self.f, "\t"]);
+        write_value(line, &self.value)?;
+        let Some(error) = &self.error else { return Ok(()) };
+        line.push('\t');
+        // Upstream prints a string error without quotes.
+        let Value::String(text) = error else { return write_value(line, error) };
+        line.extend(
+            text.chars().map(|character| if character.is_control() { ' ' } else { character }),
+        );
+        Ok(())
+    }
+
+    /// Writes the entry's line of `history.edn`.
+    pub(crate) fn write_edn(&self, out: &mut impl Write) -> fmt::Result {
+        // Write numbers as values, so that one beyond 64 bits gets the suffix that EDN requires.
+        out.write_str("{:index ")?;
+        write_value(out, &self.index.into())?;
+        out.write_str(", :time ")?;
+        write_value(out, &self.time_ns.into())?;
+        out.write_str(", :type :")?;
+        out.write_str(self.kind.name())?;
+        out.write_str(", :process ")?;
+        write_value(out, &self.process.to_value())?;
+        out.write_str(", :f :")?;
+        out.write_str(&self.f)?;
+        out.write_str(", :value ")?;
+        write_value(out, &self.value)?;
+        for (name, value) in &self.extra {
+            write!(out, ", :{name} {value}")?;
+        }
+        if let Some(error) = &self.error {
+            write!(out, ", :error {error}")?;
+        }
+        out.write_char('}')
     }
 }
 
 impl fmt::Display for Operation {
     /// The entry's line of `history.edn`, without its newline.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { kind, f, value, error, extra, .. } = self;
-        // Format as values, so that a number beyond 64 bits gets the suffix that EDN requires.
-        let (index, time) = (Value::from(self.index), Value::from(self.time_ns));
-        let process = self.process.to_value();
-        write!(
-            formatter,
-            "{{:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{f}, :value \
-             {value}"
-        )?;
-        for (name, value) in extra {
-            write!(formatter, ", :{name} {value}")?;
-        }
-        if let Some(error) = error {
-            write!(formatter, ", :error {error}")?;
-        }
-        formatter.write_str("}")
+        self.write_edn(formatter)
     }
 }
 

@@ -3,12 +3,12 @@
 //! Both files have a limit on entries and bytes, since a run at full speed writes a gigabyte a
 //! minute; the journal has all of them.
 
-use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use glomers_check::Operation;
+use glomers_check::internal::history_lines;
 use glomers_workbench::run::operation_record::RecordError;
 use glomers_workbench::trace::EventKind;
 use glomers_world::journal::JournalReader;
@@ -93,8 +93,8 @@ impl Follower {
 struct HistoryFiles {
     edn: BufWriter<File>,
     text: BufWriter<File>,
-    /// A buffer for the next line of `history.edn`.
-    line: String,
+    /// Buffers for the next line of each file.
+    lines: [String; 2],
     count: u64,
     limit: u64,
     /// How many more bytes of entries `history.edn` may hold. Those of `history.txt` are shorter.
@@ -107,29 +107,29 @@ impl HistoryFiles {
     fn new(files: [File; 2], limit: u64) -> Self {
         let [edn, text] = files.map(|file| BufWriter::with_capacity(WRITE_BYTES, file));
         let bytes_left = limit.max(DEFAULT_LIMIT).saturating_mul(BYTES_PER_ENTRY);
-        Self { edn, text, line: String::new(), count: 0, limit, bytes_left, is_full: false }
+        Self { edn, text, lines: Default::default(), count: 0, limit, bytes_left, is_full: false }
     }
 
     fn write(&mut self, operation: &Operation) -> io::Result<()> {
-        self.line.clear();
-        // Formatting in memory is faster than writing each piece of the line to the file.
-        write!(self.line, "{operation}").expect("writing to a string can't fail");
-        let bytes = self.line.len() as u64 + 1;
+        let [edn, text] = &mut self.lines;
+        history_lines(operation, edn, text);
+        let bytes = edn.len() as u64 + 1;
         self.is_full = self.count == self.limit || bytes > self.bytes_left;
-        let text = if self.is_full {
-            self.line = format!(
+        if self.is_full {
+            *edn = format!(
                 "; Truncated after {} entries. The journal has the complete history: `glomers \
                  check` on the run's directory reads it, and --history-limit raises the limit.",
                 self.count
             );
-            self.line.clone()
+            text.clone_from(edn);
         } else {
             self.count += 1;
             self.bytes_left -= bytes;
-            operation.to_text_line()
-        };
-        writeln!(self.edn, "{}", self.line)?;
-        writeln!(self.text, "{text}")
+        }
+        edn.push('\n');
+        text.push('\n');
+        self.edn.write_all(edn.as_bytes())?;
+        self.text.write_all(text.as_bytes())
     }
 
     fn finish(mut self) -> io::Result<()> {

@@ -11,35 +11,44 @@ impl Display for Value {
     /// terminal.
     fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Nil => formatter.write_str("nil"),
+            // These honor a width.
             Self::Bool(value) => value.fmt(formatter),
-            Self::Int(value) => write_int(formatter, *value),
-            Self::Float(value) => write_float(formatter, *value),
-            Self::Number(number) => formatter.write_str(number.as_str()),
-            Self::String(text) => write_string(formatter, text),
-            Self::Keyword(name) => {
-                formatter.write_char(':').and_then(|()| formatter.write_str(name))
-            }
-            Self::Symbol(name) => formatter.write_str(name),
-            Self::List(items) => write_items(formatter, "(", items, ")"),
-            Self::Vector(items) => write_items(formatter, "[", items, "]"),
-            Self::Set(items) => write_items(formatter, "#{", items, "}"),
-            Self::Map(entries) => {
-                formatter.write_char('{')?;
-                for (index, (key, value)) in entries.iter().enumerate() {
-                    if index > 0 {
-                        formatter.write_str(", ")?;
-                    }
-                    key.fmt(formatter)?;
-                    formatter.write_char(' ')?;
-                    value.fmt(formatter)?;
+            Self::Int(value) if i64::try_from(*value).is_ok() => value.fmt(formatter),
+            _ => write_value(formatter, self),
+        }
+    }
+}
+
+/// Writes a value on one line. Writing to a `String` directly is much faster than formatting.
+pub(crate) fn write_value(out: &mut impl Write, value: &Value) -> fmt::Result {
+    match value {
+        Value::Nil => out.write_str("nil"),
+        Value::Bool(value) => out.write_str(if *value { "true" } else { "false" }),
+        Value::Int(value) => write_int(out, *value),
+        Value::Float(value) => write_float(out, *value),
+        Value::Number(number) => out.write_str(number.as_str()),
+        Value::String(text) => write_string(out, text),
+        Value::Keyword(name) => out.write_char(':').and_then(|()| out.write_str(name)),
+        Value::Symbol(name) => out.write_str(name),
+        Value::List(items) => write_items(out, "(", items, ')'),
+        Value::Vector(items) => write_items(out, "[", items, ']'),
+        Value::Set(items) => write_items(out, "#{", items, '}'),
+        Value::Map(entries) => {
+            out.write_char('{')?;
+            for (index, (key, value)) in entries.iter().enumerate() {
+                if index > 0 {
+                    out.write_str(", ")?;
                 }
-                formatter.write_char('}')
+                write_value(out, key)?;
+                out.write_char(' ')?;
+                write_value(out, value)?;
             }
-            Self::Tagged(tagged) => {
-                let (tag, value) = &**tagged;
-                write!(formatter, "#{tag}{}{value}", blank_after_tag(value))
-            }
+            out.write_char('}')
+        }
+        Value::Tagged(tagged) => {
+            let (tag, value) = &**tagged;
+            write!(out, "#{tag}{}", blank_after_tag(value))?;
+            write_value(out, value)
         }
     }
 }
@@ -53,50 +62,45 @@ pub(super) fn blank_after_tag(value: &Value) -> &'static str {
     }
 }
 
-fn write_items(
-    formatter: &mut Formatter<'_>,
-    open: &str,
-    items: &[Value],
-    close: &str,
-) -> fmt::Result {
-    formatter.write_str(open)?;
+fn write_items(out: &mut impl Write, open: &str, items: &[Value], close: char) -> fmt::Result {
+    out.write_str(open)?;
     for (index, item) in items.iter().enumerate() {
         if index > 0 {
-            formatter.write_char(' ')?;
+            out.write_char(' ')?;
         }
-        item.fmt(formatter)?;
+        write_value(out, item)?;
     }
-    formatter.write_str(close)
+    out.write_char(close)
 }
 
 /// Integers beyond 64 bits carry the suffix that makes EDN's readers keep them exact.
-fn write_int(formatter: &mut Formatter<'_>, value: i128) -> fmt::Result {
+fn write_int(out: &mut impl Write, value: i128) -> fmt::Result {
     match i64::try_from(value) {
-        Ok(small) => small.fmt(formatter),
-        Err(_) => write!(formatter, "{value}N"),
+        Ok(small) => out.write_str(itoa::Buffer::new().format(small)),
+        Err(_) => write!(out, "{value}N"),
     }
 }
 
 /// Formats floats as Java does: always with a decimal point, and with an exponent below 10⁻³ and
 /// from 10⁷ on.
-fn write_float(formatter: &mut Formatter<'_>, value: f64) -> fmt::Result {
+fn write_float(out: &mut dyn Write, value: f64) -> fmt::Result {
     let magnitude = value.abs();
     if value.is_nan() {
-        formatter.write_str("##NaN")
+        out.write_str("##NaN")
     } else if value.is_infinite() {
-        formatter.write_str(if value > 0.0 { "##Inf" } else { "##-Inf" })
+        out.write_str(if value > 0.0 { "##Inf" } else { "##-Inf" })
     } else if magnitude == 0.0 || (1e-3..1e7).contains(&magnitude) {
-        write!(formatter, "{value:?}")
+        write!(out, "{value:?}")
     } else {
         let digits = format!("{value:E}");
         let (mantissa, exponent) = digits.split_once('E').unwrap_or((&digits, "0"));
         let point = if mantissa.contains('.') { "" } else { ".0" };
-        write!(formatter, "{mantissa}{point}E{exponent}")
+        write!(out, "{mantissa}{point}E{exponent}")
     }
 }
 
-fn write_string(formatter: &mut Formatter<'_>, text: &str) -> fmt::Result {
-    formatter.write_char('"')?;
+fn write_string(out: &mut impl Write, text: &str) -> fmt::Result {
+    out.write_char('"')?;
     let mut plain_from = 0;
     let is_plain = |byte: u8| matches!(byte, b' '..=b'~') && byte != b'"' && byte != b'\\';
     let start = text.bytes().position(|byte| !is_plain(byte)).unwrap_or(text.len());
@@ -105,21 +109,21 @@ fn write_string(formatter: &mut Formatter<'_>, text: &str) -> fmt::Result {
         if !character.is_control() && character != '"' && character != '\\' {
             continue;
         }
-        formatter.write_str(&text[plain_from..position])?;
+        out.write_str(&text[plain_from..position])?;
         plain_from = position + character.len_utf8();
         match character {
-            '"' => formatter.write_str("\\\"")?,
-            '\\' => formatter.write_str("\\\\")?,
-            '\n' => formatter.write_str("\\n")?,
-            '\t' => formatter.write_str("\\t")?,
-            '\r' => formatter.write_str("\\r")?,
-            '\u{8}' => formatter.write_str("\\b")?,
-            '\u{c}' => formatter.write_str("\\f")?,
-            _ => write!(formatter, "\\u{:04x}", u32::from(character))?,
+            '"' => out.write_str("\\\"")?,
+            '\\' => out.write_str("\\\\")?,
+            '\n' => out.write_str("\\n")?,
+            '\t' => out.write_str("\\t")?,
+            '\r' => out.write_str("\\r")?,
+            '\u{8}' => out.write_str("\\b")?,
+            '\u{c}' => out.write_str("\\f")?,
+            _ => write!(out, "\\u{:04x}", u32::from(character))?,
         }
     }
-    formatter.write_str(&text[plain_from..])?;
-    formatter.write_char('"')
+    out.write_str(&text[plain_from..])?;
+    out.write_char('"')
 }
 
 #[cfg(test)]
