@@ -1,6 +1,6 @@
 //! Escapes untrusted text for pages and drawings.
 
-use std::fmt::{self, Display, Write};
+use std::fmt::{self, Display};
 
 use glomers_protocol::text;
 
@@ -20,18 +20,23 @@ pub struct Escaped<'a>(pub &'a str);
 
 impl Display for Escaped<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for character in self.0.chars() {
-            match character {
-                '&' => formatter.write_str("&amp;")?,
-                '<' => formatter.write_str("&lt;")?,
-                '>' => formatter.write_str("&gt;")?,
-                '"' => formatter.write_str("&quot;")?,
-                '\'' => formatter.write_str("&#39;")?,
-                _ if is_unsafe(character) => formatter.write_char('\u{fffd}')?,
-                _ => formatter.write_char(character)?,
-            }
+        let mut written = 0;
+        for (position, character) in self.0.char_indices() {
+            let replacement = match character {
+                '&' => "&amp;",
+                '<' => "&lt;",
+                '>' => "&gt;",
+                '"' => "&quot;",
+                '\'' => "&#39;",
+                ' '..='~' => continue,
+                _ if is_unsafe(character) => "\u{fffd}",
+                _ => continue,
+            };
+            formatter.write_str(&self.0[written..position])?;
+            formatter.write_str(replacement)?;
+            written = position + character.len_utf8();
         }
-        Ok(())
+        formatter.write_str(&self.0[written..])
     }
 }
 

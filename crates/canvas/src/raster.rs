@@ -58,12 +58,12 @@ struct Canvas {
     width: usize,
     height: usize,
     /// Red, green and blue, row by row.
-    pixels: Vec<[u8; 3]>,
+    channels: Vec<u8>,
 }
 
 impl Canvas {
     fn draw(drawing: &Svg, width: usize, height: usize) -> Canvas {
-        let mut canvas = Canvas { width, height, pixels: vec![[0xff; 3]; width * height] };
+        let mut canvas = Canvas { width, height, channels: vec![0xff; 3 * width * height] };
         // The first part is the background.
         for part in &drawing.parts[1..] {
             match part {
@@ -142,12 +142,18 @@ impl Canvas {
             let opacity = opacity * f64::abs(covered).min(1.0);
             let next = changes.get(index + 1).map_or(*pixel, |(next, _)| *next);
             if opacity > 0.002 && next > *pixel {
+                // Adding a half rounds without a call to the C library.
                 let mix = |old: u8, new: f64| {
-                    (f64::from(old) * (1.0 - opacity) + new * opacity).round() as u8
+                    (f64::from(old) * (1.0 - opacity) + new * opacity + 0.5) as u8
                 };
-                for [red, green, blue] in &mut self.pixels[*pixel..next] {
-                    (*red, *green, *blue) =
-                        (mix(*red, color[0]), mix(*green, color[1]), mix(*blue, color[2]));
+                // A long span mostly covers one color, which is mixed only once.
+                let mut last = None;
+                for pixel in &mut self.channels.as_chunks_mut::<3>().0[*pixel..next] {
+                    let mixed = match last {
+                        Some((old, mixed)) if old == *pixel => mixed,
+                        _ => [0, 1, 2].map(|channel| mix(pixel[channel], color[channel])),
+                    };
+                    last = Some((std::mem::replace(pixel, mixed), mixed));
                 }
             }
         }
@@ -187,10 +193,10 @@ impl Canvas {
     /// Encodes the PNG with fast compression, since a run waits for this.
     fn encode(&self) -> io::Result<Vec<u8>> {
         let mut rows = ZlibEncoder::new(Vec::new(), Compression::fast());
-        for row in self.pixels.chunks_exact(self.width) {
+        for row in self.channels.chunks_exact(3 * self.width) {
             // Each row begins with its filter type: 0, no filter.
             rows.write_all(&[0])?;
-            rows.write_all(row.as_flattened())?;
+            rows.write_all(row)?;
         }
         let [width, height] = [self.width, self.height].map(|side| (side as u32).to_be_bytes());
         // RGB with eight bits per channel.
@@ -324,8 +330,8 @@ mod tests {
         draw(&mut drawing);
         let paper_to_ink = 255.0 - rgb(Ink::Fail)[1];
         let canvas = Canvas::draw(&drawing, 40, 40);
-        canvas.pixels.iter().map(|[_, green, _]| f64::from(255 - green) / paper_to_ink).sum::<f64>()
-            / 4.0
+        let greens = canvas.channels.iter().skip(1).step_by(3);
+        greens.map(|green| f64::from(255 - green) / paper_to_ink).sum::<f64>() / 4.0
     }
 
     proptest! {
