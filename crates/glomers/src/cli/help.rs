@@ -5,6 +5,7 @@
 
 use std::fmt::Write;
 
+use clap::builder::StyledStr;
 use clap::{Arg, Command};
 
 /// The groups of `glomers --help`. The last group also gets every command that is not listed.
@@ -36,7 +37,7 @@ pub(super) fn arrange(root: Command) -> Command {
     for (title, commands) in groups(&root) {
         let _ = writeln!(template, "\n{heading}{title}:{heading:#}");
         for command in commands {
-            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = text(command.get_about());
             let _ = writeln!(template, "  {literal}{:<11}{literal:#}  {about}", command.get_name());
         }
     }
@@ -60,7 +61,7 @@ pub(super) fn groups(root: &Command) -> [(&'static str, Vec<&Command>); 4] {
 fn shorten(command: Command, common: Option<&str>) -> Command {
     command.mut_subcommands(|inner| shorten(inner, None)).mut_args(|argument| {
         let is_rare = argument.get_long().zip(common).is_some_and(|(it, all)| !has_word(all, it));
-        let short = argument.get_help().map(ToString::to_string).unwrap_or_default();
+        let short = text(argument.get_help());
         let first_sentence = short.split_once(". ").map(|(first, _)| first.to_owned());
         if argument.is_hide_set() || !is_rare && first_sentence.is_none() {
             return argument;
@@ -72,7 +73,13 @@ fn shorten(command: Command, common: Option<&str>) -> Command {
 
 /// The description of an argument in `--help`.
 pub(super) fn full_text(argument: &Arg) -> String {
-    argument.get_long_help().or(argument.get_help()).map(ToString::to_string).unwrap_or_default()
+    text(argument.get_long_help().or(argument.get_help()))
+}
+
+/// The text of a description. Descriptions have no styles, and searching all of them for styles to
+/// remove would take most of the program's startup time.
+fn text(description: Option<&StyledStr>) -> String {
+    description.map(|text| text.ansi().to_string()).unwrap_or_default()
 }
 
 fn has_word(words: &str, word: &str) -> bool {
@@ -94,6 +101,7 @@ mod tests {
             let width = short.lines().map(|line| line.chars().count()).max();
             assert!(short.lines().count() <= 45 && width <= Some(80), "{short}");
             let long = command.render_long_help().to_string();
+            assert!(command.get_arguments().all(|it| !full_text(it).contains('\x1b')), "{long}");
             let visible = command.get_arguments().filter(|argument| !argument.is_hide_set());
             for name in visible.filter_map(Arg::get_long) {
                 assert!(long.contains(&format!("--{name}")), "no --{name} in:\n{long}");

@@ -18,6 +18,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use memchr::{memmem, memrchr};
+
 use crate::platform::system;
 
 /// The extensions of C, C++ and Rust.
@@ -61,11 +63,7 @@ pub(super) fn find(program: &Path, arguments: &[String]) -> Option<Stale> {
     // Usually nothing is newer, and the binary need not be read.
     first_newer(program, nearby.clone())?;
     let binary = read(program, MAX_BYTES);
-    let is_source = |string: &&[u8]| {
-        let extension = string.rsplit(|byte| *byte == b'.').next().unwrap_or_default();
-        COMPILED.iter().any(|known| known.as_bytes() == extension)
-    };
-    let symbols: Vec<&[u8]> = strings(&binary).filter(is_source).collect();
+    let symbols: Vec<&[u8]> = COMPILED.iter().flat_map(|it| file_names(&binary, it)).collect();
     let is_named = |file: &PathBuf| {
         file.file_name().is_some_and(|it| symbols.contains(&it.as_encoded_bytes()))
     };
@@ -88,7 +86,7 @@ fn cargo_sources(program: &Path) -> Option<Vec<PathBuf>> {
 /// modules. With `-trimpath`, they start with the module's name instead of its directory.
 fn go_sources(program: &Path) -> Vec<PathBuf> {
     let binary = read(program, MAX_BYTES);
-    let files = strings(&binary).filter(|string| string.ends_with(b".go"));
+    let files = file_names(&binary, "go").into_iter();
     let files: Vec<PathBuf> = files.map(|bytes| system::path_from_bytes(bytes.to_vec())).collect();
     let runtime = files.iter().find(|file| file.is_absolute() && file.ends_with("runtime/proc.go"));
     let standard_library = runtime.and_then(|file| file.ancestors().nth(2));
@@ -182,11 +180,16 @@ fn read(path: &Path, limit_bytes: u64) -> Vec<u8> {
     bytes
 }
 
-/// The NUL-terminated strings of a binary that may be paths.
-fn strings(binary: &[u8]) -> impl Iterator<Item = &[u8]> {
-    binary.split(|byte| *byte == 0).filter(|string| (3..=4096).contains(&string.len()))
+/// The NUL-terminated strings of a binary that may be paths with this extension.
+fn file_names<'a>(binary: &'a [u8], extension: &str) -> Vec<&'a [u8]> {
+    let ending = format!(".{extension}\0");
+    let names = memmem::find_iter(binary, &ending).map(|dot| {
+        let start = memrchr(0, &binary[..dot]).map_or(0, |nul| nul + 1);
+        &binary[start..dot + ending.len() - 1]
+    });
+    names.filter(|name| (3..=4096).contains(&name.len())).collect()
 }
 
 fn contains(bytes: &[u8], part: &[u8]) -> bool {
-    bytes.windows(part.len()).any(|window| window == part)
+    memmem::find(bytes, part).is_some()
 }
