@@ -26,8 +26,8 @@ pub(super) struct Recorder<'a> {
     follower: Option<Follower>,
     /// Whether each node has a client with a log of its own.
     has_client_logs: bool,
-    /// The lines of `--log-net-send` and `--log-net-recv` since the last turn.
-    message_lines: Rc<RefCell<Vec<String>>>,
+    /// The lines of `--log-net-send` and `--log-net-recv` since the last turn, if either is set.
+    message_lines: Option<Rc<RefCell<Vec<String>>>>,
     /// The first write error. It is returned after the run's teardown.
     failure: Option<StoreError>,
 }
@@ -51,18 +51,18 @@ impl<'a> Recorder<'a> {
             directory,
             follower: request.log_stderr.then(Follower::default),
             has_client_logs: plan.host_kind().has_servers(),
-            message_lines: Rc::default(),
+            message_lines: None,
             failure: None,
         })
     }
 
     /// Collects the lines of `--log-net-send` and `--log-net-recv`.
-    pub(super) fn watch_messages(&self, world: &mut World, request: &Request<'_>) {
+    pub(super) fn watch_messages(&mut self, world: &mut World, request: &Request<'_>) {
         let (log_sent, log_received) = (request.log_sent, request.log_received);
         if !log_sent && !log_received {
             return;
         }
-        let message_lines = Rc::clone(&self.message_lines);
+        let message_lines = Rc::clone(self.message_lines.insert(Rc::default()));
         world.watch(move |event| {
             let word = match event.end {
                 MessageEnd::Sent if log_sent => "send",
@@ -156,9 +156,11 @@ impl Observer for Recorder<'_> {
     }
 
     fn turn(&mut self, world: &World, elapsed: Time) {
-        for line in self.message_lines.take() {
-            self.screen.line(&line);
-            self.write(&line);
+        if let Some(lines) = &self.message_lines {
+            for line in lines.take() {
+                self.screen.line(&line);
+                self.write(&line);
+            }
         }
         if self.screen.is_status_wanted() {
             let status = self.activity.status(world, self.progress(world, elapsed));

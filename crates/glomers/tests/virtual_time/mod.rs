@@ -11,6 +11,7 @@ use nix::sys::signal::Signal;
 use crate::support::requirements::is_installed;
 use crate::support::{
     Ended, Sandbox, compile, eventually, has_virtual_time, hostile, program, send,
+    workbench_program,
 };
 
 fn node(file: &str) -> String {
@@ -47,6 +48,25 @@ fn a_run_uses_and_reports_the_virtual_clock() {
     let log = sandbox.read("node-logs/n0.log");
     assert!(log.starts_with("[0.00") && log.contains("2026-01-01T00:"), "{log}");
     sandbox.glomers("check store/current").expect_code(0);
+}
+
+/// The supervisor traps its own reads of the CPU's counter, so a precise clock is slow there.
+#[test]
+fn the_supervisor_does_not_fault_at_every_step() {
+    if !has_virtual_time() || !is_installed("strace", "-V") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let line = format!(
+        "-o signals -e trace=none -e signal=SIGSEGV {} test --virtual -w echo --bin {} \
+         --node-count 1 --time-limit 10 --rate 100",
+        workbench_program().display(),
+        program("echo")
+    );
+    sandbox.run(&mut sandbox.workbench("strace".as_ref(), line)).expect_code(0);
+    let signals = std::fs::read_to_string(sandbox.path().join("signals")).expect("it exists");
+    let faults = signals.matches("--- SIGSEGV").count();
+    assert!(faults < 250, "{faults} faults in 1,000 operations");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::bar::Bar;
 use super::output;
 use crate::execution::status::{Progress, Status};
 use crate::execution::{Request, Screen};
-use crate::platform::clock::Stopwatch;
+use crate::platform::clock::CoarseStopwatch;
 use crate::platform::tty::Keys;
 use crate::platform::{signals, tty};
 use crate::report::escape::shortened;
@@ -33,7 +33,7 @@ pub(crate) struct Terminal {
     percent: Option<u8>,
     time_limit: Duration,
     /// Under virtual time, which is much faster, the machine's clock schedules the updates.
-    stopwatch: Option<Stopwatch>,
+    stopwatch: Option<CoarseStopwatch>,
     next_update: Duration,
     is_quiet: bool,
     /// Whether events are printed. The run's log has them in any case.
@@ -50,7 +50,7 @@ impl Terminal {
         terminal.prints_events =
             is_verbose || (clock == ClockKind::Real && plan.time_limit > SHORT_RUN);
         terminal.bar = Bar::new(&plan.workload, Some(plan.time_limit.as_millis() as u64), "");
-        terminal.stopwatch = (clock == ClockKind::Virtual).then(Stopwatch::start);
+        terminal.stopwatch = (clock == ClockKind::Virtual).then(CoarseStopwatch::start);
         terminal.next_update = Duration::ZERO;
         if terminal.bar.is_shown() {
             terminal.keys = Keys::read(signals::ask_for_status);
@@ -75,7 +75,7 @@ impl Terminal {
 
     /// The real time that has passed when the run's clock shows `elapsed`.
     fn real_time(&self, elapsed: Time) -> Duration {
-        self.stopwatch.map_or(elapsed.since(Time::ZERO), Stopwatch::elapsed)
+        self.stopwatch.map_or(elapsed.since(Time::ZERO), CoarseStopwatch::elapsed)
     }
 
     /// Shows the run's progress outside the terminal's window, such as in its tab.
