@@ -97,7 +97,7 @@ book:
 	@echo 'The book is at $(TARGET)/book/index.html'
 
 bench:
-	cargo bench --workspace
+	cargo bench --manifest-path bench/Cargo.toml --package micro
 	bench/run
 
 CASES ?= 400000

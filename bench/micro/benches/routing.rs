@@ -1,7 +1,7 @@
 //! Messages per second through the world: between cores in virtual time, and through real
 //! processes.
 //!
-//! The benchmark starts itself again as the node. Run it with `cargo bench -p glomers-world`.
+//! The benchmark starts itself again as the node.
 
 use std::cell::Cell;
 use std::hint::black_box;
