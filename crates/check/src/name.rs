@@ -2,6 +2,7 @@
 
 use std::borrow::Borrow;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
 use compact_str::CompactString;
@@ -11,13 +12,14 @@ use serde::{Deserialize, Serialize};
 ///
 /// Names of up to 24 bytes are stored in place, so that cloning one costs no allocation: every
 /// operation carries one.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Default, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Name(CompactString);
 
 impl Name {
     /// A name made of this text. Any text is accepted; see [`Name::is_plain`] for what EDN can
     /// write.
+    #[inline]
     pub fn new(text: impl AsRef<str>) -> Self {
         Self(CompactString::new(text))
     }
@@ -104,17 +106,32 @@ impl AsRef<str> for Name {
     }
 }
 
+/// Unlike the comparison of `CompactString`, this one is inlined in a build for size.
+impl PartialEq for Name {
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        self.as_str() == other.as_str()
+    }
+}
+
+impl Hash for Name {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.as_str().hash(state);
+    }
+}
+
 impl PartialEq<str> for Name {
     #[inline]
     fn eq(&self, other: &str) -> bool {
-        self.0 == other
+        self.as_str() == other
     }
 }
 
 impl PartialEq<&str> for Name {
     #[inline]
     fn eq(&self, other: &&str) -> bool {
-        self.0 == *other
+        self.as_str() == *other
     }
 }
 
