@@ -11,7 +11,9 @@ export class Browser {
   static async start(extraFlags = []) {
     const browser = new Browser();
     browser.profile = mkdtempSync(join(tmpdir(), "chromium-"));
-    const flags = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-breakpad", "--no-first-run", "--remote-debugging-port=0", `--user-data-dir=${browser.profile}`, ...extraFlags, "about:blank"];
+    // Even without a screen, each window would load its toolbar and popups as web pages.
+    const noToolbar = "--disable-features=InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIReloadButton";
+    const flags = ["--headless", "--no-sandbox", "--disable-gpu", noToolbar, "--disable-breakpad", "--no-first-run", "--remote-debugging-port=0", `--user-data-dir=${browser.profile}`, ...extraFlags, "about:blank"];
     browser.process = spawn("chromium", flags, { stdio: ["ignore", "ignore", "pipe"] });
     const endpoint = await new Promise((resolve, reject) => {
       let said = "";
