@@ -20,7 +20,7 @@ fn project() -> Option<Sandbox> {
     has_virtual_time().then(|| {
         let sandbox = Sandbox::new();
         sandbox.write("project/set_server.c", include_str!("nodes/set_server.c"));
-        compile(&sandbox.path().join("project"), "cc -o set_server set_server.c").expect("valid C");
+        compile(&sandbox.path().join("project"), "cc -o set_server set_server.c");
         sandbox
     })
 }

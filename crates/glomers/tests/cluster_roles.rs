@@ -28,7 +28,7 @@ fn project() -> Option<Sandbox> {
         let sandbox = Sandbox::new();
         sandbox.write("set_server.c", include_str!("nodes/set_server.c"));
         sandbox.write("set.sh", SCRIPT);
-        compile(sandbox.path(), "cc -o set_server set_server.c").expect("valid C");
+        compile(sandbox.path(), "cc -o set_server set_server.c");
         sandbox
     })
 }

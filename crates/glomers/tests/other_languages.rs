@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::requirements::{is_installed, skip};
-use crate::support::{Ended, Sandbox, compile, has_virtual_time};
+use crate::support::requirements::is_installed;
+use crate::support::{Ended, Sandbox, compile_with_libraries, has_virtual_time};
 
 fn node(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/nodes").join(file)
@@ -136,9 +136,8 @@ fn the_assertions_of_a_go_node_are_reported_with_the_antithesis_sdk() {
     }
     let sandbox = Sandbox::new();
     let program = sandbox.path().join("assertions");
-    match compile(&node("go"), &format!("go build -o {}", program.display())) {
-        Ok(()) => assert_own_assertion_is_reported(&program),
-        Err(error) => skip(&format!("the Go libraries can't be fetched: {error}")),
+    if compile_with_libraries(&node("go"), &format!("go build -o {}", program.display())) {
+        assert_own_assertion_is_reported(&program);
     }
 }
 
@@ -161,10 +160,9 @@ fn a_node_in_go_on_the_official_library_counts_over_seq_kv() {
     }
     let sandbox = Sandbox::new();
     let program = sandbox.path().join("go-counter");
-    if let Err(error) =
-        compile(&template("go"), &format!("go build -o {} ./g_counter", program.display()))
-    {
-        return skip(&format!("the Go library can't be fetched: {error}"));
+    let build = format!("go build -o {} ./g_counter", program.display());
+    if !compile_with_libraries(&template("go"), &build) {
+        return;
     }
     let options = "-w g-counter --node-count 3 --time-limit 2 --rate 50";
     test(&sandbox, &program, options).expect_code(0).expect_said(&["all of them ok"]);

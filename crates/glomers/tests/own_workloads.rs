@@ -24,8 +24,7 @@ fn node(sandbox: &Sandbox, name: &str) -> Option<String> {
         return None;
     }
     let source = listing(&format!("{name}.go"));
-    compile(sandbox.path(), &format!("go build -o {name} {}", source.display()))
-        .expect("it compiles");
+    compile(sandbox.path(), &format!("go build -o {name} {}", source.display()));
     Some(format!("./{name}"))
 }
 

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use glomers_lockstep::{Machine, Notice, Output, Process, Program, SyncMode};
@@ -20,12 +19,11 @@ struct Writer {
 
 impl Writer {
     fn start(arguments: &[&str], has_machine: bool) -> Writer {
-        static BUILT: OnceLock<PathBuf> = OnceLock::new();
         let scratch = tempfile::tempdir().expect("a temporary directory");
         let path = |name: &str| scratch.path().join(name);
         fs::create_dir(path("n0")).expect("a new directory");
         fs::write(path("n0/data"), vec![b'.'; 4 * page_size()]).expect("it can be written");
-        let mut program = Program::new(BUILT.get_or_init(|| compile("disks.c", "disks", &[])))
+        let mut program = Program::new(compile("disks.c", "disks", &[]))
             .arguments(arguments)
             .directory(path("n0"))
             .keep_synced(path("synced"))

@@ -1,16 +1,14 @@
 //! A supervised program does not change the real machine, even as root.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process;
-use std::sync::LazyLock;
 
 use glomers_lockstep::{Machine, Notice, Program};
 
 use crate::support::{compile, run, within_limit};
 
 fn intruder(argument: &str) -> Program {
-    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile("intrudes.c", "intrudes", &[]));
-    Program::new(&*PROGRAM).arguments([argument])
+    Program::new(compile("intrudes.c", "intrudes", &[])).arguments([argument])
 }
 
 #[test]

@@ -1,9 +1,8 @@
 //! A program's own machine: its disk, its clock, its paths and statistics, and its shared memory.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use glomers_lockstep::{Machine, Output, Process, Program, SyncMode};
@@ -20,11 +19,10 @@ struct Node {
 
 impl Node {
     fn start(arguments: &[&str]) -> Node {
-        static BUILT: OnceLock<PathBuf> = OnceLock::new();
         let scratch = tempfile::tempdir().unwrap();
         let path = |name: &str| scratch.path().join(name);
         fs::create_dir(path("n0")).unwrap();
-        let program = Program::new(BUILT.get_or_init(|| compile("machine.c", "machine", &[])))
+        let program = Program::new(compile("machine.c", "machine", &[]))
             .arguments(arguments)
             .directory(path("n0"))
             .keep_synced(path("synced"))

@@ -5,8 +5,6 @@ mod connections;
 mod isolation;
 
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
-use std::sync::LazyLock;
 
 use glomers_lockstep::Program;
 use glomers_lockstep::net::Network;
@@ -22,8 +20,7 @@ fn network() -> Network {
 
 /// `host.c` with these arguments, on the real network.
 fn plain_host(arguments: &[&str]) -> Program {
-    static FILE: LazyLock<PathBuf> = LazyLock::new(|| compile("host.c", "host", &[]));
-    Program::new(&*FILE).arguments(arguments)
+    Program::new(compile("host.c", "host", &[])).arguments(arguments)
 }
 
 /// `host.c` with these arguments, as the machine `n1`.

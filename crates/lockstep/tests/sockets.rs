@@ -1,15 +1,11 @@
 //! Two programs that are connected by a socket never wait for a timer of the kernel.
 
-use std::path::PathBuf;
-use std::sync::LazyLock;
-
 use glomers_lockstep::{Output, Process, Program};
 
 use crate::support::{compile, run, within_limit};
 
 fn program(role: &str, address: &str) -> Program {
-    static FILE: LazyLock<PathBuf> = LazyLock::new(|| compile("sockets.c", "sockets", &[]));
-    Program::new(&*FILE).arguments([role, address])
+    Program::new(compile("sockets.c", "sockets", &[])).arguments([role, address])
 }
 
 fn start(role: &str, address: &str) -> (Process, Output) {

@@ -1,16 +1,13 @@
 //! A thread that spins without system calls does not stop other threads or the clock.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::sync::LazyLock;
 
 use glomers_lockstep::{Notice, Program, StepError};
 
 use crate::support::{compile, run, try_run, within_limit};
 
 fn spinner(name: &str) -> Program {
-    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile("spins.c", "spins", &[]));
-    Program::new(&*PROGRAM).arguments([name]).share_cpu()
+    Program::new(compile("spins.c", "spins", &[])).arguments([name]).share_cpu()
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn c_sources_are_those_in_the_symbol_table() {
     sandbox.write("build/.keep", "");
     sandbox.write_program("script", "#!/bin/sh\n");
     for line in ["cc -o build/node src/main.c", "cc -s -o bare bare.c"] {
-        compile(sandbox.path(), line).expect("it compiles");
+        compile(sandbox.path(), line);
     }
     assert_eq!(sources_of(&sandbox, "build/node", &files), ["src/main.c"]);
     assert_eq!(sources_of(&sandbox, "bare", &files), ["bare.c"]);
@@ -65,7 +65,7 @@ fn go_sources_are_those_in_the_binary() {
     for (name, text) in files.iter().zip(["func main() {}", "func main() {}", ""]) {
         sandbox.write(name, format!("package main\n{text}\n"));
     }
-    compile(sandbox.path(), "go build -o bin/node ./one").expect("it compiles");
+    compile(sandbox.path(), "go build -o bin/node ./one");
     assert_eq!(sources_of(&sandbox, "bin/node", &files), ["one/main.go"]);
 }
 

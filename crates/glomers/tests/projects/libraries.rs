@@ -10,8 +10,7 @@ use glomers_world::journal::JournalReader;
 use serde_json::Value;
 
 use super::{can_try, make};
-use crate::support::requirements::skip;
-use crate::support::{Sandbox, compile};
+use crate::support::{Sandbox, compile_with_libraries};
 
 const PYTHON: &str = r#"#!/usr/bin/env python3
 from node import Node
@@ -142,11 +141,8 @@ fn assert_library_works(sandbox: &Sandbox, program: &str, options: &str) {
 fn assert_language_works(language: &str, file: &str, text: &str, build: &str, program: &str) {
     let sandbox = Sandbox::new();
     let project = skeleton(&sandbox, language);
-    if !build.is_empty()
-        && let Err(said) = compile(&project, build)
-    {
-        assert!(said.contains("dial tcp") || said.contains("proxyconnect"), "{said}");
-        return skip(&format!("the Go library can't be fetched: {said}"));
+    if !build.is_empty() && !compile_with_libraries(&project, build) {
+        return;
     }
     let short = format!("challenge 7a 7a/{program} --virtual --seed 1 --time-limit 0.2");
     sandbox.glomers(short).expect_code(1).expect_said(&["write the handler for", file]);

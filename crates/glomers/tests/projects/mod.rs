@@ -16,8 +16,10 @@ use std::process::Command;
 use glomers::challenges;
 use handlers::{GO, JAVA, JAVASCRIPT, Lines, PYTHON, RUST, written};
 
-use crate::support::requirements::{is_installed, skip};
-use crate::support::{Ended, Sandbox, compile, has_virtual_time, workbench_program};
+use crate::support::requirements::is_installed;
+use crate::support::{
+    Ended, Sandbox, compile, compile_with_libraries, has_virtual_time, workbench_program,
+};
 
 /// The starter node for each workload: its Java class, its file name in other languages, and the
 /// options of a short test.
@@ -226,11 +228,9 @@ fn in_go() {
     let sandbox = Sandbox::new();
     let programs = sandbox.path().join("programs");
     fs::create_dir(&programs).expect("writable");
-    if let Err(said) =
-        compile(&templates("go"), &format!("go build -o {} ./...", programs.display()))
-    {
-        assert!(said.contains("dial tcp") || said.contains("proxyconnect"), "{said}");
-        return skip(&format!("the Go library can't be fetched: {said}"));
+    let build = format!("go build -o {} ./...", programs.display());
+    if !compile_with_libraries(&templates("go"), &build) {
+        return;
     }
     // `go` is a reserved name for a module.
     sandbox.glomers("new go --language go").expect_code(0);
@@ -250,8 +250,7 @@ fn in_java() {
     let sources: Vec<String> =
         sources.map(|file| file.expect("readable").file_name().display().to_string()).collect();
     let classes = sandbox.path().join("classes");
-    compile(&templates("java"), &format!("javac -d {} {}", classes.display(), sources.join(" ")))
-        .expect("it compiles");
+    compile(&templates("java"), &format!("javac -d {} {}", classes.display(), sources.join(" ")));
     let project = new_project(&sandbox, "java", "1");
     // The project's own script, for each of the classes.
     let script = fs::read_to_string(project.join("node.sh")).expect("it has a script");

@@ -69,22 +69,33 @@ pub(crate) fn build(what: &[&str]) {
     assert!(status.success(), "what the tests need could not be built");
 }
 
-/// Runs a compiler with a space-separated command line. On failure, the error is the compiler's
-/// output.
-///
+/// Runs a compiler with a space-separated command line, and asserts that it succeeds.
+#[track_caller]
+pub(crate) fn compile(directory: &Path, line: &str) {
+    run_compiler(directory, line).expect_code(0);
+}
+
+/// Like [`compile`], but skips the calling test and returns `false` if Go can't fetch a library.
+#[must_use]
+#[track_caller]
+pub(crate) fn compile_with_libraries(directory: &Path, line: &str) -> bool {
+    let built = run_compiler(directory, line);
+    let signs = ["dial tcp", "proxyconnect", "GOPROXY=off", ": reading http"];
+    if built.code != Some(0) && signs.iter().any(|sign| built.stderr.contains(sign)) {
+        requirements::skip(&format!("a Go library can't be fetched: {}", built.stderr.trim()));
+        return false;
+    }
+    built.expect_code(0);
+    true
+}
+
 /// Programs in Go have no cgo: with it, Antithesis's library claims something about its platform
 /// that is false here.
-pub(crate) fn compile(directory: &Path, line: &str) -> Result<(), String> {
+fn run_compiler(directory: &Path, line: &str) -> Ended {
     let mut words = line.split_ascii_whitespace();
-    let compiler = words.next().expect("a compiler is named");
-    let built =
-        Command::new(compiler).args(words).env("CGO_ENABLED", "0").current_dir(directory).output();
-    let built = built.expect("the compiler starts");
-    if built.status.success() {
-        Ok(())
-    } else {
-        Err(String::from_utf8_lossy(&built.stderr).trim().to_owned())
-    }
+    let mut compiler = Command::new(words.next().expect("a compiler is named"));
+    compiler.args(words).env("CGO_ENABLED", "0").current_dir(directory);
+    Ended::from(compiler.output().expect("the compiler starts"))
 }
 
 /// One use of `glomers` in a scratch directory.
@@ -270,8 +281,10 @@ impl Ended {
 
 /// Whether programs can run under virtual time here. If not, the calling test is skipped.
 pub(crate) fn has_virtual_time() -> bool {
-    let said =
-        Sandbox::new().glomers("test -w echo --virtual --bin /usr/bin/true --node-count 1").stderr;
+    static SAID: OnceLock<String> = OnceLock::new();
+    let said = SAID.get_or_init(|| {
+        Sandbox::new().glomers("test -w echo --virtual --bin /usr/bin/true --node-count 1").stderr
+    });
     let problems = ["virtual time can", "virtual time requires", "which virtual time needs"];
     let is_refused = problems.iter().any(|problem| said.contains(problem));
     if is_refused {

@@ -210,19 +210,17 @@ fn programs_in_compiled_languages_are_deterministic() {
     let program = scratch.path().join("node");
     let output = program.display();
     if is_installed("g++", "--version") {
-        compile(&measured(""), &format!("g++ -std=c++17 -pthread -o {output} broadcast.cpp"))
-            .expect("it compiles");
+        compile(&measured(""), &format!("g++ -std=c++17 -pthread -o {output} broadcast.cpp"));
         assert_deterministic(&program);
     }
     if is_installed("go", "version") {
-        compile(&measured(""), &format!("go build -o {output} ./go-broadcast"))
-            .expect("it compiles");
+        compile(&measured(""), &format!("go build -o {output} ./go-broadcast"));
         assert_deterministic(&program);
     }
     if is_installed("javac", "--version") {
         let sandbox = Sandbox::new();
         let classes = sandbox.path().display();
-        compile(&measured(""), &format!("javac -d {classes} Broadcast.java")).expect("it compiles");
+        compile(&measured(""), &format!("javac -d {classes} Broadcast.java"));
         let script = format!("#!/bin/sh\nexec java -XX:+UseSerialGC -cp {classes} Broadcast\n");
         sandbox.write_program("node", &script);
         assert_deterministic(&sandbox.path().join("node"));
@@ -237,8 +235,7 @@ fn a_race_in_a_go_program_is_found_and_reproduced_by_its_seed() {
     }
     let sandbox = Sandbox::new();
     let program = sandbox.path().join("lost-update");
-    compile(&measured(""), &format!("go build -o {} ./go-lost-update", program.display()))
-        .expect("it compiles");
+    compile(&measured(""), &format!("go build -o {} ./go-lost-update", program.display()));
     let test = "-w broadcast --bin ./lost-update --node-count 3 --latency 10 --rate 20 \
         --time-limit 5 --recovery-time 1";
     let swept = sandbox.glomers(format!("sweep --fixed --seeds 0..200 --stop-at-first {test}"));

@@ -2,28 +2,27 @@
 
 mod container;
 mod oracle;
+mod programs;
 mod user;
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus, Stdio};
+use std::path::PathBuf;
+use std::process::ExitStatus;
 use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 use std::{fs, thread};
 
 use glomers_lockstep::{Counters, Notice, Output, Process, Program, StepError};
-use tempfile::TempDir;
 
 pub(crate) use self::container::enter_container;
 pub(crate) use self::oracle::differences;
+pub(crate) use self::programs::{
+    behavior, compile, go_program, race, source, static_behavior, try_compile, waiting,
+};
 pub(crate) use self::user::{become_ordinary_user, is_root};
-use crate::requirements::skip;
 
 pub(crate) const SECOND_NS: u64 = 1_000_000_000;
 /// No test takes nearly as long, even on a machine that is busy with other things.
 const HANG: Duration = Duration::from_secs(300);
-
-static BUILT: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
 
 /// Runs a test that would hang if the supervisor did: after five minutes it fails instead. The
 /// program dies with this process.
@@ -46,90 +45,6 @@ pub(crate) fn within_limit(test: impl FnOnce() + Send + 'static) {
 /// A thread on which the calling test may continue. `skip` identifies a test by its thread's name.
 pub(crate) fn named_like_the_test() -> thread::Builder {
     thread::Builder::new().name(thread::current().name().unwrap().to_owned())
-}
-
-pub(crate) fn source(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name)
-}
-
-/// `behaviors.c`, compiled once for each kind of linking. Without a C compiler none of these tests
-/// means anything, so that is an error.
-pub(crate) fn behavior(name: &str) -> Program {
-    static DYNAMIC: OnceLock<PathBuf> = OnceLock::new();
-    Program::new(DYNAMIC.get_or_init(|| compile("behaviors.c", "behaviors", &[]))).argument(name)
-}
-
-pub(crate) fn static_behavior(name: &str) -> Program {
-    static STATIC: OnceLock<PathBuf> = OnceLock::new();
-    let options = &["-static"];
-    Program::new(STATIC.get_or_init(|| compile("behaviors.c", "behaviors-static", options)))
-        .argument(name)
-}
-
-/// Like `behavior`, for `waits.c`.
-pub(crate) fn waiting(name: &str) -> Program {
-    static WAITS: OnceLock<PathBuf> = OnceLock::new();
-    Program::new(WAITS.get_or_init(|| compile("waits.c", "waits", &[]))).argument(name)
-}
-
-pub(crate) fn compile(text: &str, name: &str, options: &[&str]) -> PathBuf {
-    try_compile(text, name, options).expect("the test program compiles")
-}
-
-pub(crate) fn try_compile(text: &str, name: &str, options: &[&str]) -> Option<PathBuf> {
-    let file = BUILT.path().join(name);
-    let mut command = Command::new("cc");
-    command
-        .args(["-O1", "-w", "-pthread"])
-        .args(options)
-        .arg("-o")
-        .arg(&file)
-        .arg(source(text))
-        .arg("-lrt");
-    command.status().expect("these tests need a C compiler: install `cc`").success().then_some(file)
-}
-
-fn build(tool: &str, arguments: &[&str]) -> Option<()> {
-    let status = Command::new(tool).args(arguments).stdin(Stdio::null()).status();
-    status.is_ok_and(|status| status.success()).then_some(())
-}
-
-/// Builds a Go program from `tests/programs`. Skips the test and returns `None` if Go is not
-/// installed.
-pub(crate) fn go_program(name: &str) -> Option<Program> {
-    let built = BUILT.path().join(name);
-    let source = source(&format!("{name}.go"));
-    let program = build("go", &["build", "-o", built.to_str()?, source.to_str()?])
-        .map(|()| Program::new(built));
-    if program.is_none() {
-        skip("go is not installed");
-    }
-    program
-}
-
-/// The program with racing threads in a language. Skips the test and returns `None` if its runtime
-/// is not installed.
-pub(crate) fn race(language: &str) -> Option<Program> {
-    let path = |name: &str| source(name).into_os_string().into_string().unwrap();
-    let built = |name: &str| BUILT.path().join(name).into_os_string().into_string().unwrap();
-    let program =
-        match language {
-            "c" => Some(behavior("race")),
-            "go" => return go_program("race"),
-            "java" => build("javac", &["-d", &built("java"), &path("Race.java")])
-                .map(|()| Program::new("java").arguments(["-cp", &built("java"), "Race"])),
-            "python" => build("python3", &["--version"])
-                .map(|()| Program::new("python3").argument(path("race.py"))),
-            "node" => build("node", &["--version"])
-                .map(|()| Program::new("node").argument(path("race.js"))),
-            "ruby" => build("ruby", &["--version"])
-                .map(|()| Program::new("ruby").argument(path("race.rb"))),
-            _ => panic!("no program for {language}"),
-        };
-    if program.is_none() {
-        skip(&format!("{language} is not installed"));
-    }
-    program
 }
 
 /// The result of running a program to its end.

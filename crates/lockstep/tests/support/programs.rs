@@ -1,0 +1,95 @@
+//! Builds the programs in `tests/programs`, each at most once per process.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+
+use glomers_lockstep::Program;
+use tempfile::TempDir;
+
+use crate::requirements::is_installed;
+
+pub(crate) fn source(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name)
+}
+
+/// One of the behaviors in `behaviors.c`.
+pub(crate) fn behavior(name: &str) -> Program {
+    Program::new(compile("behaviors.c", "behaviors", &[])).argument(name)
+}
+
+pub(crate) fn static_behavior(name: &str) -> Program {
+    Program::new(compile("behaviors.c", "behaviors-static", &["-static"])).argument(name)
+}
+
+/// Like `behavior`, for `waits.c`.
+pub(crate) fn waiting(name: &str) -> Program {
+    Program::new(compile("waits.c", "waits", &[])).argument(name)
+}
+
+pub(crate) fn compile(text: &str, name: &str, options: &[&str]) -> PathBuf {
+    try_compile(text, name, options).expect("the test program compiles")
+}
+
+/// Without a C compiler none of these tests means anything, so that is an error.
+pub(crate) fn try_compile(text: &str, name: &str, options: &[&str]) -> Option<PathBuf> {
+    build_once(name, "cc", |cc, output| {
+        cc.args(["-O1", "-w", "-pthread"]).args(options).arg("-o").arg(output);
+        cc.arg(source(text)).arg("-lrt");
+    })
+}
+
+/// Skips the test and returns `None` if Go is not installed.
+pub(crate) fn go_program(name: &str) -> Option<Program> {
+    is_installed("go", "version").then(|| {
+        let file = build_once(&format!("{name}-go"), "go", |go, output| {
+            go.args(["build", "-o"]).arg(output).arg(source(&format!("{name}.go")));
+        });
+        Program::new(file.expect("the test program compiles"))
+    })
+}
+
+/// The program with racing threads in a language. Skips the test and returns `None` if its runtime
+/// is not installed.
+pub(crate) fn race(language: &str) -> Option<Program> {
+    let script = |interpreter, file| {
+        is_installed(interpreter, "--version")
+            .then(|| Program::new(interpreter).argument(source(file)))
+    };
+    match language {
+        "c" => Some(behavior("race")),
+        "go" => go_program("race"),
+        "java" => is_installed("javac", "--version").then(|| {
+            let classes = build_once("race-java", "javac", |javac, output| {
+                javac.arg("-d").arg(output).arg(source("Race.java"));
+            });
+            let classes = classes.expect("the test program compiles");
+            Program::new("java").argument("-cp").argument(classes).argument("Race")
+        }),
+        "python" => script("python3", "race.py"),
+        "node" => script("node", "race.js"),
+        "ruby" => script("ruby", "race.rb"),
+        _ => panic!("no program for {language}"),
+    }
+}
+
+/// The output with this name, or `None` if the compiler failed. The first caller runs the
+/// compiler, and the others wait for it.
+fn build_once(
+    name: &str,
+    compiler: &str,
+    add_arguments: impl FnOnce(&mut Command, &Path),
+) -> Option<PathBuf> {
+    static DIRECTORY: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
+    static BUILDS: Mutex<BTreeMap<String, Arc<OnceLock<bool>>>> = Mutex::new(BTreeMap::new());
+    let output = DIRECTORY.path().join(name);
+    let build = Arc::clone(BUILDS.lock().unwrap().entry(name.to_owned()).or_default());
+    let has_succeeded = build.get_or_init(|| {
+        let mut command = Command::new(compiler);
+        add_arguments(command.stdin(Stdio::null()), &output);
+        let status = command.status();
+        status.unwrap_or_else(|error| panic!("these tests need `{compiler}`: {error}")).success()
+    });
+    has_succeeded.then_some(output)
+}
