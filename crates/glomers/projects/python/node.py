@@ -7,7 +7,6 @@ import os
 import sys
 import traceback
 from collections.abc import Collection, Mapping
-from pathlib import Path
 
 TIMEOUT, NOT_SUPPORTED, TEMPORARILY_UNAVAILABLE, CRASH = 0, 10, 11, 13
 KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 20, 22
@@ -37,7 +36,7 @@ class Node:
         self.id, self.node_ids, self.peers = None, [], []
         self._handlers, self._replies, self._tasks, self._last_id = {}, {}, set(), 0
         directory = os.environ.get("GLOMERS_DATA_DIR")
-        self._records = Path(directory, "records.jsonl") if directory else None
+        self._records = os.path.join(directory, "records.jsonl") if directory else None
         self._reports, self._reported, self._files = os.environ.get("ANTITHESIS_SDK_LOCAL_OUTPUT"), {}, {}
 
     def on(self, request_type):
@@ -91,9 +90,10 @@ class Node:
         """Returns the records that were saved before the restart, oldest first. Call it once, at startup."""
         # A reply to a request from before the restart may still arrive, and must not match a new request.
         self._last_id = int.from_bytes(os.urandom(6), "big")
-        if not (self._records and self._records.exists()):
+        if not (self._records and os.path.exists(self._records)):
             return []
-        data = self._records.read_bytes()
+        with open(self._records, "rb") as file:
+            data = file.read()
         # A power failure can leave an incomplete last line, and zeros in place of unsynced data.
         end = data.partition(b"\0")[0].rfind(b"\n") + 1
         if end < len(data):
@@ -155,7 +155,7 @@ class Node:
     def _append(self, path, line):
         """Appends a line to a file, which stays open. Returns the file's descriptor."""
         if path not in self._files:
-            self._files[path] = Path(path).open("ab")  # noqa: SIM115
+            self._files[path] = open(path, "ab")  # noqa: SIM115
         file = self._files[path]
         file.write(line.encode() + b"\n")
         file.flush()
