@@ -4,10 +4,14 @@ use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
-use crate::requirements::skip;
+use crate::requirements::is_installed;
 
 #[test]
 fn an_unbatched_message_costs_one_read_and_one_write() {
+    // Tracing `true` also shows that this machine permits tracing.
+    if !is_installed("strace", "true") {
+        return;
+    }
     let scratch = tempfile::tempdir().expect("a scratch directory");
     let trace = scratch.path().join("trace");
     let mut command = Command::new("strace");
@@ -21,10 +25,7 @@ fn an_unbatched_message_costs_one_read_and_one_write() {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::null());
-    let Ok(mut node) = command.spawn() else {
-        skip("strace is not installed");
-        return;
-    };
+    let mut node = command.spawn().expect("strace starts");
     let mut stdin = node.stdin.take().expect("piped");
     let mut replies = BufReader::new(node.stdout.take().expect("piped")).lines();
     let init = r#"{"src":"c0","dest":"n0","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}}"#;
@@ -36,10 +37,7 @@ fn an_unbatched_message_costs_one_read_and_one_write() {
         // Use one write: `writeln!` writes the newline separately, which could cost the node a
         // second read.
         stdin.write_all(format!("{line}\n").as_bytes()).expect("the node reads");
-        let Some(Ok(reply)) = replies.next() else {
-            skip("strace may not trace on this machine");
-            return;
-        };
+        let reply = replies.next().expect("the node replies").expect("the reply is text");
         assert!(reply.contains("_ok"), "the answer to message {number} is {reply}");
     }
     drop(stdin);
