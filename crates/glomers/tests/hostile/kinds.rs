@@ -118,6 +118,8 @@ fn every_kind_ends_in_time_within_its_bounds_and_leaves_nothing() {
 fn the_report_of_a_flood_is_written_in_bounded_memory() {
     let sandbox = Sandbox::new();
     let mut command = sandbox.command(hostile("15000-large-messages", "--recovery-time 0"));
+    // Huge pages and freed memory would add 20 to 50 MiB, depending on the timing of the threads.
+    command.env("MIMALLOC_ALLOW_THP", "0").env("MIMALLOC_PURGE_DELAY", "0");
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let (code, peak_kib) = watch(command.spawn().expect("the workbench starts"));
     assert_eq!(code, Some(1));
