@@ -1,5 +1,4 @@
-//! Drawings that become SVG files or PNGs. This is a separate crate so that it can be optimized in
-//! builds where `glomers` is not: unoptimized rasterizing would take most of a short run's time.
+//! Drawings that become SVG files or PNGs.
 //!
 //! - [`svg`] is a drawing, in the colors of [`ink`];
 //! - [`raster`] turns it into pixels;

@@ -3,6 +3,7 @@
 //! `signals`, `system`, `threads` and `tty` each exist twice, with the same functions: in `unix`,
 //! and in `wasi` for the program in a web page, which has no processes, signals or threads.
 
+pub(crate) mod atomic_file;
 pub(crate) mod clock;
 pub(crate) mod scratch;
 #[cfg(unix)]
@@ -10,7 +11,6 @@ mod unix;
 #[cfg(not(unix))]
 mod wasi;
 
-pub(crate) use glomers_views::atomic_file;
 #[cfg(unix)]
 pub(crate) use unix::{signals, system, threads, tty};
 #[cfg(not(unix))]

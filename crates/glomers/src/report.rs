@@ -7,6 +7,7 @@
 //! - [`junit`]: verdicts for CI servers;
 //! - [`escape`]: untrusted text in HTML and XML.
 
+pub mod escape;
 pub mod junit;
 pub(crate) mod page;
 pub mod pictures;
@@ -15,7 +16,6 @@ pub(crate) mod relations;
 pub mod serve;
 pub mod why;
 
-pub use glomers_views::escape;
 // The paths of released versions.
 #[doc(hidden)]
 pub use pictures::*;

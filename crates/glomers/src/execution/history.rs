@@ -4,6 +4,8 @@
 //! what the timeline and the diagram of messages show. So a run ends without a pause for them,
 //! however long it was.
 
+mod follower;
+
 use std::fs::File;
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -11,11 +13,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-pub(crate) use glomers_views::history::Collected;
-pub use glomers_views::history::DEFAULT_LIMIT;
-use glomers_views::history::{FollowError, Follower};
 use glomers_workbench::run::operation_record::RecordError;
 
+pub(crate) use self::follower::Collected;
+pub use self::follower::DEFAULT_LIMIT;
+use self::follower::{FollowError, Follower};
 use crate::platform::threads::Worker;
 use crate::store::run_directory::{RunDirectory, StoreError, files};
 

@@ -12,10 +12,14 @@
 //! - [`cycles`] writes and draws the cycles of transactions that the checker found.
 //! - [`svg`], [`ink`], [`axis`] and [`raster`] are helpers for the others.
 
+pub mod axis;
 pub mod cycles;
+mod file;
+pub mod messages;
 pub mod plots;
+pub mod timeline;
 
 pub use glomers_canvas::{ink, raster, svg};
-pub use glomers_views::file::ReportError;
-use glomers_views::file::write_file;
-pub use glomers_views::{axis, messages, timeline};
+
+pub use self::file::ReportError;
+use self::file::write_file;

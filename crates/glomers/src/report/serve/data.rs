@@ -43,7 +43,7 @@ const MAX_FOUND: usize = 200_000;
 /// The header that says where a journal is damaged.
 const DAMAGE_HEADER: HeaderName = HeaderName::from_static("x-journal-damage");
 
-/// The run's messages, operations and events; `glomers_views::columns` has the format.
+/// The run's messages, operations and events; `page::columns` has the format.
 pub(super) async fn columns(State(store): StoreState, Path(path): Path<String>) -> Reply {
     let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {

@@ -9,15 +9,14 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
-use glomers_views::columns::Columns;
-use glomers_views::columns::nearest::{Moments, limit};
 use glomers_workbench::trace::{EventKind, Reader};
 use glomers_world::journal::Record;
 use serde_json::{Map, json};
 
 use crate::report::escape::shortened;
 use crate::report::page::RunPage;
-use crate::report::page::columns::read_columns;
+use crate::report::page::columns::nearest::{Moments, limit};
+use crate::report::page::columns::{Columns, read_columns};
 use crate::report::page::history::{Values, history_line};
 use crate::report::pictures::axis::grouped;
 use crate::store::run_directory::journal::Journal;

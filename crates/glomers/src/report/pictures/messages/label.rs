@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::escape::shortened;
+use crate::report::escape::shortened;
 
 /// The maximum length of a label, in characters; a short arrow has room for less.
 const MAX_LABEL: usize = 36;

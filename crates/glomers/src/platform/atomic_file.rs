@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 /// Writes `contents` to `path` atomically. See [`write_with`].
-pub fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
+pub(crate) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
     write_with(path, &mut |file| file.write_all(contents.as_ref()))
 }
 
@@ -14,7 +14,7 @@ pub fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
 ///
 /// A symbolic link, a pipe or a device, such as `/dev/stdout`, is written through instead, because
 /// a rename would destroy it.
-pub fn write_with(
+pub(crate) fn write_with(
     path: &Path,
     fill: &mut dyn FnMut(&mut File) -> io::Result<()>,
 ) -> io::Result<()> {
@@ -32,7 +32,7 @@ pub fn write_with(
 
 /// Like [`write_with`], but never follows a link at `path`. For files in the store, where a node
 /// may have left one.
-pub fn replace(path: &Path, fill: &mut dyn FnMut(&mut File) -> io::Result<()>) -> io::Result<()> {
+pub(crate) fn replace(path: &Path, fill: &mut dyn FnMut(&mut File) -> io::Result<()>) -> io::Result<()> {
     let directory = path.parent().filter(|parent| *parent != Path::new(""));
     // `create_new` uses the default permissions; those of a temporary file are private.
     let mut temporary = tempfile::Builder::new()

@@ -112,7 +112,7 @@ pub fn latency_ticks(from_ms: f64, to_ms: f64, fine: bool) -> Vec<Tick> {
 /// A duration in milliseconds, in the unit that suits it: `250 µs`, `1.5 ms`, `10 s`.
 ///
 /// ```
-/// use glomers_views::axis::duration_label;
+/// use glomers::report::pictures::axis::duration_label;
 /// assert_eq!(duration_label(0.25), "250 µs");
 /// assert_eq!(duration_label(12.345), "12.3 ms");
 /// assert_eq!(duration_label(5000.0), "5 s");
@@ -130,7 +130,7 @@ pub fn duration_label(duration_ms: f64) -> String {
 /// A number with groups of three digits, and at most three decimals.
 ///
 /// ```
-/// use glomers_views::axis::grouped;
+/// use glomers::report::pictures::axis::grouped;
 /// assert_eq!(grouped(1234567.0), "1,234,567");
 /// assert_eq!(grouped(0.25), "0.25");
 /// ```

@@ -1,4 +1,4 @@
-//! Writes a view to its file.
+//! Writes a picture to its file.
 
 use std::path::{Path, PathBuf};
 
@@ -29,7 +29,7 @@ pub enum ReportError {
 }
 
 /// Writes one whole file, naming it in the error.
-pub fn write_file(path: &Path, bytes: &[u8]) -> Result<(), ReportError> {
-    crate::atomic_file::write(path, bytes)
+pub(super) fn write_file(path: &Path, bytes: &[u8]) -> Result<(), ReportError> {
+    crate::platform::atomic_file::write(path, bytes)
         .map_err(|source| ReportError::Write { path: path.to_owned(), source })
 }

@@ -6,7 +6,7 @@ use glomers_check::{OperationKind, Process};
 use glomers_workbench::verdict::perf::Faults;
 
 use super::{Bar, seconds};
-use crate::axis::duration_label;
+use crate::report::pictures::axis::duration_label;
 
 /// The width of a column, in pixels.
 const COLUMN: usize = 190;
@@ -219,7 +219,7 @@ fn pixels(length: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::timeline::End;
+    use crate::report::pictures::timeline::End;
 
     fn bar(process: u64, start_ns: u64, end_ns: u64, kind: OperationKind) -> Bar {
         let end = End { kind, index: 0, time_ns: end_ns, value: "nil".to_owned(), error: None };

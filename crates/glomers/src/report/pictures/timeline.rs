@@ -15,8 +15,8 @@ use layout::Layout;
 use rustc_hash::FxHashMap;
 
 use super::axis::{duration_label, grouped};
-use crate::escape::shortened;
-use crate::file::{ReportError, write_file};
+use crate::report::escape::shortened;
+use crate::report::pictures::file::{ReportError, write_file};
 
 /// The maximum number of operations that are drawn. The rest are counted.
 pub const MAX_OPERATIONS: usize = 10_000;
@@ -27,7 +27,7 @@ const MAX_VALUE: usize = 1200;
 /// Collects the operations that the page shows: the first [`MAX_OPERATIONS`], in bounded memory.
 ///
 /// ```
-/// use glomers_views::timeline::Timeline;
+/// use glomers::report::pictures::timeline::Timeline;
 /// use glomers_check::{Operation, OperationKind};
 ///
 /// let mut timeline = Timeline::new();

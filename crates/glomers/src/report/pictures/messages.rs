@@ -17,8 +17,8 @@ use glomers_workbench::trace::Reader;
 use glomers_workbench::verdict::perf::Faults;
 use rustc_hash::FxHashMap;
 
-use crate::escape::shortened;
-use crate::file::{ReportError, write_file};
+use crate::report::escape::shortened;
+use crate::report::pictures::file::{ReportError, write_file};
 
 /// How many messages are drawn; the rest are counted.
 pub const MAX_MESSAGES: usize = 1500;
@@ -80,7 +80,7 @@ pub enum Event<'a> {
 /// Collects the messages that the diagram shows: the first [`MAX_MESSAGES`], in bounded memory.
 ///
 /// ```
-/// use glomers_views::messages::{Event, Messages};
+/// use glomers::report::pictures::messages::{Event, Messages};
 /// let mut messages = Messages::new();
 /// messages.observe(&Event::Sent {
 ///     message: 0,

@@ -7,11 +7,11 @@ use super::Columns;
 
 /// The times of the events that the verdict refers to, in nanoseconds, sorted.
 #[derive(Debug, Default)]
-pub struct Moments(Vec<u64>);
+pub(crate) struct Moments(Vec<u64>);
 
 impl Moments {
     /// The distance from a time to the nearest moment.
-    pub fn distance_ns(&self, time_ns: u64) -> u64 {
+    pub(crate) fn distance_ns(&self, time_ns: u64) -> u64 {
         let after = self.0.partition_point(|moment| *moment < time_ns);
         let near = self.0[after.saturating_sub(1)..].iter().take(2);
         near.map(|moment| moment.abs_diff(time_ns)).min().unwrap_or_default()
@@ -21,7 +21,7 @@ impl Moments {
 impl Columns {
     /// The start and end times of these messages (by number) and operations (by history index). If
     /// there are none, the end of the run.
-    pub fn moments(&self, messages: &[u64], operations: &[u64]) -> Moments {
+    pub(crate) fn moments(&self, messages: &[u64], operations: &[u64]) -> Moments {
         let messages: FxHashSet<u64> = messages.iter().copied().collect();
         let operations: FxHashSet<u64> = operations.iter().copied().collect();
         let named = self.messages.iter().filter(|message| {
@@ -44,29 +44,29 @@ impl Columns {
     }
 
     /// The numbers of messages and operations.
-    pub fn counts(&self) -> [usize; 2] {
+    pub(crate) fn counts(&self) -> [usize; 2] {
         [self.messages.len(), self.operations.len()]
     }
 
     /// The number of messages that were omitted because the journal has too many.
-    pub fn omitted_messages(&self) -> u64 {
+    pub(crate) fn omitted_messages(&self) -> u64 {
         self.omitted.messages
     }
 
     /// The number of each message, and when it was sent.
-    pub fn sendings(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
+    pub(crate) fn sendings(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
         self.messages
             .iter()
             .filter_map(|message| Some((message.message_number()?, message.sent_ns)))
     }
 
     /// When each operation began.
-    pub fn beginnings(&self) -> impl Iterator<Item = u64> + '_ {
+    pub(crate) fn beginnings(&self) -> impl Iterator<Item = u64> + '_ {
         self.operations.iter().map(|bar| bar.start_ns)
     }
 
     /// Keeps a share of the messages and of the operations, and the states of those periods.
-    pub fn keep_nearest(&mut self, share: f64, moments: &Moments) {
+    pub(crate) fn keep_nearest(&mut self, share: f64, moments: &Moments) {
         let count = |all: usize| ((all as f64 * share) as usize).min(all);
         let message_count = count(self.messages.len());
         let limit_ns =
@@ -92,7 +92,7 @@ impl Columns {
 }
 
 /// The distance from the moments within which about `count` of these times lie.
-pub fn limit(times_ns: impl Iterator<Item = u64>, count: usize, moments: &Moments) -> u64 {
+pub(crate) fn limit(times_ns: impl Iterator<Item = u64>, count: usize, moments: &Moments) -> u64 {
     let mut distances: Vec<u64> = times_ns.map(|time_ns| moments.distance_ns(time_ns)).collect();
     match count {
         0 => 0,

@@ -93,7 +93,7 @@ impl Columns {
 
     /// The bytes of `/data/RUN`: the head as JSON, then the columns, wide ones
     /// first.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = self.head();
         let (messages, bars) = (&self.messages, &self.operations);
         out.reserve(39 * messages.len() + 31 * bars.len());
@@ -189,7 +189,7 @@ impl Columns {
     /// A compact encoding, about eight bytes per message once deflated. Each number is a varint of
     /// the difference from an earlier one. Signed numbers have their sign in the lowest bit. For
     /// optional numbers, 0 means missing.
-    pub fn pack(&self) -> Vec<u8> {
+    pub(crate) fn pack(&self) -> Vec<u8> {
         let mut out = self.head();
         let (messages, bars) = (&self.messages, &self.operations);
         let origin_ns = self.origin_ns.unwrap_or_default();

@@ -13,8 +13,8 @@ use glomers_workbench::run::operation_record::RecordError;
 use glomers_workbench::trace::EventKind;
 use glomers_world::journal::JournalReader;
 
-use crate::messages::Messages;
-use crate::timeline::Timeline;
+use crate::report::pictures::messages::Messages;
+use crate::report::pictures::timeline::Timeline;
 
 /// The default of `--history-limit`.
 pub const DEFAULT_LIMIT: u64 = 1_000_000;
@@ -28,7 +28,7 @@ const WRITE_BYTES: usize = 256 << 10;
 
 /// Why a journal can't be followed.
 #[derive(Debug, thiserror::Error)]
-pub enum FollowError {
+pub(crate) enum FollowError {
     /// One of the two files can't be written.
     #[error(transparent)]
     Write(#[from] io::Error),
@@ -39,15 +39,15 @@ pub enum FollowError {
 
 /// What was collected from the journal of a run.
 #[derive(Debug, Default)]
-pub struct Collected {
+pub(crate) struct Collected {
     /// The first operations.
-    pub timeline: Timeline,
+    pub(crate) timeline: Timeline,
     /// The first messages.
-    pub messages: Messages,
+    pub(crate) messages: Messages,
 }
 
 /// The position in the journal, and the results so far.
-pub struct Follower {
+pub(crate) struct Follower {
     records: JournalReader<Box<dyn Read + Send>>,
     history: HistoryFiles,
     collected: Collected,
@@ -55,7 +55,7 @@ pub struct Follower {
 
 impl Follower {
     /// Prepares to write up to `limit` entries to `history.edn` and `history.txt`, in that order.
-    pub fn new(journal: Box<dyn Read + Send>, files: [File; 2], limit: u64) -> Self {
+    pub(crate) fn new(journal: Box<dyn Read + Send>, files: [File; 2], limit: u64) -> Self {
         Self {
             records: JournalReader::new(journal),
             history: HistoryFiles::new(files, limit),
@@ -64,7 +64,7 @@ impl Follower {
     }
 
     /// Reads until the journal ends, the files are full, or `is_enough` is set.
-    pub fn read_until(&mut self, is_enough: &AtomicBool) -> Result<(), FollowError> {
+    pub(crate) fn read_until(&mut self, is_enough: &AtomicBool) -> Result<(), FollowError> {
         while !self.history.is_full
             && !is_enough.load(Ordering::Relaxed)
             && let Some(record) = self.records.next()
@@ -82,7 +82,7 @@ impl Follower {
     }
 
     /// Reads the rest of the journal, and flushes the files.
-    pub fn finish(mut self) -> Result<Collected, FollowError> {
+    pub(crate) fn finish(mut self) -> Result<Collected, FollowError> {
         self.read_until(&AtomicBool::new(false))?;
         self.history.finish()?;
         Ok(self.collected)
