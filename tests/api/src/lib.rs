@@ -37,6 +37,14 @@ mod release_4ed5946;
 mod release_5216ec8;
 #[rustfmt::skip]
 mod release_c3093399;
+#[rustfmt::skip]
+mod release_c4487d78;
+
+/// c4487d78 had the crate `glomers-views`, which it declared internal. Only what `glomers` exported
+/// of it is recorded.
+mod views {
+    pub use glomers::report::pictures as file;
+}
 
 /// A value of any type.
 const fn any<T>() -> T {
