@@ -152,6 +152,8 @@
 //! `unsafe`). `unsupported` covers all other systems.
 
 mod error;
+#[doc(hidden)]
+pub mod internal;
 mod machine;
 pub mod net;
 mod outcome;

@@ -139,6 +139,11 @@ pub enum Notice {
         /// The system call, and in parentheses what was unsupported about it.
         name: String,
     },
+    /// The program had more unsynced changes than the simulated disk tracks, so some became durable
+    /// without a sync. Linux does the same when memory is short.
+    EarlyWriteBack,
+    /// A pipe was full, and smaller than usual, because the system limits the user's pipes.
+    SmallPipe,
 }
 
 /// What a [`Notice`] may have changed, compared with a run on Linux.
@@ -160,12 +165,13 @@ impl Notice {
     /// What this may have changed.
     pub fn impact(&self) -> Impact {
         match self {
-            Notice::LookedAtClockWithoutWaiting | Notice::KilledRemainingProcesses { .. } => {
-                Impact::None
-            }
+            Notice::LookedAtClockWithoutWaiting
+            | Notice::EarlyWriteBack
+            | Notice::KilledRemainingProcesses { .. } => Impact::None,
             Notice::WaitedInKernel { .. }
             | Notice::OpenedNetworkSocket
             | Notice::DrawnAddresses
+            | Notice::SmallPipe
             | Notice::EarlierState { .. } => Impact::Repeatability,
             Notice::IgnoredStopSignal
             | Notice::ForeignCall
@@ -288,6 +294,14 @@ impl fmt::Display for Notice {
             Notice::UnsupportedFileCall { name } => {
                 write!(formatter, "it called {name}, which the simulated disk does not support")
             }
+            Notice::EarlyWriteBack => formatter.write_str(
+                "it had more than 256 files, 128 names or 128 MiB without a sync, so some were \
+                 written back early, and a power failure may not reveal a missing sync",
+            ),
+            Notice::SmallPipe => formatter.write_str(
+                "it filled a pipe that the system had made smaller than usual, so the seed may not \
+                 repeat; run fewer jobs, or raise fs.pipe-user-pages-soft",
+            ),
             Notice::HostDiskFull => formatter.write_str(
                 "the real disk that holds its files is full; free some space, or set TMPDIR to a \
                  directory on another disk",

@@ -14,6 +14,7 @@ pub(super) mod cpu_files;
 pub(super) mod disk;
 pub(super) mod futexes;
 pub(super) mod machine;
+pub(super) mod pipes;
 pub(super) mod rng;
 pub(super) mod spin;
 pub(super) mod storage;

@@ -8,9 +8,9 @@ use std::mem::offset_of;
 use nix::errno::Errno;
 use nix::libc;
 
-use crate::linux::kernel::Result;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject};
+use crate::linux::kernel::{Result, procfs};
 use crate::linux::loader::filter::Condition;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
@@ -25,7 +25,8 @@ const F_SETOWN_EX: i32 = 15;
 const F_GETOWN_EX: i32 = 16;
 const F_OWNER_PGRP: i32 = 2;
 /// The trapped commands of `fcntl`.
-pub(super) const COMMANDS: [Condition; 8] = [
+pub(super) const COMMANDS: [Condition; 9] = [
+    Condition::equal(1, libc::F_SETPIPE_SZ),
     Condition::equal(1, libc::F_SETLKW),
     Condition::equal(1, libc::F_OFD_SETLKW),
     Condition::equal(1, libc::F_GETLK),
@@ -106,6 +107,11 @@ pub(super) fn tried(tree: &mut Tree, request: &mut Request, restart: &Finish) ->
 /// Deadlocks of locks are not detected: their threads wait forever.
 pub(super) fn fcntl(tree: &mut Tree, request: &mut Request) -> Outcome {
     match request.int(1) {
+        libc::F_SETPIPE_SZ => {
+            let pipe = procfs::file_status(request.tid(), request.int(0))?;
+            tree.pipes.observe_request(pipe.st_ino, request.int(2));
+            return Ok(Action::Execute);
+        }
         libc::F_SETLKW => request.replace_argument(1, libc::F_SETLK as u64),
         libc::F_OFD_SETLKW => request.replace_argument(1, libc::F_OFD_SETLK as u64),
         libc::F_SETOWN => {
@@ -157,8 +163,19 @@ pub(super) fn get(
 
 pub(super) fn created(tree: &mut Tree, request: &Request, kind: ObjectKind) -> Outcome {
     let Ok(kernel_id @ 0..) = i32::try_from(request.result()) else { return request.as_executed() };
+    let creator = procfs::effective_user(request.tid());
     let objects = &mut tree.private_machine().objects;
-    Ok(Action::Return(objects.add(kind, request.int(0), size(request, kind), kernel_id)))
+    Ok(Action::Return(objects.add(kind, request.int(0), size(request, kind), kernel_id, creator)))
+}
+
+/// `mq_open` and `mq_unlink`.
+pub(super) fn name_queue(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let name = request.memory.path(request.argument(0))?;
+    // The kernel reports an invalid name.
+    if (1..=255).contains(&name.len()) && !name.contains(&b'/') {
+        request.replace_data(0, tree.private_machine().objects.queue(name).as_bytes_with_nul())?;
+    }
+    Ok(Action::Execute)
 }
 
 pub(super) fn control(tree: &mut Tree, request: &mut Request, kind: ObjectKind) -> Outcome {

@@ -91,7 +91,7 @@ pub(super) fn modify(tree: &mut Tree, file: &FileStat, bytes: u64) {
 
 /// Lets the model of the disk save what an edit overwrites.
 pub(super) fn announce(tree: &mut Tree, path: &Path, edit: Edit) {
-    if let Some(Some(outside)) = track(tree, |disk, _| disk.before_edit(path, edit)) {
+    if let Some(Some(outside)) = track(tree, |disk| disk.before_edit(path, edit)) {
         report_outside(tree, &outside, Use::Change);
     }
 }

@@ -1,5 +1,6 @@
 //! Shared mappings of files, through which a program writes without system calls.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -33,6 +34,11 @@ pub(super) fn mmap(tree: &mut Tree, request: &mut Request) -> Outcome {
     if OFlag::from_bits_retain(mode) & OFlag::O_ACCMODE != OFlag::O_RDWR {
         return Ok(Action::Execute);
     }
+    if track(tree, |disk| Ok(disk.needs_mappings())) == Some(true)
+        && let Some(inodes) = mapped_inodes(tree)
+    {
+        track(tree, |disk| disk.keep_mapped(&inodes));
+    }
     if request.has_flag(2, libc::PROT_WRITE) {
         announce(tree, &descriptor_path(request, descriptor), Edit::Map);
     } else {
@@ -61,7 +67,7 @@ pub(super) fn msync(tree: &mut Tree, request: &mut Request) -> Outcome {
         let path = Path::new(&mapping.name);
         let named = path.metadata().ok().as_ref().map(key_of);
         let (is_on_disk, tracked) =
-            track(tree, |disk, _| Ok((disk.contains(path), disk.mapped_file(mapping.file.1))))
+            track(tree, |disk| Ok((disk.contains(path), disk.mapped_file(mapping.file.1))))
                 .unwrap_or((true, None));
         if !is_on_disk && named.is_some() {
             report_outside(tree, path, Use::Sync);
@@ -71,7 +77,11 @@ pub(super) fn msync(tree: &mut Tree, request: &mut Request) -> Outcome {
         let first = start.max(mapping.range.start);
         let end = start.saturating_add(request.argument(1)).min(mapping.range.end);
         let offset = mapping.offset + (first - mapping.range.start);
-        ranges.push((key, range_at(offset, end.next_multiple_of(page_bytes()) - first)));
+        ranges.push((
+            key,
+            range_at(offset, end.next_multiple_of(page_bytes()) - first),
+            path.to_owned(),
+        ));
     }
     if ranges.is_empty() {
         return Ok(Action::Execute);
@@ -85,4 +95,17 @@ fn shared_mappings(request: &Request) -> Result<Vec<Mapping>> {
     let mut mappings = procfs::mappings(request.tid())?;
     mappings.retain(|it| it.is_shared && it.range.start < range.end && range.start < it.range.end);
     Ok(mappings)
+}
+
+/// The inode numbers of the files that any process has mapped shared, if they can be listed.
+fn mapped_inodes(tree: &Tree) -> Option<BTreeSet<u64>> {
+    let alive = tree.tasks.threads.values().filter(|thread| thread.is_alive());
+    let one_per_process: BTreeMap<_, _> = alive.map(|it| (it.process, it.tid)).collect();
+    let mut inodes = BTreeSet::new();
+    for tid in one_per_process.into_values() {
+        inodes.extend(
+            procfs::mappings(tid).ok()?.iter().filter(|it| it.is_shared).map(|it| it.file.1),
+        );
+    }
+    Some(inodes)
 }

@@ -11,7 +11,7 @@ use super::edits::announce;
 use super::paths::{self, AT, PATH, PathArgument};
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
-use crate::linux::kernel::{Id, errno_of, procfs};
+use crate::linux::kernel::{Error, Id, errno_of, procfs};
 use crate::linux::models::cpu_files;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::machine::inodes::Volume;
@@ -112,7 +112,7 @@ pub(super) fn open(
     if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 && tree.storage.is_tracked() {
         let real = paths::real_path(request, argument, found.as_ref())?;
         if !as_path(&real).exists() {
-            track(tree, |disk, inodes| disk.before_naming(&[as_path(&real)], inodes));
+            track(tree, |disk| disk.before_naming(&[as_path(&real)]));
         } else if flags & libc::O_TRUNC != 0 {
             announce(tree, as_path(&real), Edit::Resize(WHOLE_FILE));
         }
@@ -142,7 +142,8 @@ pub(super) fn opened(tree: &mut Tree, request: &mut Request, finish: &Finish) ->
     let (number, mut bytes) = (finish.number, finish.bytes.clone());
     if number == REPLACED {
         let file = File::from(tree.tasks.copy(request, descriptor)?);
-        file.write_all_at(&bytes.concat(), 0).map_err(|error| errno_of(&error))?;
+        file.write_all_at(&bytes.concat(), 0)
+            .map_err(|error| Error::Supervisor(errno_of(&error)))?;
         return request.as_executed();
     }
     let (flags, now_ns) = (number as i32, tree.clock.unix_time_ns());

@@ -75,6 +75,7 @@ pub(super) fn resolve(
         return Err(Errno::ENOTDIR.into());
     }
     let mut found = machine.paths.resolve(&base, path, intent);
+    machine.paths.record_use(&found.real, intent);
     if intent == Intent::Change {
         machine.modifications += 1;
         machine.may_have_own_descriptors = true;
@@ -161,8 +162,8 @@ pub(super) fn change(
     }
     let paths: Vec<_> = bytes.iter().map(|path| as_path(path)).collect();
     match part {
-        Part::Name => drop(track(tree, |disk, inodes| disk.before_naming(&paths, inodes))),
-        Part::Attribute => drop(track(tree, |disk, _| disk.before_attribute(paths[0]))),
+        Part::Name => drop(track(tree, |disk| disk.before_naming(&paths))),
+        Part::Attribute => drop(track(tree, |disk| disk.before_attribute(paths[0]))),
         Part::Length if tree.machine.as_ref().is_some_and(|it| it.is_append_only(&bytes[0])) => {
             return Ok(Action::Return(0));
         }

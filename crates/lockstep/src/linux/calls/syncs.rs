@@ -62,9 +62,9 @@ pub(super) fn scope_of(
     // the data is lost only if no other descriptor would have got it.
     let is_failing = tree.storage.mode == SyncMode::Failing && tree.storage.is_tracked();
     if is_failing && descriptor_count(tree, key) == 1 {
-        track(tree, |disk, _| disk.fail_sync(key, &range));
+        track(tree, |disk| disk.fail_sync(key, &range));
     }
-    Ok(Scope::Ranges(vec![(key, range)]))
+    Ok(Scope::Ranges(vec![(key, range, descriptor_path(request, descriptor))]))
 }
 
 /// Makes the thread wait for a sync. Its call then returns `result`, unless the sync fails.
@@ -83,7 +83,7 @@ pub(super) fn wait_for(
 fn check_location(tree: &mut Tree, request: &Request, descriptor: i32, status: &FileStat) {
     if status.st_mode & libc::S_IFMT == libc::S_IFREG
         && status.st_nlink > 0
-        && let Some(Some(real)) = track(tree, |disk, _| {
+        && let Some(Some(real)) = track(tree, |disk| {
             let real = fs::read_link(descriptor_path(request, descriptor))?;
             Ok((!disk.contains(&real)).then_some(real))
         })

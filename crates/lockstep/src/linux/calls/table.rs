@@ -179,6 +179,7 @@ static ROWS: &[Row] = &[
     row("semtimedop", |t, r| attempts::semop(t, r, r.argument(3))).then(attempts::tried),
     row("msgsnd", |t, r| attempts::use_messages(t, r, 3)).then(attempts::tried),
     row("msgrcv", |t, r| attempts::use_messages(t, r, 4)).then(attempts::tried),
+    row("mq_open mq_unlink", attempts::name_queue).when(When::OnMachine),
     row("shmget", |t, r| attempts::get(t, r, Memory, 2))
         .then(|t, r, _| attempts::created(t, r, Memory)).when(When::OnMachine),
     row("semget", |t, r| attempts::get(t, r, Semaphores, 2))

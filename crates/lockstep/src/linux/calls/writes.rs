@@ -19,6 +19,7 @@ use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::signals::raise_broken_pipe;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Awaited, Event, Wait};
+use crate::outcome::Notice;
 
 /// The most that is written at once. By default no datagram is this large, so none is split.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -57,6 +58,12 @@ fn write_in_parts(
         if needs_kernel && may_block && !has_event(&file, WRITABLE) {
             return wait_for_room(tree, request, &file, 0);
         }
+        if is_pipe
+            && (transfer.length > libc::PIPE_BUF || !has_event(&file, WRITABLE))
+            && tree.pipes.is_small(&file)
+        {
+            tree.notice(Notice::SmallPipe);
+        }
         if layout == Layout::Addressed && transfer.name != 0 {
             socket_calls::address_datagram(tree, request)?;
         }
@@ -69,7 +76,12 @@ fn write_in_parts(
         match written {
             Ok(count) => request.transferred += count,
             Err(Errno::EAGAIN) if is_pipe && make_room_for_output(tree) => {}
-            Err(Errno::EAGAIN) => return wait_for_room(tree, request, &file, 0),
+            Err(Errno::EAGAIN) => {
+                if is_pipe && tree.pipes.is_small(&file) {
+                    tree.notice(Notice::SmallPipe);
+                }
+                return wait_for_room(tree, request, &file, 0);
+            }
             Err(Errno::EPIPE) if is_pipe && request.transferred > 0 => {
                 raise_broken_pipe(tree, request.id);
                 break;

@@ -30,7 +30,9 @@ pub(super) fn on_trap(tree: &mut Tree, id: Id) -> Handled {
     {
         optional(request.inject(|injector| injector.call(call, &arguments)))?;
     }
-    let is_free = shortcuts::may_answer(&request) || is_plain_output(tree, &request);
+    // Stored replays depend on which calls count as work.
+    let is_resize = request.is(Sysno::fcntl) && request.int(1) == nix::libc::F_SETPIPE_SZ;
+    let is_free = is_resize || shortcuts::may_answer(&request) || is_plain_output(tree, &request);
     let pause = if is_free { None } else { spinning::count_work(tree) };
     let outcome = pause.map_or_else(|| decide(tree, &mut request), Ok);
     shortcuts::count_call_site(tree, &request, &outcome);

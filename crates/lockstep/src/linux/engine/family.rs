@@ -7,6 +7,7 @@ use nix::libc;
 
 use super::flow::{Flow, Handled};
 use crate::error::StepError;
+use crate::internal::used_files;
 use crate::linux::calls::futex::release_robust_mutexes;
 use crate::linux::kernel::arch::{CLONE_CHILD_ID, Sysno};
 use crate::linux::kernel::call::Call;
@@ -15,6 +16,7 @@ use crate::linux::kernel::ptrace::{self, Status, Until, only, wait_for_end};
 use crate::linux::kernel::{Error, Id, Result, procfs, sys, watchdog};
 use crate::linux::loader::{self, Loaded};
 use crate::linux::models::futexes::{ANY, Word};
+use crate::linux::models::machine::paths::Intent;
 use crate::linux::models::timers::Key;
 use crate::linux::state::request::{Memo, Request};
 use crate::linux::state::spinning;
@@ -163,6 +165,12 @@ pub(super) fn prepare_program(tree: &mut Tree, id: Id) -> Result<bool> {
     let loaded = loader::prepare(tree.tasks.thread(id).tid, random, tree.page.as_ref())?;
     if loaded == Loaded::AtRandomAddresses {
         tree.notice(Notice::DrawnAddresses);
+    }
+    // The kernel opens the interpreter of a script, so no call names it.
+    if let Some(machine) = tree.machine.as_ref().filter(|_| used_files::is_recording())
+        && let Ok(program) = std::fs::read_link(format!("/proc/{}/exe", tree.tasks.thread(id).tid))
+    {
+        machine.paths.record_use(program.as_os_str().as_encoded_bytes(), Intent::Read);
     }
     let space = tree.tasks.new_space();
     let process = tree.tasks.process_mut(id);
@@ -390,5 +398,7 @@ pub(super) fn kill_all(tree: &mut Tree) {
     tree.tasks.forget_reaped();
     tree.timers.remove(|_| true);
     tree.storage.abandon_syncs();
-    tree.machine = None;
+    if let Some(machine) = tree.machine.take().filter(|_| tree.storage.is_tracked()) {
+        tree.storage.last_inodes = Some(machine.inodes.clone());
+    }
 }

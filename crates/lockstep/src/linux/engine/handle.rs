@@ -16,7 +16,7 @@ use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::arch::{self, Registers};
 use crate::linux::kernel::{procfs, symbols};
 use crate::linux::loader::clock_page::ClockPage;
-use crate::linux::loader::launch::{Launched, launch};
+use crate::linux::loader::launch::{Launched, launch, raise_descriptor_limit};
 use crate::linux::models::clock::Clock;
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::rng::{Rng, Stream};
@@ -30,13 +30,14 @@ use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::linux::state::{readiness, syncs};
 use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
-use crate::outcome::{Activity, Output, StuckThread, call_name};
+use crate::outcome::{Activity, Notice, Output, StuckThread, call_name};
 use crate::program::Program;
 
 impl Tree {
     pub(crate) fn start(program: &Program) -> Result<Tree, StartError> {
         // The program would inherit the traps.
         arch::set_own_traps(false);
+        raise_descriptor_limit();
         let (mut program, seed) = (program.clone(), program.seed);
         let shared_cpu = if program.shares_cpu { SharedCpu::of_this_thread() } else { None };
         program.cpu = program.cpu.or(shared_cpu.as_ref().map(|shared| shared.number));
@@ -63,6 +64,7 @@ impl Tree {
             machine,
             net,
             socket_timeouts: Default::default(),
+            pipes: Default::default(),
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
             rng: Rng::new(seed, Stream::Program),
             spinning: Spinning::new(seed),
@@ -96,11 +98,14 @@ impl Tree {
         self.counters.steps += 1;
         self.clock.now_ns = now_ns;
         self.update_clock_page();
-        syncs::track(self, |disk, _| disk.advance(now_ns));
+        syncs::track(self, |disk| disk.advance(now_ns));
         if let Some(machine) = &mut self.machine {
             machine.changes_before_step = machine.inodes.changes;
         }
         self.streams.add_input(input);
+        if self.streams.has_long_input(|stdin| self.pipes.is_small(stdin)) {
+            self.notice(Notice::SmallPipe);
+        }
         if self.exit.is_some() || self.is_paused {
             return Ok(());
         }
@@ -257,7 +262,7 @@ impl Tree {
             self.net.as_mut().filter(|_| self.exit.is_none()).ok_or(ConnectionError::Refused)?;
         let result = stack.accept_connection(local, remote);
         if stack.is_exhausted {
-            self.notice(crate::outcome::Notice::TooManyConnections);
+            self.notice(Notice::TooManyConnections);
         }
         result
     }

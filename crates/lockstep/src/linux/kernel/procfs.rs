@@ -137,6 +137,10 @@ pub(crate) fn user(process: Tid) -> Option<u32> {
     field(&status(process, process), "Uid")?.split('\t').next()?.parse().ok()
 }
 
+pub(crate) fn effective_user(thread: Tid) -> Option<u32> {
+    field(&status(thread, thread), "Uid")?.split('\t').nth(1)?.parse().ok()
+}
+
 pub(crate) fn parent(process: Tid) -> Option<Tid> {
     field(&status(process, process), "PPid")?.parse().ok()
 }

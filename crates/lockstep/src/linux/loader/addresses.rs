@@ -47,10 +47,10 @@ pub(super) fn fix(tid: Tid) -> Result<()> {
     let (old_stack, vdso) = named("[stack]").zip(named("[vdso]")).ok_or(Errno::ENOENT)?;
     let is_sanitized = is_sanitized(tid);
     let layout =
-        if is_sanitized { SANITIZED_LAYOUT.ok_or(Errno::ENOMEM)? } else { ordinary_layout() };
+        if is_sanitized { SANITIZED_LAYOUT.ok_or(Errno::ERANGE)? } else { ordinary_layout() };
     if is_sanitized && vdso.range.start < layout.stack_end + LOADER_BYTES {
         // The kernel would map the libraries below its own random base, not below the loader.
-        return Err(Errno::ENOMEM.into());
+        return Err(Errno::ERANGE.into());
     }
     let code = Memory(tid).vec(vdso.range.start, (vdso.range.end - vdso.range.start) as usize)?;
     let mut offsets = (0..code.len()).step_by(INSTRUCTION_ALIGNMENT);
@@ -259,7 +259,7 @@ impl Stack {
         new_end: u64,
         moved: &impl Fn(u64) -> u64,
     ) -> Result<Stack> {
-        let broken = Error::Errno(Errno::EINVAL);
+        let broken = Error::from(Errno::EINVAL);
         let mut bytes = vec![0; old.range.end.checked_sub(top).ok_or(broken)? as usize];
         memory.read(top, &mut bytes)?;
         let word =

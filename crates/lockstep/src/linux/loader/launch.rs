@@ -21,6 +21,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::{env, fs, ptr};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -70,6 +71,16 @@ pub(crate) struct Launched {
     pub(crate) stderr: OwnedFd,
 }
 
+/// Raises this process's limit on open files, and returns the original one. Each connection and
+/// each dirty file takes a descriptor, so parallel runs soon exceed the usual 1024.
+pub(crate) fn raise_descriptor_limit() -> Option<u64> {
+    static ORIGINAL: OnceLock<u64> = OnceLock::new();
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).ok()?;
+    let original = *ORIGINAL.get_or_init(|| soft);
+    let _result = setrlimit(Resource::RLIMIT_NOFILE, hard, hard);
+    Some(original)
+}
+
 pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, StartError> {
     let file = find(program)?;
     let (stdin_read, stdin) = pipe()?;
@@ -112,7 +123,11 @@ pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, 
         cpu: program.cpu.filter(|&cpu| cpu < libc::CPU_SETSIZE as usize),
         has_virtual_counter: program.has_virtual_counter,
         is_private: program.machine.is_some(),
-        descriptor_limit: program.network.as_ref().map(|_| NETWORKED_DESCRIPTORS),
+        descriptor_limit: program
+            .network
+            .as_ref()
+            .map(|_| NETWORKED_DESCRIPTORS)
+            .or_else(raise_descriptor_limit),
     };
     let _guard = forking();
     // SAFETY: the child calls only `become_program`, which is async-signal-safe (see there) and

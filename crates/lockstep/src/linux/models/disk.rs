@@ -16,17 +16,17 @@ mod journal;
 mod rollback;
 mod shadow;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io, mem};
 
-use self::content::{Content, Length};
+use self::content::{Content, Length, MAX_SECTORS};
 pub(crate) use self::content::{Edit, WHOLE_FILE};
 use self::handle::{Handle, if_found};
 use self::journal::Journal;
-use super::machine::inodes::{FileKey, Inodes, key_of};
+use super::machine::inodes::{FileKey, key_of};
 use super::rng::Rng;
 
 /// Linux's defaults for `vm.dirty_writeback_centisecs` and `vm.dirty_expire_centisecs`.
@@ -35,6 +35,8 @@ const EXPIRY_NS: u64 = 30_000_000_000;
 /// Each dirty file takes a descriptor. Beyond this number the oldest one is written back early, as
 /// Linux does when memory is short.
 const MAX_DIRTY_FILES: usize = 256;
+/// `munmap` is not trapped. Instead, the mappings are listed after this many new mapped files.
+const MAPS_PER_LISTING: usize = 16;
 
 /// The files below some directories.
 #[derive(Debug)]
@@ -50,6 +52,10 @@ pub(crate) struct Disk {
     /// Orders all changes and syncs.
     sequence: u64,
     now_ns: u64,
+    /// How many files were mapped when the mappings were last listed.
+    listed_maps: usize,
+    /// Whether data has become durable because the model was full.
+    has_overflowed: bool,
 }
 
 #[derive(Debug)]
@@ -62,8 +68,9 @@ struct DirtyFile {
 /// What a sync covers.
 #[derive(Debug)]
 pub(crate) enum Scope {
-    /// Ranges of files or directories, with their names and attributes.
-    Ranges(Vec<(FileKey, Range<u64>)>),
+    /// Ranges of files or directories, with their names and attributes. Each has a path that leads
+    /// to it when the sync begins.
+    Ranges(Vec<(FileKey, Range<u64>, PathBuf)>),
     All,
 }
 
@@ -74,6 +81,8 @@ pub(crate) struct Flush {
     scope: Scope,
     /// Each range of a dirty file, and the length that it makes durable.
     ranges: Vec<(FileKey, Range<u64>, Length)>,
+    /// The directories that lead to its files.
+    ancestors: Vec<FileKey>,
 }
 
 impl Disk {
@@ -90,6 +99,8 @@ impl Disk {
             edited: None,
             sequence: 0,
             now_ns: 0,
+            listed_maps: 0,
+            has_overflowed: false,
         })
     }
 
@@ -119,14 +130,9 @@ impl Disk {
     }
 
     /// Call it before a call adds, removes or replaces these names, all in one atomic step.
-    /// `inodes` has the times of the files, if they are virtual.
-    pub(crate) fn before_naming(
-        &mut self,
-        paths: &[&Path],
-        inodes: Option<&Inodes>,
-    ) -> io::Result<()> {
+    pub(crate) fn before_naming(&mut self, paths: &[&Path]) -> io::Result<()> {
         let time = (self.next_sequence()?, self.now_ns);
-        self.journal.before_naming(&self.roots, paths, inodes, time)
+        self.journal.before_naming(&self.roots, paths, time)
     }
 
     /// Call it before a call changes the extended attributes of a file.
@@ -142,14 +148,45 @@ impl Disk {
 
     /// The file that has this inode number, if it has a writable mapping.
     pub(crate) fn mapped_file(&self, inode: u64) -> Option<FileKey> {
-        let mut mapped = self.files.iter().filter(|(_, file)| file.content.is_mapped());
-        mapped.find(|(key, _)| key.1 == inode).map(|(&key, _)| key)
+        self.mapped().find(|key| key.1 == inode)
+    }
+
+    /// Whether to call [`keep_mapped`](Self::keep_mapped) before the next file is mapped.
+    pub(crate) fn needs_mappings(&self) -> bool {
+        self.mapped().count() >= self.listed_maps + MAPS_PER_LISTING
+    }
+
+    /// Makes all files ordinary again, except those with these inode numbers.
+    pub(crate) fn keep_mapped(&mut self, inodes: &BTreeSet<u64>) -> io::Result<()> {
+        self.examine_last_call()?;
+        let mut unmapped: Vec<FileKey> =
+            self.mapped().filter(|key| !inodes.contains(&key.1)).collect();
+        unmapped.sort_by_key(|key| self.files[key].since);
+        for key in unmapped {
+            let content = &mut self.files.get_mut(&key).expect("the file was mapped").content;
+            content.unmap()?;
+            if content.is_clean()? {
+                self.files.remove(&key);
+            }
+            self.limit_dirty_data()?;
+        }
+        self.listed_maps = self.mapped().count();
+        Ok(())
+    }
+
+    /// Whether data or names have become durable because the model was full.
+    pub(crate) fn has_overflowed(&self) -> bool {
+        self.has_overflowed || self.journal.has_overflowed
     }
 
     pub(crate) fn begin_sync(&mut self, scope: Scope) -> io::Result<Flush> {
         let sequence = self.next_sequence()?;
-        let covered = match &scope {
-            Scope::Ranges(ranges) => ranges.clone(),
+        let mut ancestors = Vec::new();
+        let covered: Vec<_> = match &scope {
+            Scope::Ranges(ranges) => {
+                ancestors.extend(ranges.iter().flat_map(|(.., path)| self.ancestors(path)));
+                ranges.iter().map(|(key, range, _)| (*key, range.clone())).collect()
+            }
             Scope::All => self.files.keys().map(|&key| (key, WHOLE_FILE)).collect(),
         };
         let mut ranges = Vec::new();
@@ -157,9 +194,10 @@ impl Disk {
             if let Some(file) = self.files.get_mut(&key) {
                 let length = file.content.begin_sync(&range, sequence)?;
                 ranges.push((key, range, length));
+                self.limit_dirty_data()?;
             }
         }
-        Ok(Flush { sequence, scope, ranges })
+        Ok(Flush { sequence, scope, ranges, ancestors })
     }
 
     pub(crate) fn finish_sync(&mut self, flush: Flush) -> io::Result<()> {
@@ -173,7 +211,9 @@ impl Disk {
         }
         match flush.scope {
             Scope::Ranges(ranges) => {
-                ranges.iter().for_each(|&(key, _)| self.journal.commit(key, flush.sequence));
+                for (key, ..) in ranges {
+                    self.journal.commit(key, &flush.ancestors, flush.sequence);
+                }
             }
             Scope::All => self.journal.commit_before(flush.sequence),
         }
@@ -204,8 +244,11 @@ impl Disk {
     }
 
     /// Changes the files to their durable state. With `rng`, a random part of the rest survives
-    /// too.
-    pub(crate) fn lose_power(mut self, mut rng: Option<&mut Rng>) -> io::Result<()> {
+    /// too. Returns the old and the new key of each removed file that is back.
+    pub(crate) fn lose_power(
+        mut self,
+        mut rng: Option<&mut Rng>,
+    ) -> io::Result<Vec<(FileKey, FileKey)>> {
         self.examine_last_call()?;
         // Inode numbers differ from run to run, so they must not determine the random choices.
         let mut files: Vec<DirtyFile> = mem::take(&mut self.files).into_values().collect();
@@ -229,17 +272,45 @@ impl Disk {
     fn examine_last_call(&mut self) -> io::Result<()> {
         if let Some(file) = self.edited.take().and_then(|key| self.files.get_mut(&key)) {
             file.content.after_edit()?;
+            self.limit_dirty_data()?;
         }
         self.journal.after_naming()
     }
 
+    fn mapped(&self) -> impl Iterator<Item = FileKey> {
+        self.files.iter().filter(|(_, file)| file.content.is_mapped()).map(|(&key, _)| key)
+    }
+
+    /// The directories of this disk above a file, if a change of their names may be pending.
+    fn ancestors(&self, path: &Path) -> Vec<FileKey> {
+        let real =
+            Some(path).filter(|_| !self.journal.is_empty()).and_then(|it| it.canonicalize().ok());
+        let above = real.iter().flat_map(|real| real.ancestors().skip(1));
+        let on_disk = above.take_while(|directory| self.contains(directory));
+        on_disk.filter_map(|directory| Some(key_of(&directory.metadata().ok()?))).collect()
+    }
+
+    /// Makes room for another dirty file.
     fn limit_dirty_files(&mut self) -> io::Result<()> {
-        if self.files.len() < MAX_DIRTY_FILES {
-            return Ok(());
+        for _ in MAX_DIRTY_FILES..=self.files.len() - self.mapped().count() {
+            let unmapped = self.files.iter().filter(|(_, file)| !file.content.is_mapped());
+            let Some((&key, oldest)) = unmapped.min_by_key(|(_, file)| file.since) else { break };
+            self.has_overflowed |= !oldest.content.is_removed()?;
+            self.write_back(key)?;
         }
-        let unmapped = self.files.iter().filter(|(_, file)| !file.content.is_mapped());
-        let oldest = unmapped.min_by_key(|(_, file)| file.since).map(|(&key, _)| key);
-        oldest.map_or(Ok(()), |key| self.write_back(key))
+        Ok(())
+    }
+
+    /// Writes back the files with the most saved sectors, until the rest are within the limit.
+    fn limit_dirty_data(&mut self) -> io::Result<()> {
+        while self.files.values().map(|it| it.content.saved_sectors()).sum::<usize>() >= MAX_SECTORS
+        {
+            let largest =
+                self.files.values_mut().max_by_key(|it| (it.content.saved_sectors(), it.since));
+            largest.expect("a file has these sectors").content.make_durable()?;
+            self.has_overflowed = true;
+        }
+        Ok(())
     }
 
     /// Makes the content of a file durable, but not its name.

@@ -76,8 +76,11 @@ impl PrivateMachine {
             ("/tmp", temporary.join("tmp"), HostEntries::DirectoriesAndFiles),
             ("/var/tmp", temporary.join("var"), HostEntries::DirectoriesAndFiles),
         ] {
-            fs::create_dir_all(&real)?;
-            fs::set_permissions(&real, Permissions::from_mode(0o1777))?;
+            // An earlier start may have replaced it with a link.
+            if real.is_symlink() {
+                fs::remove_file(&real)?;
+            }
+            create_directory(&real, 0o1777)?;
             mounts.push(Mount::new(visible.as_ref(), &real, host));
             own.push(real);
         }
@@ -87,7 +90,7 @@ impl PrivateMachine {
         Ok(PrivateMachine {
             append_only: machine.append_only.as_ref().map(|name| working.join(name)),
             paths: Paths::new(mounts, &working),
-            inodes: Inodes::new(own, &shared_memory, now_ns),
+            inodes: Inodes::new(own, &shared_memory, temporary.join("inodes"), now_ns),
             outside: OutsideFiles::default(),
             order: Order::new(seed),
             objects: Objects::default(),
@@ -119,7 +122,7 @@ impl PrivateMachine {
 
 impl Drop for PrivateMachine {
     fn drop(&mut self) {
-        self.inodes.store_times();
+        self.inodes.store();
         // Nothing more can be done about files that can't be removed.
         let _result = fs::remove_dir_all(&self.scratch);
     }

@@ -10,6 +10,7 @@ use nix::errno::Errno;
 
 use super::aio::{Completion, Contexts};
 use super::disk::{Disk, Flush, Scope};
+use super::machine::inodes::Inodes;
 use super::rng::{Rng, Stream};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::call::failure;
@@ -28,6 +29,8 @@ pub(crate) struct Storage {
     pub(crate) aio: Contexts,
     /// The durable state of the files, if the caller asked to track it and that has not failed.
     disk: Option<Disk>,
+    /// The files of a machine that has ended, some of which a power failure may bring back.
+    pub(crate) last_inodes: Option<Inodes>,
     /// Why tracking has failed, until that is reported. The files then stay as they are.
     pub(crate) error: Option<String>,
     /// The syncs that have begun and not returned, oldest first.
@@ -68,6 +71,7 @@ impl Storage {
             has_protected_mappings: false,
             aio: Contexts::default(),
             disk: scratch.map(|scratch| Disk::new(&directories, scratch)).transpose()?,
+            last_inodes: None,
             error: None,
             pending: Vec::new(),
             latency: program.sync_latency.clone(),
@@ -145,7 +149,13 @@ impl Storage {
 
     /// Changes the files of a program that has ended to their durable state.
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
+        let Some(disk) = self.disk.take() else { return Ok(()) };
         let mut rng = Rng::new(self.seed, Stream::Disk);
-        self.disk.take().map_or(Ok(()), |disk| disk.lose_power(may_tear.then_some(&mut rng)))
+        let recreated = disk.lose_power(may_tear.then_some(&mut rng))?;
+        if let Some(inodes) = &mut self.last_inodes {
+            recreated.into_iter().for_each(|(removed, copy)| inodes.restore(removed, copy));
+            inodes.store();
+        }
+        Ok(())
     }
 }

@@ -14,7 +14,7 @@ use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::stat::fstat;
 
 use crate::linux::kernel::{Tid, sockets};
@@ -105,9 +105,6 @@ pub(super) struct Wiring {
 
 impl Wiring {
     pub(super) fn new() -> nix::Result<Wiring> {
-        // Each connection takes a descriptor, and parallel runs soon exceed the usual 1024.
-        let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE)?;
-        let _result = setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit);
         let listener = sockets::stream()?;
         let inode = fstat(&listener)?.st_ino;
         listen(&listener, inode)?;

@@ -70,6 +70,11 @@ impl Streams {
         })
     }
 
+    /// Whether more input waits than fits into every pipe, and stdin is such a pipe.
+    pub(crate) fn has_long_input(&self, is_small: impl Fn(&OwnedFd) -> bool) -> bool {
+        self.input.len() > nix::libc::PIPE_BUF && self.stdin.as_ref().is_some_and(is_small)
+    }
+
     /// Adds input for [`feed`](Self::feed) to write.
     pub(crate) fn add_input(&mut self, input: &[u8]) {
         self.input.extend_from_slice(input);

@@ -9,21 +9,16 @@ use super::wait::Event;
 use crate::linux::kernel::memory::Memory;
 use crate::linux::models::aio::Completion;
 use crate::linux::models::disk::{Disk, Scope};
-use crate::linux::models::machine::inodes::Inodes;
 use crate::linux::models::storage::Waiter;
 use crate::outcome::Notice;
 
-/// Updates the model of the disk, if there is one. `act` also gets the virtual times of the files.
-pub(crate) fn track<T>(
-    tree: &mut Tree,
-    act: impl FnOnce(&mut Disk, Option<&Inodes>) -> io::Result<T>,
-) -> Option<T> {
+/// Updates the model of the disk, if there is one.
+pub(crate) fn track<T>(tree: &mut Tree, act: impl FnOnce(&mut Disk) -> io::Result<T>) -> Option<T> {
     if !tree.storage.is_tracked() {
         return None;
     }
-    let inodes = tree.machine.as_ref().map(|machine| &machine.inodes);
-    let result = tree.budget.exempt(|| tree.storage.track(|disk| act(disk, inodes)));
-    report_error(tree);
+    let result = tree.budget.exempt(|| tree.storage.track(act));
+    report_limits(tree);
     result
 }
 
@@ -33,7 +28,7 @@ pub(crate) fn begin(tree: &mut Tree, waiter: Waiter, scope: Scope, result: i64) 
     tree.counters.syncs += 1;
     let now_ns = tree.clock.now_ns;
     let finished = tree.budget.exempt(|| tree.storage.begin(waiter, scope, result, now_ns));
-    report_error(tree);
+    report_limits(tree);
     match finished? {
         (Waiter::Thread(_), result) => return Some(result),
         (Waiter::Aio(completion), result) => complete(tree, completion, result),
@@ -48,7 +43,7 @@ pub(crate) fn finish_due(tree: &mut Tree) -> usize {
         return 0;
     }
     let finished = tree.budget.exempt(|| tree.storage.finish_due(now_ns));
-    report_error(tree);
+    report_limits(tree);
     let count = finished.len();
     for (waiter, result) in finished {
         match waiter {
@@ -87,7 +82,10 @@ pub(crate) fn wake_reapers(tree: &mut Tree, ring: u64) {
     }
 }
 
-fn report_error(tree: &mut Tree) {
+fn report_limits(tree: &mut Tree) {
+    if tree.storage.track(|disk| Ok(disk.has_overflowed())) == Some(true) {
+        tree.notice(Notice::EarlyWriteBack);
+    }
     if let Some(reason) = tree.storage.error.take() {
         tree.notice(Notice::UnknownDisk { reason });
     }

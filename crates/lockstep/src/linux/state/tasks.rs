@@ -12,7 +12,7 @@ use nix::unistd::{Pid, getpgid, getsid};
 use super::request::Request;
 use super::thread::{Thread, TracedProcess};
 use crate::linux::kernel::memory::Memory;
-use crate::linux::kernel::{Id, Result, Tid, errno_of, procfs, sys};
+use crate::linux::kernel::{Error, Id, Result, Tid, errno_of, procfs, sys};
 use crate::linux::loader::inbox::Inbox;
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::rng::{Rng, Stream};
@@ -177,7 +177,8 @@ impl Tasks {
         let inbox = match self.inbox.get() {
             Some(inbox) => inbox,
             None => {
-                let inbox = Inbox::new(self.processes[&process].tid).map_err(|it| errno_of(&it))?;
+                let inbox = Inbox::new(self.processes[&process].tid)
+                    .map_err(|it| Error::Supervisor(errno_of(&it)))?;
                 self.inbox.get_or_init(|| inbox)
             }
         };

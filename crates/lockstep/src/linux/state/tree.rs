@@ -22,6 +22,7 @@ use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::models::clock::{Clock, Deadline};
 use crate::linux::models::futexes::{Futexes, Word};
 use crate::linux::models::machine::PrivateMachine;
+use crate::linux::models::pipes::Pipes;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::spin::Workload;
 use crate::linux::models::storage::Storage;
@@ -55,6 +56,7 @@ pub(crate) struct Tree {
     /// The timeouts of sockets by inode and option, as they were before the kernel rounded them.
     pub(crate) socket_timeouts: BTreeMap<(u64, i32), u64>,
     pub(crate) streams: Streams,
+    pub(crate) pipes: Pipes,
     /// The program's own random numbers.
     pub(crate) rng: Rng,
     pub(crate) spinning: Spinning,

@@ -1,7 +1,11 @@
-//! Ownership of the kernel's System V objects, which outlive their creator unless they are removed.
+//! Ownership of the kernel's System V objects and POSIX message queues, which outlive their creator
+//! unless they are removed.
 
+use std::ffi::CString;
 use std::ptr;
+use std::sync::atomic::{AtomicU64, Ordering};
 
+use nix::errno::Errno;
 use nix::libc;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,14 +20,16 @@ pub(crate) enum ObjectKind {
 pub(crate) struct OwnedObject {
     kind: ObjectKind,
     id: i32,
+    /// The user who created it.
+    creator: Option<u32>,
     /// Where a segment is attached to this process. It is already marked for removal, so the kernel
     /// frees it even if this process is killed.
     address: Option<*mut libc::c_void>,
 }
 
 impl OwnedObject {
-    pub(crate) fn new(kind: ObjectKind, id: i32) -> OwnedObject {
-        let mut object = OwnedObject { kind, id, address: None };
+    pub(crate) fn new(kind: ObjectKind, id: i32, creator: Option<u32>) -> OwnedObject {
+        let mut object = OwnedObject { kind, id, creator, address: None };
         if kind == ObjectKind::Memory {
             // SAFETY: the kernel chooses an unused address, and nothing reads the memory there.
             let address = unsafe { libc::shmat(id, ptr::null(), libc::SHM_RDONLY) };
@@ -40,15 +46,33 @@ impl OwnedObject {
         self.address.is_some()
     }
 
+    /// Without `CAP_SYS_ADMIN`, as in a container, even root may remove only its own objects. A
+    /// child then becomes the creator; a thread would make this whole process untraceable.
     fn remove(&self) {
-        // SAFETY: `IPC_RMID` takes only numbers.
+        let (Err(Errno::EPERM), Some(user)) = (self.try_remove(), self.creator) else { return };
+        let (flags, user) = (libc::c_long::from(libc::CLONE_FILES), libc::c_long::from(user));
+        // SAFETY: the child has its own copy of the memory, and only makes system calls. It shares
+        // the table of descriptors, so it keeps no file open, and it sends no signal when it ends.
         unsafe {
+            let child = libc::syscall(libc::SYS_clone, flags, 0_usize, 0_usize, 0_usize, 0_usize);
+            if child == 0 {
+                libc::syscall(libc::SYS_setuid, user);
+                libc::_exit(self.try_remove().is_err().into());
+            }
+            let wait = || Errno::result(libc::waitpid(child as i32, ptr::null_mut(), libc::__WALL));
+            while child > 0 && wait() == Err(Errno::EINTR) {}
+        }
+    }
+
+    fn try_remove(&self) -> nix::Result<i32> {
+        // SAFETY: `IPC_RMID` takes only numbers.
+        Errno::result(unsafe {
             match self.kind {
                 ObjectKind::Memory => libc::shmctl(self.id, libc::IPC_RMID, ptr::null_mut()),
                 ObjectKind::Semaphores => libc::semctl(self.id, 0, libc::IPC_RMID),
                 ObjectKind::Queue => libc::msgctl(self.id, libc::IPC_RMID, ptr::null_mut()),
-            };
-        }
+            }
+        })
     }
 }
 
@@ -61,5 +85,25 @@ impl Drop for OwnedObject {
             },
             None => self.remove(),
         }
+    }
+}
+
+/// The name of a POSIX message queue, which is removed when this is dropped.
+#[derive(Debug)]
+pub(crate) struct QueueName(pub(crate) CString);
+
+impl QueueName {
+    pub(crate) fn unique() -> QueueName {
+        static COUNT: AtomicU64 = AtomicU64::new(0);
+        let number = COUNT.fetch_add(1, Ordering::Relaxed);
+        let name = format!("glomers-{:08x}-{number:016x}", std::process::id());
+        QueueName(CString::new(name).expect("the name has no zero byte"))
+    }
+}
+
+impl Drop for QueueName {
+    fn drop(&mut self) {
+        // SAFETY: the name is a valid C string.
+        unsafe { libc::syscall(libc::SYS_mq_unlink, self.0.as_ptr()) };
     }
 }

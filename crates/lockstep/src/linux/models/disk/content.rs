@@ -21,6 +21,8 @@ pub(crate) const WHOLE_FILE: Range<u64> = 0..i64::MAX as u64;
 /// The unit that a disk writes atomically.
 const SECTOR_BYTES: u64 = 512;
 const ZEROS: [u8; SECTOR_BYTES as usize] = [0; SECTOR_BYTES as usize];
+/// The most sectors that are saved: 128 MiB. A file that reaches this must be written back.
+pub(super) const MAX_SECTORS: usize = 1 << 18;
 /// How many in 16 dirty sectors of a file a torn power failure loses. One of these is chosen for
 /// each file, so that a single missing sector is as likely as a single surviving one.
 const LOSSES_IN_16: [usize; 6] = [0, 1, 8, 8, 15, 16];
@@ -45,12 +47,14 @@ pub(super) struct Length {
     bytes: u64,
 }
 
+/// The previous contents of the dirty sectors, by sector and epoch. `None` is all zeros.
+type Versions = BTreeMap<(u64, u64), Option<Box<[u8]>>>;
+
 #[derive(Debug)]
 pub(super) struct Content {
     file: File,
     epoch: u64,
-    /// The previous contents of the dirty sectors, by sector and epoch. `None` is all zeros.
-    versions: BTreeMap<(u64, u64), Option<Box<[u8]>>>,
+    versions: Versions,
     /// The dirty sectors that no sync writes any more, each with the sync that failed.
     failed: BTreeMap<u64, u64>,
     durable: Length,
@@ -60,7 +64,7 @@ pub(super) struct Content {
     truncations: Vec<(u64, Length)>,
     /// The last edit and the length before it, until its outcome has been examined.
     edit: Option<(Edit, u64)>,
-    /// `None` unless the file has had a writable mapping.
+    /// `None` unless the file may have a writable mapping.
     shadow: Option<Shadow>,
 }
 
@@ -83,6 +87,22 @@ impl Content {
 
     pub(super) fn is_mapped(&self) -> bool {
         self.shadow.is_some()
+    }
+
+    /// Records that its last mapping is gone.
+    pub(super) fn unmap(&mut self) -> io::Result<()> {
+        self.find_stores(&WHOLE_FILE).map(|()| self.shadow = None)
+    }
+
+    pub(super) fn saved_sectors(&self) -> usize {
+        self.versions.len()
+    }
+
+    /// Makes everything durable that is known to be dirty.
+    pub(super) fn make_durable(&mut self) -> io::Result<()> {
+        (self.versions, self.failed, self.truncations) = Default::default();
+        self.durable = Length { bytes: self.length()?, ..self.resized };
+        Ok(())
     }
 
     pub(super) fn is_removed(&self) -> io::Result<bool> {
@@ -128,7 +148,7 @@ impl Content {
             for (sector, old) in sectors(&chunk).zip(bytes.chunks(ZEROS.len())) {
                 // Whether zeros are a hole depends on the real file system.
                 if is_write || old != ZEROS {
-                    self.versions.entry((sector, self.epoch)).or_insert_with(|| version(old));
+                    save(&mut self.versions, (sector, self.epoch), old);
                 }
             }
         }
@@ -143,7 +163,7 @@ impl Content {
         match edit {
             Edit::Write(range) if after > before => {
                 for sector in sectors(&(range.start.max(before)..after)) {
-                    self.versions.entry((sector, self.epoch)).or_insert(None);
+                    save(&mut self.versions, (sector, self.epoch), &ZEROS);
                 }
             }
             Edit::Resize(_) if after > before => self.resized.bytes = after,
@@ -186,6 +206,9 @@ impl Content {
     /// Changes the file to its durable content. With `rng`, any of the newer sectors survive too.
     pub(super) fn lose_power(mut self, rng: Option<&mut Rng>) -> io::Result<()> {
         self.find_stores(&WHOLE_FILE)?;
+        if self.versions.len() >= MAX_SECTORS {
+            return Err(io::Error::other("a mapped file has more than 128 MiB of unsynced data"));
+        }
         if let Some(rng) = rng {
             self.write_back_at_random(rng)?;
         }
@@ -249,7 +272,7 @@ impl Content {
         let Some(shadow) = &self.shadow else { return Ok(()) };
         shadow.update(&self.file, range, SECTOR_BYTES, |offset, old| {
             let key = (offset / SECTOR_BYTES, self.epoch);
-            self.versions.entry(key).or_insert_with(|| version(old));
+            save(&mut self.versions, key, old);
         })
     }
 
@@ -258,8 +281,10 @@ impl Content {
     }
 }
 
-fn version(sector: &[u8]) -> Option<Box<[u8]>> {
-    (sector != ZEROS).then(|| sector.into())
+fn save(versions: &mut Versions, key: (u64, u64), sector: &[u8]) {
+    if versions.len() < MAX_SECTORS {
+        versions.entry(key).or_insert_with(|| (sector != ZEROS).then(|| sector.into()));
+    }
 }
 
 /// The sectors that overlap a range of bytes.

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use super::handle::{Attributes, Handle, if_found};
-use crate::linux::models::machine::inodes::{FileKey, Inodes, key_of};
+use crate::linux::models::machine::inodes::{FileKey, key_of};
 use crate::linux::models::rng::Rng;
 
 /// A change holds descriptors, and each sync examines all changes. Beyond this number the oldest is
@@ -23,6 +23,8 @@ pub(super) struct Journal {
     changes: VecDeque<Change>,
     /// The names that the last call may have changed, until they have been examined.
     announced: Option<Change>,
+    /// Whether a change was committed because the journal was full.
+    pub(super) has_overflowed: bool,
 }
 
 #[derive(Debug)]
@@ -40,8 +42,6 @@ pub(super) struct Name {
     pub(super) directory: Rc<Handle>,
     pub(super) name: OsString,
     pub(super) before: Option<Handle>,
-    /// The virtual modification time of that file, in nanoseconds since 1970.
-    pub(super) modified_ns: Option<i128>,
     after: Option<FileKey>,
 }
 
@@ -51,7 +51,6 @@ impl Journal {
         &mut self,
         roots: &[PathBuf],
         paths: &[&Path],
-        inodes: Option<&Inodes>,
         (sequence, time_ns): (u64, u64),
     ) -> io::Result<()> {
         let mut names = Vec::new();
@@ -62,11 +61,9 @@ impl Journal {
                 Err(error) if is_bad_path(&error) => continue,
                 result => if_found(result)?,
             };
-            let inode = before.as_ref().and_then(|before| inodes?.get(before.key));
             names.push(Name {
                 directory: self.share(directory),
                 name: name.to_owned(),
-                modified_ns: inode.map(|inode| inode.modified),
                 before,
                 after: None,
             });
@@ -101,16 +98,22 @@ impl Journal {
         Ok(())
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.changes.is_empty()
+    }
+
     /// Whether a change is about this file.
     pub(super) fn involves(&self, key: FileKey) -> bool {
         self.changes.iter().any(|change| change.files().any(|file| file == key))
     }
 
-    /// Commits the changes of a file, or of a directory and its entries, that precede a sync.
-    pub(super) fn commit(&mut self, key: FileKey, sequence: u64) {
+    /// Commits the changes of a file, or of a directory and its entries, that precede a sync, and
+    /// the names of the directories that lead to it.
+    pub(super) fn commit(&mut self, key: FileKey, ancestors: &[FileKey], sequence: u64) {
         // The earlier changes of these files, of the entries of these directories, and of these
         // names are committed too.
         let (mut files, mut directories) = (BTreeSet::from([key]), BTreeSet::from([key]));
+        files.extend(ancestors);
         let mut names = BTreeSet::new();
         for index in (0..self.changes.len()).rev() {
             let change = &self.changes[index];
@@ -157,6 +160,7 @@ impl Journal {
     fn push(&mut self, change: Change) {
         if self.changes.len() == MAX_CHANGES {
             self.changes.pop_front();
+            self.has_overflowed = true;
         }
         self.changes.push_back(change);
     }

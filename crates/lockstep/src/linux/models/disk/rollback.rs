@@ -8,11 +8,9 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use nix::fcntl::{AT_FDCWD, AtFlags};
-use nix::sys::stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat};
-use nix::sys::time::TimeSpec;
+use nix::sys::stat::{Mode, SFlag, mknod};
 use nix::unistd::linkat;
 
 use super::handle::{Handle, copy_data, if_found};
@@ -27,13 +25,14 @@ struct Rollback<'a> {
     recreated: BTreeMap<FileKey, Handle>,
 }
 
-/// `changes` are oldest first. `scratch` is an empty directory, which is removed.
-pub(super) fn undo(changes: &[Change], scratch: &Path) -> io::Result<()> {
+/// `changes` are oldest first. `scratch` is an empty directory, which is removed. Returns the key
+/// of each recreated file, and that of its replacement.
+pub(super) fn undo(changes: &[Change], scratch: &Path) -> io::Result<Vec<(FileKey, FileKey)>> {
     let mut rollback = Rollback { scratch, scratch_names: 0, recreated: BTreeMap::new() };
     changes.iter().rev().try_for_each(|change| rollback.undo(change))?;
     // What can't be removed, such as a read-only directory, only takes space.
     let _result = fs::remove_dir_all(scratch);
-    Ok(())
+    Ok(rollback.recreated.iter().map(|(&removed, copy)| (removed, copy.key)).collect())
 }
 
 impl Rollback<'_> {
@@ -47,7 +46,7 @@ impl Rollback<'_> {
         for name in &change.names {
             let Some(before) = &name.before else { continue };
             if self.current(before).metadata()?.nlink() == 0 {
-                let replacement = recreate(before, name.modified_ns, &self.scratch_path())?;
+                let replacement = recreate(before, &self.scratch_path())?;
                 self.recreated.insert(before.key, replacement);
             }
             let (file, path) = (self.current(before), self.path_of(name));
@@ -76,7 +75,7 @@ impl Rollback<'_> {
 }
 
 /// Makes a copy of a removed file. Some servers refuse files that others own or may read.
-fn recreate(removed: &Handle, modified_ns: Option<i128>, path: &Path) -> io::Result<Handle> {
+fn recreate(removed: &Handle, path: &Path) -> io::Result<Handle> {
     let metadata = removed.metadata()?;
     if metadata.is_file() {
         copy_data(&removed.open()?, &File::create_new(path)?)?;
@@ -96,10 +95,6 @@ fn recreate(removed: &Handle, modified_ns: Option<i128>, path: &Path) -> io::Res
     }
     if !metadata.is_symlink() {
         fs::set_permissions(path, metadata.permissions())?;
-    }
-    if let Some(ns) = modified_ns {
-        let time = TimeSpec::from(Duration::from_nanos(ns.max(0) as u64));
-        utimensat(AT_FDCWD, path, &time, &time, UtimensatFlags::NoFollowSymlink)?;
     }
     Ok(copy)
 }

@@ -53,7 +53,7 @@ impl Test {
     }
 
     fn begin_sync(&mut self, name: &str, range: Range<u64>) -> Flush {
-        let scope = Scope::Ranges(vec![(self.key(name), range)]);
+        let scope = Scope::Ranges(vec![(self.key(name), range, self.path(name))]);
         self.disk().begin_sync(scope).unwrap()
     }
 
@@ -69,7 +69,7 @@ impl Test {
             let paths: Vec<PathBuf> = words[1..].iter().map(|name| self.path(name)).collect();
             let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
             if !matches!(words[0], "sync" | "put" | "wait") {
-                self.disk().before_naming(&paths, None).unwrap();
+                self.disk().before_naming(&paths).unwrap();
             }
             match words[..] {
                 ["create", _] => drop(File::create_new(paths[0]).unwrap()),
@@ -157,6 +157,10 @@ fn a_power_failure_leaves_what_was_synced() {
         ("mkdir d, rename log d/log, sync d, remove d/log, rmdir d, sync .", ""),
         ("link log other, sync ., put other two, sync other", "log=two other=two"),
         ("symlink log a, symlink log b, sync ., remove a, rename b c", "a->log b->log log=one"),
+        // It also covers the later names of those directories.
+        ("mkdir d, create d/f, sync d/f, rename d e, put e/f a, sync e/f", "e/[f=a] log=one"),
+        ("mkdir d, mkdir d/e, sync d/e, rename d f, sync f/e", "f/[e/[]] log=one"),
+        ("mkdir d, sync d, rename d e, sync log", "d/[] log=one"),
         // Data and names are written back after 30 to 35 seconds.
         ("wait 1, create new, put new a, wait 33", "log=one"),
         ("wait 1, create new, put new a, wait 34, put log two", "log=one new=a"),
@@ -314,4 +318,31 @@ fn random_changes_leave_only_sectors_that_the_file_has_had_since_its_last_sync()
             assert!(possible.iter().any(has_had), "seed {seed}, sector {index}");
         }
     }
+}
+
+#[test]
+fn mapped_files_neither_evict_dirty_ones_nor_outlast_their_mappings() {
+    let mut test = Test::new();
+    for number in 0..MAX_DIRTY_FILES {
+        test.run(&format!("create {number}, sync {number}"));
+        test.edit(&number.to_string(), Edit::Map);
+    }
+    test.run("put log two, create other, put other a");
+    fs::write(test.path("7"), "stored through memory").unwrap();
+    test.disk().keep_mapped(&BTreeSet::new()).unwrap();
+    assert_eq!((test.disk().files.len(), test.disk().has_overflowed()), (3, false));
+    test.lose_power(None);
+    assert_eq!(["log", "7"].map(|name| fs::read_to_string(test.path(name)).unwrap()), ["one ", ""]);
+}
+
+#[test]
+fn too_much_dirty_data_makes_only_the_largest_file_durable() {
+    let (mut test, length) = (Test::new(), MAX_SECTORS as u64 * 600);
+    test.run("put log two, create large, sync large");
+    test.edit("large", Edit::Write(0..length)).set_len(length).unwrap();
+    test.run("create next");
+    assert!(test.disk().has_overflowed());
+    test.lose_power(None);
+    assert_eq!(test.path("large").metadata().unwrap().len(), length);
+    assert_eq!(fs::read(test.path("log")).unwrap(), b"one ");
 }

@@ -2,10 +2,11 @@
 //! the real clock.
 //!
 //! Each call that changes a file updates its entry here. When the program ends, the modification
-//! times are stored in the real files, where its next start finds them.
+//! times are stored in the real files, and the rest in a table, where its next start finds them.
 
 use std::collections::BTreeMap;
-use std::fs::Metadata;
+use std::fs::{self, File, Metadata};
+use std::io::Write;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -24,11 +25,14 @@ pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
     (metadata.dev(), metadata.ino())
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Inodes {
     files: BTreeMap<FileKey, Inode>,
     count: u64,
     roots: Vec<PathBuf>,
+    /// The file with the table: the count, and `NUMBER CREATED CHANGED PATH` for each file on the
+    /// disk, separated by zero bytes. The kernel reuses keys, so they would not do.
+    table: PathBuf,
     /// The number of changes since the program started.
     pub(crate) changes: u64,
 }
@@ -64,8 +68,17 @@ pub(crate) struct Inode {
 
 impl Inodes {
     /// Adopts the files below these directories, one of which is `shared_memory`.
-    pub(super) fn new(roots: Vec<PathBuf>, shared_memory: &Path, now_ns: u64) -> Inodes {
-        let mut inodes = Inodes { files: BTreeMap::new(), count: 0, roots, changes: 0 };
+    pub(super) fn new(
+        roots: Vec<PathBuf>,
+        shared_memory: &Path,
+        table: PathBuf,
+        now_ns: u64,
+    ) -> Inodes {
+        let stored = fs::read(&table).unwrap_or_default();
+        let mut rows = stored.split(|&byte| byte == 0);
+        let count = rows.next().and_then(parse).unwrap_or(0);
+        let known: BTreeMap<_, _> = rows.filter_map(parse_row).collect();
+        let mut inodes = Inodes { files: BTreeMap::new(), count, roots, table, changes: 0 };
         for (path, metadata) in inodes.walk() {
             let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
             let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
@@ -73,7 +86,18 @@ impl Inodes {
             let is_real = (0..NS_PER_S).contains(&(changed - modified));
             let volume =
                 if path.starts_with(shared_memory) { Volume::SharedMemory } else { Volume::Disk };
-            inodes.add(key_of(&metadata), volume, if is_real { now_ns.into() } else { modified });
+            let (key, modified) =
+                (key_of(&metadata), if is_real { now_ns.into() } else { modified });
+            if let Some(&(number, created, changed)) =
+                known.get(path.as_os_str().as_encoded_bytes())
+            {
+                inodes.files.insert(
+                    key,
+                    Inode { volume, number, accessed: modified, modified, changed, created },
+                );
+            } else {
+                inodes.add(key, volume, modified);
+            }
         }
         inodes.changes = 0;
         inodes
@@ -105,13 +129,35 @@ impl Inodes {
         self.change(key, now_ns).map(|inode| inode.modified = now_ns.into()).is_some()
     }
 
-    pub(super) fn store_times(&self) {
-        for (path, metadata) in if self.changes > 0 { self.walk() } else { Vec::new() } {
-            let Some(inode) = self.get(key_of(&metadata)) else { continue };
-            let time = TimeSpec::from(Duration::from_nanos(inode.modified.max(0) as u64));
-            // If this fails, the file appears to have changed at the next start.
-            let _result = utimensat(AT_FDCWD, &path, &time, &time, UtimensatFlags::NoFollowSymlink);
+    /// Records that a power failure has brought a removed file back, as another real file.
+    pub(crate) fn restore(&mut self, removed: FileKey, copy: FileKey) {
+        match self.files.remove(&removed) {
+            Some(inode) => self.files.insert(copy, inode),
+            None => self.files.remove(&copy),
+        };
+    }
+
+    /// Saves the entries for the next start. If that fails, the files appear to have changed.
+    pub(crate) fn store(&self) {
+        if self.changes == 0 {
+            return;
         }
+        let (mut table, mut names) = (self.count.to_string().into_bytes(), BTreeMap::new());
+        for (path, metadata) in self.walk() {
+            let on_disk = self.get(key_of(&metadata)).filter(|it| it.volume == Volume::Disk);
+            let Some(&Inode { number, created, changed, modified, .. }) = on_disk else { continue };
+            table.extend(format!("\0{number} {created} {changed} ").bytes());
+            table.extend(path.as_os_str().as_encoded_bytes());
+            // A file with a further name elsewhere may be the user's.
+            let found = names.entry(number).and_modify(|count| *count += 1).or_insert(1);
+            if metadata.is_dir() || *found == metadata.nlink() {
+                let time = TimeSpec::from(Duration::from_nanos(modified.max(0) as u64));
+                let _result =
+                    utimensat(AT_FDCWD, &path, &time, &time, UtimensatFlags::NoFollowSymlink);
+            }
+        }
+        let _result = fs::remove_file(&self.table);
+        let _result = File::create_new(&self.table).and_then(|mut file| file.write_all(&table));
     }
 
     fn add(&mut self, key: FileKey, volume: Volume, time: i128) {
@@ -135,6 +181,19 @@ impl Inodes {
         }
         found
     }
+}
+
+/// The number of a file, and the times of its creation and its last change.
+type Stored = (u64, i128, i128);
+
+fn parse_row(row: &[u8]) -> Option<(&[u8], Stored)> {
+    let mut fields = row.splitn(4, |&byte| byte == b' ');
+    let entry = (parse(fields.next()?)?, parse(fields.next()?)?, parse(fields.next()?)?);
+    Some((fields.next()?, entry))
+}
+
+fn parse<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
+    str::from_utf8(digits).ok()?.parse().ok()
 }
 
 pub(crate) fn nanoseconds(seconds: i64, nanoseconds: i64) -> i128 {

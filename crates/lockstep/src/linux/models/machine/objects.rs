@@ -1,14 +1,21 @@
 //! The System V objects of a private machine. The kernel knows them without a key, so no other
-//! program finds them, and the program sees ids that are the same in every run.
+//! program finds them, and the program sees ids that are the same in every run. POSIX message
+//! queues have unique names instead.
+
+use std::collections::BTreeMap;
+use std::ffi::CString;
 
 use nix::errno::Errno;
 use nix::libc;
 
-use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject};
+use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject, QueueName};
 
-/// An object's id is its index here, plus one.
 #[derive(Debug, Default)]
-pub(crate) struct Objects(Vec<Object>);
+pub(crate) struct Objects {
+    /// An object's id is its index here, plus one.
+    all: Vec<Object>,
+    queues: BTreeMap<Vec<u8>, QueueName>,
+}
 
 #[derive(Debug)]
 pub(crate) struct Object {
@@ -36,11 +43,11 @@ impl Objects {
             return Ok(None);
         }
         let is_match = |it: &Object| it.kind == kind && it.key == key && it.owned.is_some();
-        match self.0.iter().position(is_match) {
+        match self.all.iter().position(is_match) {
             None if flags & libc::IPC_CREAT != 0 => Ok(None),
             None => Err(Errno::ENOENT),
             Some(_) if flags & EXCLUSIVE == EXCLUSIVE => Err(Errno::EEXIST),
-            Some(index) if kind != ObjectKind::Queue && size > self.0[index].size => {
+            Some(index) if kind != ObjectKind::Queue && size > self.all[index].size => {
                 Err(Errno::EINVAL)
             }
             Some(index) => Ok(Some(index as i64 + 1)),
@@ -48,14 +55,26 @@ impl Objects {
     }
 
     /// Takes ownership of a new object, and returns its id.
-    pub(crate) fn add(&mut self, kind: ObjectKind, key: i32, size: u64, kernel_id: i32) -> i64 {
-        let owned = Some(OwnedObject::new(kind, kernel_id));
-        self.0.push(Object { kind, key, size, kernel_id, owned });
-        self.0.len() as i64
+    pub(crate) fn add(
+        &mut self,
+        kind: ObjectKind,
+        key: i32,
+        size: u64,
+        kernel_id: i32,
+        creator: Option<u32>,
+    ) -> i64 {
+        let owned = Some(OwnedObject::new(kind, kernel_id, creator));
+        self.all.push(Object { kind, key, size, kernel_id, owned });
+        self.all.len() as i64
+    }
+
+    /// The kernel's name for a POSIX message queue.
+    pub(crate) fn queue(&mut self, name: Vec<u8>) -> &CString {
+        &self.queues.entry(name).or_insert_with(QueueName::unique).0
     }
 
     pub(crate) fn get_mut(&mut self, kind: ObjectKind, id: i32) -> Option<&mut Object> {
         let index = usize::try_from(id).ok()?.checked_sub(1)?;
-        self.0.get_mut(index).filter(|object| object.kind == kind)
+        self.all.get_mut(index).filter(|object| object.kind == kind)
     }
 }

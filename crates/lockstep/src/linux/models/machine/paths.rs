@@ -10,6 +10,7 @@ use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use crate::internal::{plain_path, used_files};
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
 
 pub(crate) const PROCESSES: &[u8] = b"/proc";
@@ -25,7 +26,8 @@ pub(crate) struct Paths {
     /// The host's files that the program has replaced or removed, for itself.
     hidden: BTreeSet<Vec<u8>>,
     /// The first bytes of every absolute path that is translated or has a virtual status, unless it
-    /// begins with two slashes. `None` if one of those directories has a shorter name.
+    /// begins with two slashes. `None` if one of those directories has a shorter name, or if
+    /// every path is recorded.
     pub(crate) private_prefixes: Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]>,
 }
 
@@ -81,7 +83,7 @@ impl Paths {
         let private_prefixes = prefixes.collect::<Option<BTreeSet<[u8; 4]>>>().and_then(|set| {
             let mut repeated = set.iter().cycle().copied();
             let prefixes = std::array::from_fn(|_| repeated.next().unwrap_or_default());
-            (set.len() <= PRIVATE_PREFIX_COUNT).then_some(prefixes)
+            (set.len() <= PRIVATE_PREFIX_COUNT && !used_files::is_recording()).then_some(prefixes)
         });
         let (host_directories, hidden) = Default::default();
         Paths { mounts, directory, host_directories, hidden, private_prefixes }
@@ -110,15 +112,21 @@ impl Paths {
                     continue;
                 }
             }
+            if visible.is_empty() && name == plain_path::ROOT.as_bytes() {
+                has_left_start = true;
+                continue;
+            }
+            let decoded = plain_path::decode_name(name);
+            has_left_start |= decoded.is_some();
             visible.push(b'/');
-            visible.extend(name);
+            visible.extend(decoded.as_deref().unwrap_or(name));
         }
         let (mount, is_copy) = self.mount_of(&visible, intent);
         let mut real = self.real(mount, &visible);
         // A final slash or dot requires a directory.
         match path.rsplit(|&byte| byte == b'/').find(|name| !name.is_empty()) {
             Some(b"." | b"..") => real.extend(b"/."),
-            _ if path.ends_with(b"/") => real.push(b'/'),
+            _ if path.ends_with(b"/") || real.is_empty() => real.push(b'/'),
             _ => {}
         }
         Resolved { visible, real, is_moved: has_left_start || mount != start, is_copy }
@@ -134,6 +142,20 @@ impl Paths {
     pub(crate) fn is_own(&self, real: &[u8]) -> bool {
         below(real, &self.directory).is_some()
             || self.mounts.iter().any(|mount| below(real, &mount.real).is_some())
+    }
+
+    /// Adds a real path to the [`used_files`], unless it leads to one of the program's own.
+    pub(crate) fn record_use(&self, real: &[u8], intent: Intent) {
+        if !used_files::is_recording() || below(real, PROCESSES).is_some() {
+            return;
+        }
+        if !self.is_own(real) {
+            used_files::add(as_path(real), intent == Intent::Change);
+        } else if let Ok(target) = as_path(real).canonicalize()
+            && !self.is_own(&bytes(&target))
+        {
+            used_files::add(&target, intent == Intent::Change);
+        }
     }
 
     /// The entries that the listing of a real directory has in addition to its own, each with its
@@ -194,7 +216,9 @@ impl Paths {
                     return (None, false);
                 }
                 self.hidden.insert(host.to_vec());
-                (found, fs::copy(as_path(host), as_path(&own)).is_ok())
+                // The program may have replaced the directory with a link.
+                let is_own = !as_path(&mount.real).is_symlink();
+                (found, is_own && fs::copy(as_path(host), as_path(&own)).is_ok())
             }
             _ => (found, false),
         }
