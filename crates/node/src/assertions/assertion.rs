@@ -4,7 +4,8 @@ use std::fmt;
 
 use glomers_protocol::RawValue;
 use glomers_protocol::text::excerpt;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
 
 /// A report that declares an assertion, or records the value of its condition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -23,17 +24,34 @@ pub struct Assertion {
     /// A description of the property. Assertions with the same message count as one.
     pub message: String,
     /// The value of the condition. False if `hit` is false.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "truth")]
     pub condition: bool,
     /// Identifies the property. The SDKs put the message here.
     #[serde(default)]
     pub id: String,
     /// The assertion's location in the source.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "location")]
     pub location: Location,
     /// Values that explain the condition, as JSON.
     #[serde(default)]
     pub details: Box<RawValue>,
+}
+
+/// Python's SDK writes a condition without converting it, and judges it by Python's rules.
+fn truth<'de, D: Deserializer<'de>>(input: D) -> Result<bool, D::Error> {
+    Ok(match Value::deserialize(input)? {
+        Value::Null => false,
+        Value::Bool(value) => value,
+        Value::Number(number) => number.as_f64() != Some(0.0),
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(entries) => !entries.is_empty(),
+    })
+}
+
+/// An assertion counts even if its location is unusable.
+fn location<'de, D: Deserializer<'de>>(input: D) -> Result<Location, D::Error> {
+    Ok(serde_json::from_value(Value::deserialize(input)?).unwrap_or_default())
 }
 
 /// The kind of an assertion, which determines when it holds.

@@ -136,10 +136,18 @@ impl Reader {
         for end in memchr::memchr_iter(b'\n', &content[first..]).map(|end| first + end) {
             let hole_end = memchr::memrchr(0, &content[next..end]).map_or(0, |last| last + 1);
             let line = next + hole_end..=end;
-            if self.known.get(line.clone()) != Some(&content[line.clone()]) {
+            let was_unfinished = self
+                .known
+                .get(*line.start()..)
+                .is_some_and(|known| known == &content[*line.start()..end] && is_assertion(known));
+            if !was_unfinished && self.known.get(line.clone()) != Some(&content[line.clone()]) {
                 on_line(&content[line]);
             }
             next = end + 1;
+        }
+        // The last line may never get its line break.
+        if is_assertion(&content[next..]) {
+            on_line(&content[next..]);
         }
         if content.len() == MAX_BYTES {
             return Err(io::ErrorKind::FileTooLarge.into());
@@ -167,6 +175,10 @@ impl Reader {
     }
 }
 
+fn is_assertion(line: &[u8]) -> bool {
+    !line.is_empty() && matches!(serde_json::from_slice(line), Ok(Report::Assertion(_)))
+}
+
 fn parse(line: &[u8]) -> Option<Report> {
     let has = |key: &[u8]| memchr::memmem::find(line, key).is_some();
     match serde_json::from_slice(line) {
@@ -174,7 +186,7 @@ fn parse(line: &[u8]) -> Option<Report> {
         Ok(report) => Some(report),
         // The world notes that `null` is not an object.
         Err(_) if has(b"\"glomers_state\"") => Some(Report::State(Box::<RawValue>::default())),
-        Err(error) if has(b"\"glomers_same\"") => {
+        Err(error) if has(b"\"glomers_same\"") || has(b"\"antithesis_assert\"") => {
             let line = excerpt(line.trim_ascii(), EXCERPT_CHARS);
             let error = excerpt(error.to_string().as_bytes(), EXCERPT_CHARS);
             Some(Report::Unreadable(format!("the line {line} is malformed ({error})")))
@@ -262,13 +274,13 @@ mod tests {
         write(
             r#"{"antithesis_assert":{"hit":true,"assert_type":"always","message":"a","details":null}}"#,
         );
-        assert_eq!(messages(), [""; 0]);
+        assert_eq!(messages(), ["a"], "the line break may never come");
         write(
             "\n\
              {\"antithesis_assert\":{\"hit\":true,\"assert_type\":\"usually\",\
              \"message\":\"b\"}}\n",
         );
-        assert_eq!(messages(), ["a"]);
+        assert_eq!(messages(), [""; 0]);
         assert_eq!(messages(), [""; 0]);
     }
 
