@@ -23,6 +23,7 @@ use glomers_check::formats::{Layout, LayoutOptions, Reading, settle};
 use glomers_check::internal::Recognition;
 use glomers_check::txn::{InitialTransaction, Model, VersionOrders};
 use glomers_check::{Checker, Finding, Mode, Operation, Validity, Value, Verdict};
+use glomers_workbench::internal::Policy;
 use glomers_workbench::verdict::OperationCounts;
 use glomers_workbench::workloads::Definition;
 
@@ -102,6 +103,14 @@ enum Retry {
 /// it. If their verdicts differ, the answer is `unknown` and names two of them.
 pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) -> Answer {
     let Source { mut origin, options, mut metadata } = source;
+    // A run is judged by its own rules, unless the question names a checker.
+    let is_compat = metadata.facts.policy == Policy::Maelstrom
+        && question.checker.is_none()
+        && question.workload.is_none();
+    let question = &Question {
+        mode: if is_compat { Mode::Compat } else { question.mode },
+        ..question.clone()
+    };
     let settled = settle(&options, |options| {
         let (mut options, mut missing) = (options.clone(), None);
         loop {
@@ -186,6 +195,9 @@ fn examine(
     let names = usual_names(&beginning, &mut recognition, question, metadata);
     beginning.iter_mut().for_each(|operation| names.rename(operation));
     let chosen = if beginning.is_empty() {
+        if let Some(answer) = examination::without_operations(path, metadata) {
+            return Ok(answer);
+        }
         Err(damage
             .take()
             .filter(|reason| metadata.unfinished != Some(reason))

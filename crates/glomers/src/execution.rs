@@ -50,7 +50,7 @@ use crate::report::why::{self, Call};
 use crate::store::run_directory::journal::Journal as ReadJournal;
 use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
-use crate::store::run_directory::{RunDirectory, StoreError, files};
+use crate::store::run_directory::{RunDirectory, StoreError, facts, files};
 use crate::store::summary::State;
 
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
@@ -284,6 +284,7 @@ fn write_results(
             conclusion.findings.insert(0, Finding::new(hint, []).containing(RemarkKind::Hint));
         }
     }
+    facts::write(directory, &conclusion.facts)?;
     directory.write(files::RESULTS_EDN, format!("{}\n", edn::pretty(&conclusion.results)))?;
     directory.write(files::RESULTS_JSON, format!("{}\n", conclusion.results.to_json_pretty()))?;
     file.conclude(&conclusion);

@@ -86,7 +86,7 @@ fn an_exit_is_normal_only_with_restart() {
         test(&sandbox, &format!("{worker}\n[test]\nrun = 'true'"), "--nemesis none")
     };
     worker("echo up; sleep 1; exit 1", "false").expect_code(1).expect_said(&["`restart"]);
-    worker("echo up; sleep 1; exit 1", "'1500ms'").expect_code(0);
+    worker("echo up; sleep 1; exit 0", "'1500ms'").expect_code(0);
     assert_eq!(printed(&sandbox, "worker", "worker").len(), 3, "at 0 s, 2.5 s and 5 s");
     worker("echo typo; exit 1", "true").expect_code(1).expect_said(&["typo"]);
 }

@@ -23,6 +23,8 @@
 
 pub mod diagnosis;
 pub mod executor;
+#[doc(hidden)]
+pub mod internal;
 pub mod plan;
 pub mod regressions;
 mod released;

@@ -36,6 +36,7 @@ pub use self::date::{Date, DateError};
 use self::expectation::Expectation;
 pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
+pub(crate) use self::hosts::{Kind, PlannedHost};
 pub use self::operations::PlannedOperation;
 pub use self::schedule::{PlannedDelay, Schedule};
 use self::settings::Settings;
@@ -186,7 +187,9 @@ impl Plan {
     ///   to match Linux; see [`Plan::predates_corrections`].
     /// - 4: random resets and pauses may wait for a reply, the adversary has more tactics, and
     ///   `fail_fast` notices more violations.
-    pub const REVISION: u32 = 4;
+    /// - 5: a kill also holds down a host that is waiting for its restart, and the history of a
+    ///   reset names the test and the clients too.
+    pub const REVISION: u32 = 5;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.

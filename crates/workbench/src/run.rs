@@ -9,14 +9,16 @@
 //! - `rounds`: infers the structure of the nodes' protocol;
 //! - [`nemeses`]: the faults that act on the cluster;
 //! - [`Runner`]: invokes the operations under real or virtual time, and reports each [`event`];
-//! - [`Ending`]: how the run ended;
+//! - [`Ending`]: how the run ended, and `account`: what its faults and restarts did;
 //! - [`operation_record`]: how an operation is stored in the journal;
 //! - [`replay`]: a run as an editable list of its choices.
 
+pub(crate) mod account;
 pub(crate) mod cancel;
 mod checked_plan;
 mod clients;
 pub mod cluster;
+mod contact;
 mod ending;
 pub mod event;
 mod lateness;

@@ -1,31 +1,35 @@
 //! Computes the verdict on a finished run.
 //!
-//! [`Analysis`] holds the checkers and sees every operation as it happens. [`Conclusion`] ends the
-//! run, collects the reports of the network and the nodes, and compares the metrics with the plan's
-//! limits. [`Tally`] has the rule by which a run, or any set of runs, is valid. `model_limits`
-//! has the rule for runs in which virtual time differs from Linux, and [`Sufficiency`] the one for
-//! runs that are inconclusive.
+//! [`Analysis`] holds the checkers and sees every operation as it happens. At the end it collects
+//! the `facts`. From those alone, `decision` computes the verdict, with the rules of `model_limits`
+//! and `restarts`, and `results` renders it. [`Conclusion`] has the outcome and the metrics.
+//!
+//! [`Tally`] has the rule by which any set of runs is valid. [`Sufficiency`] and `effects` say
+//! whether a run tested enough to count in one.
 
 mod analysis;
 mod challenge;
 mod conclusion;
-mod cut_short;
+pub(crate) mod decision;
+pub(crate) mod effects;
 mod expectations;
+pub(crate) mod facts;
 mod failure;
 mod final_reads;
 mod findings;
+mod judgement;
 mod last_errors;
 mod model_limits;
 mod nodes;
 mod ordinary;
 mod outage;
-mod overlap;
 mod overload;
 pub mod perf;
 mod phase;
 mod properties;
 pub(crate) mod recovery;
-mod results;
+mod restarts;
+pub(crate) mod results;
 mod run_facts;
 mod sentence;
 mod servers;
@@ -37,8 +41,9 @@ mod warnings;
 
 pub use self::analysis::Analysis;
 pub use self::conclusion::Conclusion;
-pub use self::expectations::{Judgement, figure};
+pub use self::expectations::figure;
 pub use self::failure::Failure;
+pub use self::judgement::Judgement;
 pub use self::results::Results;
 pub use self::run_facts::{OperationCounts, RunFacts};
 pub use self::sufficiency::Sufficiency;

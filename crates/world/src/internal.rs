@@ -2,4 +2,6 @@
 
 mod in_process;
 
+pub use glomers_lockstep::internal::{plain_path, used_files};
+
 pub use self::in_process::{BAD_ARGUMENTS, InProcess};

@@ -4,6 +4,7 @@ use std::fmt;
 
 use glomers_lockstep::{Impact, Notice};
 use glomers_node::{NodeId, Time};
+use serde::{Deserialize, Serialize};
 
 use crate::note::{Note, NoteKind};
 use crate::stuck_thread::StuckThread;
@@ -27,7 +28,8 @@ pub struct ModelLimit {
 }
 
 /// How a [`ModelLimit`] makes a run differ from one on Linux.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Deviation {
     /// In no way that matters.

@@ -43,6 +43,7 @@ pub enum NoteKind {
     /// The node exited after a fault had made one of its syncs fail, and was restarted.
     ExitAfterFailedSync,
     /// The node never did what a statement of a fault script was waiting for.
+    #[doc(hidden)]
     UnmetTrigger {
         /// The statement.
         statement: String,

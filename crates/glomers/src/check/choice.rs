@@ -3,6 +3,7 @@
 use glomers_check::internal::Recognition;
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
 use glomers_check::{Availability, Checker, Exceptions, Stats};
+use glomers_workbench::internal::Part;
 use glomers_workbench::workloads::Definition;
 
 use super::source::Metadata;
@@ -12,8 +13,8 @@ use super::{Question, Watch};
 pub(super) struct Choice {
     pub(super) checked_as: String,
     pub(super) reason: String,
-    /// The checkers that apply to every workload, with their keys in the results.
-    pub(super) general: Vec<(&'static str, Box<dyn Checker>)>,
+    /// The checkers that apply to every workload.
+    pub(super) general: Vec<(Part, Box<dyn Checker>)>,
     pub(super) checker: Box<dyn Checker>,
     /// The checker whose rule for too few successes applies if the general checkers pass.
     pub(super) coverage: Option<&'static Entry>,
@@ -174,12 +175,12 @@ fn workload_choice(
     let checker = Box::new(glomers_check::internal::build_for_run(entry, &options));
     let checked_as =
         format!("{} ({})", workload.name, name_with(entry, workload.keys, question, metadata));
-    let mut general: Vec<(&'static str, Box<dyn Checker>)> = vec![
-        ("exceptions", Box::<Exceptions>::default()),
-        ("stats", Box::new(Stats::new(question.mode))),
+    let mut general: Vec<(Part, Box<dyn Checker>)> = vec![
+        (Part::Exceptions, Box::<Exceptions>::default()),
+        (Part::Stats, Box::new(Stats::new(question.mode))),
     ];
     if let Some(goal) = metadata.availability {
-        general.push(("availability", Box::new(Availability::new(goal))));
+        general.push((Part::Availability, Box::new(Availability::new(goal))));
     }
     Ok(Choice {
         guess: Guess::default(),

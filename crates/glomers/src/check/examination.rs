@@ -6,6 +6,9 @@ use glomers_check::formats::{Layout, Role};
 use glomers_check::internal::{Hints, Types, require_coverage};
 use glomers_check::registry::{Entry, Keys};
 use glomers_check::{Checker, Finding, Guarded, Mode, Operation, Validity, Value, Verdict};
+use glomers_workbench::internal::{
+    Check, End, Entry as ResultsEntry, Facts, Outcome, Part, Policy, decide, render,
+};
 use glomers_workbench::verdict::OperationCounts;
 use glomers_workbench::workloads::assignment::Assignment;
 
@@ -19,7 +22,7 @@ pub(super) struct Examination {
     checked_as: String,
     reason: String,
     /// The checkers that apply to every workload. They are unreliable on a truncated history.
-    general: Vec<(&'static str, Guarded)>,
+    general: Vec<(Part, Guarded)>,
     pub(super) workload: Guarded,
     coverage: Option<&'static Entry>,
     types: Types,
@@ -29,8 +32,9 @@ pub(super) struct Examination {
     /// Whether the workload's checker is unreliable on a truncated history.
     pub(super) needs_the_end: bool,
     pub(super) needs_sessions: bool,
-    /// The run's own results about its nodes.
-    nodes: Option<Value>,
+    /// The facts of the run that still apply, and their results.
+    facts: Facts,
+    stored: Vec<ResultsEntry>,
     has_dead_node: bool,
     /// The node of each client, if the history is that of a run.
     assignment: Option<Assignment>,
@@ -40,6 +44,18 @@ pub(super) struct Examination {
 
 impl Examination {
     pub(super) fn new(choice: Choice, keys: Keys, metadata: &Metadata, mode: Mode) -> Self {
+        let mut facts = metadata.facts.clone();
+        let is_other_policy = (mode == Mode::Compat) != (facts.policy == Policy::Maelstrom);
+        if is_other_policy || choice.general.is_empty() {
+            // The question differs from the run's. Maelstrom requires only that nodes stay alive.
+            facts.policy = if mode == Mode::Compat { Policy::Maelstrom } else { Policy::Program };
+            facts.checks.retain(|check| match check.part {
+                Part::Nodes => mode == Mode::Strict || metadata.has_dead_node,
+                Part::Assertions => mode == Mode::Strict,
+                part => part == Part::Input,
+            });
+        }
+        facts.checks.retain(|check| check.part != Part::Workload);
         let guarded = |(name, checker)| (name, Guarded::new(checker));
         Self {
             checked_as: choice.checked_as,
@@ -53,11 +69,8 @@ impl Examination {
             lacks_initial: choice.lacks_initial,
             needs_the_end: choice.needs_the_end,
             needs_sessions: choice.needs_sessions,
-            // Maelstrom requires only that its nodes stay alive.
-            nodes: metadata
-                .nodes
-                .clone()
-                .filter(|_| mode == Mode::Strict || metadata.has_dead_node),
+            facts,
+            stored: stored_entries(&metadata.results),
             has_dead_node: metadata.has_dead_node,
             assignment: metadata.plan.as_ref().map(Assignment::new),
             guess: choice.guess,
@@ -89,9 +102,12 @@ impl Examination {
         layout: Option<&Layout>,
         seed: Option<u64>,
     ) -> Answer {
-        let general: Vec<(&str, Verdict)> =
+        let general: Vec<(Part, Verdict)> =
             self.general.into_iter().map(|(name, it)| (name, Box::new(it).finish())).collect();
         let passes = general.iter().all(|(_, verdict)| verdict.validity == Validity::Valid);
+        // An element that is missing from a set might still be read in the lost part of the
+        // history.
+        let is_proven = !self.needs_the_end || (damage.is_none() && self.workload.has_violation());
         let mut workload = match (refuted, self.coverage.filter(|_| passes)) {
             (None, None) => Box::new(self.workload).finish(),
             (None, Some(entry)) => Box::new(require_coverage(self.workload, entry)).finish(),
@@ -103,72 +119,91 @@ impl Examination {
             true => Some((client, format!("client {}", self.records.name_of(client)?))),
             false => Some((client, "a client".to_owned())),
         });
-        // An element that is missing from a set might still be read in the lost part of the
-        // history.
-        let is_certain = workload.validity == Validity::Invalid && !self.needs_the_end;
-        let mut validity = workload.validity;
-        let mut findings = workload.findings;
-        if damage.is_some() && self.needs_the_end {
-            findings.clear();
-        } else if validity == Validity::Invalid {
+        let findings = &mut workload.findings;
+        findings.retain(|finding| finding.upstream_validity().is_none() || !self.has_dead_node);
+        if workload.validity == Validity::Invalid {
             // A changed type may be the cause of all other findings.
             if let Some(note) = self.types.into_finding() {
-                annotate_first(&mut findings, note);
+                annotate_first(findings, note);
             }
             let first = findings.first().filter(|_| self.lacks_initial);
             findings.extend(first.and_then(|first| self.hints.initial_value(first)));
         } else if self.counts.unknown > 0 {
             findings.extend(layout.and_then(|layout| self.hints.outcome_field(layout)));
         }
-        let mut parts = Vec::new();
-        for (name, verdict) in general {
-            // The first finding must be a reason for the verdict.
-            let position = if verdict.validity > validity { 0 } else { findings.len() };
-            findings.splice(position..position, verdict.findings);
-            validity = validity.max(verdict.validity);
-            parts.push((name, verdict.results));
+
+        let (mut facts, mut entries) = (self.facts, Vec::new());
+        for (part, verdict) in general {
+            // The run's own check knew more, such as which clients crashed on purpose.
+            if !facts.has(part) {
+                facts.checks.push(Check::of_history(part, &verdict, false));
+            }
+            entries.push(ResultsEntry::Part(part, verdict.results));
         }
-        if let Some(nodes) = self.nodes {
-            validity = validity
-                .max(nodes.get("valid?").and_then(Validity::from_value).unwrap_or_default());
-            let errors = nodes.get("errors").and_then(Value::as_elements).unwrap_or_default();
-            let errors =
-                errors.iter().filter_map(Value::as_str).map(|error| Finding::new(error, []));
-            findings.splice(0..0, errors);
-            parts.push(("nodes", nodes));
-        }
+        facts.checks.push(Check::of_history(Part::Workload, &workload, is_proven));
+        entries.extend(self.stored);
+        entries.push(ResultsEntry::Part(Part::Workload, workload.results));
         if let Some(reason) = damage {
             let reason = format!("{}.", reason.trim_end_matches('.'));
             let notes = [&reason, "Only the earlier operations were checked."];
-            let position = if is_certain { findings.len() } else { 0 };
-            findings.splice(position..position, notes.map(|note| Finding::new(note, [])));
-            validity = if is_certain { validity } else { Validity::Unknown };
+            let notes = notes.map(|note| Finding::new(note, [])).into();
+            facts.checks.push(Check::new(Part::Input, Validity::Unknown, notes));
+            facts.end = facts.end.max(End::Early);
         }
-        // The workload's checker compared only its own verdict with Maelstrom's.
-        findings.retain(|finding| {
-            finding
-                .upstream_validity()
-                .is_none_or(|upstream| upstream != validity && !self.has_dead_node)
-        });
+        let outcome = decide(&facts);
+        let (validity, results) = (outcome.validity, render(entries, &outcome));
+        let mut findings = reasons(outcome);
         if validity == Validity::Invalid
             && let Some(first) = findings.first()
             && let Some(note) = self.records.location_of(first).or_else(|| indices_of(first))
         {
             annotate_first(&mut findings, note);
         }
-        parts.push(("workload", workload.results));
-        parts.push(("valid?", validity.to_value()));
         Answer {
             path: path.to_owned(),
             validity,
             sentence: sentence(validity, self.counts, &self.checked_as, &findings),
             findings,
-            results: Value::record(parts),
+            results,
             counts: self.counts,
             checked_as: Some(self.checked_as),
             reason: self.reason,
             seed,
         }
+    }
+}
+
+/// The answer for a run that failed before its first operation, if it did.
+pub(super) fn without_operations(path: &Path, metadata: &Metadata) -> Option<Answer> {
+    // Runs of earlier versions have only a part of their facts.
+    let outcome = metadata
+        .facts
+        .has(Part::Workload)
+        .then(|| decide(&metadata.facts))
+        .filter(|it| it.validity == Validity::Invalid)?;
+    let (validity, results) =
+        (outcome.validity, render(stored_entries(&metadata.results), &outcome));
+    let findings = reasons(outcome);
+    let unchecked = super::undecided(path, &findings.first()?.sentence, metadata.seed);
+    Some(Answer { validity, results, findings, ..unchecked })
+}
+
+/// The parts of a run's results that its history does not show.
+fn stored_entries(results: &Value) -> Vec<ResultsEntry> {
+    let entry = |part: Part| {
+        Some(ResultsEntry::Part(
+            part,
+            results.get(part.key()).filter(|it| it.as_map().is_some())?.clone(),
+        ))
+    };
+    [Part::Nodes, Part::Assertions, Part::Recovery].into_iter().filter_map(entry).collect()
+}
+
+/// All findings. The first is a reason for the verdict.
+fn reasons(Outcome { validity, findings, doubts, remarks, .. }: Outcome) -> Vec<Finding> {
+    match validity {
+        Validity::Invalid => [findings, doubts, remarks].concat(),
+        Validity::Unknown | Validity::Valid => [doubts, findings, remarks].concat(),
     }
 }
 

@@ -9,6 +9,7 @@ use glomers_check::formats::otlp::{self, Mapping};
 use glomers_check::formats::{Format, LayoutOptions};
 use glomers_check::txn::Model;
 use glomers_check::{AvailabilityGoal, Finding, FindingKind, Name, Operation, RunOptions, Value};
+use glomers_workbench::internal::Facts;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::workloads::{self, Definition};
 
@@ -20,7 +21,7 @@ use crate::platform::system;
 use crate::store::run_directory::archive::ArchiveError;
 use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::manifest::{RunFile, RunStatus};
-use crate::store::run_directory::{archive, files, is_under_way, reading};
+use crate::store::run_directory::{archive, facts, files, is_under_way, reading};
 
 /// An opened history, with the metadata from its directory.
 pub struct Source {
@@ -44,8 +45,10 @@ pub(super) struct Metadata {
     pub(super) seed: Option<u64>,
     /// The consistency models that the run's transactions must satisfy.
     pub(super) models: Vec<Model>,
-    /// The nodes' protocol violations, from the run's results. The operations don't show them.
-    pub(super) nodes: Option<Value>,
+    /// What the run knew, of which the operations show only a part.
+    pub(super) facts: Facts,
+    /// The run's own results.
+    pub(super) results: Value,
     /// Whether a node died or never started, which Maelstrom rejects too.
     pub(super) has_dead_node: bool,
     /// The share of operations that had to succeed, if it is the history of a run.
@@ -296,13 +299,16 @@ impl Source {
                 })
             })
             .collect();
+        let results = Value::record(recorded.nodes.map(|nodes| ("nodes", nodes)));
+        let models = promised_models(recorded.plan.as_ref(), &recorded.arguments);
         let metadata = Metadata {
             workload: workload.map(|workload| (workload, "from the exported run")),
             spans,
             plan: recorded.plan.filter(|plan| plan.concurrency <= MAX_CLIENTS),
             seed: recorded.seed,
-            models: promised_models(&recorded.arguments),
-            nodes: recorded.nodes,
+            models,
+            facts: recorded.facts.unwrap_or_else(|| facts::of_results(&results, &[])),
+            results,
             availability: recorded.availability,
             unfinished: recorded.is_unfinished.then_some("The run did not finish"),
             ..Metadata::default()
@@ -365,8 +371,9 @@ fn open_error(path: &Path, source: io::Error) -> OpenError {
 fn run_metadata(directory: &Path) -> Metadata {
     match run_file(directory) {
         Some(run) => Metadata {
-            models: promised_models(&run.argv),
-            nodes: reading::recorded_nodes(directory),
+            models: promised_models(Some(&run.plan), &run.argv),
+            facts: facts::read(directory, &run),
+            results: reading::results(directory).unwrap_or_default(),
             has_dead_node: has_dead_node(&run),
             workload: workloads::of(&run.plan).ok().map(|workload| (workload, "from run.json")),
             seed: Some(run.plan.seed),
@@ -421,8 +428,8 @@ fn jepsen_metadata(directory: &Path) -> Metadata {
     Metadata { workload, models, ..Metadata::default() }
 }
 
-/// The consistency models on the command line of a run.
-fn promised_models(argv: &[String]) -> Vec<Model> {
+/// The consistency models of a run. The first versions recorded them only in its command line.
+fn promised_models(plan: Option<&Plan>, argv: &[String]) -> Vec<Model> {
     const OPTION: &str = "--consistency-models";
     let options = argv.iter().take_while(|word| *word != "--");
     let mut given = None;
@@ -436,6 +443,8 @@ fn promised_models(argv: &[String]) -> Vec<Model> {
             given = Some(value);
         }
     }
-    let names = given.into_iter().flat_map(|value| value.split(','));
+    let planned = plan.and_then(|it| it.settings.entries().find(|(name, _)| *name == &OPTION[2..]));
+    let names =
+        planned.map(|(_, models)| models).or(given).into_iter().flat_map(|value| value.split(','));
     names.filter_map(|name| name.trim().trim_start_matches(':').parse().ok()).collect()
 }

@@ -82,7 +82,7 @@ fn open(
     let file = File::open(&path).map_err(|error| StoreError::new("open", &path, error))?;
     let create = |name| {
         let path = directory.unfinished(name);
-        File::create(&path).map_err(|error| StoreError::new("create", &path, error))
+        File::create_new(&path).map_err(|error| StoreError::new("create", &path, error))
     };
     let files = [create(files::HISTORY_EDN)?, create(files::HISTORY_TEXT)?];
     Ok(Follower::new(Box::new(GrowingFile { file, is_complete }), files, limit))

@@ -8,6 +8,7 @@ use std::io::BufReader;
 use glomers_check::formats::Reader;
 use glomers_check::{Name, Operation, Value, edn};
 
+use crate::platform::atomic_file;
 use crate::store::run_directory::{RunDirectory, StoreError, files};
 
 /// The directory of the keys, inside that of the run.
@@ -45,8 +46,10 @@ pub(super) fn write(directory: &RunDirectory, results: &Value) -> Result<(), Sto
             continue;
         }
         let folder = format!("{DIRECTORY}/{name}");
-        let path = directory.file(&folder);
-        fs::create_dir_all(&path).map_err(|error| StoreError::new("create", path, error))?;
+        for path in [directory.file(DIRECTORY), directory.file(&folder)] {
+            atomic_file::store_directory(&path)
+                .map_err(|error| StoreError::new("create", path, error))?;
+        }
         directory.write(
             &format!("{folder}/{}", files::RESULTS_EDN),
             format!("{}\n", edn::pretty(results)),

@@ -134,6 +134,9 @@ impl<'a> Recorder<'a> {
 impl Observer for Recorder<'_> {
     fn event(&mut self, event: &Event<'_>) {
         self.analysis.observe_event(event);
+        if matches!(event, Event::Ended(_)) {
+            return;
+        }
         self.activity.observe_event(event);
         self.announce(&event.to_string());
         self.flush();

@@ -11,6 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use glomers_check::{AvailabilityGoal, Operation, OperationKind, Process, Value as Edn, edn};
+use glomers_workbench::internal::Facts;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::trace::{Event, EventKind, Message, Position};
 use glomers_workbench::workloads::{self, Definition};
@@ -21,7 +22,7 @@ use serde_json::{Value, json};
 use super::{MAX_TEXT, kind_of, shown};
 use crate::store::run_directory::journal::Passes;
 use crate::store::run_directory::manifest::{RunFile, RunStatus};
-use crate::store::run_directory::reading;
+use crate::store::run_directory::{facts, reading};
 
 const BEGIN: &str = "glomers.begin";
 const END: &str = "glomers.end";
@@ -32,6 +33,7 @@ const SEED: &str = "glomers.seed";
 const ARGUMENTS: &str = "glomers.arguments";
 const AVAILABILITY: &str = "glomers.availability";
 const NODES: &str = "glomers.nodes";
+const FACTS: &str = "glomers.facts";
 const UNFINISHED: &str = "glomers.unfinished";
 
 /// Span kinds of OTLP.
@@ -101,6 +103,7 @@ impl<W: Write> Writer<'_, W> {
             (SEED, run.plan.seed.to_string()),
             (PLAN, serde_json::to_string(&run.plan)?),
             (ARGUMENTS, serde_json::to_string(&run.argv)?),
+            (FACTS, facts::to_text(&facts::read(directory, run))),
             (AVAILABILITY, serde_json::to_string(&run.plan.availability)?),
         ];
         attributes.extend(
@@ -279,6 +282,7 @@ pub(crate) struct Recorded {
     pub(crate) arguments: Vec<String>,
     pub(crate) availability: Option<AvailabilityGoal>,
     pub(crate) nodes: Option<Edn>,
+    pub(crate) facts: Option<Facts>,
     pub(crate) is_unfinished: bool,
     /// The entries of the history in order, each with its span. If an entry is missing, the list
     /// ends with an error that says so.
@@ -390,6 +394,7 @@ pub(crate) fn read(mut source: impl BufRead) -> Result<Recorded, String> {
                     }
                     AVAILABILITY => recorded.availability = serde_json::from_str(text).ok(),
                     UNFINISHED => recorded.is_unfinished = true,
+                    FACTS => recorded.facts = Some(facts::parse(text)),
                     NODES => recorded.nodes = edn::read(text).ok(),
                     _ => {}
                 }

@@ -5,9 +5,22 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Writes `contents` to `path` atomically. See [`write_with`].
+/// Writes `contents` atomically to a path that the user has chosen. See [`write_with`].
 pub(crate) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
     write_with(path, &mut |file| file.write_all(contents.as_ref()))
+}
+
+/// Writes a file of the store atomically. A link that a program has left at `path` is replaced.
+pub(crate) fn store(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
+    replace(path, &mut |file| file.write_all(contents.as_ref()))
+}
+
+/// Creates a directory in that of a run, unless it exists. A link at `path` is replaced.
+pub(crate) fn store_directory(path: &Path) -> io::Result<()> {
+    if path.is_symlink() {
+        fs::remove_file(path)?;
+    }
+    fs::create_dir_all(path)
 }
 
 /// Lets `fill` write the file at `path` atomically.
@@ -32,7 +45,10 @@ pub(crate) fn write_with(
 
 /// Like [`write_with`], but never follows a link at `path`. For files in the store, where a node
 /// may have left one.
-pub(crate) fn replace(path: &Path, fill: &mut dyn FnMut(&mut File) -> io::Result<()>) -> io::Result<()> {
+pub(crate) fn replace(
+    path: &Path,
+    fill: &mut dyn FnMut(&mut File) -> io::Result<()>,
+) -> io::Result<()> {
     let directory = path.parent().filter(|parent| *parent != Path::new(""));
     // `create_new` uses the default permissions; those of a temporary file are private.
     let mut temporary = tempfile::Builder::new()

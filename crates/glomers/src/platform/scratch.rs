@@ -45,13 +45,36 @@ impl Scratch {
     }
 }
 
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        remove(self.path());
+    }
+}
+
+/// Removes a directory, even if a program has made parts of it read-only, as Go does with its
+/// modules. Links are not followed.
+fn remove(directory: &Path) {
+    if fs::remove_dir_all(directory).is_ok() {
+        return;
+    }
+    let mut pending = vec![directory.to_owned()];
+    while let Some(path) = pending.pop() {
+        if path.symlink_metadata().is_ok_and(|it| it.is_dir())
+            && system::make_executable(&path).is_ok()
+        {
+            pending.extend(fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path()));
+        }
+    }
+    let _ = fs::remove_dir_all(directory);
+}
+
 /// Removes the directories that no workbench uses any more. Failures are harmless and are ignored.
 fn remove_abandoned(parent: &Path) {
     let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {
         let is_scratch = entry.file_name().to_string_lossy().starts_with(PREFIX);
         if is_scratch && let Some(_lock) = lock(&entry.path()) {
-            let _ = fs::remove_dir_all(entry.path());
+            remove(&entry.path());
         }
     }
 }

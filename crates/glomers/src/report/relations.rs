@@ -76,7 +76,7 @@ pub(crate) fn link_sweep(
     let page = SweepPage { sweep: &sweep, around_run: ["../", "/report.html"], inlined };
     let page = page.render().map_err(io::Error::other)?;
     for directory in &stored {
-        atomic_file::write(&directory.join(SWEEP_PAGE), &page)?;
+        atomic_file::store(&directory.join(SWEEP_PAGE), &page)?;
         update(directory, |related| related.sweep = Some(sweep.clone()))?;
     }
     Ok(Some(first.join(SWEEP_PAGE)))
@@ -88,7 +88,7 @@ fn update(directory: &Path, change: impl FnOnce(&mut Related)) -> io::Result<()>
     change(&mut related);
     related.write(directory)?;
     let page = one_file::page(directory).map_err(io::Error::other)?;
-    atomic_file::write(&directory.join(files::REPORT), page)
+    atomic_file::store(&directory.join(files::REPORT), page)
 }
 
 fn name(directory: &Path) -> Option<String> {

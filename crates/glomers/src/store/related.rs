@@ -58,7 +58,7 @@ impl Related {
     }
 
     pub(crate) fn write(&self, directory: &Path) -> io::Result<()> {
-        atomic_file::write(&directory.join(FILE), serde_json::to_string(self)?)
+        atomic_file::store(&directory.join(FILE), serde_json::to_string(self)?)
     }
 }
 

@@ -16,6 +16,7 @@
 //! are written first, then the history and the pictures.
 
 pub mod archive;
+pub(crate) mod facts;
 pub mod journal;
 pub(crate) mod log;
 pub mod manifest;
@@ -37,6 +38,8 @@ pub mod files {
     pub const RUN: &str = "run.json";
     /// The fate of every message and every operation, in a single order.
     pub const JOURNAL: &str = "run.journal";
+    /// What the verdict was decided from.
+    pub(crate) const FACTS: &str = "facts.json";
     /// The results map, as Maelstrom writes it.
     pub const RESULTS_EDN: &str = "results.edn";
     /// The same map as JSON.
@@ -147,8 +150,7 @@ impl RunDirectory {
     /// When it can't be written, such as on a full disk.
     pub fn write(&self, name: &str, contents: impl AsRef<[u8]>) -> Result<(), StoreError> {
         let path = self.file(name);
-        atomic_file::replace(&path, &mut |file| file.write_all(contents.as_ref()))
-            .map_err(|error| StoreError::new("write", path, error))
+        atomic_file::store(&path, contents).map_err(|error| StoreError::new("write", path, error))
     }
 
     /// The temporary path at which a file is written until it is complete.

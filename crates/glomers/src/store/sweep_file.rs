@@ -3,7 +3,9 @@
 //!
 //! The first line is a `Header`, and each later process that appends to the file begins with one
 //! too. Every other line is the result of one seed. So the files of several machines can simply be
-//! concatenated.
+//! concatenated. A result also has the `inputs` that its process first used by then.
+
+mod inputs;
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
@@ -13,10 +15,12 @@ use std::path::{Path, PathBuf};
 use glomers_check::Mode;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult, Swarm};
+use glomers_world::internal::used_files;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
+use self::inputs::Inputs;
 use super::run_directory::manifest::NodeProgram;
 use crate::platform::system::{self, Locked};
 
@@ -34,9 +38,18 @@ pub(crate) struct Header {
     seeds: Range<u64>,
     /// The command line, word by word.
     pub(crate) argv: Vec<String>,
-    /// Everything that determines the result of a seed: the version of Glomers, the node's program,
-    /// the plan.
+    /// What is known in advance to determine the result of a seed: the version of Glomers, the
+    /// node's program, the plan.
     test: Value,
+}
+
+/// The line of one seed.
+#[derive(Serialize, Deserialize)]
+struct Line<R> {
+    #[serde(flatten)]
+    result: R,
+    #[serde(default, skip_serializing_if = "Inputs::is_empty")]
+    inputs: Inputs,
 }
 
 fn first_format() -> u32 {
@@ -104,11 +117,11 @@ pub enum SweepFileError {
     },
     /// Its results are of another test.
     #[error("{}, line {line}, belongs to a different test: {difference}. Results of different \
-        tests can't be combined", path.display())]
+        tests can't be combined, so use a new file", path.display())]
     OtherTest {
         /// The file.
         path: PathBuf,
-        /// The line of the header, from 1.
+        /// The line, from 1.
         line: usize,
         /// The first difference.
         difference: String,
@@ -143,6 +156,9 @@ pub(crate) struct Collected {
     pub(crate) results: Results,
     pub(crate) header: Option<Header>,
     seeds: Vec<Range<u64>>,
+    inputs: Inputs,
+    /// The directory of the program, if the results must be those of its current files.
+    project: Option<PathBuf>,
     /// The number of unreadable lines, such as the last line of a process that was killed while
     /// writing.
     pub(crate) damaged: u64,
@@ -175,7 +191,14 @@ impl Collected {
                 has_header = true;
             } else if !has_header {
                 return Err(SweepFileError::NoHeader { path: path.to_owned() });
-            } else if let Ok(mut result) = serde_json::from_slice::<SeedResult>(&line) {
+            } else if let Ok(Line { mut result, inputs }) = serde_json::from_slice(&line) {
+                self.inputs.add(inputs, self.project.as_deref()).map_err(|name| {
+                    SweepFileError::OtherTest {
+                        path: path.to_owned(),
+                        line: number + 1,
+                        difference: format!("the program uses {name:?}, which has changed"),
+                    }
+                })?;
                 self.results.add(&mut result);
             } else if !line.is_empty() {
                 self.damaged += 1;
@@ -219,6 +242,7 @@ impl Collected {
 pub(crate) struct SweepFile {
     path: PathBuf,
     file: Locked,
+    project: PathBuf,
 }
 
 impl SweepFile {
@@ -227,7 +251,11 @@ impl SweepFile {
     ///
     /// # Errors
     /// [`SweepFileError`], such as when its results are of another test.
-    pub(crate) fn open(path: &Path, header: Header) -> Result<(Self, Results), SweepFileError> {
+    pub(crate) fn open(
+        path: &Path,
+        header: Header,
+        program: &Path,
+    ) -> Result<(Self, Results), SweepFileError> {
         let error = |error| SweepFileError::new(path, error);
         let file =
             OpenOptions::new().create(true).read(true).append(true).open(path).map_err(error)?;
@@ -235,8 +263,10 @@ impl SweepFile {
             io::ErrorKind::WouldBlock => SweepFileError::Locked { path: path.to_owned() },
             _ => error(cause),
         })?;
-        let mut file = Self { path: path.to_owned(), file };
-        let mut collected = Collected::default();
+        let mut project = std::path::absolute(program).map_err(error)?;
+        project.pop();
+        let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
+        let mut file = Self { path: path.to_owned(), file, project };
         let line = serde_json::to_value(&header).map_err(|cause| error(cause.into()))?;
         let length = file.file.metadata().map_err(error)?.len();
         if length > 0 {
@@ -259,7 +289,9 @@ impl SweepFile {
     /// # Errors
     /// When it can't be written, such as on a full disk.
     pub(crate) fn add(&mut self, result: &SeedResult) -> Result<(), SweepFileError> {
-        let line = serde_json::to_string(result).expect("a result serializes to JSON");
+        let inputs = Inputs::of(&used_files::take(), &self.project, &self.path);
+        let line =
+            serde_json::to_string(&Line { result, inputs }).expect("a result serializes to JSON");
         self.write(&line)
     }
 

@@ -25,13 +25,9 @@ use crate::support::{
 /// options of a short test.
 const NODES: [(&str, &str, &str); 6] = [
     ("Echo", "echo", "-w echo --node-count 1"),
-    (
-        "UniqueIds",
-        "unique_ids",
-        "-w unique-ids --node-count 2 --availability total --nemesis partition",
-    ),
+    ("UniqueIds", "unique_ids", "-w unique-ids --node-count 2 --availability total"),
     ("Broadcast", "broadcast", "-w broadcast --node-count 3 --nemesis partition"),
-    ("GCounter", "g_counter", "-w g-counter --node-count 2 --nemesis partition"),
+    ("GCounter", "g_counter", "-w g-counter --node-count 2"),
     ("Kafka", "kafka", "-w kafka --node-count 2 --concurrency 2n --checks challenge"),
     (
         "Txn",

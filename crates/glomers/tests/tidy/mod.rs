@@ -144,7 +144,7 @@ fn sources(directory: &Path) -> Vec<PathBuf> {
 fn no_damage_of_a_journal_is_swallowed() {
     let sources = sources(&root().join("crates/glomers/src"));
     assert!(sources.len() > 50, "only {} files were found", sources.len());
-    let readers = ["run_directory/journal.rs", "execution/history.rs"];
+    let readers = ["run_directory/journal.rs", "execution/history/follower.rs"];
     for path in sources {
         let text = fs::read_to_string(&path).expect("a source is readable");
         let is_reader = readers.iter().any(|reader| path.ends_with(reader));

@@ -104,7 +104,9 @@ pub(crate) struct Recorder<'a> {
 impl Observer for Recorder<'_> {
     fn event(&mut self, event: &Event<'_>) {
         self.analysis.observe_event(event);
-        if let Some(handler) = &mut self.on_event {
+        if let Some(handler) = &mut self.on_event
+            && !matches!(event, Event::Ended(_))
+        {
             handler(event);
         }
     }

@@ -49,9 +49,10 @@ pub struct ClusterFile {
 }
 
 impl ClusterFile {
-    /// A file that has not been checked yet.
+    /// A file that has not been checked yet. Its line ends are normalized, because TOML keeps them
+    /// in strings of several lines.
     pub fn new(path: impl Into<PathBuf>, text: impl Into<String>, arguments: Vec<String>) -> Self {
-        Self { path: path.into(), text: text.into(), arguments, images: None }
+        Self { path: path.into(), text: text.into().replace("\r\n", "\n"), arguments, images: None }
     }
 
     /// Looks for shell syntax that the commands would pass on as arguments, and returns a warning

@@ -1,13 +1,50 @@
-//! What the hosts of a plan run, and which of them a search may remove.
+//! The table of a plan's hosts, and which of them a search may remove.
+
+use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use glomers_world::client_name;
 
 use super::Plan;
 use super::cluster_file::TEST;
-use super::cluster_file::definition::Definition;
+use super::cluster_file::definition::{Definition, Faults};
 
-/// What the hosts of a plan run.
+/// A row of [`Plan::hosts`].
+#[derive(Debug, Clone)]
+pub(crate) struct PlannedHost {
+    pub(crate) name: NodeId,
+    pub(crate) kind: Kind,
+    /// The random faults that may choose it.
+    pub(crate) faults: Faults,
+}
+
+/// What one host is. This decides how it starts, which faults it accepts, and what its exit means.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// A program that speaks the protocol.
+    Node,
+    /// Real servers. After an exit they restart with this delay, if they have one.
+    Server { restart: Option<Duration> },
+    /// The program that answers messages for the server with this index.
+    Client { of: usize },
+    /// The launcher of a test program.
+    Test,
+}
+
+impl PlannedHost {
+    pub(crate) fn node(name: &NodeId) -> Self {
+        Self { name: name.clone(), kind: Kind::Node, faults: Faults::All }
+    }
+}
+
+impl Kind {
+    /// Whether it sends requests to the hosts under test. Faults affect only its links.
+    pub(crate) fn is_driver(self) -> bool {
+        matches!(self, Self::Client { .. } | Self::Test)
+    }
+}
+
+/// What the hosts of a plan run, as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum HostKind {
@@ -38,30 +75,58 @@ impl Plan {
         }
     }
 
+    /// The nodes, followed by the test or the clients of a cluster file.
+    pub(crate) fn hosts(&self) -> Vec<PlannedHost> {
+        let definition = self.cluster_definition();
+        let role = |index| definition.as_ref().map(|it| it.role_of(index));
+        let faults = |index| role(index).map(|role| role.faults.clone()).unwrap_or_default();
+        let nodes = self.nodes.iter().enumerate();
+        let servers = nodes.clone().map(|(index, name)| PlannedHost {
+            name: name.clone(),
+            kind: Kind::Server { restart: role(index).and_then(|role| role.restart) },
+            faults: faults(index),
+        });
+        match self.host_kind() {
+            HostKind::Program => self.nodes.iter().map(PlannedHost::node).collect(),
+            HostKind::ServersWithTest => {
+                let faults = faults(self.nodes.len());
+                servers
+                    .chain([PlannedHost { name: TEST.into(), kind: Kind::Test, faults }])
+                    .collect()
+            }
+            HostKind::ServersWithClients => {
+                let table = definition.as_ref().and_then(Definition::clients);
+                let served = nodes.filter(|(index, _)| {
+                    definition.as_ref().is_none_or(|it| it.has_client(*index))
+                });
+                let clients = served.map(|(of, server)| PlannedHost {
+                    name: client_name(server),
+                    kind: Kind::Client { of },
+                    faults: table.map(|it| it.faults.clone()).unwrap_or_default(),
+                });
+                servers.chain(clients).collect()
+            }
+        }
+    }
+
     /// The hosts that receive operations. Client `i` talks to number `i` modulo their count.
     #[doc(hidden)]
     pub fn endpoints(&self) -> Vec<NodeId> {
-        if self.host_kind() == HostKind::ServersWithTest {
-            return vec![TEST.into()];
-        }
-        let Some(definition) = self.cluster_definition() else { return self.nodes.clone() };
-        let nodes =
-            self.nodes.iter().enumerate().filter(|(index, _)| definition.has_client(*index));
-        nodes.map(|(_, node)| node.clone()).collect()
+        let endpoint = |host: PlannedHost| match host.kind {
+            Kind::Node | Kind::Test => Some(host.name),
+            Kind::Client { of } => Some(self.nodes[of].clone()),
+            Kind::Server { .. } => None,
+        };
+        self.hosts().into_iter().filter_map(endpoint).collect()
     }
 
     /// The hosts besides the nodes whose links a fault can affect: the test or the clients of a
     /// cluster file, except in version 1.
     pub(crate) fn drivers(&self) -> Vec<NodeId> {
-        match self.host_kind() {
-            HostKind::ServersWithTest => self.endpoints(),
-            HostKind::ServersWithClients
-                if self.cluster_definition().is_none_or(|it| it.nodes.is_some()) =>
-            {
-                self.endpoints().iter().map(client_name).collect()
-            }
-            HostKind::ServersWithClients | HostKind::Program => Vec::new(),
+        if self.cluster_definition().is_some_and(|it| it.nodes.is_none()) {
+            return Vec::new();
         }
+        self.hosts().into_iter().filter(|host| host.kind.is_driver()).map(|it| it.name).collect()
     }
 
     /// Whether the plan still tests the same system without the node at this index. If any node

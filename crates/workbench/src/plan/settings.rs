@@ -164,7 +164,8 @@ impl Settings {
     }
 
     /// The name and raw value of each setting that was set.
-    pub(crate) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
+    #[doc(hidden)]
+    pub fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 

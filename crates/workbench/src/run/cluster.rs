@@ -1,11 +1,12 @@
-//! The hosts of a run: starts, kills and pauses nodes, and opens clients. `membership` handles
-//! joins and leaves, `machines` the nodes that run real servers, `hardware` clocks and disks,
-//! `restarts` the exits that are normal, and `startup` the CPU limit of a node that is starting.
+//! The hosts of a run: starts, kills and pauses them, and opens clients. `host` is a row of their
+//! table. `membership` handles joins and leaves, `machines` the hosts of a cluster file, `hardware`
+//! clocks and disks, `exits` what follows an exit, and `startup` the CPU limit during a start.
 
+mod exits;
 mod hardware;
+mod host;
 mod machines;
 mod membership;
-mod restarts;
 mod startup;
 
 use std::cell::RefCell;
@@ -13,21 +14,22 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_node::{CoreOptions, CrashLoss, Node, NodeCore, Random, RawReply, Router, Storage};
+use glomers_node::{CoreOptions, CrashLoss, Node, NodeCore, Random, RawReply, Router};
 use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, NodeId, RawBody, Request};
 use glomers_world::{
     HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
 };
 
-use self::hardware::DiskState;
-pub(crate) use self::hardware::{DiskFault, NodeKind};
+pub(crate) use self::hardware::NodeKind;
+pub(crate) use self::host::DiskFault;
+use self::host::{Host, Membership, State};
 pub use self::machines::LINK_FAULTS;
-use self::membership::{Changes, Membership};
-use self::restarts::Restarts;
+use self::membership::Changes;
 use self::startup::Startups;
-use super::servers::Servers;
-use crate::plan::Plan;
+use super::account::Restart;
+use super::servers::{Servers, require_own_directory};
+use crate::plan::{Kind, Plan};
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
 use crate::workloads::clients::{
@@ -99,9 +101,11 @@ pub(crate) struct Cluster {
     /// What the nodes run, if the plan has a cluster file.
     real_servers: Option<Servers>,
     set_up: Option<SetUp>,
-    /// Every node so far, including those that have left.
-    ids: Vec<NodeId>,
-    servers: Vec<Server>,
+    pub(crate) revision: u32,
+    /// The plan's hosts, and then the nodes that have joined, including those that have left.
+    hosts: Vec<Host>,
+    /// The exits after which a server was restarted.
+    pub(crate) restarts: Vec<Restart>,
     changes: Changes,
     startups: Startups,
     next_client: u64,
@@ -110,64 +114,21 @@ pub(crate) struct Cluster {
     spawn_failure: Option<SpawnError>,
 }
 
-/// A node, dead or alive.
-struct Server {
-    membership: Membership,
-    /// Its newest host; `None` before its first start.
-    host: Option<HostIndex>,
-    is_paused: bool,
-    /// Whether the newest host has answered init and the setup.
-    is_ready: bool,
-    /// How many times it was started.
-    starts: u64,
-    /// The client that sent init to the newest host. It is kept so that a second answer is noticed.
-    initiator: Option<HostIndex>,
-    /// How many times a kill has wiped the node's storage.
-    disk: u64,
-    /// The files of a node inside this process. They outlive its hosts.
-    storage: Storage,
-    /// The random stream that decides which data survives a crash.
-    storage_random: Random,
-    /// How far its time of day is ahead of the true one.
-    clock_offset_ns: i64,
-    disk_state: DiskState,
-    restarts: Restarts,
-}
-
-impl Server {
-    /// A node that has not been started.
-    fn new(id: &NodeId, seed: u64, membership: Membership) -> Self {
-        Self {
-            membership,
-            host: None,
-            is_paused: false,
-            is_ready: false,
-            starts: 0,
-            initiator: None,
-            disk: 0,
-            storage: Storage::in_memory(),
-            storage_random: Random::derive(seed, &format!("storage {id}")),
-            clock_offset_ns: 0,
-            disk_state: DiskState::default(),
-            restarts: Restarts::default(),
-        }
-    }
-}
-
 impl Cluster {
     pub(crate) fn new(plan: &Plan, hosting: Hosting, set_up: Option<SetUp>) -> Self {
-        let (ids, seed) = (plan.nodes.clone(), plan.seed);
-        let servers = ids.iter().map(|id| Server::new(id, seed, Membership::Member)).collect();
+        let seed = plan.seed;
+        let hosts = plan.hosts().into_iter().map(|it| Host::new(it, seed, Membership::Member));
         Self {
             seed,
             kill_loss: plan.nemesis_kill_storage.loss(),
             hosting,
             real_servers: None,
             set_up,
-            changes: Changes::new(&ids),
+            changes: Changes::new(&plan.nodes),
             startups: Startups::default(),
-            ids,
-            servers,
+            revision: plan.revision,
+            hosts: hosts.collect(),
+            restarts: Vec::new(),
             next_client: 0,
             answers: Rc::default(),
             replies: Rc::default(),
@@ -177,34 +138,50 @@ impl Cluster {
 
     /// The nodes that have not left, dead or alive, in the order in which they joined.
     pub(crate) fn present(&self) -> Vec<NodeId> {
-        let is_present =
-            |server: &Server| !matches!(server.membership, Membership::Stopped | Membership::Gone);
-        let present = self.ids.iter().zip(&self.servers).filter(|(_, server)| is_present(server));
-        present.map(|(id, _)| id.clone()).collect()
+        let nodes = self.hosts.iter().filter(|host| !host.kind.is_driver() && host.is_present());
+        nodes.map(|host| host.name.clone()).collect()
     }
 
-    /// The index of a node in `ids`.
+    /// The index of a node or a server.
     pub(crate) fn index_of(&self, id: &NodeId) -> Option<usize> {
-        self.ids.iter().position(|known| known == id)
+        self.hosts.iter().position(|host| host.name == *id && !host.kind.is_driver())
     }
 
-    /// Starts a node that is not running. It has no state until it is sent init.
+    pub(crate) fn kind_of(&self, id: &NodeId) -> Option<Kind> {
+        self.hosts.iter().find(|host| host.name == *id).map(|host| host.kind)
+    }
+
+    /// Starts a host that is not running. A node has no state until it is sent init.
     pub(crate) fn launch(&mut self, world: &mut World, node: usize) -> Result<(), SpawnError> {
-        let id = self.ids[node].clone();
-        let Server { starts, disk, .. } = self.servers[node];
+        let id = self.hosts[node].name.clone();
+        let Host { kind, starts, disk, .. } = self.hosts[node];
+        let specify = |specification: &Specification| {
+            let spec = specification(&id, disk);
+            if starts == 0 { Ok(spec) } else { require_own_directory(&id, &spec).map(|()| spec) }
+        };
         let host = match &self.hosting {
             Hosting::Processes(specification) => {
-                world.add_process(id.clone(), &specification(&id, disk))?
+                world.add_process(id.clone(), &specify(specification)?)?
             }
             Hosting::Lockstep(specification) => {
-                let spec = specification(&id, disk);
-                match &self.real_servers {
-                    Some(servers) => servers.start_host(world, node, spec, self.kill_loss)?,
-                    None => world.add_lockstep(id, &spec, self.kill_loss)?,
+                let spec = specify(specification)?;
+                match kind {
+                    Kind::Node => world.add_lockstep(id, &spec, self.kill_loss)?,
+                    Kind::Server { .. } => {
+                        let spec = self.servers().prepare_host(node, spec)?;
+                        world.add_machine(id, &spec, self.kill_loss)?
+                    }
+                    Kind::Test => {
+                        world.add_test_machine(id, &self.servers().prepare_host(node, spec)?)?
+                    }
+                    Kind::Client { of } => {
+                        let spec = self.servers().client(of, spec)?;
+                        world.add_machine_client(&self.hosts[of].name, &spec)?
+                    }
                 }
             }
             Hosting::Stepped(start) => {
-                let storage = self.servers[node].storage.clone();
+                let storage = self.hosts[node].storage.clone();
                 let options = CoreOptions::of_program(node_seed(self.seed, &id, starts), storage);
                 world.add_stepped(id.clone(), start(&id, options, first_msg_id(starts))?)?
             }
@@ -215,21 +192,23 @@ impl Cluster {
                 } else {
                     format!("node {id}, start {starts}")
                 };
-                let storage = self.servers[node].storage.clone();
+                let storage = self.hosts[node].storage.clone();
                 let mut core =
                     start(CoreOptions { random: Random::derive(self.seed, &stream), storage });
                 core.set_first_msg_id(first_msg_id(starts));
                 world.add_local(id, HostRole::Node, core)
             }
         };
-        match self.real_servers().is_some_and(|servers| servers.are_ready) {
-            true => self.startups.begin_unawaited(world, host),
-            false => self.startups.begin(world, host),
+        // Each execution of a test starts a runtime, so its host keeps the higher CPU limit.
+        match kind {
+            Kind::Server { .. } if self.servers().are_ready => {
+                self.startups.begin_unawaited(world, host);
+            }
+            _ => self.startups.begin(world, host),
         }
-        let server = &mut self.servers[node];
-        (server.host, server.is_paused, server.is_ready) = (Some(host), false, false);
-        server.starts = starts + 1;
-        server.restarts.observe_start(world.now());
+        let server = &mut self.hosts[node];
+        (server.process, server.state) = (Some(host), State::Starting);
+        (server.starts, server.started_at) = (starts + 1, world.now());
         if server.clock_offset_ns != 0 {
             world.set_clock_offset_ns(host, server.clock_offset_ns);
         }
@@ -239,20 +218,20 @@ impl Cluster {
     /// Sends a node init and, once it has answered, the workload's setup. The outcome is returned
     /// by [`Cluster::preparation`].
     pub(crate) fn send_init(&mut self, world: &mut World, node: usize) {
-        let id = self.ids[node].clone();
+        let id = self.hosts[node].name.clone();
         let (host, client) = self.open_client(world);
         let init = Init { node_id: id.clone(), node_ids: self.changes.members() };
-        let server = &mut self.servers[node];
+        let server = &mut self.hosts[node];
         server.initiator = Some(host);
         // A restarted node, like a new one, gets init and the setup before any other request.
-        if let (Some(node_host), Startup::Staggered) = (server.host, world.options().startup) {
+        if let (Some(node_host), Startup::Staggered) = (server.process, world.options().startup) {
             world.reserve(node_host, host);
         }
         let (start, answers) = (server.starts, Rc::clone(&self.answers));
         let joining =
             Some(self.changes.clone()).filter(|_| server.membership == Membership::Joining);
         // At the start of a run, the setup is sent only after all nodes have answered init.
-        let is_first = (start == 1 && joining.is_none()) || self.real_servers.is_some();
+        let is_first = (start == 1 && joining.is_none()) || server.kind != Kind::Node;
         let set_up = if is_first { None } else { self.set_up.clone() };
         world.spawn(host, async move {
             let preparation = match (send_init(&client, &id, &init).await, set_up) {
@@ -275,7 +254,7 @@ impl Cluster {
         for node in self.initialized() {
             let (host, client) = self.open_client(world);
             let (id, start, set_up) =
-                (self.ids[node].clone(), self.servers[node].starts, set_up.clone());
+                (self.hosts[node].name.clone(), self.hosts[node].starts, set_up.clone());
             let answers = Rc::clone(&self.answers);
             world.spawn(host, async move {
                 let preparation = send_set_up(client, &id, &set_up).await;
@@ -291,12 +270,14 @@ impl Cluster {
         loop {
             let (id, start, preparation) = self.answers.borrow_mut().pop_front()?;
             let Some(index) = self.index_of(&id) else { continue };
-            let server = &mut self.servers[index];
+            let server = &mut self.hosts[index];
             // The client of real servers outlives their restarts.
-            let is_current = server.starts == start || self.real_servers.is_some();
-            if let Some(host) = server.host.filter(|_| is_current) {
+            let is_current = server.starts == start || server.kind != Kind::Node;
+            if let Some(host) = server.process.filter(|_| is_current) {
                 world.end_reservation(host);
-                server.is_ready = matches!(preparation, Preparation::Ready);
+                if server.state == State::Starting && matches!(preparation, Preparation::Ready) {
+                    server.state = State::Up;
+                }
                 let responder = world.find(&self.responder(&id));
                 for host in responder.into_iter().chain([host]) {
                     self.startups.end(world, host);
@@ -320,30 +301,39 @@ impl Cluster {
 
     /// Whether the node is running and has answered init and the workload's setup.
     pub(crate) fn is_ready(&self, world: &World, node: usize) -> bool {
-        self.is_running(world, node) && self.servers[node].is_ready
+        self.is_running(world, node) && self.hosts[node].state != State::Starting
     }
 
     /// Whether the node runs and is paused.
     pub(crate) fn is_paused(&self, world: &World, node: usize) -> bool {
-        self.is_running(world, node) && self.servers[node].is_paused
+        self.is_running(world, node) && self.hosts[node].state == State::Paused
+    }
+
+    /// Whether a fault keeps the node down.
+    pub(crate) fn is_killed(&self, id: &NodeId) -> bool {
+        self.index_of(id).is_some_and(|node| self.hosts[node].state == State::Killed)
     }
 
     /// Whether the node has synced a file, and so is meant to survive a kill.
     pub(crate) fn has_synced(&self, world: &World, node: usize) -> bool {
-        self.servers[node].storage.has_synced()
+        self.hosts[node].storage.has_synced()
             || self.running_host(world, node).is_some_and(|host| world.has_synced(host))
     }
 
-    /// Kills a node. It loses its memory, and as much storage as the plan says. Does nothing if it
-    /// is not running.
-    pub(crate) fn kill(&mut self, world: &mut World, node: usize) {
-        if let Some(host) = self.running_host(world, node) {
-            world.kill(host);
-            let Server { disk, storage, storage_random, .. } = &mut self.servers[node];
-            *disk += u64::from(self.kill_loss == CrashLoss::Everything);
-            storage.crash(self.kill_loss, storage_random);
+    /// Keeps a node down until [`restart`](Self::restart). It loses its memory, and as much storage
+    /// as the plan says. Returns false if it would have stayed down anyway.
+    pub(crate) fn kill(&mut self, world: &mut World, node: usize) -> bool {
+        match (self.running_host(world, node), self.hosts[node].state) {
+            (Some(host), _) => world.kill(host),
+            (None, State::RestartAt(_)) if self.revision >= 5 => {}
+            (None, _) => return false,
         }
+        let Host { state, disk, storage, storage_random, .. } = &mut self.hosts[node];
+        *state = State::Killed;
+        *disk += u64::from(self.kill_loss == CrashLoss::Everything);
+        storage.crash(self.kill_loss, storage_random);
         self.forget(world, node);
+        true
     }
 
     /// Restarts a node that was killed or has exited, with no state, and sends it init. Does
@@ -354,9 +344,9 @@ impl Cluster {
         }
         self.forget(world, node);
         match self.launch(world, node) {
-            // The node's client has survived, and needs no init.
-            Ok(()) if self.real_servers.is_some() => self.servers[node].is_ready = true,
-            Ok(()) => self.send_init(world, node),
+            Ok(()) if self.hosts[node].kind == Kind::Node => self.send_init(world, node),
+            // A server's client has survived, and needs no init.
+            Ok(()) => self.hosts[node].state = State::Up,
             Err(error) => self.spawn_failure = Some(error),
         }
     }
@@ -364,29 +354,28 @@ impl Cluster {
     /// Pauses a node: it keeps its state and its messages wait. Does nothing if it is not running.
     pub(crate) fn pause(&mut self, world: &mut World, node: usize) {
         if let Some(host) = self.running_host(world, node) {
-            self.servers[node].is_paused = true;
+            self.hosts[node].state = State::Paused;
             world.pause(host);
         }
     }
 
     /// Resumes a paused node.
     pub(crate) fn resume(&mut self, world: &mut World, node: usize) {
-        if let Some(host) = self.running_host(world, node).filter(|_| self.servers[node].is_paused)
-        {
-            self.servers[node].is_paused = false;
+        if let Some(host) = self.running_host(world, node).filter(|_| self.is_paused(world, node)) {
+            self.hosts[node].state = State::Up;
             world.resume(host);
         }
     }
 
     fn running_host(&self, world: &World, node: usize) -> Option<HostIndex> {
-        self.servers[node].host.filter(|host| world.is_alive(*host))
+        self.hosts[node].process.filter(|host| world.is_alive(*host))
     }
 
     /// Forgets a host that has gone, and the client that sent it init.
     fn forget(&mut self, world: &mut World, node: usize) {
         self.reset_disk(node);
-        let server = &mut self.servers[node];
-        (server.host, server.is_paused) = (None, false);
+        let server = &mut self.hosts[node];
+        server.process = None;
         if let Some(host) = server.initiator.take() {
             world.remove(host);
         }

@@ -8,6 +8,7 @@ use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::{ExitReport, World};
 
+use super::account::Account;
 use crate::text::{count, excerpt};
 
 /// Observes a run: the only interface between running and reporting.
@@ -87,6 +88,9 @@ pub enum Event<'a> {
         /// A likely cause.
         hint: Option<&'static str>,
     },
+    /// The last event, with facts for the verdict. Logs omit it.
+    #[doc(hidden)]
+    Ended(&'a Account),
 }
 
 /// The maximum length of a fault in a log line, in characters.
@@ -142,6 +146,7 @@ impl fmt::Display for Event<'_> {
             }
             Self::Finishing => formatter.write_str("Starting the final operations"),
             Self::FailedFast => formatter.write_str("A violation was found; stopping the run"),
+            Self::Ended(_) => formatter.write_str("The run has ended"),
             Self::TearingDown => formatter.write_str("Stopping the nodes"),
         }
     }

@@ -35,7 +35,7 @@ use std::time::Duration;
 use glomers_check::{Name, Value};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::{NoteKind, World};
+use glomers_world::World;
 
 use self::adversary::{Adversary, Order};
 use self::ambush::Ambush;
@@ -47,6 +47,7 @@ pub(crate) use self::requirements::check;
 pub use self::requirements::check_real_time;
 use self::script::{Request, ScriptRun, Start, Statement};
 use super::CheckedPlan;
+use super::account::{InjectedFault, Omission};
 use super::cluster::{Cluster, NodeKind};
 use crate::plan::FaultScript;
 use crate::plan::settings::{Setting, Settings};
@@ -176,6 +177,13 @@ pub(crate) struct Nemesis {
     active: Vec<(InjectionId, Injection)>,
     /// Every fault so far, with its beginning and its end.
     record: Vec<Recorded>,
+    /// What each of them did.
+    pub(crate) injected: Vec<InjectedFault>,
+    pub(crate) omissions: Vec<(String, Omission)>,
+    /// When the period without faults at the end of the operations begins, if there is one.
+    calm_at: Option<Time>,
+    /// Whether the script lists the faults of a recorded run, which spared the same nodes.
+    is_replay: bool,
     /// Whether all active faults are being healed.
     is_healing: bool,
 }
@@ -230,9 +238,9 @@ impl Nemesis {
             .filter_map(schedule)
             .collect();
         let script = ScriptRun::start(plan.faults().to_vec(), world);
-        let heals_early = !plan.liveness.is_zero() && !plan.nemesis.is_empty();
-        let heal_at =
-            heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
+        let calm_at = (!plan.liveness.is_zero())
+            .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
+        let heal_at = calm_at.filter(|_| !plan.nemesis.is_empty());
         let has_adversary = plan.nemesis.iter().any(|name| name == ADVERSARY);
         let adversary = has_adversary.then(|| Adversary::start(plan, world));
         Self {
@@ -241,6 +249,8 @@ impl Nemesis {
             adversary,
             mean_pause: plan.nemesis_interval,
             heal_at,
+            calm_at,
+            is_replay: plan.operations.is_some(),
             ..Self::default()
         }
     }
@@ -280,6 +290,9 @@ impl Nemesis {
         cluster: &mut Cluster,
     ) -> Option<Step> {
         let mut context = FaultContext { world, cluster };
+        if self.calm_at.take_if(|at| *at <= now).is_some() {
+            self.note_cut_faults(now);
+        }
         if self.heal_at.is_some_and(|at| at <= now) {
             self.heal_at = None;
             self.schedules.clear();
@@ -314,10 +327,8 @@ impl Nemesis {
                 Request::Begin { fault, lasts, text } => {
                     let name = fault.name();
                     let (id, step) =
-                        self.begin(name, fault, Value::string(text), now, &mut context);
-                    if let Some(lasts) = lasts {
-                        self.script.plan_end(now + lasts, id);
-                    }
+                        self.begin(name, fault, Value::string(&text), now, &mut context);
+                    self.script.observe_start(id, text, lasts.map(|lasts| now + lasts));
                     return Some(step);
                 }
                 Request::End(id) => {
@@ -338,18 +349,33 @@ impl Nemesis {
         world: &mut World,
         cluster: &mut Cluster,
     ) -> Vec<Step> {
-        (self.schedules, self.script, self.heal_at) = (Vec::new(), ScriptRun::default(), None);
+        (self.schedules, self.heal_at) = (Vec::new(), None);
         self.adversary = None;
         let mut context = FaultContext { world, cluster };
         let ids: Vec<InjectionId> = self.active.iter().map(|(id, _)| *id).collect();
-        ids.into_iter().filter_map(|id| self.end(id, now, &mut context)).collect()
+        let steps = ids.into_iter().filter_map(|id| self.end(id, now, &mut context)).collect();
+        self.script = ScriptRun::default();
+        steps
     }
 
-    /// Records a note for each statement that still waits for its trigger.
-    pub(crate) fn note_unmet_triggers(&self, world: &mut World) {
-        for (node, statement) in self.script.unmet() {
-            if let Some(host) = world.find(&node) {
-                world.add_note(host, NoteKind::UnmetTrigger { statement });
+    /// Records that an operation is in progress.
+    pub(crate) fn observe_operation(&mut self) {
+        self.active.iter().for_each(|(id, _)| self.injected[id.0].overlaps_operation = true);
+    }
+
+    /// Records what the time limit leaves out of the script.
+    pub(crate) fn note_unfinished(&mut self, now: Time) {
+        self.note_cut_faults(now);
+        self.omissions.extend(self.script.not_begun());
+    }
+
+    fn note_cut_faults(&mut self, now: Time) {
+        for (id, _) in &self.active {
+            if let Some((text, Some(end))) = self.script.statement_of(*id)
+                && end > now
+            {
+                let lasted = now.since(self.record[id.0].start);
+                self.omissions.push((text.to_owned(), Omission::CutShort(lasted)));
             }
         }
     }
@@ -429,6 +455,14 @@ impl Nemesis {
         let id = InjectionId(self.record.len());
         self.record.push(Recorded { fault: fault.clone(), start: now, end: None });
         let (injection, step) = fault.begin(name, request, context);
+        let start = context.world.now().since(Time::ZERO);
+        self.injected.push(InjectedFault {
+            name: name.to_owned(),
+            start,
+            end: start,
+            effect: injection.effect(context),
+            overlaps_operation: false,
+        });
         self.active.push((id, injection));
         (id, step)
     }
@@ -438,6 +472,17 @@ impl Nemesis {
         let index = self.active.iter().position(|(active, _)| *active == id)?;
         let (_, injection) = self.active.remove(index);
         self.record[id.0].end = Some(now);
+        self.injected[id.0].end = context.world.now().since(Time::ZERO);
+        self.injected[id.0].effect = injection.effect(context);
+        let mut spared = injection.fault.spared(context);
+        // A node that another fault keeps down has not escaped this one.
+        spared.retain(|node| !context.cluster.is_killed(node));
+        if let Some((text, _)) = self.script.statement_of(id)
+            && !spared.is_empty()
+            && !self.is_replay
+        {
+            self.omissions.push((text.to_owned(), Omission::Spared(spared)));
+        }
         let others: Vec<&Injection> = self.active.iter().map(|(_, other)| other).collect();
         Some(injection.end(&others, context))
     }

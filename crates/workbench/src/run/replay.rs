@@ -128,7 +128,7 @@ impl Replay {
         // the time limit.
         operations.retain(|operation| operation.at < plan.time_limit && !is_final(operation));
         let nemesis_script = Some(faults.clone());
-        let recorded = script::statements(&script::of_history(plan, history), &plan.nodes);
+        let recorded = script::in_plan(script::of_history(plan, history).text(), plan);
         let plan = plan.clone().into_plan();
         let mut origin = Plan { fail_fast: true, ..plan.clone() };
         if origin.nemesis.iter().any(|name| name == ADVERSARY) {

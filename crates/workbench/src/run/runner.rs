@@ -3,6 +3,7 @@
 //!
 //! Real and virtual time differ only in the hosts of the nodes.
 
+mod failures;
 mod startup;
 
 use std::borrow::Cow;
@@ -13,16 +14,17 @@ use std::time::Duration;
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::{ClockKind, DeliveryOrder, Deviation, ExitReport, ViolationKind, World};
+use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
+use super::account::Account;
 use super::cancel::Cancel;
 use super::clients::Clients;
 use super::cluster::{Cluster, Hosting};
+use super::contact::Contact;
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis, Step};
-use super::preparation::why_not_ready;
 use super::{CheckedPlan, operation_record};
 use crate::plan::Plan;
 use crate::workloads::Workload;
@@ -42,6 +44,7 @@ pub struct Runner<'a> {
     cluster: Cluster,
     clients: Clients,
     nemesis: Nemesis,
+    contact: Option<Contact>,
     observer: &'a mut dyn Observer,
     /// The number of the signal that ends the run; zero until there is one.
     signal: &'a AtomicUsize,
@@ -129,6 +132,7 @@ impl<'a> Runner<'a> {
             cluster: Cluster::new(&plan, hosting, workload.set_up.clone()),
             clients: Clients::new(&plan),
             nemesis: Nemesis::default(),
+            contact: None,
             order: (world.options().clock == ClockKind::Virtual).then(|| plan.delivery_order()),
             plan,
             workload,
@@ -187,6 +191,16 @@ impl<'a> Runner<'a> {
         self.world.report_blocked_programs();
         self.report_assertions();
         self.observer.event(&Event::TearingDown);
+        self.observer.event(&Event::Ended(&Account {
+            ready: self.origin.since(Time::ZERO),
+            ended: self.world.now().since(Time::ZERO),
+            has_planned_faults: !self.plan.nemesis.is_empty()
+                || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
+            faults: mem::take(&mut self.nemesis.injected),
+            omissions: mem::take(&mut self.nemesis.omissions),
+            restarts: mem::take(&mut self.cluster.restarts),
+            is_test_isolated: self.contact.is_some_and(|contact| !contact.is_made()),
+        }));
         Ok(Ended {
             ending,
             replies: self.cluster.replies().take(),
@@ -204,9 +218,7 @@ impl<'a> Runner<'a> {
         self.set_up_nodes()?;
         let mut generator = self.generator();
         self.operate(&mut generator)?;
-        if self.plan.revision >= 2 {
-            self.nemesis.note_unmet_triggers(&mut self.world);
-        }
+        self.nemesis.note_unfinished(self.elapsed());
         self.drain(&mut generator, false)?;
         self.finish()
     }
@@ -330,32 +342,6 @@ impl<'a> Runner<'a> {
         Err(Stop::Early(ending))
     }
 
-    /// Kills a node that has left a request unanswered, if it has only spun since it last printed.
-    /// That ends the run. Real servers are exempt, because their clients print the replies.
-    fn kill_if_spinning(&mut self, node: &NodeId) {
-        if !self.plan.host_kind().has_servers()
-            && let Some(host) = self.world.find(node)
-            && self.world.kill_if_spinning(host)
-        {
-            self.report_violations();
-        }
-    }
-
-    /// Records the restarted nodes that failed to initialize, and advances membership changes.
-    fn process_preparations(&mut self) {
-        while let Some((node, preparation)) = self.cluster.preparation(&mut self.world) {
-            if let Some(reason) = why_not_ready(&node, &preparation, &self.cluster, &mut self.world)
-            {
-                self.failures.push((node, format!("After a restart or join: {reason}")));
-            }
-        }
-        for failure in self.cluster.settle_changes(&mut self.world) {
-            if !self.failures.contains(&failure) {
-                self.failures.push(failure);
-            }
-        }
-    }
-
     /// Runs the world until something happens, or until the given time.
     fn turn(&mut self, mut until: Time) -> Result<(), RunError> {
         until = until.min(self.failing_at.unwrap_or(Time::MAX));
@@ -384,56 +370,16 @@ impl<'a> Runner<'a> {
         }
         self.cluster.observe_disks(&self.world);
         self.cluster.end_due_startups(&mut self.world);
-        for mut exit in turn.exits {
+        for exit in turn.exits {
             let is_after_fault = !self.nemesis.is_idle_for(FAULT_AFTERMATH, self.elapsed());
-            if self.cluster.restart_after_failed_sync(&mut self.world, &exit)
-                || self.cluster.schedule_restart(&exit, is_after_fault)
-            {
-                continue;
+            if let Some(exit) = self.cluster.observe_exit(&mut self.world, exit, is_after_fault) {
+                self.observer.event(&Event::NodeExited { exit: &exit });
+                self.exits.push(exit);
             }
-            if let Some(servers) = self.cluster.real_servers() {
-                servers.attribute(&mut exit);
-            }
-            self.observer.event(&Event::NodeExited { exit: &exit });
-            self.exits.push(exit);
         }
         self.report_violations();
         self.report_assertions();
         Ok(())
-    }
-
-    fn report_violations(&mut self) {
-        let violations = self.world.protocol_violations().kept();
-        for (index, violation) in violations.iter().enumerate().skip(self.reported_violations) {
-            // Only the first violation of each kind is an event. The journal and the verdict's
-            // count cover the others.
-            let kind = mem::discriminant(&violation.kind);
-            let is_new =
-                !violations[..index].iter().any(|earlier| mem::discriminant(&earlier.kind) == kind);
-            if is_new && !violation.kind.is_warning() {
-                self.observer.event(&Event::ProtocolViolation { text: &format!("{violation:#}") });
-            }
-            let node = violation.node.clone();
-            let ending = match violation.kind {
-                ViolationKind::CpuLimit { limit } => Some(Ending::CpuLimit { node, limit }),
-                ref kind if kind.is_loop() => Some(Ending::EndlessLoop { node }),
-                _ => None,
-            };
-            self.exceeded = self.exceeded.take().or(ending);
-        }
-        self.reported_violations = violations.len();
-        let mut limits = self.world.model_limits().iter();
-        if let Some(limit) = limits.find(|limit| limit.deviation == Deviation::Killed) {
-            self.exceeded.get_or_insert_with(|| Ending::Overloaded { node: limit.node.clone() });
-        }
-    }
-
-    fn report_assertions(&mut self) {
-        let violations = self.world.properties().violations();
-        for violation in &violations[self.reported_assertions..] {
-            self.observer.event(&Event::AssertionViolated { text: &violation.sentence });
-        }
-        self.reported_assertions = violations.len();
     }
 
     /// Hands an operation to a thread's client.
@@ -444,6 +390,7 @@ impl<'a> Runner<'a> {
         self.record(&mut operation);
         generator.observe(thread, &operation);
         self.observer.operation(operation.clone());
+        self.nemesis.observe_operation();
         self.clients.invoke(thread, operation, &*self.workload.client, &mut self.world);
     }
 
@@ -457,6 +404,9 @@ impl<'a> Runner<'a> {
 
     fn record_step(&mut self, mut step: Step) -> Result<(), RunError> {
         let at = self.elapsed();
+        if self.clients.busy_count() > 0 {
+            self.nemesis.observe_operation();
+        }
         // A script names a fault differently than the random nemesis that first injected it. With
         // the recorded names, a faithful replay has the trace hash of the recorded run.
         let recorded = &self.plan.recorded_steps;

@@ -25,12 +25,10 @@ mod preparation;
 mod readiness;
 
 use std::path::Path;
-use std::time::Duration;
 use std::{fs, io};
 
-use glomers_node::CrashLoss;
 use glomers_protocol::NodeId;
-use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, World, client_name};
+use glomers_world::{ExitReport, HostSpec, ProcessSpec, SpawnError, World};
 
 pub use self::command::ServerCommand;
 pub use self::logs::Announcement;
@@ -97,15 +95,13 @@ impl Servers {
         Ok(Self { file: file.clone(), definition, hosts, logs, are_ready: false })
     }
 
-    /// Starts the launcher of a host. If its directory doesn't exist yet, it is created with the
-    /// host's initial files.
-    pub(crate) fn start_host(
+    /// How to start the launcher of a host now. If its directory doesn't exist yet, it is created
+    /// with the host's initial files.
+    pub(crate) fn prepare_host(
         &self,
-        world: &mut World,
         index: usize,
         launcher: ProcessSpec,
-        kill_loss: CrashLoss,
-    ) -> Result<HostIndex, SpawnError> {
+    ) -> Result<HostSpec, SpawnError> {
         let (node, scope) = (&self.hosts[index], self.scope(index));
         let mut commands =
             command::of_host(&self.file, &self.definition, scope, !self.logs.has(node))
@@ -123,50 +119,18 @@ impl Servers {
                 self.logs.await_text(node, &server.name, text.text(scope));
             }
         }
-        let spec = command::launch(launcher, &commands);
-        match self.definition.role_of(index).servers.is_empty() {
-            true => world.add_test_machine(node.clone(), &spec),
-            false => world.add_machine(node.clone(), &spec, kill_loss),
-        }
+        Ok(command::launch(launcher, &commands))
     }
 
-    /// Starts the client of a node, if it has one, in the directory and with the log of `spec`.
-    pub(crate) fn start_client(
-        &self,
-        world: &mut World,
-        index: usize,
-        spec: ProcessSpec,
-    ) -> Result<Option<HostIndex>, SpawnError> {
-        let node = &self.hosts[index];
-        let command = self
-            .client_command(index)
-            .map_err(|mistake| spawn_error(node, &self.file, &mistake))?;
-        let Some(ServerCommand { program, arguments, variables, .. }) = command else {
-            return Ok(None);
-        };
+    /// How to start the client of a server that has one, with the directory and the log of `spec`.
+    pub(crate) fn client(&self, server: usize, spec: ProcessSpec) -> Result<HostSpec, SpawnError> {
+        let ServerCommand { program, arguments, variables, .. } = self
+            .client_command(server)
+            .map_err(|mistake| spawn_error(&self.hosts[server], &self.file, &mistake))?
+            .expect("the table of hosts comes from the same file");
         let mut spec = HostSpec::new(ProcessSpec { program, arguments, ..spec });
         spec.variables = variables;
-        world.add_machine_client(node, &spec).map(Some)
-    }
-
-    pub(crate) fn has_client(&self, index: usize) -> bool {
-        self.definition.has_client(index)
-    }
-
-    /// How long after an exit a node is restarted. `None` if its exit is a failure.
-    pub(crate) fn restart_delay(&self, index: usize) -> Option<Duration> {
-        self.definition.role_of(index).restart
-    }
-
-    /// The nodes, the test and the clients that a random fault may choose.
-    pub(crate) fn targets(&self, fault: &str) -> Vec<NodeId> {
-        let Self { definition, hosts, .. } = self;
-        let allowed =
-            (0..hosts.len()).filter(|index| definition.role_of(*index).faults.allow(fault));
-        let allows_clients = definition.clients().is_some_and(|it| it.faults.allow(fault));
-        let clients = (0..hosts.len()).filter(|index| allows_clients && self.has_client(*index));
-        let clients = clients.map(|index| client_name(&hosts[index]));
-        allowed.map(|index| hosts[index].clone()).chain(clients).collect()
+        Ok(spec)
     }
 
     /// Limits the log in the report of a node's exit to the server that has ended.
@@ -180,7 +144,7 @@ impl Servers {
     }
 
     fn client_command(&self, index: usize) -> Result<Option<ServerCommand>, Mistake> {
-        let clients = self.definition.clients().filter(|_| self.has_client(index));
+        let clients = self.definition.clients().filter(|_| self.definition.has_client(index));
         clients.map(|it| command::of_task(&self.file, RUN, &it.task, self.scope(index))).transpose()
     }
 
@@ -193,13 +157,44 @@ impl Servers {
         }
         let servers = self.definition.servers_on(index);
         for (name, text) in servers.flat_map(|(_, _, settings)| &settings.files) {
-            let path = directory.join(name);
-            fs::create_dir_all(path.parent().unwrap_or(directory))
-                .and_then(|()| fs::write(&path, text.text(self.scope(index))))
+            write_inside(directory, name.as_ref(), &text.text(self.scope(index)))
                 .map_err(|error| io::Error::other(format!("can't write {name:?}: {error}")))?;
         }
         Ok(())
     }
+}
+
+/// Writes a file below `root`, where `prepare` may have left links. One at the file's own path is
+/// replaced, and one that would lead out of `root` is an error.
+fn write_inside(root: &Path, name: &Path, text: &str) -> io::Result<()> {
+    let root = root.canonicalize()?;
+    let mut directory = root.clone();
+    for part in name.parent().into_iter().flatten() {
+        directory.push(part);
+        if directory.symlink_metadata().is_err() {
+            fs::create_dir(&directory)?;
+        } else if !directory.canonicalize().is_ok_and(|real| real.starts_with(&root)) {
+            return Err(io::Error::other(format!(
+                "{part:?} is a link that leads out of the host's directory. Make `prepare` copy it \
+                 instead"
+            )));
+        }
+    }
+    let path = root.join(name);
+    if path.is_symlink() {
+        fs::remove_file(&path)?;
+    }
+    fs::write(path, text)
+}
+
+/// Refuses to start a host whose directory an earlier program has replaced with a link. Glomers
+/// changes the files there, and their owners.
+pub(super) fn require_own_directory(node: &NodeId, spec: &ProcessSpec) -> Result<(), SpawnError> {
+    if !spec.directory.is_symlink() {
+        return Ok(());
+    }
+    let source = io::Error::other("it has replaced its own directory with a symbolic link");
+    Err(SpawnError::System { node: node.clone(), source })
 }
 
 fn spawn_error(node: &NodeId, file: &ClusterFile, mistake: &Mistake) -> SpawnError {

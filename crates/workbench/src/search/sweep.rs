@@ -34,11 +34,12 @@ use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
 use crate::run::{CheckedPlan, PlanError};
 use crate::text::count;
+use crate::verdict::effects::{self, Untested};
 use crate::verdict::{Conclusion, Failure, Sufficiency};
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
-pub const GENERATION: u32 = 3;
+pub const GENERATION: u32 = 4;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -72,6 +73,14 @@ pub struct SeedResult {
     /// The nodes' assertions that must hold in at least one run.
     #[serde(default, skip_serializing_if = "Goals::is_empty")]
     pub goals: Goals,
+    /// What the run did not test. A sweep needs a valid run that lacks nothing.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untested: Option<Untested>,
+    /// The first part of the fault script that was left out, in a sentence.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub omission: Option<String>,
 }
 
 /// A verdict as sweeps store it.
@@ -118,6 +127,7 @@ impl SeedResult {
             }
             _ => conclusion.sentence.clone(),
         };
+        let account = &conclusion.facts.account;
         Self {
             seed,
             variation,
@@ -126,12 +136,13 @@ impl SeedResult {
             tested_too_little: is_inconclusive,
             sentence,
             operations: conclusion.counts.invoked,
-            succeeded_under_faults: (!conclusion.faults.text().is_empty())
-                .then_some(conclusion.counts.ok),
+            succeeded_under_faults: account.hits().next().map(|_| conclusion.counts.ok),
             virtual_ms: conclusion.ended_at.as_ns() / 1_000_000,
             trace_hash: conclusion.trace_hash,
             behaviour: behavior,
             goals: Goals::of(&conclusion.properties),
+            untested: Untested::of(account),
+            omission: effects::omissions(account).next().map(|warning| warning.sentence),
         }
     }
 }

@@ -45,6 +45,12 @@ impl Reader {
         self.ignores_new_fates = true;
     }
 
+    /// Whether a record is the sending of a message. This is cheaper than reading it.
+    #[doc(hidden)]
+    pub fn is_sending(record: &Record) -> bool {
+        matches!(record.entry, Entry::Sent { .. })
+    }
+
     /// The events of a journal. Looks ahead for the first operation, so that the events before it
     /// also have their times on the history's clock.
     pub fn events(

@@ -2,26 +2,38 @@
 //! the results map.
 
 mod checkers;
+mod collect;
 mod finish;
 mod prefix;
 mod thread;
 
-use glomers_check::{Interrupt, Mode, Operation};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use glomers_check::{Interrupt, Mode, Operation, Process, Value};
 use glomers_node::Time;
 use glomers_world::{ModelLimit, Note, Traffic};
 
 use self::checkers::{Checkers, Input};
 use self::prefix::PrefixCheck;
 use self::thread::CheckerThread;
+use super::facts::{Execution, Policy};
 use super::last_errors::{LastError, SpinningNode};
 use super::run_facts::OperationCounts;
-use crate::plan::Plan;
+use crate::plan::expectation::Expectation;
+use crate::plan::{HostKind, Plan};
+use crate::run::account::Account;
 use crate::run::{CheckedPlan, Ending, Event};
 
 /// The checkers of one run.
 pub struct Analysis {
     location: Location,
     prefix: Option<PrefixCheck>,
+    run: Observed,
+}
+
+/// What an analysis knows about its run, apart from the state of the checkers.
+struct Observed {
     counts: OperationCounts,
     /// Whether a node has died, and whether one has broken the protocol.
     has_death: bool,
@@ -31,6 +43,11 @@ pub struct Analysis {
     /// A likely reason why the servers did not start.
     start_hint: Option<&'static str>,
     ending: Ending,
+    policy: Policy,
+    account: Account,
+    /// The executions of a test program, and the start of those in progress.
+    executions: Vec<Execution>,
+    execution_starts: BTreeMap<Process, Duration>,
     observations: Observations,
     plan: CheckedPlan,
     mode: Mode,
@@ -47,6 +64,10 @@ pub(super) struct Observations {
     pub(super) traffic: Traffic,
     /// Whether the network also carried TCP and UDP.
     pub(super) has_sockets: bool,
+    /// The totals of that traffic, as entries of the results.
+    pub(super) socket_totals: Vec<(&'static str, Value)>,
+    /// The limits that the run's metrics must meet.
+    pub(super) expectations: Vec<Expectation>,
 }
 
 /// The thread on which the checkers run.
@@ -91,19 +112,27 @@ impl Analysis {
     }
 
     fn at(location: Location, plan: &CheckedPlan, mode: Mode) -> Self {
-        Self {
-            location,
-            prefix: None,
+        let run = Observed {
             counts: OperationCounts::default(),
             has_death: false,
             has_violation: false,
             ready_at: Time::ZERO,
             start_hint: None,
             ending: Ending::Complete,
+            policy: match (mode, plan.host_kind()) {
+                (Mode::Compat, _) => Policy::Maelstrom,
+                (Mode::Strict, HostKind::Program) => Policy::Program,
+                (Mode::Strict, HostKind::ServersWithClients) => Policy::Servers,
+                (Mode::Strict, HostKind::ServersWithTest) => Policy::Test,
+            },
+            account: Account::default(),
+            executions: Vec::new(),
+            execution_starts: BTreeMap::new(),
             observations: Observations::default(),
             plan: plan.clone(),
             mode,
-        }
+        };
+        Self { location, prefix: None, run }
     }
 
     /// Processes the next operation of the history.
@@ -124,7 +153,16 @@ impl Analysis {
     }
 
     fn tally(&mut self, operation: &Operation) {
-        self.counts.observe(operation);
+        self.run.counts.observe(operation);
+        if self.run.policy == Policy::Test && operation.is_client() {
+            let now = self.run.ready_at.since(Time::ZERO) + Duration::from_nanos(operation.time_ns);
+            if operation.is_invoke() {
+                self.run.execution_starts.insert(operation.process, now);
+            } else if let Some(start) = self.run.execution_starts.remove(&operation.process) {
+                let (index, is_ok) = (operation.index, operation.is_ok());
+                self.run.executions.push(Execution { index, start, end: now, is_ok });
+            }
+        }
         if let Some(prefix) = &mut self.prefix {
             prefix.observe(operation);
         }
@@ -139,8 +177,8 @@ impl Analysis {
 
     /// Records how the run ended. Without this call, the run counts as complete.
     pub(super) fn end_with(&mut self, ending: &Ending, observations: Observations) {
-        self.ending = ending.clone();
-        self.observations = observations;
+        self.run.ending = ending.clone();
+        self.run.observations = observations;
         if let Location::Thread(thread) = &mut self.location {
             thread.end();
         }
@@ -153,11 +191,12 @@ impl Analysis {
                 self.push(Input::Fault { at: *at, has_begun: *has_begun });
             }
             Event::Finishing => self.push(Input::FinalPhase),
-            Event::Ready { after } => self.ready_at = *after,
-            Event::StartFailed { hint } => self.start_hint = *hint,
-            Event::NodeExited { .. } => self.has_death = true,
+            Event::Ready { after } => self.run.ready_at = *after,
+            Event::StartFailed { hint } => self.run.start_hint = *hint,
+            Event::Ended(account) => self.run.account = (*account).clone(),
+            Event::NodeExited { .. } => self.run.has_death = true,
             Event::ProtocolViolation { .. } | Event::AssertionViolated { .. } => {
-                self.has_violation = true;
+                self.run.has_violation = true;
             }
             _ => {}
         }
@@ -166,7 +205,8 @@ impl Analysis {
     /// Whether the run is certain to be invalid. The findings of checkers on [their own
     /// thread](Self::beside) are known only at the end.
     pub fn has_failed(&self) -> bool {
-        let by_nodes = self.has_death || (self.has_violation && self.mode == Mode::Strict);
+        let by_nodes =
+            self.run.has_death || (self.run.has_violation && self.run.mode == Mode::Strict);
         by_nodes
             || self.prefix.as_ref().is_some_and(|prefix| prefix.has_violation)
             || matches!(&self.location, Location::Inline(checkers) if checkers.has_violation())
@@ -175,12 +215,12 @@ impl Analysis {
     /// Converts a time on the world's clock to the clock of the run's operations, faults and
     /// trails.
     pub(super) fn in_run(&self, time: Time) -> Time {
-        Time::ZERO + time.since(self.ready_at)
+        Time::ZERO + time.since(self.run.ready_at)
     }
 
     /// The operations so far.
     pub fn counts(&self) -> OperationCounts {
-        self.counts
+        self.run.counts
     }
 }
 

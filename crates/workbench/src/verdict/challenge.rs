@@ -17,7 +17,6 @@ use self::commits::Commits;
 use self::logs::Logs;
 use self::registers::Registers;
 use super::phase::Phase;
-use super::results::add_entry;
 use crate::plan::Plan;
 use crate::text::count;
 use crate::workloads::challenge::is_checked;
@@ -69,20 +68,11 @@ impl ChallengeChecks {
         }
     }
 
-    /// Adds the outcome to the verdict of the workload's checker. The requirements assume what that
-    /// checker verifies, so they are not judged if it has found a violation.
-    pub(super) fn add_to(&self, workload: &mut Verdict) {
-        if workload.validity == Validity::Invalid {
-            return;
-        }
+    /// The requirements assume what the workload's checker verifies.
+    pub(super) fn finish(&self) -> Verdict {
         let mut problems = Problems::default();
         self.requirements.iter().for_each(|requirement| requirement.judge(&mut problems));
-        let Verdict { validity, results, findings } = problems.into_verdict();
-        add_entry(&mut workload.results, "challenge", results);
-        if validity > workload.validity {
-            workload.results.insert("valid?", validity.to_value());
-            (workload.validity, workload.findings) = (validity, findings);
-        }
+        problems.into_verdict()
     }
 }
 

@@ -6,14 +6,15 @@ use glomers_world::journal::Record;
 use glomers_world::{JournalError, LinkDelay, ModelLimit, NetworkStatistics, Properties};
 
 use super::analysis::{Analysis, Observations};
-use super::expectations::{self, Judgement};
+use super::facts::Facts;
 use super::failure::Failure;
+use super::judgement::Judgement;
 use super::perf::Perf;
 use super::results::add_entry;
 use super::run_facts::{OperationCounts, RunFacts};
 use super::sufficiency::Sufficiency;
 use super::warnings::{self, Warning};
-use super::{last_errors, sentence};
+use super::{last_errors, results, sentence};
 use crate::diagnosis;
 use crate::diagnosis::trail::Trail;
 use crate::plan::{FaultScript, Plan};
@@ -69,6 +70,9 @@ pub struct Conclusion {
     pub trace_hash: u64,
     /// The journal, if it was kept in memory.
     pub journal: Option<Vec<u8>>,
+    /// What the verdict was decided from.
+    #[doc(hidden)]
+    pub facts: Facts,
 }
 
 impl Conclusion {
@@ -79,8 +83,10 @@ impl Conclusion {
     pub fn draw(plan: &Plan, ended: Ended, mut analysis: Analysis) -> Result<Self, JournalError> {
         let Ended { ending, replies, lateness, failures, mut exits, faults, world } = ended;
         let statistics = world.network_statistics();
-        let connections = world.has_tcp().then(|| world.connection_statistics());
         let datagrams = world.datagram_statistics();
+        let tcp =
+            world.has_tcp().then(|| ("tcp", results::connections(&world.connection_statistics())));
+        let udp = (datagrams.sent > 0).then(|| ("udp", results::datagrams(&datagrams)));
         let violations = world.protocol_violations().clone();
         let model_limits = world.model_limits().to_vec();
         let ended_at = world.now();
@@ -100,6 +106,13 @@ impl Conclusion {
             model_limits: model_limits.clone(),
             traffic: world.traffic(),
             has_sockets: world.has_tcp(),
+            socket_totals: tcp.into_iter().chain(udp).collect(),
+            // The limits apply to complete runs.
+            expectations: if ending == Ending::Complete {
+                plan.expectations.clone()
+            } else {
+                Vec::new()
+            },
         };
         analysis.end_with(&ending, observations);
         let finished = world.finish()?;
@@ -116,16 +129,7 @@ impl Conclusion {
             exits: &exits,
             not_started,
         });
-        if let Some(connections) = connections {
-            add_entry(&mut results.map, "tcp", super::results::connections(&connections));
-        }
-        if datagrams.sent > 0 {
-            add_entry(&mut results.map, "udp", super::results::datagrams(&datagrams));
-        }
-        // The limits apply to complete runs.
-        let limits = if ending == Ending::Complete { &plan.expectations[..] } else { &[] };
-        let expectations = expectations::judge_all(limits, &mut results);
-        let sufficiency = Sufficiency::of(&results, plan.host_kind(), !faults.text().is_empty());
+        let sufficiency = Sufficiency::of(&results);
         let mut findings = std::mem::take(&mut results.findings);
         findings.append(&mut results.doubts);
         let mut headline = match results.validity {
@@ -142,7 +146,7 @@ impl Conclusion {
             validity: results.validity,
             sufficiency,
             failure: (results.validity == Validity::Invalid).then_some(results.failure),
-            excused: results.model_limits.excused.filter(|_| results.validity == Validity::Unknown),
+            excused: results.excused.filter(|_| results.validity == Validity::Unknown),
             model_limits,
             sentence,
             headline,
@@ -151,7 +155,8 @@ impl Conclusion {
             warnings: results.warnings,
             is_aborted: results.is_aborted,
             results: results.map,
-            expectations,
+            expectations: results.judgements,
+            facts: results.facts,
             counts: results.counts,
             perf: results.perf,
             statistics,

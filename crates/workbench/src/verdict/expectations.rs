@@ -1,70 +1,38 @@
 //! Whether the metrics of a run are within the plan's limits.
 
-use glomers_check::{Finding, FindingKind, Validity, Value, Verdict};
+use glomers_check::{Finding, FindingKind, Validity, Value};
 
-use super::model_limits::Symptom;
+use super::facts::{Check, Part};
+use super::judgement::Judgement;
 use super::outage;
 use super::perf::Latencies;
-use super::results::{Results, add_entry};
 use super::warnings::WarningKind;
 use crate::plan::expectation::{Expectation, Figure, LONGEST_OUTAGE, quantile};
 
 /// The key of the warnings in the results. The metric `warnings.KIND` counts those of one kind.
 const WARNINGS: &str = "warnings";
 
-/// Whether a metric is within its limit.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Judgement {
-    /// The expectation as given.
-    pub expectation: String,
-    /// The value of the metric, if the run has it.
-    pub figure: Option<f64>,
-    /// Whether the metric is within the limit. A missing metric is not.
-    pub is_met: bool,
-    /// See [`Expectation::margin`].
-    pub margin: Option<f64>,
+/// A check for each expectation that is not met. `rest` is the verdict without the expectations.
+pub(super) fn checks(
+    expectations: &[Expectation],
+    judgements: &[Judgement],
+    metrics: &Value,
+    rest: Validity,
+) -> Vec<Check> {
+    // In a run that is not valid, a missing metric is usually a consequence.
+    let judged = expectations
+        .iter()
+        .zip(judgements)
+        .filter(|(_, it)| it.figure.is_some() || rest == Validity::Valid);
+    let checks = judged.filter_map(|(expectation, judgement)| {
+        let finding = finding(expectation, judgement, metrics)?;
+        Some(Check::new(Part::Expectations, judgement.validity(), vec![finding]))
+    });
+    checks.collect()
 }
 
-impl Judgement {
-    /// The verdict on this limit alone: unknown if the run does not have the metric.
-    pub fn validity(&self) -> Validity {
-        match self.figure {
-            None => Validity::Unknown,
-            Some(_) if self.is_met => Validity::Valid,
-            Some(_) => Validity::Invalid,
-        }
-    }
-}
-
-/// Checks results against every expectation, and adds the outcome to them.
-pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> Vec<Judgement> {
-    if expectations.is_empty() {
-        return Vec::new();
-    }
-    let latencies = results.perf.summary().ok;
-    let (mut judgements, mut findings, mut doubts) = (Vec::new(), Vec::new(), Vec::new());
-    for expectation in expectations {
-        let judgement = judge(expectation, &results.map, &latencies);
-        let list = if judgement.figure.is_some() { &mut findings } else { &mut doubts };
-        list.extend(finding(expectation, &judgement, &results.map));
-        judgements.push(judgement);
-    }
-    // A missing metric proves nothing. In a run that is not valid, it is usually a consequence.
-    if !doubts.is_empty() && results.validity == Validity::Valid {
-        results.doubts.extend(doubts);
-        results.validity = Validity::Unknown;
-    }
-    let validity = Validity::from(findings.is_empty());
-    let mut missed = Verdict { findings, ..Verdict::bare(validity) };
-    results.model_limits.excuse("expectations", &mut missed, |_| (Symptom::Stall, None));
-    results.validity = results.validity.max(missed.validity);
-    if missed.validity == Validity::Invalid {
-        results.failure.add("expectations", &missed.findings);
-        // Missed limits come after violations of the workload's guarantees.
-        results.findings.extend(missed.findings);
-    } else {
-        results.doubts.extend(missed.findings);
-    }
+/// `:expectations` of the results.
+pub(super) fn to_value(judgements: &[Judgement]) -> Value {
     let entries = judgements.iter().map(|judgement| {
         Value::record([
             ("expected", Value::from(judgement.expectation.as_str())),
@@ -72,9 +40,7 @@ pub(crate) fn judge_all(expectations: &[Expectation], results: &mut Results) -> 
             ("valid?", judgement.validity().to_value()),
         ])
     });
-    add_entry(&mut results.map, "expectations", Value::Vector(entries.collect()));
-    results.map.insert("valid?", results.validity.to_value());
-    judgements
+    Value::Vector(entries.collect())
 }
 
 /// A metric of the results. `latencies` are those of the successful operations.
@@ -103,7 +69,11 @@ fn warnings_of_kind(results: &Value, kind: WarningKind) -> impl Iterator<Item = 
         .filter(move |warning| warning.get("kind").and_then(Value::as_keyword) == Some(kind.name()))
 }
 
-fn judge(expectation: &Expectation, results: &Value, latencies: &Latencies) -> Judgement {
+pub(super) fn judge(
+    expectation: &Expectation,
+    results: &Value,
+    latencies: &Latencies,
+) -> Judgement {
     let figure = figure(expectation.figure(), results, latencies);
     Judgement {
         expectation: expectation.to_string(),

@@ -7,39 +7,66 @@ use glomers_check::{Finding, FindingKind};
 use glomers_protocol::text::{escape, list};
 use serde::{Deserialize, Serialize};
 
+use super::facts::Part;
+
 /// What is wrong with an invalid run: the kinds of its findings, the most important first. Equal
 /// kinds need not have the same cause, but different kinds mean different failures.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
+#[serde(from = "Vec<String>", into = "Vec<String>")]
 pub struct Failure {
+    /// The kinds as files and results have them.
     kinds: Vec<String>,
+    /// Their names alone, each with whether the workload's checker reported it.
+    names: Vec<(String, bool)>,
 }
 
 /// The name of the workload checker's part of a verdict. Each checker chooses its own kinds of
 /// findings.
 const WORKLOAD: &str = "workload";
 
+/// Reads the stored form.
+impl From<Vec<String>> for Failure {
+    fn from(kinds: Vec<String>) -> Self {
+        let name = |kind: &String| match kind.split_once(": ") {
+            Some((WORKLOAD, name)) => (name.to_owned(), true),
+            _ => (kind.clone(), kind == WORKLOAD),
+        };
+        Self { names: kinds.iter().map(name).collect(), kinds }
+    }
+}
+
+impl From<Failure> for Vec<String> {
+    fn from(failure: Failure) -> Self {
+        failure.kinds
+    }
+}
+
 impl Failure {
     /// Adds the kinds of the findings of an invalid part of the verdict, or the part's name if no
     /// finding has a kind.
-    pub(crate) fn add(&mut self, part: &str, findings: &[Finding]) {
-        let kinds = findings.iter().filter_map(|finding| finding.kind.as_deref());
-        let mut kinds: Vec<String> = kinds
-            .map(|kind| if part == WORKLOAD { format!("{part}: {kind}") } else { kind.to_owned() })
-            .collect();
-        if kinds.is_empty() {
-            kinds.push(part.to_owned());
-        }
-        for kind in kinds {
+    pub(crate) fn add(&mut self, part: Part, findings: &[Finding]) {
+        let is_of_workload = matches!(part, Part::Workload | Part::Challenge);
+        let mut push = |kind: String, name: &str| {
             if !self.kinds.contains(&kind) {
                 self.kinds.push(kind);
+                self.names.push((name.to_owned(), is_of_workload));
             }
+        };
+        let mut names = findings.iter().filter_map(|finding| finding.kind.as_deref()).peekable();
+        if names.peek().is_none() {
+            push(part.key().to_owned(), part.key());
+        }
+        for name in names {
+            push(
+                if is_of_workload { format!("{WORKLOAD}: {name}") } else { name.to_owned() },
+                name,
+            );
         }
     }
 
-    /// A failure with these kinds.
+    /// A failure with these stored kinds.
     pub(crate) fn of(kinds: &[impl ToString]) -> Self {
-        Self { kinds: kinds.iter().map(ToString::to_string).collect() }
+        kinds.iter().map(ToString::to_string).collect::<Vec<_>>().into()
     }
 
     /// The kinds, the most important first. Those of the workload's checker begin with `workload:
@@ -50,7 +77,7 @@ impl Failure {
 
     /// The kinds without the `workload: ` prefix, the most important first.
     pub fn short_kinds(&self) -> impl Iterator<Item = &str> {
-        self.kinds.iter().map(|kind| kind.strip_prefix("workload: ").unwrap_or(kind))
+        self.names.iter().map(|(name, _)| name.as_str())
     }
 
     /// The kinds, the most important first.
@@ -65,7 +92,7 @@ impl Failure {
 
     /// Whether the workload's checker reported the most important kind.
     pub(crate) fn is_from_workload(&self) -> bool {
-        self.kinds.first().is_some_and(|kind| kind.starts_with(WORKLOAD))
+        matches!(self.names.first(), Some((_, true)))
     }
 
     /// Whether the nodes flooded each other with messages.
@@ -166,12 +193,12 @@ impl fmt::Display for Failure {
 mod tests {
     use super::*;
 
-    fn failure(parts: &[(&str, &[&str])]) -> Failure {
+    fn failure(parts: &[(Part, &[&str])]) -> Failure {
         let mut failure = Failure::default();
         for (part, kinds) in parts {
             let findings: Vec<Finding> =
                 kinds.iter().map(|kind| Finding::of(*kind, "A sentence.", [])).collect();
-            failure.add(part, &findings);
+            failure.add(*part, &findings);
         }
         failure
     }
@@ -179,25 +206,30 @@ mod tests {
     #[test]
     fn a_part_is_named_if_its_findings_have_no_kind() {
         let failure = failure(&[
-            ("nodes", &["node-exited", "node-exited"]),
-            ("workload", &["G1c", "lost"]),
-            ("recovery", &[]),
+            (Part::Nodes, &["node-exited", "node-exited"]),
+            (Part::Workload, &["G1c", "lost"]),
+            (Part::Recovery, &[]),
         ]);
         assert_eq!(failure.to_string(), "node-exited, workload: G1c, workload: lost, recovery");
         assert_eq!(failure.summary(), "a node exited");
         assert_eq!(Failure::of(&["workload: G1c"]).summary(), "G1c anomaly");
         let mut own = Failure::default();
-        own.add("workload", &[Finding::new("n1 is wrong.", []), Finding::new("n2 is wrong.", [])]);
+        own.add(
+            Part::Workload,
+            &[Finding::new("n1 is wrong.", []), Finding::new("n2 is wrong.", [])],
+        );
         assert_eq!(own.signs(), ["workload"]);
     }
 
     #[test]
     fn failures_match_by_their_most_important_kind() {
-        let (lost, both) =
-            (failure(&[("workload", &["lost"])]), failure(&[("workload", &["lost", "G0"])]));
-        let stats = failure(&[("stats", &["stats"])]);
+        let (lost, both) = (
+            failure(&[(Part::Workload, &["lost"])]),
+            failure(&[(Part::Workload, &["lost", "G0"])]),
+        );
+        let stats = failure(&[(Part::Stats, &["stats"])]);
         assert!(lost.is_shown_by(&both) && both.is_shown_by(&lost));
-        let crashed = failure(&[("nodes", &["node-exited"]), ("workload", &["lost"])]);
+        let crashed = failure(&[(Part::Nodes, &["node-exited"]), (Part::Workload, &["lost"])]);
         assert!(!lost.is_shown_by(&crashed) && !crashed.is_shown_by(&lost));
         assert!(!lost.is_shown_by(&stats) && !stats.is_shown_by(&lost));
         assert!(stats.is_about_success() && !lost.is_about_success());

@@ -107,7 +107,7 @@ pub(super) fn report(
         sentence.push_str(line);
     }
     if validity == Validity::Invalid {
-        explain_headline(findings, Finding::remark(sentence, []).containing(RemarkKind::Log));
+        findings.push(Finding::remark(sentence, []).containing(RemarkKind::Log));
     } else {
         warnings.push(Warning::new(WarningKind::NodeNote, errors.len() as u64, sentence));
     }
@@ -129,14 +129,14 @@ pub(super) fn report_spinning(
         sentence += &format!(" So had {}.", listed(others.iter().map(|(node, _)| node)));
     }
     if validity == Validity::Invalid {
-        explain_headline(findings, Finding::remark(sentence + &thread.details(), []));
+        findings.push(Finding::remark(sentence + &thread.details(), []));
     } else {
         warnings.push(Warning::new(WarningKind::NodeNote, nodes.len() as u64, sentence));
     }
 }
 
 /// Puts a remark next to the headline.
-fn explain_headline(findings: &mut Vec<Finding>, remark: Finding) {
+pub(super) fn explain_headline(findings: &mut Vec<Finding>, remark: Finding) {
     let is_attached =
         |next: &&Finding| matches!(next.remark, Some(RemarkKind::More | RemarkKind::Hint));
     let attached = findings.iter().skip(1).take_while(is_attached).count();

@@ -4,19 +4,19 @@
 //! makes the run invalid, and its sentence names the limit. Any other limit is only a warning.
 
 use std::mem;
+use std::time::Duration;
 
-use glomers_check::{Finding, Validity, Verdict, text};
-use glomers_node::Time;
+use glomers_check::{Finding, FindingKind, Validity, text};
 use glomers_protocol::NodeId;
-use glomers_world::{Deviation, ModelLimit, Note, StuckThread};
+use glomers_world::Deviation;
 
-use super::cut_short::undecided;
+use super::facts::{Check, Facts, Limit, Part, Progress};
 use super::failure::Failure;
 use super::findings::take_with_count;
 
 /// What a run has shown, by what can cause it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Symptom {
+enum Symptom {
     /// No violation.
     Success,
     /// A node exited.
@@ -31,6 +31,8 @@ pub(super) enum Symptom {
     Loss,
     /// A reply, a message or an assertion is wrong, however long the run continues.
     WrongAnswer,
+    /// A test program failed, because of a wrong answer or of any error that it met.
+    FailedTest,
 }
 
 /// The circumstances of a limit.
@@ -38,7 +40,8 @@ pub(super) enum Symptom {
 struct Circumstances {
     /// The symptom is on the limit's node.
     is_same_node: bool,
-    /// The node reached the limit during startup, and operations succeeded afterwards.
+    /// The programs have shown that they work despite the limit: it was reached during a successful
+    /// startup, or before an execution of the test succeeded.
     is_survived: bool,
     /// The limit may have made its node crash.
     is_fatal: bool,
@@ -46,7 +49,7 @@ struct Circumstances {
 
 /// Whether a limit may be the cause of a symptom, which then proves nothing about the program.
 fn may_cause(deviation: Deviation, symptom: Symptom, circumstances: Circumstances) -> bool {
-    use Symptom::{Crash, Divergence, Loop, Loss, Stall, Success};
+    use Symptom::{Crash, Divergence, FailedTest, Loop, Loss, Stall, Success};
 
     let Circumstances { is_same_node, is_survived, is_fatal } = circumstances;
     match (deviation, symptom) {
@@ -56,6 +59,9 @@ fn may_cause(deviation: Deviation, symptom: Symptom, circumstances: Circumstance
         // The run ends at once, so all its findings are older.
         (Deviation::Killed, _) => symptom == Success,
         (Deviation::Preemption | Deviation::FailedCall, _) if is_survived => false,
+        // Linux may preempt any thread, and an idle server may well have a blocked one.
+        (Deviation::Preemption | Deviation::BlockedThread, FailedTest) => is_fatal,
+        (_, FailedTest) => true,
         // The only copy of a value may have been in that traffic, or on that node.
         (Deviation::LostTraffic, Crash | Loop | Stall | Divergence | Loss) => true,
         (_, Divergence | Loss) if is_fatal => true,
@@ -69,109 +75,147 @@ fn may_cause(deviation: Deviation, symptom: Symptom, circumstances: Circumstance
     }
 }
 
-/// The limits that a run has reached, and what they have excused so far.
-#[derive(Debug, Default)]
-pub(crate) struct ModelLimits {
-    reached: Vec<Reached>,
-    /// See [`Conclusion::excused`](super::Conclusion::excused).
-    pub(super) excused: Option<Failure>,
+/// What a finding shows, and on which host. Each part must say so here.
+fn symptom(check: &Check, finding: &Finding, facts: &Facts) -> (Symptom, Option<NodeId>) {
+    use FindingKind as Kind;
+    let symptom = match check.part {
+        Part::Nodes => match (finding.kind(), facts.exits.first()) {
+            (Some(Kind::NotStarted), Some(host)) => return (Symptom::Crash, Some(host.clone())),
+            (Some(Kind::NodeExited | Kind::NodeKilled), _) => Symptom::Crash,
+            (Some(Kind::CpuLimit | Kind::EndlessLoop | Kind::NeverWaits), _) => Symptom::Loop,
+            (Some(Kind::NotStarted | Kind::NotReady | Kind::InputNotRead), _) => Symptom::Stall,
+            // The other findings are messages that violate the protocol.
+            _ => Symptom::WrongAnswer,
+        },
+        Part::Workload | Part::Challenge => match finding.kind() {
+            Some(Kind::NoFinalRead | Kind::TestTimeout) => Symptom::Stall,
+            Some(Kind::TestFailed | Kind::TestConnectionError | Kind::CheckFailed) => {
+                Symptom::FailedTest
+            }
+            Some(Kind::Lost | Kind::Stale | Kind::Unseen | Kind::WrongRead)
+                if check.needs_the_end =>
+            {
+                if facts.final_reads_agree {
+                    Symptom::Loss
+                } else {
+                    Symptom::Divergence
+                }
+            }
+            Some(Kind::MissingWrite | Kind::Diverged | Kind::WrongCommit) => Symptom::Divergence,
+            // Any other finding has a witness in the history.
+            _ => Symptom::WrongAnswer,
+        },
+        Part::Restarts => Symptom::Crash,
+        Part::Stopped => Symptom::Loop,
+        Part::Assertions | Part::Exceptions => Symptom::WrongAnswer,
+        Part::Recovery | Part::Availability | Part::Stats | Part::Expectations => Symptom::Stall,
+        Part::Input | Part::VirtualTime => Symptom::Success,
+    };
+    (symptom, finding.node.clone().map(NodeId::from))
 }
 
-#[derive(Debug)]
-struct Reached {
-    limit: ModelLimit,
-    circumstances: Circumstances,
+/// The limits that a run has reached, and what they have excused so far.
+pub(super) struct ModelLimits<'a> {
+    facts: &'a Facts,
+    reached: Vec<Reached<'a>>,
+    excused: Option<Failure>,
+}
+
+struct Reached<'a> {
+    limit: &'a Limit,
+    is_fatal: bool,
     /// Whether a finding names it.
     is_named: bool,
 }
 
-impl ModelLimits {
-    /// `served_from` is when the first operation could start, if any operation has succeeded.
-    pub(super) fn new(limits: &[ModelLimit], served_from: Option<Time>) -> Self {
-        let reached = |limit: &ModelLimit| {
-            let is_survived = served_from.is_some_and(|start| limit.time < start);
-            let circumstances = Circumstances { is_survived, ..Circumstances::default() };
-            Reached { limit: limit.clone(), circumstances, is_named: false }
-        };
-        Self { reached: limits.iter().map(reached).collect(), excused: None }
+impl<'a> ModelLimits<'a> {
+    pub(super) fn new(facts: &'a Facts) -> Self {
+        let reached = |limit| Reached { limit, is_fatal: false, is_named: false };
+        Self { facts, reached: facts.limits.iter().map(reached).collect(), excused: None }
     }
 
-    /// Applies the rule to the part of a verdict with this name. `diagnose` returns the symptom of
-    /// a finding, and its node. The part becomes unknown if limits may have caused all its
-    /// findings. Otherwise those that they may have caused become remarks at its end.
-    pub(super) fn excuse(
-        &mut self,
-        name: &str,
-        part: &mut Verdict,
-        diagnose: impl Fn(&Finding) -> (Symptom, Option<NodeId>),
-    ) {
-        if part.validity == Validity::Valid || self.reached.is_empty() {
-            return;
+    /// Applies the rule to a check. It is unknown if limits may have caused all its findings.
+    /// Otherwise those that they may have caused become remarks at its end.
+    pub(super) fn excuse(&mut self, mut check: Check) -> Check {
+        if check.validity == Validity::Valid || self.reached.is_empty() {
+            return check;
         }
         let (mut proven, mut doubtful) = (Vec::new(), Vec::new());
         let mut is_doubtful = None;
-        while !part.findings.is_empty() {
-            let mut finding = part.findings.remove(0);
+        while !check.findings.is_empty() {
+            let mut finding = check.findings.remove(0);
             // A remark belongs to the finding before it.
             if finding.kind.is_some() || is_doubtful.is_none() {
-                let (symptom, node) = diagnose(&finding);
-                let cause = self.cause_of(symptom, node.as_ref());
+                let (symptom, node) = symptom(&check, &finding, self.facts);
+                let cause = self.cause_of(symptom, node.as_ref(), &finding.operations);
                 is_doubtful = Some(cause.is_some());
                 if let Some(cause) = cause {
-                    cause.circumstances.is_fatal |= symptom == Symptom::Crash;
-                    part.findings.insert(0, finding);
-                    finding = cause.name_in(take_with_count(&mut part.findings));
+                    cause.is_fatal |= symptom == Symptom::Crash;
+                    check.findings.insert(0, finding);
+                    finding = cause.name_in(take_with_count(&mut check.findings));
                 }
             }
             if is_doubtful == Some(true) { &mut doubtful } else { &mut proven }.push(finding);
         }
-        if part.validity == Validity::Invalid && !proven.is_empty() {
+        if check.validity == Validity::Invalid && !proven.is_empty() {
             doubtful.iter_mut().for_each(|finding| finding.kind = None);
-        } else if part.validity == Validity::Invalid && !doubtful.is_empty() {
-            self.excused.get_or_insert_default().add(name, &doubtful);
-            part.validity = Validity::Unknown;
-            part.results = undecided(mem::take(&mut part.results));
+        } else if check.validity == Validity::Invalid && !doubtful.is_empty() {
+            self.excused.get_or_insert_default().add(check.part, &doubtful);
+            return Check { validity: Validity::Unknown, findings: doubtful, ..check };
         }
-        part.findings = [proven, doubtful].concat();
+        Check { findings: [proven, doubtful].concat(), ..check }
     }
 
-    /// An unknown verdict, if a limit may have hidden a violation. Call it after
+    /// An unknown check and its reason, if a limit may have hidden a violation. Call it after
     /// [`excuse`](Self::excuse).
-    pub(super) fn doubt_success(&mut self) -> Option<Verdict> {
-        let cause = self.cause_of(Symptom::Success, None)?;
-        let mut verdict = Verdict::unknown(cause.limit.to_string());
-        if mem::replace(&mut cause.is_named, true) {
-            verdict.findings.clear();
-        }
+    pub(super) fn doubt_success(&mut self) -> Option<(Check, String)> {
+        let cause = self.cause_of(Symptom::Success, None, &[])?;
+        let reason = cause.limit.sentence.clone();
+        let finding = (!mem::replace(&mut cause.is_named, true)).then(|| Finding::new(&reason, []));
         self.excused.get_or_insert_default();
-        Some(verdict)
+        Some((Check::new(Part::VirtualTime, Validity::Unknown, Vec::from_iter(finding)), reason))
     }
 
-    /// Whether a note needs no warning: a finding names its limit, or it is about a blocked thread,
-    /// whose call has a note of its own.
-    pub(super) fn covers(&self, note: &Note) -> bool {
-        self.reached.iter().any(|Reached { limit, is_named, .. }| {
-            (*is_named || limit.deviation == Deviation::BlockedThread) && limit.note() == *note
-        })
+    /// The failure that the limits have excused, and for each whether a finding names it.
+    pub(super) fn finish(self) -> (Option<Failure>, Vec<bool>) {
+        (self.excused, self.reached.iter().map(|reached| reached.is_named).collect())
     }
 
-    /// The limit that most likely caused a symptom on `node`, if any may have.
-    fn cause_of(&mut self, symptom: Symptom, node: Option<&NodeId>) -> Option<&mut Reached> {
-        let is_same_node = |reached: &Reached| node == Some(&reached.limit.node);
+    /// The limit that most likely caused a symptom on `node` in these operations, if any may have.
+    fn cause_of(
+        &mut self,
+        symptom: Symptom,
+        node: Option<&NodeId>,
+        operations: &[u64],
+    ) -> Option<&mut Reached<'a>> {
+        let Facts { executions, account, progress, .. } = self.facts;
+        let failed = executions.iter().find(|execution| operations.contains(&execution.index));
+        let is_survived = |time: Duration| {
+            let earlier =
+                executions.iter().filter(|it| failed.is_some_and(|failed| it.end <= failed.start));
+            (*progress == Progress::SomeSucceeded && time < account.ready)
+                || earlier.into_iter().any(|execution| execution.is_ok && time <= execution.end)
+        };
+        let is_same_node = |reached: &Reached<'_>| node == Some(&reached.limit.host);
         let causes = self.reached.iter_mut().filter(|reached| {
-            let circumstances =
-                Circumstances { is_same_node: is_same_node(reached), ..reached.circumstances };
-            may_cause(reached.limit.deviation, symptom, circumstances)
+            let Limit { time, deviation, .. } = *reached.limit;
+            let circumstances = Circumstances {
+                is_same_node: is_same_node(reached),
+                is_survived: is_survived(time),
+                is_fatal: reached.is_fatal,
+            };
+            let is_later = symptom == Symptom::FailedTest && failed.is_some_and(|it| it.end < time);
+            !is_later && may_cause(deviation, symptom, circumstances)
         });
         // Most preemptions and failed calls are harmless.
-        let is_mild = |reached: &Reached| {
+        let is_mild = |reached: &Reached<'_>| {
             matches!(reached.limit.deviation, Deviation::Preemption | Deviation::FailedCall)
         };
         causes.min_by_key(|reached| (is_mild(reached), !is_same_node(reached)))
     }
 }
 
-impl Reached {
+impl Reached<'_> {
     /// Adds the limit to the first line of a finding, which a headline quotes, unless an earlier
     /// finding names it.
     fn name_in(&mut self, finding: Finding) -> Finding {
@@ -180,13 +224,12 @@ impl Reached {
         }
         let (line, rest) = finding.text().split_line();
         let period = if line.to_string().ends_with('.') { "" } else { "." };
-        let limit = self.limit.to_string();
+        let Limit { sentence: limit, details, .. } = self.limit;
         let line = text!("{}{period} This may not be the program's fault. {limit}", line);
         let text = match rest {
             Some(rest) => text!("{}\n{}", line, rest),
             None => line,
         };
-        let details = self.limit.thread.as_ref().map(StuckThread::details).unwrap_or_default();
         finding.with_text(text!("{}{details}", text))
     }
 }

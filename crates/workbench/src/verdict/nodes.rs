@@ -10,7 +10,6 @@ use glomers_world::{
 };
 
 use super::findings::with_hint;
-use super::model_limits::Symptom;
 use super::overload;
 use super::run_facts::RunFacts;
 use super::warnings::{Warning, WarningKind};
@@ -72,24 +71,6 @@ fn shared_warning(mut sentence: String, others: &BTreeSet<&NodeId>) -> Warning {
         sentence += &format!(" The same happened on {}.", listed(others.iter().copied()));
     }
     Warning::new(WarningKind::NodeNote, 1 + others.len() as u64, sentence)
-}
-
-/// What a finding about the nodes shows, and on which node.
-pub(super) fn symptom(finding: &Finding, facts: &RunFacts<'_>) -> (Symptom, Option<NodeId>) {
-    let symptom = match (finding.kind(), facts.exits.first()) {
-        (Some(FindingKind::NotStarted), Some(exit)) => {
-            return (Symptom::Crash, Some(exit.node.clone()));
-        }
-        (Some(FindingKind::NodeExited | FindingKind::NodeKilled), _) => Symptom::Crash,
-        (Some(FindingKind::CpuLimit | FindingKind::EndlessLoop | FindingKind::NeverWaits), _) => {
-            Symptom::Loop
-        }
-        (Some(FindingKind::NotStarted | FindingKind::NotReady | FindingKind::InputNotRead), _) => {
-            Symptom::Stall
-        }
-        _ => Symptom::WrongAnswer,
-    };
-    (symptom, finding.node.clone().map(NodeId::from))
 }
 
 /// Like `judge`, by Maelstrom's rules: a run in which a node died or did not answer init has no

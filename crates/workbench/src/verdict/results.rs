@@ -7,8 +7,10 @@
 use glomers_check::{Finding, Validity, Value};
 use glomers_world::{ConnectionStatistics, DatagramStatistics, MessageCounts, NetworkStatistics};
 
+use super::decision::Outcome;
+use super::facts::{Facts, Part};
 use super::failure::Failure;
-use super::model_limits::ModelLimits;
+use super::judgement::Judgement;
 use super::perf::Perf;
 use super::run_facts::OperationCounts;
 use super::successes::Attempts;
@@ -29,8 +31,10 @@ pub struct Results {
     pub doubts: Vec<Finding>,
     /// The kinds of the findings; empty unless the run is invalid.
     pub(crate) failure: Failure,
-    /// The limits of virtual time, for the verdicts that are added later.
-    pub(crate) model_limits: ModelLimits,
+    /// See [`Conclusion::excused`](super::Conclusion::excused).
+    pub(super) excused: Option<Failure>,
+    pub(super) facts: Facts,
+    pub(super) judgements: Vec<Judgement>,
     pub(super) attempts: Attempts,
     /// Warnings, which do not affect the verdict.
     pub warnings: Vec<Warning>,
@@ -41,6 +45,51 @@ pub struct Results {
     pub counts: OperationCounts,
     /// The latencies and rates, for the plots.
     pub perf: Perf,
+}
+
+/// An entry of the results, before the verdict is known.
+#[derive(Debug, Clone)]
+pub enum Entry {
+    /// The results of a checker.
+    Part(Part, Value),
+    /// Values that don't depend on the verdict, with their key.
+    Metrics(&'static str, Value),
+}
+
+/// The results map. Each part gets its verdict from the outcome, and is omitted if it has none.
+pub fn render(entries: Vec<Entry>, outcome: &Outcome) -> Value {
+    let errors = outcome.errors.iter().map(|(part, error)| {
+        Entry::Part(*part, Value::record([("valid?", Value::Nil), ("error", Value::string(error))]))
+    });
+    let rendered = entries.into_iter().chain(errors).filter_map(|entry| match entry {
+        Entry::Metrics(key, metrics) => Some((key, metrics)),
+        Entry::Part(part, results) => {
+            let validity = outcome.validity_of(part)?;
+            let mut results =
+                if validity == Validity::Unknown { unproven(results) } else { results };
+            results.insert("valid?", validity.to_value());
+            Some((part.key(), results))
+        }
+    });
+    Value::record(rendered.chain([("valid?", outcome.validity.to_value())]))
+}
+
+/// The results of an unknown part, in which no key or function is shown as invalid.
+fn unproven(results: Value) -> Value {
+    let Value::Map(entries) = results else { return results };
+    let entry = |(key, value): (Value, Value)| match (key.as_keyword(), value) {
+        (Some("valid?"), Value::Bool(false)) => (key, Validity::Unknown.to_value()),
+        (_, value) => (key, unproven(value)),
+    };
+    Value::Map(entries.into_iter().map(entry).collect())
+}
+
+/// Entries as a map in which to look up metrics.
+pub(super) fn metrics<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> Value {
+    Value::record(entries.into_iter().map(|entry| match entry {
+        Entry::Part(part, results) => (part.key(), results.clone()),
+        Entry::Metrics(key, metrics) => (*key, metrics.clone()),
+    }))
 }
 
 /// Adds an entry to a results map, before `:valid?`. Scripts expect the verdict on the last line.

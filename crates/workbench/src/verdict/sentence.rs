@@ -2,9 +2,10 @@
 
 use glomers_check::{Finding, RemarkKind, Validity};
 
+use super::facts::Policy;
 use super::findings::take_with_count;
 use super::results::Results;
-use crate::plan::{HostKind, Plan};
+use crate::plan::Plan;
 use crate::run::Ending;
 use crate::text::{bounded, count, grouped};
 
@@ -39,8 +40,7 @@ pub(super) fn verdict(
 ) -> String {
     let counts = results.counts;
     let nodes = count(plan.nodes.len() as u64, "node");
-    let noun =
-        if plan.host_kind() == HostKind::ServersWithTest { "execution" } else { "operation" };
+    let noun = if results.facts.policy == Policy::Test { "execution" } else { "operation" };
     let operations =
         format!("{} on {nodes}", count(counts.invoked, &format!("{} {noun}", plan.workload)));
     let some_ok = || format!("{operations}, {} of them ok", grouped(counts.ok));

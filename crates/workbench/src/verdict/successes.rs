@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_check::{
-    AvailabilityGoal, Finding, FindingKind, Name, Operation, OperationKind, Text, Validity, Value,
+    AvailabilityGoal, Finding, FindingKind, Name, Operation, OperationKind, Validity, Value,
     Verdict, is_meant_to_succeed, text,
 };
 use glomers_protocol::ErrorCode;
 
-use super::cut_short::undecided;
+use super::facts::Starvation;
 use super::ordinary::UNCONDITIONAL;
 use super::run_facts::is_local;
 use crate::text::grouped;
@@ -126,7 +126,7 @@ impl Successes {
 
     /// Whether a function never succeeded, and an outage can't explain that: nodes returned other
     /// errors than `temporarily-unavailable`, or the function kept failing while others succeeded.
-    pub(super) fn has_broken_function(&self) -> bool {
+    fn has_broken_function(&self) -> bool {
         let has_success = self.by_f.values().any(|outcomes| outcomes.ok > 0);
         self.by_f.values().filter(|outcomes| outcomes.ok == 0).any(|outcomes| {
             let tried = outcomes.refused + outcomes.other;
@@ -154,9 +154,9 @@ impl Successes {
         }
     }
 
-    /// Turns `invalid` into `unknown` if faults may explain the functions without a success. A
-    /// correct node that is cut off can't answer, or answers that it is temporarily unavailable.
-    pub(super) fn excuse(&self, stats: &mut Verdict) {
+    /// Why the functions without a success had none. A correct node that is cut off can't answer,
+    /// or answers that it is temporarily unavailable.
+    pub(super) fn starvation(&self, stats: &Verdict, has_faults: bool) -> Starvation {
         let (working, silent) = self.split(stats);
         let (mut failed, mut completed) = (0, 0);
         for outcomes in &working {
@@ -172,23 +172,23 @@ impl Successes {
                 let is_likely = tried < FEW || probability.powf(tried as f64) >= UNLIKELY;
                 outcomes.refused == outcomes.unavailable && is_likely
             });
-        if stats.validity == Validity::Invalid && is_bad_luck {
-            stats.validity = Validity::Unknown;
-            stats.results = undecided(std::mem::take(&mut stats.results));
+        match has_faults {
+            _ if stats.validity != Validity::Invalid => Starvation::Unexplained,
+            true if is_bad_luck => Starvation::BadLuck,
+            true if !self.has_broken_function() => Starvation::Unexplained,
+            _ => Starvation::BrokenFunction,
         }
     }
 
-    /// Turns `valid` into `unknown` if no operation succeeded, no read returned anything, or many
-    /// replies were malformed. Without an availability goal, also if hardly any operation
-    /// succeeded, or if nearly all operations of a function were rejected without a fault.
-    pub(super) fn doubt(&self, stats: &mut Verdict, goal: AvailabilityGoal, has_faults: bool) {
-        if stats.validity != Validity::Valid {
-            return;
-        }
+    /// Why the run proves nothing: no operation succeeded, no read returned anything, or many
+    /// replies were malformed. Without an availability goal, also that hardly any operation
+    /// succeeded, or that nearly all operations of a function were rejected without a fault.
+    pub(super) fn doubts(&self, goal: AvailabilityGoal, has_faults: bool) -> Vec<Finding> {
+        let mut doubts = Vec::new();
         if !self.by_f.is_empty() && self.by_f.values().all(|outcomes| outcomes.ok == 0) {
             let first = self.by_f.values().filter_map(|outcomes| outcomes.first_refused).min();
             let text = text!("No operation succeeded, so nothing was checked.");
-            return doubt(stats, FindingKind::NothingSucceeded, text, first.as_slice());
+            return vec![Finding::of(FindingKind::NothingSucceeded, text, first.as_slice())];
         }
         let completed: u64 = self.by_f.values().map(Outcomes::completed).sum();
         if self.malformed as f64 > MAX_MALFORMED * completed as f64 {
@@ -197,7 +197,11 @@ impl Successes {
                 grouped(self.malformed),
                 grouped(completed)
             );
-            doubt(stats, FindingKind::MalformedReplies, text, self.first_malformed.as_slice());
+            doubts.push(Finding::of(
+                FindingKind::MalformedReplies,
+                text,
+                self.first_malformed.as_slice(),
+            ));
         }
         if self.nonempty_reads == 0 && self.empty_reads >= MIN_READS {
             let text = text!(
@@ -205,26 +209,27 @@ impl Successes {
                  Such a run proves nothing.",
                 grouped(self.empty_reads)
             );
-            doubt(stats, FindingKind::NothingRead, text, &[]);
+            doubts.push(Finding::of(FindingKind::NothingRead, text, []));
         }
         if goal != AvailabilityGoal::None {
-            return;
+            return doubts;
         }
         if !has_faults {
-            self.doubt_refusals(stats);
+            self.doubt_refusals(&mut doubts);
         }
         let ok: u64 = self.by_f.values().map(|outcomes| outcomes.ok).sum();
         let is_scarce = ok < FEW && (ok as f64) < MIN_SHARE * completed as f64;
-        if stats.validity == Validity::Valid && completed >= MIN_COMPLETED && is_scarce {
+        if doubts.is_empty() && completed >= MIN_COMPLETED && is_scarce {
             let text = text!(
                 "Only {ok} of {} operations succeeded, which is too few for a verdict.",
                 grouped(completed)
             );
-            doubt(stats, FindingKind::MostlyRefused, text, &[]);
+            doubts.push(Finding::of(FindingKind::MostlyRefused, text, []));
         }
+        doubts
     }
 
-    fn doubt_refusals(&self, stats: &mut Verdict) {
+    fn doubt_refusals(&self, doubts: &mut Vec<Finding>) {
         for (f, Outcomes { ok, refused, other, first_refused, .. }) in &self.by_f {
             let completed = ok + refused + other;
             let is_refused = *refused as f64 >= (1.0 - MIN_SHARE) * completed as f64;
@@ -239,15 +244,9 @@ impl Successes {
                 grouped(completed),
                 grouped(*refused)
             );
-            doubt(stats, FindingKind::MostlyRefused, text, first_refused.as_slice());
+            doubts.push(Finding::of(FindingKind::MostlyRefused, text, first_refused.as_slice()));
         }
     }
-}
-
-fn doubt(verdict: &mut Verdict, kind: FindingKind, text: Text, operations: &[u64]) {
-    verdict.findings.push(Finding::of(kind, text, operations));
-    verdict.validity = Validity::Unknown;
-    verdict.results.insert("valid?", Validity::Unknown);
 }
 
 #[cfg(test)]
@@ -255,8 +254,8 @@ mod tests {
     use super::*;
     use crate::workloads::clients::TIMED_OUT;
 
-    /// The verdict where this many of 100 sends succeed.
-    fn judge(ok: usize, goal: AvailabilityGoal) -> Verdict {
+    /// The doubts where this many of 100 sends succeed.
+    fn judge(ok: usize, goal: AvailabilityGoal) -> Vec<Finding> {
         let mut successes = Successes::default();
         let send = Operation::invoke(0, "send", ());
         for number in 0..100 {
@@ -267,9 +266,7 @@ mod tests {
                 false => send.clone().completed(OperationKind::Fail, ()).with_error(error),
             });
         }
-        let mut stats = Verdict::bare(Validity::Valid);
-        successes.doubt(&mut stats, goal, false);
-        stats
+        successes.doubts(goal, false)
     }
 
     #[test]
@@ -281,14 +278,12 @@ mod tests {
             let write = Operation::invoke(0, "write", ()).completed(OperationKind::Fail, ());
             let write = write.with_error(error);
             (0..silent).for_each(|_| successes.observe(&write));
-            let mut stats = Verdict::bare(Validity::Invalid);
-            successes.excuse(&mut stats);
-            stats.validity
+            successes.starvation(&Verdict::bare(Validity::Invalid), true)
         };
         let refusal = |name| Value::Vector(vec![Value::keyword(name), "".into()]);
-        assert_eq!(judge(4, Value::keyword(TIMED_OUT)), Validity::Unknown);
-        assert_eq!(judge(5, Value::keyword(TIMED_OUT)), Validity::Invalid);
-        assert_eq!(judge(1, refusal("temporarily-unavailable")), Validity::Unknown);
+        assert_eq!(judge(4, Value::keyword(TIMED_OUT)), Starvation::BadLuck);
+        assert_eq!(judge(5, Value::keyword(TIMED_OUT)), Starvation::Unexplained);
+        assert_eq!(judge(1, refusal("temporarily-unavailable")), Starvation::BadLuck);
         // If half of the reads fail, five failed writes may be bad luck.
         let mut successes = Successes::default();
         for (f, kind) in [
@@ -299,10 +294,11 @@ mod tests {
             let operation = Operation::invoke(0, f, ()).completed(kind, ());
             (0..5).for_each(|_| successes.observe(&operation));
         }
-        let mut stats = Verdict::bare(Validity::Invalid);
-        successes.excuse(&mut stats);
-        assert_eq!(stats.validity, Validity::Unknown);
-        assert_eq!(judge(1, refusal("not-supported")), Validity::Invalid);
+        assert_eq!(
+            successes.starvation(&Verdict::bare(Validity::Invalid), true),
+            Starvation::BadLuck
+        );
+        assert_eq!(judge(1, refusal("not-supported")), Starvation::BrokenFunction);
     }
 
     #[test]
@@ -311,17 +307,15 @@ mod tests {
             let mut successes = Successes::default();
             let read = Operation::invoke(0, "read", ());
             outcomes.iter().for_each(|&kind| successes.observe(&read.clone().completed(kind, ())));
-            let mut stats = Verdict::bare(Validity::Valid);
-            successes.doubt(&mut stats, AvailabilityGoal::None, true);
-            stats.validity
+            successes.doubts(AvailabilityGoal::None, true).len()
         };
-        assert_eq!(judge(&[OperationKind::Fail; 8]), Validity::Unknown);
-        assert_eq!(judge(&[OperationKind::Fail, OperationKind::Ok]), Validity::Valid);
+        assert_eq!(judge(&[OperationKind::Fail; 8]), 1);
+        assert_eq!(judge(&[OperationKind::Fail, OperationKind::Ok]), 0);
         let of_165 = |ok| {
             judge(&[vec![OperationKind::Ok; ok], vec![OperationKind::Info; 165 - ok]].concat())
         };
-        assert_eq!([4, 5].map(of_165), [Validity::Unknown, Validity::Valid]);
-        assert_eq!(judge(&[]), Validity::Valid);
+        assert_eq!([4, 5].map(of_165), [1, 0]);
+        assert_eq!(judge(&[]), 0);
     }
 
     #[test]
@@ -337,12 +331,10 @@ mod tests {
             (0..100).for_each(|number| {
                 successes.observe(if number < malformed { &failed } else { &ok });
             });
-            let mut stats = Verdict::bare(Validity::Valid);
-            successes.doubt(&mut stats, AvailabilityGoal::None, true);
-            stats.validity
+            successes.doubts(AvailabilityGoal::None, true).len()
         };
-        assert_eq!(judge(10), Validity::Valid);
-        assert_eq!(judge(11), Validity::Unknown);
+        assert_eq!(judge(10), 0);
+        assert_eq!(judge(11), 1);
     }
 
     #[test]
@@ -354,24 +346,19 @@ mod tests {
             let transaction = Operation::invoke(0, "txn", ()).completed(OperationKind::Ok, steps);
             let mut successes = Successes::default();
             (0..20).for_each(|_| successes.observe(&transaction));
-            let mut stats = Verdict::bare(Validity::Valid);
-            successes.doubt(&mut stats, AvailabilityGoal::Total, true);
-            stats.validity
+            successes.doubts(AvailabilityGoal::Total, true).len()
         };
-        assert_eq!(judge(Value::Nil), Validity::Unknown);
-        assert_eq!(judge(Value::Vector(Vec::new())), Validity::Unknown);
-        assert_eq!(judge(1.into()), Validity::Valid);
+        assert_eq!(judge(Value::Nil), 1);
+        assert_eq!(judge(Value::Vector(Vec::new())), 1);
+        assert_eq!(judge(1.into()), 0);
     }
 
     #[test]
     fn rejecting_nearly_everything_makes_the_verdict_unknown() {
-        let verdict = judge(10, AvailabilityGoal::None);
-        assert_eq!(verdict.validity, Validity::Unknown);
-        assert!(
-            verdict.findings[0].sentence.starts_with("Only 10 of 100 `send` operations succeeded")
-        );
-        assert_eq!(verdict.results.get("valid?"), Some(&Value::keyword("unknown")));
-        assert_eq!(judge(20, AvailabilityGoal::None).validity, Validity::Valid);
-        assert_eq!(judge(10, AvailabilityGoal::Fraction(0.05)).validity, Validity::Valid);
+        let doubts = judge(10, AvailabilityGoal::None);
+        assert_eq!(doubts.len(), 1);
+        assert!(doubts[0].sentence.starts_with("Only 10 of 100 `send` operations succeeded"));
+        assert_eq!(judge(20, AvailabilityGoal::None).len(), 0);
+        assert_eq!(judge(10, AvailabilityGoal::Fraction(0.05)).len(), 0);
     }
 }

@@ -5,9 +5,9 @@
 
 use glomers_check::{Finding, FindingKind, Validity};
 
+use super::facts::Policy;
 use super::results::Results;
 use super::successes::{Attempts, ENOUGH};
-use crate::plan::HostKind;
 
 /// A function that never succeeded is called broken only if bad luck is less likely than this. That
 /// is far stricter than for a single run, because a sweep has thousands of seeds.
@@ -27,21 +27,19 @@ pub enum Sufficiency {
 }
 
 impl Sufficiency {
-    /// `has_faults` says whether a fault was injected. Without one, correct nodes reply from the
-    /// first operation on.
-    pub(super) fn of(results: &Results, hosts: HostKind, has_faults: bool) -> Self {
-        let Results { validity, counts, attempts, .. } = results;
+    pub(super) fn of(results: &Results) -> Self {
+        let Results { validity, counts, attempts, facts, .. } = results;
+        // Without a fault, correct nodes reply from the first operation on.
+        let has_faults = !facts.account.faults.is_empty();
         let findings = || results.findings.iter().chain(&results.doubts);
         let headline = findings().next().and_then(Finding::kind);
         let failure = match validity {
             Validity::Invalid => Some(&results.failure),
-            _ => results.model_limits.excused.as_ref(),
+            _ => results.excused.as_ref(),
         };
         let is_too_short = match (validity, failure) {
             // One execution of a test program makes many requests.
-            _ if hosts == HostKind::ServersWithTest => {
-                headline == Some(FindingKind::NothingSucceeded)
-            }
+            _ if facts.policy == Policy::Test => headline == Some(FindingKind::NothingSucceeded),
             (Validity::Valid, _) => is_scarce(counts.ok, counts.invoked),
             // A limit of virtual time is not a lack of operations, however short the run is.
             (_, Some(failure)) => {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::{Args, Parser, ValueEnum};
 use glomers_check::AvailabilityGoal;
 use glomers_protocol::NodeId;
+use glomers_workbench::internal::fit_time_limit;
 use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::plan::{
     ClusterFile, Concurrency, Date, FaultScript, KillStorage, Plan, Schedule, numbered_nodes,
@@ -210,6 +211,9 @@ impl PlanArguments {
         if let Some(file) = file {
             cluster::apply(file, &mut plan, sources);
             plan.concurrency = self.concurrency.clients(plan.endpoints().len());
+        }
+        if !sources.has("time-limit") {
+            fit_time_limit(&mut plan);
         }
         let registered = self.registered.without_unused(&plan, sources)?;
         if plan.nemesis.is_empty() {

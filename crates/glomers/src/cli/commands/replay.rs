@@ -181,7 +181,7 @@ impl ReplayArguments {
             Some(path) => path.clone(),
             None => self.file_of_replay(&format!("{node}-input.txt"))?,
         };
-        atomic_file::write(&path, recording.input_text())
+        atomic_file::store(&path, recording.input_text())
             .map_err(|error| cannot_replay(&path, format!("it can't be written: {error}")))?;
         let lines = count(recording.inputs.len() as u64, "line");
         output::note(&format!("Wrote {lines} of input for {node} to {}.", path.display()));
@@ -228,7 +228,7 @@ impl ReplayArguments {
     /// The path, in the run directory, for a file that a node's replay writes.
     fn file_of_replay(&self, name: &str) -> Result<PathBuf, CliError> {
         let directory = self.recorded.path.join(files::REPLAY);
-        fs::create_dir_all(&directory)
+        atomic_file::store_directory(&directory)
             .map_err(|error| cannot_replay(&directory, format!("it can't be created: {error}")))?;
         Ok(directory.join(name))
     }

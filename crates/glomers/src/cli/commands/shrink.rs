@@ -89,7 +89,7 @@ impl ShrinkArguments {
             let run = &self.recorded.path;
             let beside = if run.is_dir() { run } else { run.parent().unwrap_or(run) };
             let out = self.out.clone().unwrap_or_else(|| beside.join(SHRUNK));
-            write(&out, &choices)?;
+            if self.out.is_some() { write_out(&out, &choices) } else { write(&out, &choices) }?;
             output::print(&format!("{}\n{last_line}", next_steps(&out, None)))?;
             return Err(ExecuteError::Canceled.into());
         };
@@ -97,7 +97,7 @@ impl ShrinkArguments {
         let mut out = report.directory.join(SHRUNK);
         write(&out, &choices)?;
         if let Some(requested) = self.out {
-            write(&requested, &choices)?;
+            write_out(&requested, &choices)?;
             out = requested;
         }
         if let Some(Err(error)) =
@@ -156,8 +156,16 @@ fn next_steps(replay_file: &Path, run: Option<&Path>) -> String {
 }
 
 fn write(path: &Path, text: &str) -> Result<(), CliError> {
-    atomic_file::write(path, text)
-        .map_err(|error| CliError::Test(TestError::Store(StoreError::new("write", path, error))))
+    atomic_file::store(path, text).map_err(|error| unwritable(path, error))
+}
+
+/// Writes the file of `--out`, which may be a link or a device.
+fn write_out(path: &Path, text: &str) -> Result<(), CliError> {
+    atomic_file::write(path, text).map_err(|error| unwritable(path, error))
+}
+
+fn unwritable(path: &Path, error: std::io::Error) -> CliError {
+    CliError::Test(TestError::Store(StoreError::new("write", path, error)))
 }
 
 fn summary(Shrunk { before, after, runs, is_minimal, .. }: &Shrunk) -> String {

@@ -12,10 +12,12 @@ use clap::Args;
 use glomers_check::{FindingKind, Mode};
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
+use glomers_workbench::internal::Untested;
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{self, Report, Results, SeedResult, Swarm, Verdict};
 use glomers_workbench::verdict::Failure;
+use glomers_world::internal::used_files;
 
 use self::summary::Summary;
 use crate::cli::args::Sources;
@@ -99,6 +101,9 @@ pub(crate) struct SweepArguments {
 
 impl SweepArguments {
     pub(crate) fn run(self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
+        if self.out.is_some() {
+            used_files::start_recording();
+        }
         let (plan, settings) = self.test.resolve(self.seeds.start, sources)?;
         if let Some(arrivals) = self.exhaustive {
             if plan.has_tcp() {
@@ -132,7 +137,7 @@ impl SweepArguments {
             Some(path) => {
                 let Settings { program, mode, argv, .. } = &settings;
                 let header = Header::new(&plan, swarm, *mode, program, &self.seeds, argv)?;
-                let (file, results) = SweepFile::open(path, header)?;
+                let (file, results) = SweepFile::open(path, header, &program.program)?;
                 (results.missing(shard.clone()), Some(file), results)
             }
         };
@@ -144,6 +149,9 @@ impl SweepArguments {
         // Counts the seeds of a cluster until one of them reaches its first operation.
         let mut failed_starts = plan.host_kind().has_servers().then_some(0);
         let (mut shortest, stores_runs) = (ShortestFailures::default(), file.is_none());
+        let has_official_faults = sources.has_challenge()
+            && !sources.is_typed("nemesis")
+            && plan.nemesis_script.is_none();
         let mut see = |mut result: SeedResult| {
             done += 1;
             progress.show(done);
@@ -151,6 +159,8 @@ impl SweepArguments {
             if is_invalid && !self.quiet && reported.insert(result.failure.clone()) {
                 output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
             }
+            // A challenge may be solved without any message that its partitions could drop.
+            result.untested.take_if(|it| *it == Untested::Faults && has_official_faults);
             results.add(&mut result);
             written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
             failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
@@ -180,7 +190,8 @@ impl SweepArguments {
             ));
         }
         let report = results.report().with_skipped(skipped);
-        let mut summary = Summary::of_sweep(&plan, &self.seeds, &report);
+        let reused = report.results().len() - done as usize;
+        let mut summary = Summary::of_sweep(&plan, &self.seeds, &report, reused);
         if is_bare && plan.nodes.len() > 1 {
             self.format.print_prose(&describe_default_faults(&plan))?;
         }

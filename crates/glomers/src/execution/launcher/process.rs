@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, BufRead, PipeReader, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::lchown;
+use std::os::unix::fs::{MetadataExt, lchown};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -38,7 +38,7 @@ impl Process {
     pub(super) fn start(command: ServerCommand, is_root: bool) -> io::Result<Self> {
         let (output, input) = io::pipe()?;
         fcntl(&output, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        // The system may limit the size. The default is enough for all but bursts of output.
+        // The system may limit the size. The supervisor reports it if that affects the run.
         let _ = fcntl(&output, FcntlArg::F_SETPIPE_SZ(PIPE_BYTES));
         let mut process = Command::new(&command.program);
         process.args(&command.arguments).envs(command.variables.iter().cloned());
@@ -117,13 +117,18 @@ impl Process {
 /// Gives a directory and everything in it, which Glomers has created as root, to the unprivileged
 /// user.
 pub(super) fn change_owner(path: &Path) -> io::Result<()> {
+    let metadata = fs::symlink_metadata(path)?;
+    // Glomers creates no hard links, and the other name may be in the user's project.
+    if !metadata.is_dir() && metadata.nlink() > 1 {
+        return Ok(());
+    }
     lchown(path, Some(UNPRIVILEGED_ID), Some(UNPRIVILEGED_ID)).map_err(|error| {
         io::Error::other(format!(
             "can't give the node's files to user {UNPRIVILEGED_ID}: {error}. Run Glomers as an \
              ordinary user."
         ))
     })?;
-    if fs::symlink_metadata(path)?.is_dir() {
+    if metadata.is_dir() {
         fs::read_dir(path)?.try_for_each(|entry| change_owner(&entry?.path()))?;
     }
     Ok(())

@@ -6,6 +6,7 @@ use std::path::Path;
 use glomers_check::txn::draw_cycle;
 use glomers_check::{Name, Value};
 
+use crate::platform::atomic_file;
 use crate::report::pictures::{ReportError, write_file};
 
 /// The directory of these files, inside that of the run.
@@ -32,7 +33,7 @@ pub fn write_cycles(results: &Value, run_directory: &Path) -> Result<usize, Repo
         if texts.is_empty() {
             continue;
         }
-        std::fs::create_dir_all(&directory)
+        atomic_file::store_directory(&directory)
             .map_err(|source| ReportError::Write { path: directory.clone(), source })?;
         write_file(&directory.join(format!("{name}.txt")), texts.join("\n").as_bytes())?;
         for (index, drawing) in cases.iter().filter_map(draw_cycle).take(MAX_CYCLES).enumerate() {

@@ -30,6 +30,6 @@ pub enum ReportError {
 
 /// Writes one whole file, naming it in the error.
 pub(super) fn write_file(path: &Path, bytes: &[u8]) -> Result<(), ReportError> {
-    crate::platform::atomic_file::write(path, bytes)
+    crate::platform::atomic_file::store(path, bytes)
         .map_err(|source| ReportError::Write { path: path.to_owned(), source })
 }

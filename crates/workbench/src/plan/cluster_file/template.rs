@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use glomers_protocol::NodeId;
+use glomers_world::internal::plain_path;
 use glomers_world::node_address;
 
 use super::words::{Split, Splitter};
@@ -245,7 +246,8 @@ impl Placeholder {
             Self::Majority => (peers.len() / 2 + 1).to_string(),
             Self::FirstNode => nodes[peers.start].to_string(),
             Self::FirstIp => address(peers.start),
-            Self::Here => here.display().to_string(),
+            // Any program may split or interpret the text, so no kind of quoting would do.
+            Self::Here => plain_path::encode(here),
         }
     }
 }

@@ -23,7 +23,10 @@ fn placeholders_are_replaced_and_other_braces_are_kept() {
     let unchanged = r#"jetstream { dir: "a" } {"a":{"b":1}} ${node} {port: 1} {a,b} }{"#;
     for (template, expected) in [
         ("{node} {number}/{count} {majority} {first.node}", "n1 2/3 2 n0".to_owned()),
-        ("{ip} {first.ip} {here}", format!("{} {} /my files", ip(1), ip(0))),
+        (
+            "{ip} {first.ip} {here}",
+            format!("{} {} /glomers-root/my_20files.glomers-escaped", ip(1), ip(0)),
+        ),
         ("{each:{node}=x}", "n0=x,n1=x,n2=x".to_owned()),
         ("[{others:{ip}}]", format!("[{},{}]", ip(0), ip(2))),
         ("{each:id.{number}\n}end", "id.1\nid.2\nid.3\nend".to_owned()),
@@ -40,7 +43,10 @@ fn commands_are_split_as_in_a_shell_but_values_are_not() {
     for (line, expected) in [
         ("a  b\n  c \\\n d", &["a", "b", "c", "d"][..]),
         (r#"a 'b "c' "d \" \n" '' e\ f '&&'"#, &["a", "b \"c", "d \" \\n", "", "e f", "&&"]),
-        ("{here}/run {others:--join {node} }", &["/my files/run", "--join", "n0", "--join", "n2"]),
+        (
+            "{here}/run {others:--join {node} }",
+            &["/glomers-root/my_20files.glomers-escaped/run", "--join", "n0", "--join", "n2"],
+        ),
     ] {
         assert_eq!(on_second_node(line, Template::words).expect("the line is valid"), expected);
     }

@@ -1,7 +1,8 @@
 //! The faults of the nodes' clocks and disks.
 
-use glomers_world::{ExitReport, NoteKind, SyncMode, World};
+use glomers_world::{SyncMode, World};
 
+use super::host::{DiskFault, DiskState};
 use super::{Cluster, Hosting};
 
 /// How the nodes of a run are hosted, as far as faults are concerned.
@@ -16,22 +17,6 @@ pub(crate) enum NodeKind {
     InProcess,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DiskFault {
-    /// Syncs don't return.
-    Stall,
-    /// Syncs fail.
-    Failure,
-}
-
-/// The faults of a node's disk. They end with the node's process.
-#[derive(Debug, Default)]
-pub(super) struct DiskState {
-    /// The active faults, each with the number of syncs that it had no effect on.
-    faults: Vec<(DiskFault, u64)>,
-    has_failed_sync: bool,
-}
-
 impl Cluster {
     pub(crate) fn node_kind(&self) -> NodeKind {
         match self.hosting {
@@ -44,27 +29,27 @@ impl Cluster {
 
     /// Moves a node's time of day. The offset outlasts restarts.
     pub(crate) fn shift_clock(&mut self, world: &mut World, node: usize, by_ns: i64) {
-        let server = &mut self.servers[node];
+        let server = &mut self.hosts[node];
         server.clock_offset_ns = server.clock_offset_ns.saturating_add(by_ns);
-        if let Some(host) = server.host {
+        if let Some(host) = server.process {
             world.set_clock_offset_ns(host, server.clock_offset_ns);
         }
     }
 
     /// How many syncs a node has begun. The count may start over when the node is killed.
     pub(crate) fn sync_count(&self, world: &World, node: usize) -> u64 {
-        let server = &self.servers[node];
-        server.storage.sync_count() + server.host.map_or(0, |host| world.sync_count(host))
+        let server = &self.hosts[node];
+        server.storage.sync_count() + server.process.map_or(0, |host| world.sync_count(host))
     }
 
     /// Begins a fault of a running node's disk, unless it is already active.
     pub(crate) fn break_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
-        let pending = self.servers[node].host.map_or(0, |host| world.pending_syncs(host));
+        let pending = self.hosts[node].process.map_or(0, |host| world.pending_syncs(host));
         // A stall also holds up the syncs in progress.
         let unaffected = self.sync_count(world, node)
             - if fault == DiskFault::Stall { pending as u64 } else { 0 };
         if self.unaffected_syncs(node, fault).is_none() {
-            self.servers[node].disk_state.faults.push((fault, unaffected));
+            self.hosts[node].disk_state.faults.push((fault, unaffected));
             self.update_disk(world, node);
         }
     }
@@ -82,42 +67,36 @@ impl Cluster {
 
     /// Ends a fault of a node's disk.
     pub(crate) fn repair_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
-        self.servers[node].disk_state.faults.retain(|(active, _)| *active != fault);
+        self.hosts[node].disk_state.faults.retain(|(active, _)| *active != fault);
         self.update_disk(world, node);
     }
 
-    /// Records which nodes have had a sync fail. Call it after each turn.
+    /// Records which nodes have had a sync stall or fail. Call it after each turn.
     pub(crate) fn observe_disks(&mut self, world: &World) {
-        for node in 0..self.servers.len() {
-            if self.has_hit_sync(world, node, DiskFault::Failure) == Some(true) {
-                self.servers[node].disk_state.has_failed_sync = true;
+        for node in 0..self.hosts.len() {
+            for fault in [DiskFault::Stall, DiskFault::Failure] {
+                if self.has_hit_sync(world, node, fault) == Some(true) {
+                    self.hosts[node].disk_hits += 1;
+                    self.hosts[node].disk_state.has_failed_sync |= fault == DiskFault::Failure;
+                }
             }
         }
     }
 
-    /// Restarts a node that has exited after a sync failed, which is a correct response. Returns
-    /// false for any other exit.
-    pub(crate) fn restart_after_failed_sync(
-        &mut self,
-        world: &mut World,
-        exit: &ExitReport,
-    ) -> bool {
-        let has_failed_sync = |&node: &usize| self.servers[node].disk_state.has_failed_sync;
-        let Some(node) = self.index_of(&exit.node).filter(has_failed_sync) else { return false };
-        world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
-        self.restart(world, node);
-        true
+    /// A number that grows while a fault of a node's disk affects a sync. It outlasts restarts.
+    pub(crate) fn disk_hits(&self, node: usize) -> u64 {
+        self.hosts[node].disk_hits
     }
 
     /// Gives a node whose process has ended a working disk.
     pub(super) fn reset_disk(&mut self, node: usize) {
-        let server = &mut self.servers[node];
+        let server = &mut self.hosts[node];
         server.disk_state = DiskState::default();
         server.storage.fail_syncs(false);
     }
 
     fn unaffected_syncs(&self, node: usize, fault: DiskFault) -> Option<u64> {
-        let mut faults = self.servers[node].disk_state.faults.iter();
+        let mut faults = self.hosts[node].disk_state.faults.iter();
         faults.find(|(active, _)| *active == fault).map(|&(_, count)| count)
     }
 
@@ -128,9 +107,9 @@ impl Cluster {
             [_, true] => SyncMode::Failing,
             _ => SyncMode::Working,
         };
-        let server = &self.servers[node];
+        let server = &self.hosts[node];
         server.storage.fail_syncs(mode == SyncMode::Failing);
-        if let Some(host) = server.host {
+        if let Some(host) = server.process {
             world.set_sync_mode(host, mode);
         }
     }

@@ -3,14 +3,14 @@
 
 use std::io;
 
-use glomers_node::CrashLoss;
 use glomers_protocol::{Body, NodeId};
-use glomers_world::{SpawnError, TcpOptions, World, client_name};
+use glomers_world::{SpawnError, TcpOptions, World};
 use serde::{Deserialize, Serialize};
 
+use super::host::State;
 use super::{Cluster, Hosting};
-use crate::plan::Plan;
 use crate::plan::cluster_file::definition::SETUP;
+use crate::plan::{Kind, Plan};
 use crate::run::servers::Servers;
 
 /// The random faults that can choose the test or a client. They affect only its links.
@@ -47,22 +47,9 @@ impl Cluster {
         Ok(())
     }
 
-    pub(crate) fn real_servers(&self) -> Option<&Servers> {
-        self.real_servers.as_ref()
-    }
-
-    /// Starts the host of the test, which follows the nodes.
-    pub(crate) fn launch_test(&mut self, world: &mut World) -> Result<(), SpawnError> {
-        if let (Some(servers), Hosting::Lockstep(specification)) =
-            (&self.real_servers, &self.hosting)
-        {
-            let index = self.ids.len();
-            let spec = specification(&servers.hosts[index], 0);
-            let host = servers.start_host(world, index, spec, CrashLoss::Nothing)?;
-            // Each execution starts a runtime, so the host keeps the higher CPU limit.
-            self.startups.begin(world, host);
-        }
-        Ok(())
+    /// The cluster file's commands. Only a host of the kind [`Kind::Node`] has none.
+    pub(crate) fn servers(&self) -> &Servers {
+        self.real_servers.as_ref().expect("the plan has a cluster file")
     }
 
     /// Asks a host to run its `setup` command. The launcher announces the outcome in its log.
@@ -73,40 +60,49 @@ impl Cluster {
 
     /// Starts the clients, once the servers are ready. A node without a client is then ready too.
     pub(crate) fn launch_clients(&mut self, world: &mut World) -> Result<(), SpawnError> {
-        let (Some(servers), Hosting::Lockstep(specification)) =
-            (&mut self.real_servers, &self.hosting)
-        else {
-            return Ok(());
-        };
-        servers.are_ready = true;
-        for (index, (node, server)) in self.ids.iter().zip(&mut self.servers).enumerate() {
-            let spec = specification(&client_name(node), 0);
-            if let Some(client) = servers.start_client(world, index, spec)? {
-                self.startups.begin(world, client);
-            } else if let Some(host) = server.host {
-                server.is_ready = true;
-                self.startups.end(world, host);
+        self.real_servers.iter_mut().for_each(|servers| servers.are_ready = true);
+        for index in 0..self.hosts.len() {
+            let client = self.client_of(index);
+            let host = &mut self.hosts[index];
+            match (host.kind, client, host.process) {
+                (Kind::Server { .. }, Some(client), _) => self.launch(world, client)?,
+                (Kind::Server { .. }, None, Some(process)) => {
+                    if host.state == State::Starting {
+                        host.state = State::Up;
+                    }
+                    self.startups.end(world, process);
+                }
+                _ => {}
             }
         }
         Ok(())
     }
 
-    /// The indices of the nodes that get init: all but the servers that have no client.
+    /// The indices of the hosts that get init: the nodes, and the servers that have a client.
     pub(crate) fn initialized(&self) -> Vec<usize> {
-        let gets_init = |node: &usize| self.real_servers().is_none_or(|it| it.has_client(*node));
-        (0..self.ids.len()).filter(gets_init).collect()
+        let addressees = self.hosts.iter().enumerate().map(|(index, host)| match host.kind {
+            Kind::Node => Some(index),
+            Kind::Client { of } => Some(of),
+            Kind::Server { .. } | Kind::Test => None,
+        });
+        addressees.flatten().collect()
     }
 
     /// The hosts that the random fault with this name may choose.
     pub(crate) fn targets(&self, fault: &str) -> Vec<NodeId> {
-        let Some(servers) = &self.real_servers else { return self.present() };
-        let mut targets = servers.targets(fault);
-        targets.retain(|host| LINK_FAULTS.contains(&fault) || self.ids.contains(host));
-        targets
+        let allowed =
+            self.hosts.iter().filter(|host| host.is_present() && host.faults.allow(fault));
+        let targets = allowed.filter(|host| !host.kind.is_driver() || LINK_FAULTS.contains(&fault));
+        targets.map(|host| host.name.clone()).collect()
     }
 
     /// The name of the host that answers a node's messages.
     pub(crate) fn responder(&self, node: &NodeId) -> NodeId {
-        if self.real_servers.is_some() { client_name(node) } else { node.clone() }
+        let client = self.index_of(node).and_then(|index| self.client_of(index));
+        client.map_or(node, |client| &self.hosts[client].name).clone()
+    }
+
+    fn client_of(&self, server: usize) -> Option<usize> {
+        self.hosts.iter().position(|host| host.kind == Kind::Client { of: server })
     }
 }

@@ -13,7 +13,9 @@ use glomers_protocol::members::{AddMember, RemoveMember};
 use glomers_protocol::{ErrorCode, NodeId, RawBody, Request};
 use glomers_world::World;
 
-use super::{Cluster, Server};
+use super::Cluster;
+use super::host::{Host, Membership};
+use crate::plan::PlannedHost;
 use crate::workloads::assignment::{JOINED, LEAVING};
 use crate::workloads::clients::{ClientHandle, RequestError};
 
@@ -23,20 +25,6 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after a refusal, before the next request.
 const PAUSE: Duration = Duration::from_millis(200);
-
-/// A node's membership status.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Membership {
-    Member,
-    /// It is running, and the members are being asked to add it.
-    Joining,
-    /// It is running, and was asked to leave.
-    Leaving,
-    /// It did not agree in time and was stopped; the others are being asked to remove it.
-    Stopped,
-    /// It has left, or failed to join.
-    Gone,
-}
 
 /// The membership changes in progress, shared by the clients that execute them.
 #[derive(Debug, Clone, Default)]
@@ -147,16 +135,15 @@ impl Cluster {
         if self.index_of(id).is_some() {
             return "name-used-before";
         }
-        let node = self.servers.len();
-        self.ids.push(id.clone());
-        self.servers.push(Server::new(id, self.seed, Membership::Joining));
+        let node = self.hosts.len();
+        self.hosts.push(Host::new(PlannedHost::node(id), self.seed, Membership::Joining));
         self.restart(world, node);
         self.describe_membership(id)
     }
 
     /// Asks a node to leave. Returns the outcome as a keyword for the history.
     pub(crate) fn leave(&mut self, world: &mut World, id: &NodeId) -> &'static str {
-        match self.index_of(id).map(|node| &mut self.servers[node]) {
+        match self.index_of(id).map(|node| &mut self.hosts[node]) {
             Some(server) if server.membership == Membership::Member => {
                 server.membership = Membership::Leaving;
             }
@@ -169,13 +156,13 @@ impl Cluster {
 
     /// Whether a node is joining or leaving.
     pub(crate) fn is_changing(&self, id: &NodeId) -> bool {
-        let membership = self.index_of(id).map(|node| self.servers[node].membership);
+        let membership = self.index_of(id).map(|node| self.hosts[node].membership);
         matches!(membership, Some(Membership::Joining | Membership::Leaving | Membership::Stopped))
     }
 
     /// A node's membership status as a keyword for the history.
     pub(crate) fn describe_membership(&self, id: &NodeId) -> &'static str {
-        match self.index_of(id).map(|node| self.servers[node].membership) {
+        match self.index_of(id).map(|node| self.hosts[node].membership) {
             Some(Membership::Member) => JOINED,
             Some(Membership::Joining) => "joining",
             Some(Membership::Leaving) => LEAVING,
@@ -202,9 +189,10 @@ impl Cluster {
                 }
                 Some(Update::Settled(id, membership)) => {
                     let Some(node) = self.index_of(&id) else { continue };
-                    self.servers[node].membership = membership;
+                    self.hosts[node].membership = membership;
                     if matches!(membership, Membership::Stopped | Membership::Gone) {
                         self.kill(world, node);
+                        self.forget(world, node);
                     }
                 }
             }

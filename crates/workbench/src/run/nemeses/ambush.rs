@@ -9,14 +9,11 @@ use std::time::Duration;
 
 use glomers_node::{Random, Time};
 use glomers_protocol::{Header, NodeId, RawValue};
-use glomers_world::{
-    ConnectionEvent, DatagramEvent, MachineModel, MessageEnd, Side, World, machine_of_client,
-};
+use glomers_world::{ConnectionEvent, DatagramEvent, MachineModel, MessageEnd, Side, World};
 
 use super::fault::Fault;
 use super::{FaultContext, Generated, kill, pause, reset};
 use crate::plan::Plan;
-use crate::plan::cluster_file::TEST;
 
 /// How long a fault waits for its moment before it happens anyway.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
@@ -39,6 +36,7 @@ pub(super) struct Ambush {
 struct Reply {
     src: NodeId,
     dest: NodeId,
+    is_to_client: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,7 +63,7 @@ impl Ambush {
         };
         waits.then(|| Self {
             random: world.random(&format!("nemesis {name} moment")),
-            replies: watch_replies(world, is_reset),
+            replies: watch_replies(plan, world, is_reset),
             to_nodes: 0,
             to_clients: 0,
             waiting: None,
@@ -102,7 +100,7 @@ impl Ambush {
     pub(super) fn observe(&mut self, world: &World) -> bool {
         let replies = self.replies.take();
         for reply in &replies {
-            *if is_client(&reply.dest) { &mut self.to_clients } else { &mut self.to_nodes } += 1;
+            *if reply.is_to_client { &mut self.to_clients } else { &mut self.to_nodes } += 1;
         }
         let Some((Generated { fault, .. }, moment)) = &mut self.waiting else { return false };
         let is_syncing =
@@ -112,9 +110,9 @@ impl Ambush {
             Moment::Syncing => {
                 matches!(&*fault, Fault::Kill(nodes) if nodes.iter().any(is_syncing))
             }
-            Moment::Replied => hit.any(|reply| is_client(&reply.dest) && is_syncing(&reply.src)),
+            Moment::Replied => hit.any(|reply| reply.is_to_client && is_syncing(&reply.src)),
             Moment::InFlight { is_to_client, skip } => {
-                let count = hit.filter(|it| is_client(&it.dest) == *is_to_client).count() as u64;
+                let count = hit.filter(|it| it.is_to_client == *is_to_client).count() as u64;
                 let has_come = count > *skip;
                 *skip = skip.saturating_sub(count);
                 has_come
@@ -154,20 +152,27 @@ impl Reply {
 }
 
 /// Collects the replies that are sent from now on.
-fn watch_replies(world: &mut World, is_tcp_only: bool) -> Rc<RefCell<Vec<Reply>>> {
+fn watch_replies(plan: &Plan, world: &mut World, is_tcp_only: bool) -> Rc<RefCell<Vec<Reply>>> {
     let replies: Rc<RefCell<Vec<Reply>>> = Rc::default();
+    let drivers: Vec<NodeId> =
+        plan.hosts().into_iter().filter(|it| it.kind.is_driver()).map(|it| it.name).collect();
     let collector = || {
-        let replies = Rc::clone(&replies);
-        move |src: &NodeId, dest: &NodeId| {
-            replies.borrow_mut().push(Reply { src: src.clone(), dest: dest.clone() });
+        let (replies, drivers) = (Rc::clone(&replies), drivers.clone());
+        move |src: &NodeId, dest: &NodeId, is_reply: bool| {
+            let is_to_client = dest.is_client() || drivers.contains(dest);
+            if is_reply || is_to_client {
+                replies.borrow_mut().push(Reply {
+                    src: src.clone(),
+                    dest: dest.clone(),
+                    is_to_client,
+                });
+            }
         }
     };
     let collect = collector();
     world.watch_connections(move |_, connection, event| {
-        if let ConnectionEvent::Sent { from, .. } = *event
-            && (from == Side::Acceptor || is_client(connection.host(from.peer())))
-        {
-            collect(connection.host(from), connection.host(from.peer()));
+        if let ConnectionEvent::Sent { from, .. } = *event {
+            collect(connection.host(from), connection.host(from.peer()), from == Side::Acceptor);
         }
     });
     if is_tcp_only {
@@ -176,20 +181,16 @@ fn watch_replies(world: &mut World, is_tcp_only: bool) -> Rc<RefCell<Vec<Reply>>
     let collect = collector();
     world.watch(move |event| {
         if event.end == MessageEnd::Sent && (event.dest.is_client() || is_reply(event.body)) {
-            collect(event.src, event.dest);
+            collect(event.src, event.dest, true);
         }
     });
     let collect = collector();
     world.watch_datagrams(move |_, datagram, event| {
-        if *event == DatagramEvent::Sent && is_client(&datagram.dest) {
-            collect(&datagram.src, &datagram.dest);
+        if *event == DatagramEvent::Sent {
+            collect(&datagram.src, &datagram.dest, false);
         }
     });
     replies
-}
-
-fn is_client(host: &NodeId) -> bool {
-    host.is_client() || host.as_str() == TEST || machine_of_client(host).is_some()
 }
 
 fn is_reply(body: &str) -> bool {
@@ -213,7 +214,11 @@ mod tests {
         ambush.waiting = Some((pause, Moment::InFlight { is_to_client: false, skip: 1 }));
         let replies = [("n2", "n1"), ("n1", "n2"), ("n1", "c1"), ("lin-kv", "n1"), ("n2", "n1")];
         let is_due = replies.map(|(src, dest)| {
-            ambush.replies.borrow_mut().push(Reply { src: src.into(), dest: dest.into() });
+            ambush.replies.borrow_mut().push(Reply {
+                src: src.into(),
+                dest: dest.into(),
+                is_to_client: dest == "c1",
+            });
             ambush.observe(&world)
         });
         assert_eq!(is_due, [false, false, false, true, false]);

@@ -1,17 +1,20 @@
 //! Concrete faults and their injection. Random faults generate them, and scripts list them.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::{Name, Value};
 use glomers_protocol::NodeId;
 use glomers_world::{
-    Duplication, Flakiness, Hold, Links, Loss, Partition, Reordering, Rule, RuleId, Slowness, World,
+    Duplication, Flakiness, Hold, Links, Loss, Partition, Reordering, Rule, RuleId, Slowness,
 };
 
 use super::links::BadLinks;
-use super::rules::{Label, NthMessage, OneMessage};
+use super::rules::{Label, NthMessage, Observed, OneMessage};
 use super::{FaultContext, Step};
 use crate::plan::span::Span;
+use crate::run::account::Effect;
 use crate::run::cluster::DiskFault;
 use crate::text::{count, listed};
 
@@ -126,15 +129,16 @@ impl Fault {
         request: Value,
         context: &mut FaultContext<'_>,
     ) -> (Injection, Step) {
-        let mut reset_count = 0;
-        let (rule, result) = match &self {
+        let has_hit = Rc::new(Cell::new(false));
+        let disk_hits = self.disk_hits(context);
+        let (rule, result): (Option<Box<dyn Rule>>, Value) = match &self {
             Self::Cut(links) => {
                 let rule = Partition::directed(links.pairs());
-                (Some(context.world.install_rule(rule)), links.to_value("isolated"))
+                (Some(Box::new(rule)), links.to_value("isolated"))
             }
             Self::Flaky { links, probability } => {
                 let rule = Flakiness { links: links.to_links(), probability: *probability };
-                (Some(context.world.install_rule(rule)), links.to_value("flaky"))
+                (Some(Box::new(rule)), links.to_value("flaky"))
             }
             Self::Slow { nodes, delay } => {
                 let links = Links::around(
@@ -144,68 +148,111 @@ impl Fault {
                 let rule = Slowness { links, delay: *delay };
                 let slow = nodes.iter().map(|node| Value::from(node.as_str())).collect();
                 let result = Value::Vector(vec![Value::keyword("slowed"), Value::Set(slow)]);
-                (Some(context.world.install_rule(rule)), result)
+                (Some(Box::new(rule)), result)
             }
             Self::Delay { links, delay } => {
                 let rule = Slowness { links: links.to_links(), delay: *delay };
-                (Some(context.world.install_rule(rule)), links.to_value("slowed"))
+                (Some(Box::new(rule)), links.to_value("slowed"))
             }
             Self::Hold { links, is_once } => {
                 let hold = if *is_once { Hold::once } else { Hold::all };
-                (Some(context.world.install_rule(hold(links.to_links()))), links.to_value("held"))
+                (Some(Box::new(hold(links.to_links()))), links.to_value("held"))
             }
-            Self::Lose { probability } => {
-                of_whole_network(context.world, Loss { probability: *probability })
+            Self::Lose { probability } => of_whole_network(Loss { probability: *probability }),
+            Self::Duplicate { probability, lag } => {
+                of_whole_network(Duplication { probability: *probability, lag: *lag })
             }
-            Self::Duplicate { probability, lag } => of_whole_network(
-                context.world,
-                Duplication { probability: *probability, lag: *lag },
-            ),
-            Self::Reorder { probability, delay } => of_whole_network(
-                context.world,
-                Reordering { probability: *probability, delay: *delay },
-            ),
+            Self::Reorder { probability, delay } => {
+                of_whole_network(Reordering { probability: *probability, delay: *delay })
+            }
             Self::OneMessage { message, delay } => {
                 let rule = OneMessage { message: message.clone(), delay: *delay, sent: 0 };
-                of_whole_network(context.world, rule)
+                of_whole_network(rule)
             }
             Self::Skew { nodes, offset_ns } => {
                 let size = Span(Duration::from_nanos(offset_ns.unsigned_abs()));
                 let side = if *offset_ns < 0 { "behind" } else { "ahead" };
                 let label = Label(format!("the time of day on {} is {size} {side}", listed(nodes)));
-                (
-                    Some(context.world.install_rule(label)),
-                    skew(context, nodes, *offset_ns, "skewed"),
-                )
+                (Some(Box::new(label)), skew(context, nodes, *offset_ns, "skewed"))
             }
             Self::Disk(fault, nodes) => {
                 let verb = if *fault == DiskFault::Stall { "stall" } else { "fail" };
                 let label = Label(format!("syncs {verb} on {}", listed(nodes)));
                 let result = each_node(context, nodes, |it, node| break_disk(it, node, *fault));
-                (Some(context.world.install_rule(label)), result)
+                (Some(Box::new(label)), result)
             }
             Self::Reset { nodes, peers } => {
                 let is_hit = |one: &NodeId, other: &NodeId| {
                     nodes.contains(one) && peers.as_ref().is_none_or(|peers| peers.contains(other))
                 };
-                reset_count = context.world.reset_connections(|a, b| is_hit(a, b) || is_hit(b, a));
+                let reset_count =
+                    context.world.reset_connections(|a, b| is_hit(a, b) || is_hit(b, a));
+                has_hit.set(reset_count > 0);
                 let connections = count(reset_count as u64, "connection");
                 let label = Label(format!("a reset ends {connections} of {}", listed(nodes)));
-                (Some(context.world.install_rule(label)), each_node(context, nodes, |_, _| "reset"))
+                let cluster = &context.cluster;
+                let named = nodes
+                    .iter()
+                    .filter(|it| cluster.revision >= 5 || cluster.index_of(it).is_some());
+                let result =
+                    named.map(|node| (Value::from(node.as_str()), Value::keyword("reset")));
+                (Some(Box::new(label)), Value::Map(result.collect()))
             }
-            Self::Kill(nodes) => (None, each_node(context, nodes, kill)),
+            Self::Kill(nodes) => {
+                (None, each_node(context, nodes, |it, node| kill(it, node, &has_hit)))
+            }
             Self::Pause(nodes) => (None, each_node(context, nodes, pause)),
             Self::Join(node) => (None, membership(node, context.cluster.join(context.world, node))),
             Self::Leave(node) => {
                 (None, membership(node, context.cluster.leave(context.world, node)))
             }
         };
+        let rule = rule.map(|rule| {
+            context.world.install_rule(Observed { rule, has_hit: Rc::clone(&has_hit) })
+        });
+        let without_hit = match &self {
+            Self::Cut(links)
+            | Self::Flaky { links, .. }
+            | Self::Delay { links, .. }
+            | Self::Hold { links, .. } => (!links.is_empty()).then_some(Effect::NoTraffic),
+            Self::Slow { nodes, .. } => nodes.first().map(|_| Effect::NoTraffic),
+            Self::Lose { .. }
+            | Self::Duplicate { .. }
+            | Self::Reorder { .. }
+            | Self::OneMessage { .. } => Some(Effect::NoTraffic),
+            Self::Reset { nodes, .. } => nodes.first().map(|_| Effect::NoConnection),
+            Self::Disk(_, nodes) => (self.spared(context) != *nodes).then_some(Effect::NoSync),
+            Self::Pause(nodes) => (self.spared(context) != *nodes).then_some(Effect::Hit),
+            Self::Skew { nodes, .. } => nodes.first().map(|_| Effect::Hit),
+            Self::Join(node) | Self::Leave(node) => {
+                context.cluster.is_changing(node).then_some(Effect::Hit)
+            }
+            Self::Kill(_) => None,
+        };
+        let without_hit = without_hit.unwrap_or(Effect::NoTarget);
         let f = match self {
             Self::Kill(_) | Self::Pause(_) => Name::from(name),
             _ => Name::from(format!("start-{name}").as_str()),
         };
         let step = Step { fault: self.to_string(), has_begun: true, f, request, result };
-        (Injection { name, fault: self, rule, reset_count }, step)
+        (Injection { name, fault: self, rule, has_hit, without_hit, disk_hits }, step)
+    }
+
+    /// The targets on which the active fault is not in force. A pause and a fault of the disk need
+    /// a running process, and end with it.
+    pub(super) fn spared(&self, context: &FaultContext<'_>) -> Vec<NodeId> {
+        let FaultContext { world, cluster } = context;
+        let (Self::Pause(nodes) | Self::Disk(_, nodes)) = self else { return Vec::new() };
+        let is_affected = |node| match self {
+            Self::Disk(fault, _) => cluster.has_hit_sync(world, node, *fault).is_some(),
+            _ => cluster.is_paused(world, node),
+        };
+        nodes.iter().filter(|it| !cluster.index_of(it).is_some_and(is_affected)).cloned().collect()
+    }
+
+    fn disk_hits(&self, FaultContext { cluster, .. }: &FaultContext<'_>) -> u64 {
+        let Self::Disk(_, nodes) = self else { return 0 };
+        nodes.iter().filter_map(|node| Some(cluster.disk_hits(cluster.index_of(node)?))).sum()
     }
 }
 
@@ -215,11 +262,20 @@ pub(super) struct Injection {
     name: &'static str,
     pub(super) fault: Fault,
     rule: Option<RuleId>,
-    /// How many connections it has reset.
-    reset_count: usize,
+    /// Whether it has affected a packet, a connection or a process.
+    has_hit: Rc<Cell<bool>>,
+    without_hit: Effect,
+    /// The hits on its disks before it began.
+    disk_hits: u64,
 }
 
 impl Injection {
+    /// What it has done so far.
+    pub(super) fn effect(&self, context: &FaultContext<'_>) -> Effect {
+        let has_hit = self.has_hit.get() || self.fault.disk_hits(context) > self.disk_hits;
+        if has_hit { Effect::Hit } else { self.without_hit }
+    }
+
     /// Heals the fault. A node stays dead, paused or without a disk if one of `others` has the same
     /// effect on it.
     pub(super) fn end(self, others: &[&Self], context: &mut FaultContext<'_>) -> Step {
@@ -252,7 +308,7 @@ impl Injection {
                         skew(context, nodes, -offset_ns, "restored")
                     }
                     Fault::Disk(fault, nodes) => repair_disks(context, *fault, nodes, &free),
-                    Fault::Reset { .. } if self.reset_count == 0 => Value::keyword(NO_EFFECT),
+                    Fault::Reset { .. } if !self.has_hit.get() => Value::keyword(NO_EFFECT),
                     _ => Value::keyword("network-healed"),
                 };
                 (Name::from(format!("stop-{}", self.name).as_str()), Value::Nil, result)
@@ -262,9 +318,9 @@ impl Injection {
     }
 }
 
-fn of_whole_network(world: &mut World, rule: impl Rule + 'static) -> (Option<RuleId>, Value) {
+fn of_whole_network(rule: impl Rule + 'static) -> (Option<Box<dyn Rule>>, Value) {
     let description = rule.description();
-    (Some(world.install_rule(rule)), Value::string(description))
+    (Some(Box::new(rule)), Value::string(description))
 }
 
 /// Applies `act` to each node. Returns the results by node, for the history.
@@ -285,11 +341,11 @@ fn membership(node: &NodeId, word: &'static str) -> Value {
     Value::Map([(Value::from(node.as_str()), Value::keyword(word))].into_iter().collect())
 }
 
-fn kill(context: &mut FaultContext<'_>, index: usize) -> &'static str {
-    if !context.cluster.is_running(context.world, index) {
+fn kill(context: &mut FaultContext<'_>, index: usize, has_hit: &Cell<bool>) -> &'static str {
+    if !context.cluster.kill(context.world, index) {
         return "not-running";
     }
-    context.cluster.kill(context.world, index);
+    has_hit.set(true);
     "killed"
 }
 

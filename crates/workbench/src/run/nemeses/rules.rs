@@ -1,5 +1,7 @@
 //! The network rules that only the nemesis needs.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Random;
@@ -63,5 +65,45 @@ impl Rule for Label {
 
     fn description(&self) -> String {
         self.0.clone()
+    }
+}
+
+/// A rule that records whether it has affected a packet.
+pub(super) struct Observed {
+    pub(super) rule: Box<dyn Rule>,
+    pub(super) has_hit: Rc<Cell<bool>>,
+}
+
+impl Observed {
+    fn observe(&self, is_hit: bool) {
+        self.has_hit.set(self.has_hit.get() || is_hit);
+    }
+}
+
+impl Rule for Observed {
+    fn name(&self) -> &'static str {
+        self.rule.name()
+    }
+
+    fn description(&self) -> String {
+        self.rule.description()
+    }
+
+    fn on_send(&mut self, packet: &Packet<'_>, random: &mut Random) -> Verdict {
+        let verdict = self.rule.on_send(packet, random);
+        self.observe(verdict != Verdict::Pass);
+        verdict
+    }
+
+    fn on_deliver(&mut self, packet: &Packet<'_>, random: &mut Random) -> Verdict {
+        let verdict = self.rule.on_deliver(packet, random);
+        self.observe(verdict != Verdict::Pass);
+        verdict
+    }
+
+    fn holds(&mut self, packet: &Packet<'_>) -> bool {
+        let holds = self.rule.holds(packet);
+        self.observe(holds);
+        holds
     }
 }

@@ -12,6 +12,7 @@
 //! shrunk.
 
 mod history;
+pub(crate) mod length;
 mod parse;
 mod run;
 mod words;
@@ -112,8 +113,12 @@ pub(crate) fn statements(
 
 /// The statements of a plan's script.
 pub(crate) fn of_plan(plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
-    let Some(script) = &plan.nemesis_script else { return Ok(Vec::new()) };
-    parse::statements(script.text(), &plan.nodes, &plan.drivers())
+    plan.nemesis_script.as_ref().map_or(Ok(Vec::new()), |script| in_plan(script.text(), plan))
+}
+
+/// The statements of a script that may name any host of a plan.
+pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
+    parse::statements(text, &plan.nodes, &plan.drivers())
 }
 
 /// Statements as text, each with its time. Those that wait for a trigger have the time 0.

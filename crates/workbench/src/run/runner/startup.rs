@@ -6,7 +6,9 @@ use std::time::Duration;
 use glomers_node::Time;
 
 use super::{Runner, Stop};
+use crate::plan::Kind;
 use crate::run::cluster::INIT_TIMEOUT;
+use crate::run::contact::Contact;
 use crate::run::ending::Ending;
 use crate::run::event::Event;
 use crate::run::nemeses::Nemesis;
@@ -23,8 +25,8 @@ impl Runner<'_> {
             self.world.set_date(date.unix_time());
         }
         self.cluster.configure(&self.plan, &mut self.world)?;
-        match self.cluster.real_servers().map(Readiness::new) {
-            Some(readiness) => self.start_servers(readiness)?,
+        match self.plan.cluster {
+            Some(_) => self.start_servers()?,
             None => self.launch(0..self.plan.nodes.len())?,
         }
         for index in self.cluster.initialized() {
@@ -49,6 +51,7 @@ impl Runner<'_> {
             .fresh_chance
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
+        self.contact = Contact::watch(&self.plan, &mut self.world);
         self.clients.open(&mut self.cluster, &mut self.world);
         self.nemesis = Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind());
         Ok(())
@@ -57,21 +60,19 @@ impl Runner<'_> {
     /// Starts the hosts with these indices. That of a test follows the nodes.
     fn launch(&mut self, hosts: Range<usize>) -> Result<(), Stop> {
         for index in hosts {
-            match self.plan.nodes.get(index) {
-                Some(node) => {
-                    self.observer.event(&Event::Launching { node });
-                    self.cluster.launch(&mut self.world, index)?;
-                }
-                None => self.cluster.launch_test(&mut self.world)?,
+            if let Some(node) = self.plan.nodes.get(index) {
+                self.observer.event(&Event::Launching { node });
             }
+            self.cluster.launch(&mut self.world, index)?;
         }
         Ok(())
     }
 
     /// Starts the roles of a cluster file, and then its clients.
-    fn start_servers(&mut self, mut readiness: Readiness) -> Result<(), Stop> {
-        while let Some(servers) = self.cluster.real_servers() {
-            match readiness.check(servers, &self.world) {
+    fn start_servers(&mut self) -> Result<(), Stop> {
+        let mut readiness = Readiness::new(self.cluster.servers());
+        loop {
+            match readiness.check(self.cluster.servers(), &self.world) {
                 Progress::Start(hosts) => self.launch(hosts)?,
                 Progress::SetUp(node) => self.cluster.request_setup(&mut self.world, node),
                 Progress::Waiting(until) => self.turn(until)?,
@@ -92,13 +93,13 @@ impl Runner<'_> {
     /// The ending, if a host has exited before the first operation.
     fn exit_at_start(&mut self) -> Option<Ending> {
         let exit = self.exits.first()?;
-        let reason = match self.plan.host_kind().has_servers() {
-            true => {
+        let reason = match self.cluster.kind_of(&exit.node) {
+            Some(Kind::Server { .. } | Kind::Client { .. } | Kind::Test) => {
                 let exit = Exit::of(exit);
                 self.observer.event(&Event::StartFailed { hint: exit.hint_in(&self.plan) });
                 format!("{exit:#}")
             }
-            false => exit.to_string(),
+            Some(Kind::Node) | None => exit.to_string(),
         };
         Some(Ending::NotStarted { node: exit.node.clone(), reason })
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs};
 
+use glomers_world::internal::plain_path;
 use glomers_world::{HostSpec, ProcessSpec, node_address};
 use serde::{Deserialize, Serialize};
 
@@ -113,11 +114,12 @@ fn resolve(
     let mut arguments = command.line.words(scope).map_err(mistake)?;
     let search_path = variables.get("PATH").map(|path| OsString::from(path.text(scope)));
     let search_path = search_path.or_else(|| env::var_os("PATH")).unwrap_or_default();
-    let program = find(&arguments.remove(0), scope.here, &search_path).map_err(mistake)?;
+    let program = find(&plain_path::decode(&arguments.remove(0)), scope.here, &search_path)
+        .map_err(mistake)?;
     let variables = variables.iter().map(|(name, value)| (name.clone(), value.text(scope)));
     let variables = variables.collect();
     let directory = directory.as_ref().map(|(path, span)| {
-        let path = scope.here.join(path.text(scope));
+        let path = scope.here.join(plain_path::decode(&path.text(scope)));
         let problem = format!("{} is not a directory", path.display());
         if path.is_dir() { Ok(path) } else { Err(Mistake::new(&file.text, span.clone(), problem)) }
     });
@@ -144,7 +146,9 @@ fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String>
             Err(error) => return Err(format!("can't run {}: {error}", beside.display())),
         }
     } else {
-        let candidates = env::split_paths(search_path).map(|directory| directory.join(name));
+        let real =
+            |path: PathBuf| path.to_str().map(plain_path::decode).map_or(path, PathBuf::from);
+        let candidates = env::split_paths(search_path).map(|directory| real(directory).join(name));
         let mut candidates = candidates.filter_map(|path| std::path::absolute(path).ok());
         candidates.find(|path| is_executable(path)).ok_or_else(|| match beside.is_file() {
             true => format!("`{name}` is not in the PATH. Did you mean `./{name}`?"),

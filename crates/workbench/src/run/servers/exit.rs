@@ -37,6 +37,14 @@ impl Exit {
         Self { server, report }
     }
 
+    /// The status and the fatal error: `exited with status 1: KeyError: 7`.
+    pub(crate) fn summary(&self) -> String {
+        match self.report.fatal_line() {
+            Some(error) => format!("{}: {error}", self.report.status),
+            None => format!("{}.", self.report.status),
+        }
+    }
+
     /// A likely cause, if the log or the status points to one.
     pub(crate) fn hint(&self) -> Option<&'static str> {
         let lines = self.report.stderr_tail.iter().rev().take(SEARCHED_LINES);

@@ -106,6 +106,7 @@ fn run(
     options.limits.cpu_time = CPU_LIMIT;
     let mut world = World::new(options, Journal::hash_only());
     let node = NodeId::from("prepare");
+    super::require_own_directory(&node, launcher).map_err(RunError::from)?;
     world.set_interrupt(signal);
     world.set_machine_model(MachineModel::Private);
     world.set_date(date.unwrap_or_default().unix_time());

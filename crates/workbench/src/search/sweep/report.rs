@@ -47,6 +47,7 @@ pub struct Group {
 impl Report {
     /// The report on these results, which are sorted by seed.
     pub(super) fn new(results: Vec<SeedResult>, features: &Features, goals: Goals) -> Self {
+        let results = discount_untested(results);
         let mut by_failure: BTreeMap<&Failure, Vec<&SeedResult>> = BTreeMap::new();
         for result in &results {
             if let Some(failure) = &result.failure {
@@ -138,6 +139,14 @@ impl Report {
             let rank = if is_invalid { MAX_DETAILED } else { 0 };
             text += &Group::new(&Failure::default(), runs).describe(outcome, rank);
         }
+        let mut omissions =
+            self.results.iter().filter_map(|run| Some((run.seed, run.omission.as_ref()?)));
+        if let Some((seed, first)) = omissions.next() {
+            let seeds = count(1 + omissions.count() as u64, "seed");
+            let first = escape(first);
+            let _ =
+                writeln!(text, "{seeds} left out a part of the script:\n  seed {seed}: {first}\n");
+        }
         let unmet: Vec<&str> = self.goals.not_seen().collect();
         if !unmet.is_empty() {
             let (unmet_count, all) = (unmet.len(), self.goals.len());
@@ -204,6 +213,24 @@ impl Report {
             seed = group.seeds[0]
         );
     }
+}
+
+/// Faults miss in some seeds of any sweep. But if all valid seeds tested nothing, none counts.
+fn discount_untested(results: Vec<SeedResult>) -> Vec<SeedResult> {
+    if results.iter().any(|run| run.validity != Verdict::Unknown && run.untested.is_none()) {
+        return results;
+    }
+    let discount = |run: SeedResult| match (run.validity, run.untested) {
+        (Verdict::Valid, Some(untested)) => SeedResult {
+            validity: Verdict::Unknown,
+            tested_too_little: true,
+            sentence: untested.to_string(),
+            succeeded_under_faults: None,
+            ..run
+        },
+        _ => run,
+    };
+    results.into_iter().map(discount).collect()
 }
 
 impl Group {

@@ -8,7 +8,6 @@ use glomers_node::Time;
 use super::super::challenge::ChallengeChecks;
 use super::super::final_reads::FinalReads;
 use super::super::outage::Outages;
-use super::super::overlap::Overlap;
 use super::super::perf::Perf;
 use super::super::phase::Phase;
 use super::super::recovery::Recovery;
@@ -44,6 +43,7 @@ pub(super) struct Checked {
     pub(super) stats: Verdict,
     pub(super) availability: Verdict,
     pub(super) workload: Verdict,
+    pub(super) challenge: Option<Verdict>,
     /// Whether the workload's checker was certain of a violation before the end.
     pub(super) has_violation: bool,
     /// Whether the availability was certain to be too low before the end.
@@ -60,7 +60,6 @@ pub(super) struct Observers {
     pub(super) invoked: u64,
     pub(super) final_reads: FinalReads,
     pub(super) outages: Option<Outages>,
-    pub(super) overlap: Overlap,
     pub(super) recovery: Recovery,
     pub(super) visibility: Visibility,
 }
@@ -82,7 +81,6 @@ impl Checkers {
                 invoked: 0,
                 final_reads: FinalReads::default(),
                 outages: Outages::new(plan),
-                overlap: Overlap::default(),
                 recovery: Recovery::new(plan),
                 visibility: Visibility::new(plan),
             },
@@ -98,7 +96,6 @@ impl Checkers {
             invoked,
             final_reads,
             outages,
-            overlap,
             recovery,
             visibility,
         } = &mut self.observers;
@@ -110,7 +107,6 @@ impl Checkers {
         if let Some(outages) = outages {
             outages.observe(operation, phase);
         }
-        overlap.observe(operation);
         recovery.observe(operation, phase);
         visibility.observe(operation, phase);
         if let Some(challenge) = &mut self.challenge {
@@ -144,11 +140,11 @@ impl Checkers {
     pub(super) fn finish(self) -> Checked {
         let has_violation = self.workload.has_violation();
         let mut workload = self.workload.finish();
-        if let Some(challenge) = &self.challenge {
-            challenge.add_to(&mut workload);
-        }
+        let mut challenge = self.challenge.as_ref().map(ChallengeChecks::finish);
         let assignment = &self.observers.phase.assignment;
-        workload.name_nodes(&|process| assignment.node_of(process).map(ToString::to_string));
+        for verdict in challenge.iter_mut().chain([&mut workload]) {
+            verdict.name_nodes(&|process| assignment.node_of(process).map(ToString::to_string));
+        }
         Checked {
             has_violation,
             is_unavailable: self.availability.has_violation(),
@@ -156,6 +152,7 @@ impl Checkers {
             stats: self.stats.finish(),
             availability: self.availability.finish(),
             workload,
+            challenge,
             observers: self.observers,
         }
     }

@@ -1,360 +1,180 @@
-//! Combines the verdicts of all checkers into the results of a run.
+//! Ends an analysis: collects the facts, has them decided, and adds the warnings.
+
+use std::mem;
 
 use glomers_check::internal::CompactSort;
-use glomers_check::{Finding, FindingKind, Mode, Validity, Value, Verdict};
-use glomers_protocol::NodeId;
+use glomers_check::{Finding, Validity, Value};
+use glomers_world::{Deviation, Note};
 
-use super::checkers::{Checked, Observers};
-use super::{Analysis, Location, Observations};
-use crate::plan::HostKind;
-use crate::plan::expectation::SERVICE_MESSAGES;
-use crate::run::{CheckedPlan, Ending};
+use super::checkers::Observers;
+use super::{Analysis, Location, Observed};
+use crate::plan::Plan;
 use crate::text;
-use crate::verdict::cut_short::{metrics_so_far, verdict_so_far};
-use crate::verdict::expectations::figure;
-use crate::verdict::findings::{Combined, MAX_SENTENCE_BYTES, bounded};
-use crate::verdict::model_limits::{ModelLimits, Symptom};
+use crate::verdict::decision::{Outcome, decide};
+use crate::verdict::facts::{End, Facts, Part, Policy};
+use crate::verdict::findings::{MAX_SENTENCE_BYTES, bounded};
 use crate::verdict::perf::Latencies;
-use crate::verdict::results::{Results, add_entry, bound_errors, network};
-use crate::verdict::run_facts::{OperationCounts, RunFacts};
-use crate::verdict::warnings::{self, Expected, Warning, WarningKind};
-use crate::verdict::{last_errors, nodes, overload, properties, servers};
-
-/// The verdicts that make up the verdict on a run.
-struct Parts {
-    nodes: Verdict,
-    /// Why a resource limit stopped the run, unless the nodes are to blame.
-    stopped: Option<Verdict>,
-    /// Why a limit of virtual time keeps the run from being valid.
-    model: Option<Verdict>,
-    assertions: Option<Verdict>,
-    workload: Verdict,
-    recovery: Option<Verdict>,
-    availability: Verdict,
-    stats: Verdict,
-    exceptions: Verdict,
-    /// Whether `stats` shows a function that is broken regardless of faults.
-    has_broken_function: bool,
-    /// Whether the rest of the run could not have undone what is wrong in `workload`.
-    is_certain: bool,
-}
+use crate::verdict::results::{Entry, Results, metrics, render};
+use crate::verdict::warnings::{Expected, Warning, WarningKind};
+use crate::verdict::{
+    RunFacts, effects, expectations, figure, last_errors, nodes, overload, warnings,
+};
 
 impl Analysis {
     /// The results, once the run has ended.
-    pub fn finish(self, facts: &RunFacts<'_>) -> Results {
-        let Self {
-            location,
-            mut counts,
-            ending,
-            observations,
-            plan,
-            mode,
-            has_death,
-            ready_at,
-            start_hint,
-            ..
-        } = self;
-        let Observations { last_errors, spinning, notes, model_limits, traffic, has_sockets } =
-            observations;
-        let (is_early, is_strict) = (ending.is_early(), mode == Mode::Strict);
-        if is_early {
+    pub fn finish(self, reports: &RunFacts<'_>) -> Results {
+        let Self { location, mut run, .. } = self;
+        if run.ending.is_early() {
             // Operations in progress at an early end had no chance to complete.
-            counts.invoked = counts.ok + counts.failed + counts.unknown;
+            run.counts.invoked = run.counts.ok + run.counts.failed + run.counts.unknown;
         }
         let checked = match location {
             Location::Inline(checkers) => checkers.finish(),
             Location::Thread(thread) => thread.finish(),
         };
         let attempts = checked.observers.successes.attempts(&checked.stats);
-        let of_nodes = match mode {
-            Mode::Strict if plan.host_kind().has_servers() => {
-                servers::judge(&plan, facts, &ending, &traffic, start_hint)
-            }
-            Mode::Strict => nodes::judge(facts, &ending, &traffic),
-            Mode::Compat => nodes::judge_as_maelstrom(facts),
-        };
-        let (mut parts, observers) = Parts::judge(checked, of_nodes, &plan, mode, &ending, facts);
-        let mut net = network(facts.network, observers.invoked);
-        if plan.expectations.iter().any(|limit| limit.figure().path() == SERVICE_MESSAGES) {
-            let [_, key, count] = SERVICE_MESSAGES;
-            add_entry(&mut net, key, Value::record([(count, Value::from(traffic.to_services))]));
+        let (mut facts, mut entries, observers) = run.collect(checked, reports);
+
+        // An expectation may limit warnings, so those are of the run without its expectations.
+        let unlimited = decide(&facts);
+        let is_available = meets_availability_limits(&run.plan, &entries);
+        let (warnings, explanations) =
+            run.warnings(&facts, &unlimited, &observers, reports, is_available);
+        if !warnings.is_empty() {
+            entries.push(Entry::Metrics("warnings", warnings::to_value(&warnings)));
         }
-        if let Some(outages) = &observers.outages {
-            outages.add_to(&mut parts.availability.results);
+        let totals = run.observations.socket_totals.into_iter();
+        entries.extend(totals.map(|(key, totals)| Entry::Metrics(key, totals)));
+        let (limits, mut judgements) = (&run.observations.expectations, Vec::new());
+        if !limits.is_empty() {
+            let (metrics, latencies) = (metrics(&entries), observers.perf.summary().ok);
+            judgements =
+                limits.iter().map(|it| expectations::judge(it, &metrics, &latencies)).collect();
+            facts.checks.extend(expectations::checks(
+                limits,
+                &judgements,
+                &metrics,
+                unlimited.validity,
+            ));
+            entries.push(Entry::Metrics(
+                Part::Expectations.key(),
+                expectations::to_value(&judgements),
+            ));
         }
-        parts.drop_consequences(&counts);
-        let mut model_limits = ModelLimits::new(&model_limits, (counts.ok > 0).then_some(ready_at));
-        parts.excuse(&mut model_limits, facts, &observers);
-        let is_aborted = !is_strict && parts.nodes.validity == Validity::Invalid;
-        let is_available = meets_availability_limits(&plan, &parts.availability);
-        let entries = parts.entries(is_strict, net);
-        let Combined { tally, mut findings, failure, mut doubts, mut warnings } =
-            parts.combine(is_early || (is_strict && counts.invoked == 0));
-        let mut validity = tally.validity();
+
+        let outcome = decide(&facts);
+        let map = render(entries, &outcome);
+        let has_dead_node = outcome.validity_of(Part::Nodes) == Some(Validity::Invalid);
+        let Outcome { validity, mut findings, mut doubts, failure, excused, .. } = outcome;
+        explanations.into_iter().for_each(|it| last_errors::explain_headline(&mut findings, it));
+        doubts.retain(|_| unlimited.validity != Validity::Invalid);
+        Results {
+            validity,
+            map,
+            findings: bounded(findings),
+            doubts: bounded(doubts),
+            failure,
+            excused,
+            warnings,
+            is_aborted: facts.policy == Policy::Maelstrom && has_dead_node,
+            facts,
+            judgements,
+            attempts,
+            counts: run.counts,
+            perf: observers.perf,
+        }
+    }
+}
+
+impl Observed {
+    /// The warnings, and the remarks that may explain an invalid run.
+    fn warnings(
+        &self,
+        facts: &Facts,
+        outcome: &Outcome,
+        observers: &Observers,
+        reports: &RunFacts<'_>,
+        is_available: bool,
+    ) -> (Vec<Warning>, Vec<Finding>) {
+        let Self { plan, counts, observations, .. } = self;
+        let (validity, hosts) = (outcome.validity, plan.host_kind());
+        // Once there is a violation, undecided parts are only warnings.
+        let doubts = outcome.doubts.iter().filter(|_| validity == Validity::Invalid);
+        let remarks = outcome.remarks.iter().chain(doubts).cloned();
+        let (mut all, mut explanations) =
+            (Vec::from_iter(remarks.map(Warning::of_finding)), Vec::new());
         let expected = match plan.has_faults() {
             false => Expected::Nothing,
-            true if plan.host_kind().has_servers() && validity != Validity::Unknown => {
-                Expected::Errors
-            }
+            true if hosts.has_servers() && validity != Validity::Unknown => Expected::Errors,
             true if is_available && !observers.recovery.has_failure_without_fault() => {
                 Expected::Unavailability
             }
             true => Expected::SomeTimeouts,
         };
         if expected != Expected::Unavailability || validity != Validity::Valid {
-            last_errors::report(&last_errors, validity, &mut findings, &mut warnings);
+            last_errors::report(&observations.last_errors, validity, &mut explanations, &mut all);
         }
-        last_errors::report_spinning(&spinning, validity, &mut findings, &mut warnings);
-        if matches!(ending, Ending::Interrupted { .. }) {
-            // An interrupted run is always unknown, even if a violation was already found.
-            validity = Validity::Unknown;
-            doubts.clear();
-        }
-        if validity == Validity::Invalid {
-            // Once there is a violation, undecided parts are only warnings.
-            warnings.extend(doubts.drain(..).map(Warning::of_finding));
-        }
+        last_errors::report_spinning(&observations.spinning, validity, &mut explanations, &mut all);
         // The executions of a test program are few, and its checker reports their failures.
-        let has_requests = plan.host_kind() != HostKind::ServersWithTest;
+        let has_requests = facts.policy != Policy::Test;
         if has_requests {
-            warnings.extend(warnings::of_replies(facts.replies, expected, plan.host_kind()));
+            all.extend(warnings::of_replies(reports.replies, expected, hosts));
         }
-        warnings.extend(nodes::warnings(facts));
-        let sent = facts.network.servers.send_count;
-        if !failure.is_flood() {
-            warnings.extend(overload::warning(&traffic, sent, observers.invoked));
+        all.extend(nodes::warnings(reports));
+        let sent = reports.network.servers.send_count;
+        if !outcome.failure.is_flood() {
+            all.extend(overload::warning(&observations.traffic, sent, observers.invoked));
         }
-        if !is_early && has_requests {
-            warnings.extend(warnings::of_counts(&counts).filter(|_| !is_available));
-            warnings.extend(observers.overlap.warnings());
+        if facts.end == End::Complete {
+            all.extend(effects::warnings(facts, validity, counts.invoked));
+        }
+        if facts.end == End::Complete && has_requests {
+            all.extend(warnings::of_counts(counts).filter(|_| !is_available));
             if validity != Validity::Invalid {
-                warnings.extend(observers.visibility.warnings(sent));
+                all.extend(observers.visibility.warnings(sent));
             }
-            if validity == Validity::Valid && sent == 0 && !has_sockets {
-                warnings.extend(warnings::of_silence(&plan));
+            if validity == Validity::Valid && sent == 0 && !observations.has_sockets {
+                all.extend(warnings::of_silence(plan));
             }
             // With a dead node, clients invoke fewer operations however fast the machine is.
-            if !has_death {
-                let counts = Some(&counts).filter(|_| facts.not_started.is_none());
-                warnings.extend(warnings::of_lateness(facts.lateness, &plan, counts));
+            if !self.has_death {
+                let counts = Some(counts).filter(|_| reports.not_started.is_none());
+                all.extend(warnings::of_lateness(reports.lateness, plan, counts));
             }
         }
-        let sentences = facts.notes.iter();
-        warnings
-            .extend(sentences.map(|note| Warning::new(WarningKind::NodeNote, 1, note.as_str())));
-        warnings.extend(nodes::of_notes(notes.iter().filter(|note| !model_limits.covers(note))));
-        warnings.compact_sort_by_key(|warning| warning.kind);
-        for warning in &mut warnings {
-            warning.sentence =
-                text::bounded(std::mem::take(&mut warning.sentence), MAX_SENTENCE_BYTES);
+        all.extend(reports.notes.iter().map(|note| Warning::new(WarningKind::NodeNote, 1, note)));
+        all.extend(nodes::of_notes(
+            observations.notes.iter().filter(|it| !self.is_reported(it, outcome)),
+        ));
+        all.compact_sort_by_key(|warning| warning.kind);
+        for warning in &mut all {
+            warning.sentence = text::bounded(mem::take(&mut warning.sentence), MAX_SENTENCE_BYTES);
         }
-        let listed = (!warnings.is_empty()).then(|| ("warnings", warnings::to_value(&warnings)));
-        let last = listed.into_iter().chain([("valid?", validity.to_value())]);
-        Results {
-            validity,
-            map: Value::record(entries.into_iter().chain(last)),
-            findings: bounded(findings),
-            doubts: bounded(doubts),
-            failure,
-            warnings,
-            is_aborted,
-            model_limits,
-            attempts,
-            counts,
-            perf: observers.perf,
-        }
+        (all, explanations)
+    }
+
+    /// Whether a note needs no warning: a finding names its limit, or it is about a blocked thread,
+    /// whose call has a note of its own.
+    fn is_reported(&self, note: &Note, outcome: &Outcome) -> bool {
+        self.observations.model_limits.iter().zip(&outcome.named_limits).any(|(limit, is_named)| {
+            (*is_named || limit.deviation == Deviation::BlockedThread) && limit.note() == *note
+        })
     }
 }
 
 /// Whether the plan has limits on the availability, and the run meets them.
-fn meets_availability_limits(plan: &CheckedPlan, availability: &Verdict) -> bool {
-    let results = Value::record([("availability", availability.results.clone())]);
-    let limits = || {
-        plan.expectations
-            .iter()
-            .filter(|limit| limit.figure().path().first().is_some_and(|it| it == "availability"))
-    };
-    limits().next().is_some()
-        && limits().all(|limit| {
+fn meets_availability_limits(plan: &Plan, entries: &[Entry]) -> bool {
+    let key = Part::Availability.key();
+    let mut limits = plan
+        .expectations
+        .iter()
+        .filter(|it| it.figure().path().first().is_some_and(|it| it == key))
+        .peekable();
+    let results: Value =
+        metrics(entries.iter().filter(|it| matches!(it, Entry::Part(Part::Availability, _))));
+    limits.peek().is_some()
+        && limits.all(|limit| {
             figure(limit.figure(), &results, &Latencies::default())
                 .is_some_and(|it| limit.is_met_by(it))
         })
-}
-
-impl Parts {
-    /// Adjusts the checkers' verdicts to what the run covered, and adds those on the nodes.
-    fn judge(
-        checked: Checked,
-        nodes: Verdict,
-        plan: &CheckedPlan,
-        mode: Mode,
-        ending: &Ending,
-        facts: &RunFacts<'_>,
-    ) -> (Self, Observers) {
-        let Checked { exceptions, stats, availability, workload, observers, .. } = checked;
-        let (is_early, needs_the_end) =
-            (ending.is_early(), plan.definition().checker.needs_the_end);
-        let mut parts = Self {
-            nodes,
-            stopped: None,
-            model: None,
-            assertions: None,
-            workload,
-            recovery: None,
-            availability,
-            stats,
-            exceptions,
-            has_broken_function: false,
-            is_certain: checked.has_violation || !needs_the_end,
-        };
-        if parts.nodes.validity == Validity::Valid {
-            parts.stopped = overload::stopped(facts, ending);
-        }
-        if is_early {
-            parts.workload = verdict_so_far(parts.workload, parts.is_certain);
-            parts.stats = metrics_so_far(parts.stats);
-            if !checked.is_unavailable {
-                parts.availability = metrics_so_far(parts.availability);
-            }
-        }
-        if mode == Mode::Compat {
-            return (parts, observers);
-        }
-        if plan.host_kind().has_servers() || !facts.exits.is_empty() || facts.not_started.is_some()
-        {
-            // Maelstrom can't run real servers, and has no verdict on a run in which a node died.
-            parts.workload.findings.retain(|finding| finding.upstream_validity().is_none());
-        }
-        bound_errors(&mut parts.workload.results);
-        parts.assertions = properties::judge(facts.properties);
-        if plan.host_kind() == HostKind::ServersWithTest {
-            // Only its own checker knows which executions had to succeed.
-            parts.stats.results.insert("valid?", Validity::Valid.to_value());
-            parts.stats =
-                Verdict { results: parts.stats.results, ..Verdict::bare(Validity::Valid) };
-        } else if !is_early {
-            let Observers { successes, recovery, phase, .. } = &observers;
-            successes.doubt(&mut parts.stats, plan.availability, plan.has_faults());
-            if plan.has_faults() {
-                successes.excuse(&mut parts.stats);
-            }
-            parts.has_broken_function = parts.stats.validity == Validity::Invalid
-                && (!plan.has_faults() || successes.has_broken_function());
-            if plan.host_kind().has_servers() {
-                // A function that never succeeds is more likely the client's fault, and so is
-                // low availability after a client has failed.
-                let findings = std::mem::take(&mut parts.stats.findings);
-                parts.stats = Verdict { findings, ..metrics_so_far(parts.stats) };
-                if parts.nodes.validity == Validity::Unknown {
-                    parts.availability = metrics_so_far(parts.availability);
-                }
-            }
-            // A dead node or a broken handler already explains why requests fail.
-            if parts.nodes.validity == Validity::Valid && !parts.has_broken_function {
-                parts.recovery = recovery.judge(plan, phase, facts.replies);
-            }
-        }
-        (parts, observers)
-    }
-
-    /// Applies the limits of virtual time to each part, in the order in which they are combined.
-    fn excuse(&mut self, limits: &mut ModelLimits, facts: &RunFacts<'_>, observers: &Observers) {
-        limits.excuse("nodes", &mut self.nodes, |finding| nodes::symptom(finding, facts));
-        if let Some(assertions) = &mut self.assertions {
-            limits.excuse("assertions", assertions, |_| (Symptom::WrongAnswer, None));
-        }
-        let stall = |finding: &Finding| (Symptom::Stall, finding.node.clone().map(NodeId::from));
-        if self.has_broken_function {
-            limits.excuse("stats", &mut self.stats, stall);
-        }
-        let is_certain = self.is_certain;
-        limits.excuse("workload", &mut self.workload, |finding| {
-            let symptom = match finding.kind() {
-                Some(FindingKind::NoFinalRead) => Symptom::Stall,
-                Some(
-                    FindingKind::Lost
-                    | FindingKind::Stale
-                    | FindingKind::Unseen
-                    | FindingKind::WrongRead,
-                ) if !is_certain => {
-                    if observers.final_reads.agree() {
-                        Symptom::Loss
-                    } else {
-                        Symptom::Divergence
-                    }
-                }
-                Some(
-                    FindingKind::MissingWrite | FindingKind::Diverged | FindingKind::WrongCommit,
-                ) => Symptom::Divergence,
-                _ => Symptom::WrongAnswer,
-            };
-            (symptom, None)
-        });
-        if let Some(recovery) = &mut self.recovery {
-            limits.excuse("recovery", recovery, stall);
-        }
-        limits.excuse("availability", &mut self.availability, stall);
-        if !self.has_broken_function {
-            limits.excuse("stats", &mut self.stats, stall);
-        }
-        self.model = limits.doubt_success();
-    }
-
-    /// The entries of the results map, in Maelstrom's order.
-    fn entries(&self, is_strict: bool, net: Value) -> Vec<(&'static str, Value)> {
-        let valid = || Verdict::bare(Validity::Valid).results;
-        let graphs = [("latency-graph", valid()), ("rate-graph", valid()), ("valid?", true.into())];
-        let results = |part: &Verdict| part.results.clone();
-        let entries = [
-            ("perf", Some(Value::record(graphs))),
-            ("timeline", Some(valid())),
-            ("exceptions", Some(results(&self.exceptions))),
-            ("stats", Some(results(&self.stats))),
-            ("availability", Some(results(&self.availability))),
-            ("net", Some(net)),
-            ("workload", Some(results(&self.workload))),
-            // Maelstrom does not check its nodes beyond the operations.
-            ("nodes", is_strict.then(|| results(&self.nodes))),
-            ("assertions", self.assertions.as_ref().map(results)),
-            ("recovery", self.recovery.as_ref().map(results)),
-            ("virtual-time", self.model.as_ref().map(results)),
-        ];
-        entries.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
-    }
-
-    /// Drops the workload's findings if the checker had nothing to check, for a reason that another
-    /// part reports.
-    fn drop_consequences(&mut self, counts: &OperationCounts) {
-        let nothing_succeeded = counts.ok == 0
-            && (self.stats.validity == Validity::Invalid || self.has_broken_function)
-            && self.workload.validity == Validity::Unknown;
-        if counts.invoked == 0 || nothing_succeeded {
-            self.workload.findings.clear();
-        }
-    }
-
-    /// Combines the parts, causes before their effects: dead nodes and protocol violations, the
-    /// nodes' own assertions, a broken handler, and only then what the workload's checker found.
-    fn combine(self, is_incomplete: bool) -> Combined {
-        let (cause, effect) = match self.has_broken_function {
-            true => (Some(self.stats), None),
-            false => (None, Some(self.stats)),
-        };
-        // An exception is a reply that a client could not use, which does not decide the verdict.
-        let exceptions = Verdict { validity: Validity::Valid, ..self.exceptions };
-        let parts = [
-            ("nodes", Some(self.nodes)),
-            ("stopped", self.stopped),
-            ("virtual-time", self.model),
-            ("assertions", self.assertions),
-            ("stats", cause),
-            ("workload", Some(self.workload)),
-            ("recovery", self.recovery),
-            ("availability", Some(self.availability)),
-            ("stats", effect),
-            ("exceptions", Some(exceptions)),
-        ];
-        let parts = parts.into_iter().filter_map(|(name, part)| Some((name, part?)));
-        Combined::new(parts.collect(), is_incomplete)
-    }
 }

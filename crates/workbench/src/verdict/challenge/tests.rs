@@ -26,8 +26,7 @@ fn check(workload: &str, lines: &[&str]) -> String {
             checks.observe(&operation, &Phase::new(&plan));
         }
     }
-    let mut verdict = Verdict::bare(Validity::Valid);
-    checks.add_to(&mut verdict);
+    let verdict = checks.finish();
     match verdict.validity {
         Validity::Invalid => verdict.findings[0].kind().expect("it has one").to_string(),
         validity => validity.to_string(),

@@ -36,11 +36,6 @@ impl Faults {
         }
     }
 
-    /// Whether the nemesis' function with this name begins a fault.
-    pub(crate) fn begins(f: &str) -> bool {
-        matches!(edge(f), Some(Edge::Start(_)))
-    }
-
     /// Marks a fault as active, unless it already is.
     pub fn begin(&mut self, name: &str, time_ns: u64) {
         if !self.is_open(name) && self.spans.len() < MAX_SPANS {

@@ -55,7 +55,7 @@ impl SweepResult {
     pub(super) fn write(&self, directory: &Path) -> Result<(), CliError> {
         let path = directory.join(FILE);
         let text = serde_json::to_string(self).map_err(std::io::Error::other);
-        text.and_then(|text| atomic_file::write(&path, &text)).map_err(|error| {
+        text.and_then(|text| atomic_file::store(&path, &text)).map_err(|error| {
             CliError::Arguments(format!("can't write {}: {error}", shell::path(&path)))
         })
     }

@@ -37,23 +37,38 @@ pub(super) struct Summary<'a> {
 pub(super) struct FailureSummary(Value);
 
 impl<'a> Summary<'a> {
-    pub(super) fn of_sweep(plan: &'a CheckedPlan, seeds: &Range<u64>, report: &Report) -> Self {
+    /// `reused` results of the report were read from the file of `--out`.
+    pub(super) fn of_sweep(
+        plan: &'a CheckedPlan,
+        seeds: &Range<u64>,
+        report: &Report,
+        reused: usize,
+    ) -> Self {
         let counts = [
             ("count", report.results().len()),
             ("valid", report.count(Verdict::Valid)),
             ("invalid", report.count(Verdict::Invalid)),
             ("unknown", report.count(Verdict::Unknown)),
             ("inconclusive", report.tally().inconclusive as usize),
+            ("reused", reused),
         ];
         let failures = report
             .groups()
             .iter()
             .map(|group| FailureSummary::new(&group.failure, &group.sentence, &group.seeds));
+        let mut details = report.details();
+        if reused > 0 {
+            let all = report.results().len();
+            details += &format!(
+                "Reused {reused} of {all} results from the file, and ran {}.\n",
+                all - reused
+            );
+        }
         Self {
             workload: &plan.workload,
             scope: format!("seeds {seeds:?}"),
             validity: report.tally().validity(),
-            details: report.details(),
+            details,
             verdict: report.summary(),
             tried: ("seeds", Value::record(counts)),
             failures: failures.collect(),

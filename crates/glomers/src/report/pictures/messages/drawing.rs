@@ -5,8 +5,8 @@ use glomers_canvas::svg::{Anchor, Path, Point, Style, Svg, Text};
 
 use super::layout::{Host, Layout, Role, role};
 use super::{Mark, Message, Messages, What};
-use crate::report::pictures::axis::{duration_label, grouped};
 use crate::report::escape::shortened;
+use crate::report::pictures::axis::{duration_label, grouped};
 
 const GUTTER: f64 = 76.0;
 const TOP: f64 = 78.0;

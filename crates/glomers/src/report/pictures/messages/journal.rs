@@ -1,9 +1,9 @@
 //! Converts the world's journal into events of the diagram.
 
 use glomers_node::Time;
-use glomers_workbench::trace::{EventKind, HostEvent, Message};
+use glomers_workbench::trace::{EventKind, HostEvent, Message, Reader};
 use glomers_world::HostRole;
-use glomers_world::journal::{Entry, Record};
+use glomers_world::journal::Record;
 
 use super::{Event, MAX_MESSAGES, Messages};
 
@@ -19,7 +19,7 @@ impl Messages {
     /// `None` for a message that the diagram has no room for.
     pub(crate) fn read(&mut self, record: Record) -> Option<EventKind> {
         // In a long run, most messages are beyond the limit.
-        if self.messages.len() == MAX_MESSAGES && matches!(record.entry, Entry::Sent { .. }) {
+        if self.messages.len() == MAX_MESSAGES && Reader::is_sending(&record) {
             self.omitted += 1;
             return None;
         }

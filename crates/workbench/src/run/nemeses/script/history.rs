@@ -91,7 +91,7 @@ fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
 
 /// An attack of the adversary, which the history names at both its start and its end.
 fn parse_attack(plan: &CheckedPlan, text: &str) -> Option<Statement> {
-    super::parse::statements(text, &plan.nodes, &plan.drivers()).ok()?.pop()
+    super::in_plan(text, plan).ok()?.pop()
 }
 
 /// A random fault, with its strength from the plan and its targets from the history.

@@ -11,6 +11,7 @@ use glomers_world::{MessageEnd, MessageEvent, World};
 
 use super::super::fault::Fault;
 use super::{Start, Statement, Trigger, TriggerEvent};
+use crate::run::account::Omission;
 use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};
 
 /// The next action of a script.
@@ -35,6 +36,8 @@ pub(in crate::run::nemeses) struct ScriptRun {
     /// Pending requests, sorted by time. Ties keep the order in which they were planned.
     planned: Vec<(Time, Request)>,
     waiting: Rc<RefCell<Waiting>>,
+    /// The statements that have begun, each with its planned end.
+    begun: Vec<(InjectionId, String, Option<Time>)>,
     /// The nodes whose syncs are awaited, each with its count at the last check.
     sync_counts: BTreeMap<NodeId, Option<u64>>,
 }
@@ -87,10 +90,25 @@ impl ScriptRun {
         }
     }
 
-    /// The statements that still wait, each with the node of its trigger.
-    pub(in crate::run::nemeses) fn unmet(&self) -> Vec<(NodeId, String)> {
-        let statements = &self.waiting.borrow().statements;
-        statements.iter().map(|(trigger, it)| (trigger.node.clone(), it.to_string())).collect()
+    /// The statements that have not begun, and why.
+    pub(in crate::run::nemeses) fn not_begun(&self) -> Vec<(String, Omission)> {
+        let late = self.planned.iter().filter_map(|(_, request)| match request {
+            Request::Begin { text, .. } => Some((text.clone(), Omission::TooLate)),
+            Request::End(_) | Request::Heal => None,
+        });
+        let waiting = self.waiting.borrow();
+        let unmet = waiting.statements.iter().map(|(trigger, statement)| {
+            (statement.to_string(), Omission::NotTriggered(trigger.node.clone()))
+        });
+        late.chain(unmet).collect()
+    }
+
+    /// The statement that began a fault, and its planned end.
+    pub(in crate::run::nemeses) fn statement_of(
+        &self,
+        id: InjectionId,
+    ) -> Option<(&str, Option<Time>)> {
+        self.begun.iter().rfind(|(begun, ..)| *begun == id).map(|(_, text, end)| (&**text, *end))
     }
 
     /// When the next request is due. A statement whose trigger has occurred is due at once, so
@@ -117,9 +135,17 @@ impl ScriptRun {
         is_due.then(|| self.planned.remove(0).1)
     }
 
-    /// Plans the end of a fault that has begun.
-    pub(in crate::run::nemeses) fn plan_end(&mut self, end: Time, injection: InjectionId) {
-        self.insert(end, Request::End(injection));
+    /// Records that a statement has begun, and plans its end.
+    pub(in crate::run::nemeses) fn observe_start(
+        &mut self,
+        id: InjectionId,
+        text: String,
+        end: Option<Time>,
+    ) {
+        self.begun.push((id, text, end));
+        if let Some(end) = end {
+            self.insert(end, Request::End(id));
+        }
     }
 
     fn plan(&mut self, due: Time, statement: Statement) {

@@ -1,0 +1,100 @@
+//! What the runner knows that a history does not show: what each fault really did, and which exits
+//! were followed by a restart. Times count from the start of the first host.
+
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// A start has failed if the host exits with an error within this time.
+const START_PERIOD: Duration = Duration::from_millis(100);
+
+/// The runner's part of the facts of a run.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Account {
+    /// When the first operation could start.
+    pub(crate) ready: Duration,
+    pub(crate) ended: Duration,
+    /// Whether the plan asked for faults.
+    pub(crate) has_planned_faults: bool,
+    /// The injected faults, in the order of `faults.txt`.
+    pub(crate) faults: Vec<InjectedFault>,
+    /// The statements of the script that did not happen in full.
+    pub(crate) omissions: Vec<(String, Omission)>,
+    pub(crate) restarts: Vec<Restart>,
+    /// Whether the run has a test program that never reached a server.
+    pub(crate) is_test_isolated: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct InjectedFault {
+    /// Its name for `--nemesis`.
+    pub(crate) name: String,
+    pub(crate) start: Duration,
+    pub(crate) end: Duration,
+    pub(crate) effect: Effect,
+    /// Whether an operation was in progress while it was active.
+    pub(crate) overlaps_operation: bool,
+}
+
+/// What a fault did, or why it did nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Effect {
+    Hit,
+    NoTraffic,
+    NoConnection,
+    NoSync,
+    /// It chose no link and no host, or only hosts that were down or starting.
+    NoTarget,
+}
+
+/// The part of a statement that was left out.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Omission {
+    /// This node never did what the statement waited for.
+    NotTriggered(NodeId),
+    /// The time limit came before its start.
+    TooLate,
+    /// The time limit ended it after this time.
+    CutShort(Duration),
+    /// These nodes were down or starting when it began, or restarted before its end.
+    Spared(Vec<NodeId>),
+}
+
+/// An exit of a server with the key `restart`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Restart {
+    pub(crate) host: NodeId,
+    pub(crate) started: Duration,
+    pub(crate) exited: Duration,
+    /// How long after the exit the next start was due.
+    pub(crate) delay: Duration,
+    /// The exit status. `None` if a signal killed it.
+    pub(crate) code: Option<i32>,
+    /// The rest of a sentence that begins with the host.
+    pub(crate) description: String,
+}
+
+impl Account {
+    /// The faults that affected something.
+    pub(crate) fn hits(&self) -> impl Iterator<Item = &InjectedFault> {
+        self.faults.iter().filter(|fault| fault.effect == Effect::Hit)
+    }
+}
+
+impl Restart {
+    pub(crate) fn is_failure(&self) -> bool {
+        self.code != Some(0)
+    }
+
+    pub(crate) fn uptime(&self) -> Duration {
+        self.exited.saturating_sub(self.started)
+    }
+
+    pub(crate) fn is_failed_start(&self) -> bool {
+        self.is_failure() && self.uptime() < START_PERIOD
+    }
+}

@@ -1,0 +1,80 @@
+//! What follows the exit of a host. Servers with the key `restart` are restarted, as by a service
+//! manager. Whether that excuses their exit is for the verdict to decide.
+
+use glomers_node::Time;
+use glomers_world::{ExitReport, NoteKind, SpawnError, World};
+
+use super::Cluster;
+use super::host::{Host, State};
+use crate::plan::Kind;
+use crate::run::account::Restart;
+use crate::run::servers::exit::Exit;
+
+/// A server that fails this many starts in a row, with no fault to explain it, stays down.
+const MAX_FAILED_STARTS: u32 = 5;
+
+impl Cluster {
+    /// Updates the state of a host that has exited. Returns the exit if the host stays down.
+    pub(crate) fn observe_exit(
+        &mut self,
+        world: &mut World,
+        mut exit: ExitReport,
+        is_after_fault: bool,
+    ) -> Option<ExitReport> {
+        let Some(index) = self.hosts.iter().position(|host| host.name == exit.node) else {
+            return Some(exit);
+        };
+        if self.hosts[index].kind != Kind::Node {
+            self.servers().attribute(&mut exit);
+        }
+        let host = &mut self.hosts[index];
+        // In real time, a fault may restart a node before its exit is reported.
+        if host.process == Some(exit.host) {
+            host.state = State::Down;
+        }
+        // Exiting is a correct response to a failed sync.
+        if host.disk_state.has_failed_sync {
+            world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
+            self.restart(world, index);
+            return None;
+        }
+        let Kind::Server { restart: Some(delay) } = host.kind else { return Some(exit) };
+        let restart = Restart {
+            host: exit.node.clone(),
+            started: host.started_at.since(Time::ZERO),
+            exited: exit.time.since(Time::ZERO),
+            delay,
+            code: exit.status.code(),
+            description: Exit::of(&exit).summary(),
+        };
+        let has_failed = restart.is_failed_start() && !is_after_fault;
+        host.failed_starts = if has_failed { host.failed_starts + 1 } else { 0 };
+        if host.failed_starts >= MAX_FAILED_STARTS {
+            self.restarts.retain(|earlier| earlier.host != exit.node);
+            return Some(exit);
+        }
+        host.state = State::RestartAt(exit.time + delay);
+        self.restarts.push(restart);
+        None
+    }
+
+    /// When the next restart is due.
+    pub(crate) fn next_restart(&self) -> Option<Time> {
+        // This runs at every turn, and most runs have no restart.
+        self.restarts.first()?;
+        self.hosts.iter().filter_map(restart_time).min()
+    }
+
+    pub(crate) fn restart_due(&mut self, world: &mut World) -> Result<(), SpawnError> {
+        for node in 0..self.hosts.len() {
+            if restart_time(&self.hosts[node]).is_some_and(|due| due <= world.now()) {
+                self.restart(world, node);
+            }
+        }
+        self.take_spawn_failure().map_or(Ok(()), Err)
+    }
+}
+
+fn restart_time(host: &Host) -> Option<Time> {
+    if let State::RestartAt(due) = host.state { Some(due) } else { None }
+}

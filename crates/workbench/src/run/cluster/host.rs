@@ -1,0 +1,111 @@
+//! One host of a run: its kind, its state, and what outlasts its processes.
+
+use glomers_node::{Random, Storage, Time};
+use glomers_protocol::NodeId;
+use glomers_world::HostIndex;
+
+use crate::plan::cluster_file::definition::Faults;
+use crate::plan::{Kind, PlannedHost};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
+    /// It has not been started yet, or has exited and will not restart by itself.
+    Down,
+    /// It runs, but has not answered init and the workload's setup.
+    Starting,
+    Up,
+    Paused,
+    /// It has exited, and restarts at this time.
+    RestartAt(Time),
+    /// A fault keeps it down.
+    Killed,
+}
+
+/// A node's membership status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Membership {
+    Member,
+    /// It is running, and the members are being asked to add it.
+    Joining,
+    /// It is running, and was asked to leave.
+    Leaving,
+    /// It did not agree in time and was stopped; the others are being asked to remove it.
+    Stopped,
+    /// It has left, or failed to join.
+    Gone,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DiskFault {
+    /// Syncs don't return.
+    Stall,
+    /// Syncs fail.
+    Failure,
+}
+
+/// The faults of a node's disk. They end with the node's process.
+#[derive(Debug, Default)]
+pub(super) struct DiskState {
+    /// The active faults, each with the number of syncs that it had no effect on.
+    pub(super) faults: Vec<(DiskFault, u64)>,
+    pub(super) has_failed_sync: bool,
+}
+
+pub(super) struct Host {
+    pub(super) name: NodeId,
+    pub(super) kind: Kind,
+    pub(super) state: State,
+    /// The random faults that may choose it.
+    pub(super) faults: Faults,
+    pub(super) membership: Membership,
+    /// Its newest process, unless that was killed.
+    pub(super) process: Option<HostIndex>,
+    /// How many times it was started, and when last.
+    pub(super) starts: u64,
+    pub(super) started_at: Time,
+    /// How many starts in a row have failed at once.
+    pub(super) failed_starts: u32,
+    /// The client that sent init to its process. It is kept so that a second answer is noticed.
+    pub(super) initiator: Option<HostIndex>,
+    /// How many times a kill has wiped its storage.
+    pub(super) disk: u64,
+    /// The files of a node inside this process.
+    pub(super) storage: Storage,
+    /// The random stream that decides which data survives a crash.
+    pub(super) storage_random: Random,
+    /// How far its time of day is ahead of the true one.
+    pub(super) clock_offset_ns: i64,
+    pub(super) disk_state: DiskState,
+    /// Grows while a fault of its disk affects a sync.
+    pub(super) disk_hits: u64,
+}
+
+impl Host {
+    /// A host that has not been started.
+    pub(super) fn new(planned: PlannedHost, seed: u64, membership: Membership) -> Self {
+        let PlannedHost { name, kind, faults } = planned;
+        Self {
+            storage_random: Random::derive(seed, &format!("storage {name}")),
+            name,
+            kind,
+            state: State::Down,
+            faults,
+            membership,
+            process: None,
+            starts: 0,
+            started_at: Time::ZERO,
+            failed_starts: 0,
+            initiator: None,
+            disk: 0,
+            storage: Storage::in_memory(),
+            clock_offset_ns: 0,
+            disk_state: DiskState::default(),
+            disk_hits: 0,
+        }
+    }
+
+    /// Whether it has not left the cluster. It may be dead.
+    pub(super) fn is_present(&self) -> bool {
+        !matches!(self.membership, Membership::Stopped | Membership::Gone)
+    }
+}
