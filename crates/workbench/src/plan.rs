@@ -103,7 +103,7 @@ pub struct Plan {
     pub availability: AvailabilityGoal,
     /// How long the nodes may recover after the faults, before a workload's final operations.
     pub recovery: Duration,
-    /// How long before the time limit the random faults end. If no operation is answered after
+    /// How long before the time limit the faults end. If no operation is answered after
     /// that, the nodes did not recover and the run is invalid. At zero the faults last to the end.
     #[serde(default, skip_serializing_if = "is_default")]
     pub liveness: Duration,
@@ -188,7 +188,9 @@ impl Plan {
     /// - 4: random resets and pauses may wait for a reply, the adversary has more tactics, and
     ///   `fail_fast` notices more violations.
     /// - 5: a kill also holds down a host that is waiting for its restart, and the history of a
-    ///   reset names the test and the clients too.
+    ///   reset names the test and the clients too. Faults heal one by one at the time limit, and
+    ///   the final operations have their own random stream, so a replay has the same trace.
+    ///   `liveness` also ends a script.
     pub const REVISION: u32 = 5;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five

@@ -28,7 +28,7 @@ pub(super) struct Clients {
     pub(super) free: FreeThreads,
     /// The process of each thread.
     pub(super) processes: Vec<u64>,
-    random: Random,
+    pub(super) random: Random,
     assignment: Assignment,
     /// Whether some threads still have a client for a different node than the one assigned.
     is_reassigned: bool,

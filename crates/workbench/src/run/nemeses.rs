@@ -21,6 +21,7 @@ mod membership;
 mod one_way;
 mod partition;
 mod pause;
+mod record;
 mod reordering;
 mod requirements;
 mod reset;
@@ -180,8 +181,10 @@ pub(crate) struct Nemesis {
     /// What each of them did.
     pub(crate) injected: Vec<InjectedFault>,
     pub(crate) omissions: Vec<(String, Omission)>,
-    /// When the period without faults at the end of the operations begins, if there is one.
-    calm_at: Option<Time>,
+    /// When the operations end, if the faults that end then must do so in the order of a replay.
+    time_limit: Option<Time>,
+    /// Whether `heal_at` also ends the script.
+    ends_script: bool,
     /// Whether the script lists the faults of a recorded run, which spared the same nodes.
     is_replay: bool,
     /// Whether all active faults are being healed.
@@ -238,9 +241,10 @@ impl Nemesis {
             .filter_map(schedule)
             .collect();
         let script = ScriptRun::start(plan.faults().to_vec(), world);
-        let calm_at = (!plan.liveness.is_zero())
-            .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
-        let heal_at = calm_at.filter(|_| !plan.nemesis.is_empty());
+        let ends_script = plan.revision >= 5 && plan.operations.is_none();
+        let heals_early = !plan.liveness.is_zero() && (ends_script || !plan.nemesis.is_empty());
+        let heal_at =
+            heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
         let has_adversary = plan.nemesis.iter().any(|name| name == ADVERSARY);
         let adversary = has_adversary.then(|| Adversary::start(plan, world));
         Self {
@@ -249,7 +253,8 @@ impl Nemesis {
             adversary,
             mean_pause: plan.nemesis_interval,
             heal_at,
-            calm_at,
+            ends_script,
+            time_limit: (plan.revision >= 5).then(|| Time::ZERO + plan.time_limit),
             is_replay: plan.operations.is_some(),
             ..Self::default()
         }
@@ -290,11 +295,11 @@ impl Nemesis {
         cluster: &mut Cluster,
     ) -> Option<Step> {
         let mut context = FaultContext { world, cluster };
-        if self.calm_at.take_if(|at| *at <= now).is_some() {
-            self.note_cut_faults(now);
-        }
         if self.heal_at.is_some_and(|at| at <= now) {
             self.heal_at = None;
+            if self.ends_script {
+                self.end_script(now);
+            }
             self.schedules.clear();
             self.adversary = None;
             self.is_healing = true;
@@ -331,6 +336,10 @@ impl Nemesis {
                     self.script.observe_start(id, text, lasts.map(|lasts| now + lasts));
                     return Some(step);
                 }
+                Request::End(_) if self.time_limit.is_some_and(|limit| limit <= now) => {
+                    self.end_script(now);
+                    self.is_healing = true;
+                }
                 Request::End(id) => {
                     // The fault may already be healed.
                     if let Some(step) = self.end(id, now, &mut context) {
@@ -342,42 +351,16 @@ impl Nemesis {
         }
     }
 
-    /// Heals every fault that is still active, and injects no more.
+    /// Injects no more faults, and heals the oldest one that is still active.
     pub(crate) fn stop(
         &mut self,
         now: Time,
         world: &mut World,
         cluster: &mut Cluster,
-    ) -> Vec<Step> {
-        (self.schedules, self.heal_at) = (Vec::new(), None);
-        self.adversary = None;
-        let mut context = FaultContext { world, cluster };
-        let ids: Vec<InjectionId> = self.active.iter().map(|(id, _)| *id).collect();
-        let steps = ids.into_iter().filter_map(|id| self.end(id, now, &mut context)).collect();
-        self.script = ScriptRun::default();
-        steps
-    }
-
-    /// Records that an operation is in progress.
-    pub(crate) fn observe_operation(&mut self) {
-        self.active.iter().for_each(|(id, _)| self.injected[id.0].overlaps_operation = true);
-    }
-
-    /// Records what the time limit leaves out of the script.
-    pub(crate) fn note_unfinished(&mut self, now: Time) {
-        self.note_cut_faults(now);
-        self.omissions.extend(self.script.not_begun());
-    }
-
-    fn note_cut_faults(&mut self, now: Time) {
-        for (id, _) in &self.active {
-            if let Some((text, Some(end))) = self.script.statement_of(*id)
-                && end > now
-            {
-                let lasted = now.since(self.record[id.0].start);
-                self.omissions.push((text.to_owned(), Omission::CutShort(lasted)));
-            }
-        }
+    ) -> Option<Step> {
+        (self.schedules, self.adversary, self.heal_at) = (Vec::new(), None, None);
+        self.script.cancel();
+        self.end(self.active.first()?.0, now, &mut FaultContext { world, cluster })
     }
 
     /// The faults so far, as a script that replays them.
@@ -442,49 +425,6 @@ impl Nemesis {
         let schedule = &mut self.schedules[index];
         schedule.due = now + self.mean_pause.mul_f64(schedule.random.f64() * 2.0);
         step
-    }
-
-    fn begin(
-        &mut self,
-        name: &'static str,
-        fault: Fault,
-        request: Value,
-        now: Time,
-        context: &mut FaultContext<'_>,
-    ) -> (InjectionId, Step) {
-        let id = InjectionId(self.record.len());
-        self.record.push(Recorded { fault: fault.clone(), start: now, end: None });
-        let (injection, step) = fault.begin(name, request, context);
-        let start = context.world.now().since(Time::ZERO);
-        self.injected.push(InjectedFault {
-            name: name.to_owned(),
-            start,
-            end: start,
-            effect: injection.effect(context),
-            overlaps_operation: false,
-        });
-        self.active.push((id, injection));
-        (id, step)
-    }
-
-    /// Ends a fault, if it is active.
-    fn end(&mut self, id: InjectionId, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
-        let index = self.active.iter().position(|(active, _)| *active == id)?;
-        let (_, injection) = self.active.remove(index);
-        self.record[id.0].end = Some(now);
-        self.injected[id.0].end = context.world.now().since(Time::ZERO);
-        self.injected[id.0].effect = injection.effect(context);
-        let mut spared = injection.fault.spared(context);
-        // A node that another fault keeps down has not escaped this one.
-        spared.retain(|node| !context.cluster.is_killed(node));
-        if let Some((text, _)) = self.script.statement_of(id)
-            && !spared.is_empty()
-            && !self.is_replay
-        {
-            self.omissions.push((text.to_owned(), Omission::Spared(spared)));
-        }
-        let others: Vec<&Injection> = self.active.iter().map(|(_, other)| other).collect();
-        Some(injection.end(&others, context))
     }
 }
 

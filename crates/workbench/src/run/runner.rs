@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use glomers_check::{Mode, Operation, OperationKind};
-use glomers_node::Time;
+use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
@@ -218,7 +218,7 @@ impl<'a> Runner<'a> {
         self.set_up_nodes()?;
         let mut generator = self.generator();
         self.operate(&mut generator)?;
-        self.nemesis.note_unfinished(self.elapsed());
+        self.nemesis.end_script(self.elapsed());
         self.drain(&mut generator, false)?;
         self.finish()
     }
@@ -272,6 +272,10 @@ impl<'a> Runner<'a> {
         while self.elapsed() < end {
             self.process_completions(&mut generator)?;
             self.turn(self.in_world(end))?;
+        }
+        // A replay has not used the stream of the other operations.
+        if self.plan.revision >= 5 {
+            self.clients.random = Random::derive(self.plan.seed, "final operations");
         }
         self.observer.event(&Event::Finishing);
         self.operate(&mut generator)?;
@@ -395,11 +399,13 @@ impl<'a> Runner<'a> {
     }
 
     fn heal(&mut self) -> Result<(), RunError> {
-        let now = self.elapsed();
-        for step in self.nemesis.stop(now, &mut self.world, &mut self.cluster) {
-            self.record_step(step)?;
+        let mut unrecorded = Vec::new();
+        while let Some(step) = self.nemesis.stop(self.elapsed(), &mut self.world, &mut self.cluster)
+        {
+            // A replay records the end of each fault before it ends the next.
+            if self.plan.revision >= 5 { self.record_step(step)? } else { unrecorded.push(step) }
         }
-        Ok(())
+        unrecorded.into_iter().try_for_each(|step| self.record_step(step))
     }
 
     fn record_step(&mut self, mut step: Step) -> Result<(), RunError> {

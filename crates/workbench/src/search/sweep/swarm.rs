@@ -228,7 +228,7 @@ fn vary_faults(plan: &mut Plan, adversary: &mut Random, random: &mut Random) -> 
 
 /// Extends a run by a period without faults, in which the nodes must serve requests again.
 fn add_calm_period(plan: &mut Plan) {
-    if let Some(script) = &mut plan.nemesis_script {
+    if let Some(script) = plan.nemesis_script.as_mut().filter(|_| plan.revision < 5) {
         *script =
             FaultScript::new(format!("{}\nat {} heal\n", script.text(), Span(plan.time_limit)));
     }

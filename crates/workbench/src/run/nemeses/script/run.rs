@@ -103,6 +103,11 @@ impl ScriptRun {
         late.chain(unmet).collect()
     }
 
+    /// Drops everything that is still to come.
+    pub(in crate::run::nemeses) fn cancel(&mut self) {
+        *self = Self { begun: std::mem::take(&mut self.begun), ..Self::default() };
+    }
+
     /// The statement that began a fault, and its planned end.
     pub(in crate::run::nemeses) fn statement_of(
         &self,

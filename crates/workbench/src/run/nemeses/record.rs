@@ -1,0 +1,77 @@
+//! Begins and ends the faults of a run, and records what each one did.
+
+use glomers_check::Value;
+use glomers_node::Time;
+
+use super::fault::{Fault, Injection};
+use super::{FaultContext, InjectionId, Nemesis, Recorded, Step};
+use crate::run::account::{InjectedFault, Omission};
+
+impl Nemesis {
+    /// Records that an operation is in progress.
+    pub(crate) fn observe_operation(&mut self) {
+        self.active.iter().for_each(|(id, _)| self.injected[id.0].overlaps_operation = true);
+    }
+
+    /// Ends the script at the time limit, and records what that leaves out.
+    pub(crate) fn end_script(&mut self, now: Time) {
+        for (id, _) in &self.active {
+            if let Some((text, Some(end))) = self.script.statement_of(*id)
+                && end > now
+            {
+                let lasted = now.since(self.record[id.0].start);
+                self.omissions.push((text.to_owned(), Omission::CutShort(lasted)));
+            }
+        }
+        self.omissions.extend(self.script.not_begun());
+        self.script.cancel();
+    }
+
+    pub(super) fn begin(
+        &mut self,
+        name: &'static str,
+        fault: Fault,
+        request: Value,
+        now: Time,
+        context: &mut FaultContext<'_>,
+    ) -> (InjectionId, Step) {
+        let id = InjectionId(self.record.len());
+        self.record.push(Recorded { fault: fault.clone(), start: now, end: None });
+        let (injection, step) = fault.begin(name, request, context);
+        let start = context.world.now().since(Time::ZERO);
+        self.injected.push(InjectedFault {
+            name: name.to_owned(),
+            start,
+            end: start,
+            effect: injection.effect(context),
+            overlaps_operation: false,
+        });
+        self.active.push((id, injection));
+        (id, step)
+    }
+
+    /// Ends a fault, if it is active.
+    pub(super) fn end(
+        &mut self,
+        id: InjectionId,
+        now: Time,
+        context: &mut FaultContext<'_>,
+    ) -> Option<Step> {
+        let index = self.active.iter().position(|(active, _)| *active == id)?;
+        let (_, injection) = self.active.remove(index);
+        self.record[id.0].end = Some(now);
+        self.injected[id.0].end = context.world.now().since(Time::ZERO);
+        self.injected[id.0].effect = injection.effect(context);
+        let mut spared = injection.fault.spared(context);
+        // A node that another fault keeps down has not escaped this one.
+        spared.retain(|node| !context.cluster.is_killed(node));
+        if let Some((text, _)) = self.script.statement_of(id)
+            && !spared.is_empty()
+            && !self.is_replay
+        {
+            self.omissions.push((text.to_owned(), Omission::Spared(spared)));
+        }
+        let others: Vec<&Injection> = self.active.iter().map(|(_, other)| other).collect();
+        Some(injection.end(&others, context))
+    }
+}
