@@ -22,7 +22,6 @@ pub(crate) mod log;
 pub mod manifest;
 pub mod reading;
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 

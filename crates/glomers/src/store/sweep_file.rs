@@ -254,7 +254,7 @@ impl SweepFile {
     pub(crate) fn open(
         path: &Path,
         header: Header,
-        program: &Path,
+        program: &NodeProgram,
     ) -> Result<(Self, Results), SweepFileError> {
         let error = |error| SweepFileError::new(path, error);
         let file =
@@ -263,7 +263,10 @@ impl SweepFile {
             io::ErrorKind::WouldBlock => SweepFileError::Locked { path: path.to_owned() },
             _ => error(cause),
         })?;
-        let mut project = std::path::absolute(program).map_err(error)?;
+        // An interpreter has its script among its arguments.
+        let script =
+            program.arguments.iter().map(Path::new).find(|it| it.is_absolute() && it.is_file());
+        let mut project = std::path::absolute(script.unwrap_or(&program.program)).map_err(error)?;
         project.pop();
         let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
         let mut file = Self { path: path.to_owned(), file, project };

@@ -26,7 +26,7 @@ pub fn decode(path: &str) -> String {
 }
 
 fn encode_name(name: &[u8]) -> String {
-    let is_plain = |next: char| next.is_alphanumeric() || "._-".contains(next);
+    let is_plain = |next: char| next.is_alphanumeric() || "._-+@".contains(next);
     if let Some(name) = str::from_utf8(name).ok().filter(|name| name.chars().all(is_plain)) {
         return name.to_owned();
     }
@@ -58,7 +58,7 @@ mod tests {
         for special in ('\u{1}'..='\u{ff}').chain(['\u{2003}']) {
             let path = format!("/home/a_20{special}b/{special}c");
             let encoded = encode(path.as_ref());
-            assert!(encoded.chars().all(|it| it.is_alphanumeric() || "/._-".contains(it)));
+            assert!(encoded.chars().all(|it| it.is_alphanumeric() || "/._-+@".contains(it)));
             assert_eq!(decode(&format!("{encoded}/x_20y")), format!("{path}/x_20y"));
         }
         assert_eq!(encode("/home/zoë/my_app-1.0".as_ref()), "/home/zoë/my_app-1.0");

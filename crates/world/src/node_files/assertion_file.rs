@@ -275,11 +275,7 @@ mod tests {
             r#"{"antithesis_assert":{"hit":true,"assert_type":"always","message":"a","details":null}}"#,
         );
         assert_eq!(messages(), ["a"], "the line break may never come");
-        write(
-            "\n\
-             {\"antithesis_assert\":{\"hit\":true,\"assert_type\":\"usually\",\
-             \"message\":\"b\"}}\n",
-        );
+        write("\n");
         assert_eq!(messages(), [""; 0]);
         assert_eq!(messages(), [""; 0]);
     }

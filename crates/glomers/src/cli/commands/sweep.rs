@@ -137,7 +137,7 @@ impl SweepArguments {
             Some(path) => {
                 let Settings { program, mode, argv, .. } = &settings;
                 let header = Header::new(&plan, swarm, *mode, program, &self.seeds, argv)?;
-                let (file, results) = SweepFile::open(path, header, &program.program)?;
+                let (file, results) = SweepFile::open(path, header, program)?;
                 (results.missing(shard.clone()), Some(file), results)
             }
         };
