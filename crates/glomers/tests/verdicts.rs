@@ -82,7 +82,7 @@ fn check_and_replay_agree_with_random_runs() {
         "--fail-fast",
         "--availability total",
         "--expect stats.count<5",
-        "--expect stats.nothing<1",
+        "--expect workload.nothing<1",
     ];
     let cases = std::env::var("GLOMERS_CASES").map_or(18, |cases| cases.parse().unwrap());
     let mut seen = [false; 3];
@@ -151,7 +151,7 @@ fn a_script_happens_in_full_or_the_run_says_what_is_missing() {
         let run = restarting(&sandbox, script, faults, "--time-limit 3");
         assert_agreement(&sandbox, run.expect_code(0).expect_said(&[warning]));
     }
-    sandbox.write("faults.txt", "at 1s for 5s pause n0");
+    sandbox.write("faults.txt", "at 1s for 5s pause n0; at 4s kill n1");
     let line = format!("sweep {ECHO} --time-limit 2 --seeds 0..2 --nemesis-script faults.txt");
     sandbox.glomers(line).expect_said(&["2 seeds left out a part of the script"]);
 }
@@ -219,4 +219,14 @@ fn a_shortage_of_descriptors_is_not_the_programs_fault() {
         );
         sandbox.run(&mut sandbox.workbench("sh".as_ref(), line)).expect_code(2);
     }
+}
+
+#[test]
+fn a_sanitizers_report_fails_a_run_under_either_clock() {
+    let hook = r"printf 'WARNING: DATA RACE\n  main.add()\n\n  main.read()\n======\n' >&2";
+    let Some(sandbox) = project(hook) else { return };
+    let test = |options| sandbox.glomers(format!("test {ECHO} --time-limit 0.5 {options}"));
+    test("").expect_code(1).expect_said(&["main.add()", "main.read()"]);
+    assert_agreement(&sandbox, test("--virtual").expect_code(1));
+    assert_agreement(&sandbox, test("--virtual --compat").expect_code(0));
 }

@@ -31,6 +31,7 @@ pub(crate) mod recovery;
 mod restarts;
 pub(crate) mod results;
 mod run_facts;
+mod sanitizers;
 mod sentence;
 mod servers;
 mod successes;

@@ -170,6 +170,8 @@ kinds! {
     Assertion = "assertion",
     /// The run missed a limit. The detail is the expectation.
     Limit = "limit",
+    /// A sanitizer or a race detector reported an error in a program.
+    Sanitizer = "sanitizer",
 }
 
 impl FindingKind {

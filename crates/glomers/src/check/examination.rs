@@ -51,7 +51,7 @@ impl Examination {
             facts.policy = if mode == Mode::Compat { Policy::Maelstrom } else { Policy::Program };
             facts.checks.retain(|check| match check.part {
                 Part::Nodes => mode == Mode::Strict || metadata.has_dead_node,
-                Part::Assertions => mode == Mode::Strict,
+                Part::Sanitizers | Part::Assertions => mode == Mode::Strict,
                 part => part == Part::Input,
             });
         }
@@ -196,7 +196,10 @@ fn stored_entries(results: &Value) -> Vec<ResultsEntry> {
             results.get(part.key()).filter(|it| it.as_map().is_some())?.clone(),
         ))
     };
-    [Part::Nodes, Part::Assertions, Part::Recovery].into_iter().filter_map(entry).collect()
+    [Part::Nodes, Part::Sanitizers, Part::Assertions, Part::Recovery]
+        .into_iter()
+        .filter_map(entry)
+        .collect()
 }
 
 /// All findings. The first is a reason for the verdict.

@@ -1,6 +1,7 @@
 //! What the runner knows that a history does not show: what each fault really did, and which exits
 //! were followed by a restart. Times count from the start of the first host.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
@@ -25,7 +26,12 @@ pub struct Account {
     pub(crate) restarts: Vec<Restart>,
     /// Whether the run has a test program that never reached a server.
     pub(crate) is_test_isolated: bool,
+    #[serde(skip)]
+    pub(crate) logs: Logs,
 }
+
+/// The log of each host that is a process, and its length before the run.
+pub(crate) type Logs = Vec<(NodeId, PathBuf, u64)>;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct InjectedFault {

@@ -27,7 +27,7 @@ use self::host::{Host, Membership, State};
 pub use self::machines::LINK_FAULTS;
 use self::membership::Changes;
 use self::startup::Startups;
-use super::account::Restart;
+use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};
 use crate::plan::{Kind, Plan};
 use crate::text::{QUOTE_CHARS, excerpt};
@@ -106,6 +106,7 @@ pub(crate) struct Cluster {
     hosts: Vec<Host>,
     /// The exits after which a server was restarted.
     pub(crate) restarts: Vec<Restart>,
+    pub(crate) logs: Logs,
     changes: Changes,
     startups: Startups,
     next_client: u64,
@@ -129,6 +130,7 @@ impl Cluster {
             revision: plan.revision,
             hosts: hosts.collect(),
             restarts: Vec::new(),
+            logs: Vec::new(),
             next_client: 0,
             answers: Rc::default(),
             replies: Rc::default(),
@@ -155,9 +157,14 @@ impl Cluster {
     pub(crate) fn launch(&mut self, world: &mut World, node: usize) -> Result<(), SpawnError> {
         let id = self.hosts[node].name.clone();
         let Host { kind, starts, disk, .. } = self.hosts[node];
-        let specify = |specification: &Specification| {
+        let mut specify = |specification: &Specification| {
             let spec = specification(&id, disk);
-            if starts == 0 { Ok(spec) } else { require_own_directory(&id, &spec).map(|()| spec) }
+            if starts > 0 {
+                return require_own_directory(&id, &spec).map(|()| spec);
+            }
+            let length = spec.log_file.metadata().map_or(0, |log| log.len());
+            self.logs.push((id.clone(), spec.log_file.clone(), length));
+            Ok(spec)
         };
         let host = match &self.hosting {
             Hosting::Processes(specification) => {

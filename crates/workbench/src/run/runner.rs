@@ -199,6 +199,7 @@ impl<'a> Runner<'a> {
             faults: mem::take(&mut self.nemesis.injected),
             omissions: mem::take(&mut self.nemesis.omissions),
             restarts: mem::take(&mut self.cluster.restarts),
+            logs: mem::take(&mut self.cluster.logs),
             is_test_isolated: self.contact.is_some_and(|contact| !contact.is_made()),
         }));
         Ok(Ended {

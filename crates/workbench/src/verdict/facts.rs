@@ -79,6 +79,8 @@ pub enum Part {
     Stopped,
     /// Can a limit of virtual time have hidden a violation?
     VirtualTime,
+    /// Did no sanitizer report an error?
+    Sanitizers,
     /// Did the programs' own assertions hold?
     Assertions,
     /// Does the history meet the workload's guarantees?
@@ -181,6 +183,7 @@ impl Part {
             Self::Restarts => "restarts",
             Self::Stopped => "stopped",
             Self::VirtualTime => "virtual-time",
+            Self::Sanitizers => "sanitizers",
             Self::Assertions => "assertions",
             Self::Workload | Self::Challenge => "workload",
             Self::Recovery => "recovery",

@@ -136,6 +136,7 @@ impl Failure {
             FindingKind::IntSendSkip => "the sends of a transaction were not adjacent",
             FindingKind::UnsentRead => "values that were never sent",
             FindingKind::Recovery => "nodes stopped serving requests",
+            FindingKind::Sanitizer => "a sanitizer found an error",
             FindingKind::Stale => "stale reads",
             FindingKind::Stats => "a type of request never succeeded",
             FindingKind::TooManyMessages | FindingKind::EndlessExchange => "a message storm",

@@ -107,7 +107,7 @@ fn symptom(check: &Check, finding: &Finding, facts: &Facts) -> (Symptom, Option<
         },
         Part::Restarts => Symptom::Crash,
         Part::Stopped => Symptom::Loop,
-        Part::Assertions | Part::Exceptions => Symptom::WrongAnswer,
+        Part::Sanitizers | Part::Assertions | Part::Exceptions => Symptom::WrongAnswer,
         Part::Recovery | Part::Availability | Part::Stats | Part::Expectations => Symptom::Stall,
         Part::Input | Part::VirtualTime => Symptom::Success,
     };

@@ -10,7 +10,7 @@ use crate::plan::expectation::SERVICE_MESSAGES;
 use crate::run::Ending;
 use crate::verdict::facts::{Check, End, Facts, Limit, Part, Policy, Progress};
 use crate::verdict::results::{Entry, add_entry, bound_errors, network};
-use crate::verdict::{RunFacts, nodes, overload, properties, servers};
+use crate::verdict::{RunFacts, nodes, overload, properties, sanitizers, servers};
 
 impl Observed {
     /// The facts, and the entries of the results in Maelstrom's order.
@@ -41,6 +41,7 @@ impl Observed {
             }
         };
         let assertions = properties::judge(reports.properties).filter(|_| is_strict);
+        let sanitizers = is_strict.then(|| sanitizers::judge(&account.logs)).flatten();
         let recovery = observers
             .recovery
             .judge(plan, &observers.phase, reports.replies)
@@ -58,6 +59,7 @@ impl Observed {
             .extend(challenge.as_ref().map(|it| Check::of_history(Part::Challenge, it, is_proven)));
         checks.extend(overload::stopped(reports, ending).map(|it| Check::of(Part::Stopped, &it)));
         checks.extend(assertions.as_ref().map(|it| Check::of(Part::Assertions, it)));
+        checks.extend(sanitizers.as_ref().map(|it| Check::of(Part::Sanitizers, it)));
         checks.extend(recovery.as_ref().map(|it| Check::of(Part::Recovery, it)));
         let doubts = observers.successes.doubts(plan.availability, plan.has_faults());
         if judges_requests && stats.validity == Validity::Valid && !doubts.is_empty() {
@@ -112,6 +114,7 @@ impl Observed {
         // Maelstrom does not check its nodes beyond the operations.
         entries.extend(is_strict.then_some(Entry::Part(Part::Nodes, nodes.results)));
         entries.extend(assertions.map(|it| Entry::Part(Part::Assertions, it.results)));
+        entries.extend(sanitizers.map(|it| Entry::Part(Part::Sanitizers, it.results)));
         entries.extend(recovery.map(|it| Entry::Part(Part::Recovery, it.results)));
         (facts, entries, observers)
     }

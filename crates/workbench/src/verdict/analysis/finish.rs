@@ -111,7 +111,9 @@ impl Observed {
             }
             true => Expected::SomeTimeouts,
         };
-        if expected != Expected::Unavailability || validity != Validity::Valid {
+        // A sanitizer's report would be quoted twice.
+        let is_notable = expected != Expected::Unavailability || validity != Validity::Valid;
+        if is_notable && !facts.has(Part::Sanitizers) {
             last_errors::report(&observations.last_errors, validity, &mut explanations, &mut all);
         }
         last_errors::report_spinning(&observations.spinning, validity, &mut explanations, &mut all);

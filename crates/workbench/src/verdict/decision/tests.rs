@@ -178,6 +178,7 @@ const PARTS: &[Part] = &[
     Part::Input,
     Part::Nodes,
     Part::Stopped,
+    Part::Sanitizers,
     Part::Assertions,
     Part::Workload,
     Part::Challenge,

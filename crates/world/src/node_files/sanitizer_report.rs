@@ -1,0 +1,137 @@
+//! Finds the report of a sanitizer, or of Go's race detector, in a node's log. Most of them let the
+//! program continue, so nothing else would reveal the error.
+
+use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
+use std::path::Path;
+
+use glomers_protocol::text::excerpt;
+use memchr::memmem::Finder;
+
+use super::open_node_log;
+
+/// Enough for both stacks of a race.
+const MAX_LINES: usize = 80;
+const LINE_CHARS: usize = 200;
+
+/// One report. Its text is escaped and shortened.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SanitizerReport {
+    /// What reported it, such as `ThreadSanitizer`.
+    pub tool: &'static str,
+    /// The kind of error, such as `data race`.
+    pub error: String,
+    /// Its lines, without the prefix that the log gives each.
+    pub lines: Vec<String>,
+}
+
+impl SanitizerReport {
+    /// The first report in a log, from a byte offset on.
+    ///
+    /// # Errors
+    /// If the log can't be read.
+    pub fn first_in_file(path: &Path, offset: u64) -> io::Result<Option<Self>> {
+        let mut file = open_node_log(path)?;
+        file.seek(SeekFrom::Start(offset))?;
+        Self::first_in(BufReader::with_capacity(1 << 16, file))
+    }
+
+    fn first_in(mut log: impl BufRead) -> io::Result<Option<Self>> {
+        let signs = ["Sanitizer: ", "DATA RACE", ": runtime error: "].map(Finder::new);
+        let mut bytes = Vec::new();
+        while log.read_until(b'\n', &mut bytes)? > 0 {
+            if signs.iter().any(|sign| sign.find(&bytes).is_some())
+                && let first = unprefixed(&bytes)
+                && let Some((tool, error)) = parse_header(&first)
+            {
+                let mut report =
+                    Self { tool, error: shortened(error), lines: vec![shortened(&first)] };
+                for line in log.split(b'\n').take(MAX_LINES) {
+                    let line = unprefixed(&line?);
+                    let is_unrelated = tool == UNDEFINED && !line.trim_start().starts_with('#');
+                    if is_unrelated || line.starts_with("=====") || line.starts_with("SUMMARY: ") {
+                        break;
+                    }
+                    report.lines.extend((!line.is_empty()).then(|| shortened(&line)));
+                }
+                return Ok(Some(report));
+            }
+            bytes.clear();
+        }
+        Ok(None)
+    }
+}
+
+const UNDEFINED: &str = "UndefinedBehaviorSanitizer";
+
+/// The tool and the error, if a line begins a report. A sanitizer's own troubles don't count.
+fn parse_header(line: &str) -> Option<(&'static str, &str)> {
+    let after_process = line.strip_prefix("==").and_then(|rest| rest.split_once("=="));
+    let line = after_process.map_or(line, |(_, rest)| rest);
+    if line == "WARNING: DATA RACE" {
+        Some(("Go's race detector", "data race"))
+    } else if let Some(rest) = line.strip_prefix("WARNING: ThreadSanitizer: ") {
+        Some(("ThreadSanitizer", rest.split_once(" (pid=")?.0))
+    } else if let Some(rest) = line.strip_prefix("ERROR: AddressSanitizer: ") {
+        Some(("AddressSanitizer", rest.split(" on ").next()?.split(':').next()?))
+    } else if line == "ERROR: LeakSanitizer: detected memory leaks" {
+        Some(("LeakSanitizer", "memory leak"))
+    } else if line == "WARNING: MemorySanitizer: use-of-uninitialized-value" {
+        Some(("MemorySanitizer", "use of an uninitialized value"))
+    } else {
+        // Go's panics have the same words, but no line and column before them.
+        let (location, _) = line.split_once(": runtime error: ")?;
+        let [column, line, file] = location.rsplitn(3, ':').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let is_source = Path::new(file).extension().is_some() && !file.contains(['"', ':']);
+        let is_location = is_source && [line, column].iter().all(|it| it.parse::<u32>().is_ok());
+        is_location.then_some((UNDEFINED, "undefined behavior"))
+    }
+}
+
+/// A line without the virtual time and the server's name.
+fn unprefixed(line: &[u8]) -> String {
+    let line = String::from_utf8_lossy(line);
+    let mut rest = line.trim_end();
+    while let Some((_, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
+        rest = after.strip_prefix(' ').unwrap_or(after);
+    }
+    rest.to_owned()
+}
+
+fn shortened(line: &str) -> String {
+    excerpt(line.as_bytes(), LINE_CHARS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_reports_about_the_program_count() {
+        for (log, expected) in [
+            ("WARNING: DATA RACE\nWrite at\n\nPrevious read\n======\nmore", Some(("data race", 3))),
+            (
+                "[0.5] [db] WARNING: ThreadSanitizer: data race (pid=7)\n[0.5] [db]",
+                Some(("data race", 1)),
+            ),
+            (
+                "==7==ERROR: AddressSanitizer: heap-use-after-free on address",
+                Some(("heap-use-after-free", 1)),
+            ),
+            (
+                "a.c:3:9: runtime error: signed integer overflow\nmore",
+                Some(("undefined behavior", 1)),
+            ),
+            ("WARNING: ThreadSanitizer: memory layout is incompatible", None),
+            ("==7==ERROR: AddressSanitizer failed to allocate", None),
+            ("panic: runtime error: index out of range", None),
+            ("12:30:59: runtime error: index out of range", None),
+            ("http: panic serving 127.0.0.1:80: runtime error: nil map", None),
+            (r#"received {"echo":"WARNING: DATA RACE"}"#, None),
+        ] {
+            let report = SanitizerReport::first_in(log.as_bytes()).unwrap();
+            assert_eq!(report.as_ref().map(|it| (&*it.error, it.lines.len())), expected, "{log}");
+        }
+    }
+}
