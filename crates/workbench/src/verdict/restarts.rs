@@ -14,6 +14,8 @@ use crate::text::count;
 
 /// Fewer failures in a row don't prove a crash loop.
 const MIN_FAILURES: usize = 3;
+/// Within this time after the faults, they are not even a reason for doubt.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// One check for each host whose exits are not excused, the invalid ones first.
 pub(super) fn check(facts: &Facts) -> Vec<Check> {
@@ -61,14 +63,14 @@ fn crash_loop(exits: &[&Restart], facts: &Facts) -> Option<Check> {
     let mut failures: Vec<&Restart> =
         exits.iter().copied().filter(|it| it.started >= since).collect();
     let last = *failures.last()?;
-    let had_time =
-        facts.end == End::Complete && account.ended.saturating_sub(since) >= facts.recovery_time;
+    let is_loop = failures.len() >= MIN_FAILURES;
+    let allowed = if is_loop { facts.recovery_time } else { facts.recovery_time.max(GRACE_PERIOD) };
+    let had_time = facts.end == End::Complete && account.ended.saturating_sub(since) >= allowed;
     if !had_time || !failures.iter().all(|exit| exit.is_failure()) {
         return None;
     }
     failures.sort_by_key(|exit| exit.uptime());
     // The last process has stayed up if it has outlived the typical one, in a loop by far.
-    let is_loop = failures.len() >= MIN_FAILURES;
     let needed = failures[failures.len() / 2].uptime().saturating_mul(if is_loop { 2 } else { 1 });
     if account.ended.saturating_sub(last.exited).saturating_sub(last.delay) > needed {
         return None;

@@ -45,10 +45,17 @@ impl SanitizerReport {
             {
                 let mut report =
                     Self { tool, error: shortened(error), lines: vec![shortened(&first)] };
+                let mut stacks = 0;
                 for line in log.split(b'\n').take(MAX_LINES) {
                     let line = unprefixed(&line?);
                     let is_unrelated = tool == UNDEFINED && !line.trim_start().starts_with('#');
-                    if is_unrelated || line.starts_with("=====") || line.starts_with("SUMMARY: ") {
+                    // Further stacks only show where threads and memory were created.
+                    stacks += u8::from(line.is_empty());
+                    if stacks == 2
+                        || is_unrelated
+                        || line.starts_with("=====")
+                        || line.starts_with("SUMMARY: ")
+                    {
                         break;
                     }
                     report.lines.extend((!line.is_empty()).then(|| shortened(&line)));
@@ -110,7 +117,7 @@ mod tests {
     #[test]
     fn only_reports_about_the_program_count() {
         for (log, expected) in [
-            ("WARNING: DATA RACE\nWrite at\n\nPrevious read\n======\nmore", Some(("data race", 3))),
+            ("WARNING: DATA RACE\nWrite at\n\nPrevious read\n\nGoroutine", Some(("data race", 3))),
             (
                 "[0.5] [db] WARNING: ThreadSanitizer: data race (pid=7)\n[0.5] [db]",
                 Some(("data race", 1)),

@@ -164,6 +164,13 @@ fn an_excused_finding_names_the_limit_and_yields_to_a_proven_one() {
 }
 
 #[test]
+fn one_failed_start_just_after_the_faults_is_normal() {
+    let mut facts = facts(&[HIT, Exit(20_000, 10, Some(1))]);
+    (facts.recovery_time, facts.account.ended) = (Duration::from_secs(1), Duration::from_secs(21));
+    assert_eq!(decide(&facts).validity, Valid);
+}
+
+#[test]
 fn maelstroms_verdict_is_omitted_if_it_agrees() {
     let is_mentioned = |changes: &[Fact]| {
         let mut facts = facts(changes);
