@@ -24,6 +24,8 @@ const HARMLESS = [
   /at data:text\/javascript, from being executed/,
   // A reload or a closed tab canceled a download. If the service worker itself fails, the message is a different one.
   /A ServiceWorker intercepted the request and encountered an unexpected error/,
+  // The same, after the body had begun to arrive. Firefox logs this even if the page handles the error.
+  /Failed to read data from the ReadableStream/,
 ];
 
 /** The browsers that the page is tested in, with the names of their programs. */
@@ -117,11 +119,12 @@ export class Site {
     });
     const page = await context.newPage();
     page.setDefaultTimeout(60_000);
-    page.on("pageerror", (error) => {
-      if (!HARMLESS.some((pattern) => pattern.test(String(error)))) errors.push(String(error));
-    });
+    const report = (error: string) => {
+      if (!HARMLESS.some((pattern) => pattern.test(error))) errors.push(error);
+    };
+    page.on("pageerror", (error) => report(String(error)));
     page.on("console", (message) => {
-      if (message.type() === "error") errors.push(message.text());
+      if (message.type() === "error") report(message.text());
     });
     try {
       await test(page, context);
