@@ -1,7 +1,6 @@
 //! The caller's handle to a supervised program.
 
 mod network;
-mod stalls;
 
 use std::io;
 use std::marker::PhantomData;

@@ -28,8 +28,6 @@ pub(crate) enum Stream {
     Spins,
     /// The order of directory entries.
     Listings,
-    /// The sites of stalls.
-    Stalls,
 }
 
 impl Rng {

@@ -11,7 +11,6 @@ use std::rc::Rc;
 use nix::sys::stat::fstat;
 
 use super::budget::Budget;
-use super::stalls::Stalls;
 use super::streams::Streams;
 use super::tasks::Tasks;
 use super::thread::{Park, Resume, State};
@@ -61,7 +60,6 @@ pub(crate) struct Tree {
     /// The program's own random numbers.
     pub(crate) rng: Rng,
     pub(crate) spinning: Spinning,
-    pub(crate) stalls: Stalls,
     pub(crate) budget: Budget,
     pub(crate) is_paused: bool,
     pub(crate) exit: Option<ExitStatus>,
@@ -81,8 +79,6 @@ pub(crate) struct Scheduler {
     pub(crate) epoch: u64,
     /// Whether the thread that had the last turn has woken another one, or created it.
     pub(crate) has_woken: bool,
-    /// The thread that had the last turn.
-    pub(crate) last: Id,
     parks: u64,
     /// Held while the program lives.
     _shared_cpu: Option<Rc<SharedCpu>>,
@@ -124,7 +120,6 @@ impl Scheduler {
             rng: Rng::new(seed, Stream::Schedule),
             epoch: 0,
             has_woken: false,
-            last: root,
             parks: 0,
             _shared_cpu: shared_cpu,
         }
