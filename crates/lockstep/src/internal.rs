@@ -1,4 +1,5 @@
 //! What only Glomers' own crates need. Any version may change it.
 
 pub mod plain_path;
+pub mod stalls;
 pub mod used_files;

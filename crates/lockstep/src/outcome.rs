@@ -35,6 +35,8 @@ pub struct Counters {
     pub steps: u64,
     /// Turns: how often a thread got to run until it waited.
     pub turns: u64,
+    /// Turns that followed one of another thread.
+    pub switches: u64,
     /// System calls that stopped a thread. Each costs a few microseconds.
     pub traps: u64,
     /// Threads woken at the end of a sleep or timeout, and timers that fired. Thousands per virtual

@@ -1,6 +1,7 @@
 //! The caller's handle to a supervised program.
 
 mod network;
+mod stalls;
 
 use std::io;
 use std::marker::PhantomData;

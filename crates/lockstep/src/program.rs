@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use crate::internal::stalls::Stalling;
 use crate::machine::Machine;
 use crate::net::Network;
 
@@ -40,6 +41,8 @@ pub struct Program {
     pub(crate) disk_scratch: Option<PathBuf>,
     pub(crate) sync_latency: RangeInclusive<Duration>,
     pub(crate) machine: Option<Machine>,
+    pub(crate) stalling: Stalling,
+    pub(crate) is_launcher: bool,
 }
 
 impl Program {
@@ -69,7 +72,17 @@ impl Program {
             disk_scratch: None,
             sync_latency: Duration::ZERO..=Duration::ZERO,
             machine: None,
+            stalling: Stalling::Nowhere,
+            is_launcher: false,
         }
+    }
+
+    /// Sets where its threads can be stalled. If its first process only launches the others, that
+    /// one is never stalled.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stalling(self, stalling: Stalling, is_launcher: bool) -> Program {
+        Program { stalling, is_launcher, ..self }
     }
 
     /// Adds an argument.

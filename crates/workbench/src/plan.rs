@@ -92,6 +92,11 @@ pub struct Plan {
     /// The faults to inject at given times, in addition to the random ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemesis_script: Option<FaultScript>,
+    /// Whether programs run as they do with the fault `stall`, even if no thread stalls. A replay
+    /// keeps this from its run.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub stalls_threads: bool,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -157,6 +162,12 @@ pub struct Load {
     /// Whether a sweep of this plan begins with short runs, which grow to the time limit.
     #[serde(skip_serializing_if = "is_default")]
     pub grows_with_seed: bool,
+    /// Whether all clients share a few registers, and favor a node while one of its threads stalls.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_contended: bool,
+    /// Whether a sweep of this plan adds the fault `stall` to some seeds.
+    #[serde(skip_serializing_if = "is_default")]
+    pub stalls_some_seeds: bool,
 }
 
 #[doc(hidden)]
@@ -190,7 +201,7 @@ impl Plan {
     /// - 5: a kill also holds down a host that is waiting for its restart, and the history of a
     ///   reset names the test and the clients too. Faults heal one by one at the time limit, and
     ///   the final operations have their own random stream, so a replay has the same trace.
-    ///   `liveness` also ends a script.
+    ///   `liveness` also ends a script, and a random kill may wait for a call.
     pub const REVISION: u32 = 5;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
@@ -213,6 +224,7 @@ impl Plan {
             nemesis_interval: Duration::from_secs(10),
             nemesis_delay: Duration::ZERO,
             nemesis_script: None,
+            stalls_threads: false,
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,
@@ -277,6 +289,11 @@ impl Plan {
     /// Whether the nodes' TCP connections go through the simulated network.
     pub fn has_tcp(&self) -> bool {
         self.simulates_tcp || self.host_kind().has_servers()
+    }
+
+    /// Whether it names this random fault.
+    pub(crate) fn has_fault(&self, name: &str) -> bool {
+        self.nemesis.iter().any(|named| named == name)
     }
 
     /// Whether any fault is to be injected.

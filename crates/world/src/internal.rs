@@ -2,7 +2,7 @@
 
 mod in_process;
 
-pub use glomers_lockstep::internal::{plain_path, used_files};
+pub use glomers_lockstep::internal::{plain_path, stalls, used_files};
 
 pub use self::in_process::{BAD_ARGUMENTS, InProcess};
 pub use crate::node_files::SanitizerReport;

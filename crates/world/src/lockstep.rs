@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
+use glomers_lockstep::internal::stalls::Stalling;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Activity, Impact, Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
@@ -129,6 +130,7 @@ pub(crate) struct Launch {
     pub(crate) node_seed: u64,
     pub(crate) kill_loss: CrashLoss,
     pub(crate) machine: MachineModel,
+    pub(crate) stalling: Stalling,
     /// The time of its first step.
     pub(crate) starts_at: Time,
     /// How far all its clocks are ahead of the world's. With `None`, its time of day follows the
@@ -185,7 +187,13 @@ pub(crate) fn start_in_lockstep(
         program = program.variable(name, value);
     }
     if is_private && launch.purpose == Purpose::Node && env::var_os("GOMAXPROCS").is_none() {
-        program = program.go_event_loop(!seed.is_multiple_of(STARTS_PER_THREADED_GO));
+        // No goroutine could overtake one that stalls on the only processor.
+        let has_threads =
+            launch.stalling == Stalling::Anywhere || seed.is_multiple_of(STARTS_PER_THREADED_GO);
+        program = program.go_event_loop(!has_threads);
+    }
+    if matches!(launch.purpose, Purpose::Node | Purpose::Machine) {
+        program = program.stalling(launch.stalling, launch.purpose == Purpose::Machine);
     }
     let is_kept = |name: &OsString| {
         let is_among = |names: &[&str]| names.iter().any(|known| name == known);

@@ -5,6 +5,7 @@
 //! - `signals`: its signals, its trapped instructions, and the watchdog's nudges;
 //! - `family`: fork, exec and exit;
 //! - `loops`: stops a thread that spins without calls; `probe`: finds out whether it does;
+//! - `stalls`: holds a thread at a call or an instruction, so that others can overtake it;
 //! - `shortcuts`: lets a thread make frequent calls without stopping.
 
 mod dispatch;
@@ -16,4 +17,5 @@ mod loops;
 mod probe;
 mod shortcuts;
 mod signals;
+mod stalls;
 mod turn;

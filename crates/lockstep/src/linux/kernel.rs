@@ -4,7 +4,7 @@
 //! - `memory`: a traced program's memory; `procfs`: what `/proc` reports about it;
 //! - `ptrace`, `sys`, `sockets`, `poll`: wrappers for the supervisor's own system calls;
 //! - `arch`: the registers, call numbers, addresses and machine code of one processor;
-//! - `elf`, `symbols`: executables, and the names of their functions;
+//! - `elf`: the sections of an executable; `code`: its functions, and the stacks of threads;
 //! - `error`: whose error a failed request is;
 //! - `affinity`: the CPUs of the supervising threads;
 //! - `watchdog`: the only code that measures real time and CPU time.
@@ -12,6 +12,7 @@
 pub(super) mod affinity;
 pub(super) mod arch;
 pub(super) mod call;
+pub(super) mod code;
 pub(super) mod elf;
 mod error;
 pub(super) mod injection;
@@ -20,7 +21,6 @@ pub(super) mod poll;
 pub(super) mod procfs;
 pub(super) mod ptrace;
 pub(super) mod sockets;
-pub(super) mod symbols;
 pub(super) mod sys;
 pub(super) mod watchdog;
 

@@ -7,6 +7,7 @@
 //! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
 //! - `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
+//! - `stalls`: where threads are to be held in the middle of their work;
 //! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
@@ -18,6 +19,7 @@ pub(super) mod readiness;
 pub(super) mod request;
 pub(super) mod signals;
 pub(super) mod spinning;
+pub(super) mod stalls;
 pub(super) mod streams;
 pub(super) mod syncs;
 pub(super) mod tasks;

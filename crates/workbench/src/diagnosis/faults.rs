@@ -153,6 +153,11 @@ impl<'a> Disruption<'a> {
             ended.map(|at| text!("{words} {}", seconds(at.time))).unwrap_or_default()
         };
         let (start, summary, end) = match &self.source {
+            Source::Rule(fault) if fault.is_stall => {
+                let what = clip(&fault.description, DESCRIPTION_CHARS);
+                let end = fault.ending.as_deref().unwrap_or("the stall ends");
+                (text!("{what}"), text!("{what}{}", at_end(" until")), end.into())
+            }
             Source::Rule(fault) => {
                 let noun = if fault.is_partition() { "partition" } else { "fault" };
                 let what = fault.partition.as_ref().unwrap_or(&fault.description);

@@ -101,6 +101,7 @@ pub(super) struct Fault {
     pub(super) affects_messages: bool,
     /// Whether its whole effect is at its start, as that of a reset is.
     pub(super) is_instant: bool,
+    pub(super) is_stall: bool,
     pub(super) targets: Targets,
 }
 
@@ -330,6 +331,7 @@ impl Fault {
             ending: None,
             affects_messages: rule.is_some(),
             is_instant: false,
+            is_stall: false,
             targets: Targets::All,
         }
     }

@@ -19,10 +19,16 @@ pub struct Account {
     pub(crate) ended: Duration,
     /// Whether the plan asked for faults.
     pub(crate) has_planned_faults: bool,
-    /// The injected faults, in the order of `faults.txt`.
+    /// The injected faults, in the order in which they began.
     pub(crate) faults: Vec<InjectedFault>,
     /// The statements of the script that did not happen in full.
     pub(crate) omissions: Vec<(String, Omission)>,
+    /// Whether threads could stall anywhere, and not only for a kill or a script's call.
+    pub(crate) stalls_threads: bool,
+    /// A sentence on the kinds of stalls that were impossible.
+    pub(crate) stall_restriction: Option<String>,
+    /// The most switches between the threads of one host, from the first operation on.
+    pub(crate) thread_switches: u64,
     pub(crate) restarts: Vec<Restart>,
     /// Whether the run has a test program that never reached a server.
     pub(crate) is_test_isolated: bool,
@@ -64,6 +70,8 @@ pub(crate) enum Omission {
     NotTriggered(NodeId),
     /// The time limit came before its start.
     TooLate,
+    /// No thread reached the site of this stall.
+    NotReached,
     /// The time limit ended it after this time.
     CutShort(Duration),
     /// These nodes were down or starting when it began, or restarted before its end.
@@ -85,6 +93,11 @@ pub(crate) struct Restart {
 }
 
 impl Account {
+    /// The number of stalls that looked for races.
+    pub(crate) fn stalls(&self) -> u64 {
+        self.faults.iter().filter(|it| self.stalls_threads && it.name == "stall").count() as u64
+    }
+
     /// The faults that affected something.
     pub(crate) fn hits(&self) -> impl Iterator<Item = &InjectedFault> {
         self.faults.iter().filter(|fault| fault.effect == Effect::Hit)

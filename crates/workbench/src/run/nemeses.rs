@@ -28,11 +28,13 @@ mod reset;
 mod rules;
 pub mod script;
 mod slow;
+mod stall;
 mod syncs;
 mod targets;
 
 use std::time::Duration;
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Name, Value};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
@@ -47,12 +49,14 @@ use self::fault::{Fault, Injection};
 pub(crate) use self::requirements::check;
 pub use self::requirements::check_real_time;
 use self::script::{Request, ScriptRun, Start, Statement};
+use self::stall::Stalls;
+pub(crate) use self::stall::stalling;
 use super::CheckedPlan;
 use super::account::{InjectedFault, Omission};
 use super::cluster::{Cluster, NodeKind};
-use crate::plan::FaultScript;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
+use crate::plan::{FaultScript, Plan};
 use crate::workloads::generator::Aim;
 
 /// The definition of a random fault.
@@ -65,7 +69,7 @@ pub struct Definition {
     pub explanation: &'static str,
     /// Its options.
     pub settings: &'static [&'static Setting],
-    /// `None` for the adversary, which has no schedule.
+    /// `None` for the adversary and for stalls, which have no schedule.
     build: Option<fn(&Settings) -> Generator>,
 }
 
@@ -87,10 +91,10 @@ static FAULTS: &[Definition] = &[
     slow::DEFINITION,
 ];
 
-/// The random faults of clocks, disks and TCP connections. They need virtual time, and a run whose
-/// nodes don't support one of them is refused.
+/// The random faults of clocks, threads, disks and TCP connections. They need virtual time, and a
+/// run whose nodes don't support one of them is refused.
 pub const MACHINE_FAULTS: &[Definition] =
-    &[clock::DEFINITION, reset::DEFINITION, syncs::FAILURE, syncs::STALL];
+    &[clock::DEFINITION, reset::DEFINITION, stall::DEFINITION, syncs::FAILURE, syncs::STALL];
 
 /// The shortest delay between an event and the fault that reacts to it. A script can't order a
 /// fault among the events of one instant, so without it the fault could not be replayed.
@@ -98,6 +102,8 @@ pub(super) const REACTION_TIME: Duration = Duration::from_nanos(1);
 
 /// The name of the fault that aims at the current coordinator, instead of acting at random.
 pub const ADVERSARY: &str = adversary::DEFINITION.name;
+
+pub(crate) const STALL: &str = stall::DEFINITION.name;
 
 /// Every fault that a plan can name: the adversary, and the random faults.
 pub fn definitions() -> impl Iterator<Item = &'static Definition> + Clone {
@@ -172,6 +178,7 @@ pub(crate) struct Nemesis {
     schedules: Vec<Schedule>,
     script: ScriptRun,
     adversary: Option<Adversary>,
+    stalls: Stalls,
     mean_pause: Duration,
     /// When every fault ends, if that is before the end of the operations.
     heal_at: Option<Time>,
@@ -237,7 +244,7 @@ impl Nemesis {
             })
         };
         let schedules = definitions()
-            .filter(|definition| plan.nemesis.iter().any(|name| name == definition.name))
+            .filter(|definition| plan.has_fault(definition.name))
             .filter_map(schedule)
             .collect();
         let script = ScriptRun::start(plan.faults().to_vec(), world);
@@ -245,12 +252,12 @@ impl Nemesis {
         let heals_early = !plan.liveness.is_zero() && (ends_script || !plan.nemesis.is_empty());
         let heal_at =
             heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
-        let has_adversary = plan.nemesis.iter().any(|name| name == ADVERSARY);
-        let adversary = has_adversary.then(|| Adversary::start(plan, world));
+        let adversary = plan.has_fault(ADVERSARY).then(|| Adversary::start(plan, world));
         Self {
             schedules,
             script,
             adversary,
+            stalls: Stalls::new(plan),
             mean_pause: plan.nemesis_interval,
             heal_at,
             ends_script,
@@ -267,12 +274,15 @@ impl Nemesis {
             .chain(self.script.due())
             .chain(self.adversary.as_ref().map(Adversary::due))
             .chain(self.heal_at)
+            .chain(self.stalls.due())
             .min()
     }
 
-    /// The load that the adversary's current attack needs.
-    pub(crate) fn aim(&self) -> Option<Aim> {
-        self.adversary.as_ref()?.aim()
+    /// The load that the current attack or stall needs.
+    pub(crate) fn aim(&self, plan: &Plan) -> Option<Aim> {
+        let attack =
+            self.adversary.as_ref().filter(|_| plan.load.is_aimed).and_then(Adversary::aim);
+        attack.or_else(|| plan.load.is_contended.then(|| self.aim_at_stall(&plan.nodes))?)
     }
 
     /// Whether no fault has been active within this time before `now`.
@@ -295,12 +305,16 @@ impl Nemesis {
         cluster: &mut Cluster,
     ) -> Option<Step> {
         let mut context = FaultContext { world, cluster };
+        if let Some(step) = self.begin_stall(now, &mut context) {
+            return Some(step);
+        }
         if self.heal_at.is_some_and(|at| at <= now) {
             self.heal_at = None;
             if self.ends_script {
                 self.end_script(now);
             }
             self.schedules.clear();
+            self.stop_stalling();
             self.adversary = None;
             self.is_healing = true;
         }
@@ -327,13 +341,23 @@ impl Nemesis {
                     return self.end(*id, now, &mut context);
                 }
                 self.is_healing = false;
+                self.expire_stalls(Time::MAX, &mut context);
             }
-            match self.script.next(now)? {
+            let Some(request) = self.script.next(now) else {
+                self.expire_stalls(now, &mut context);
+                self.update_searches(now, &mut context);
+                return None;
+            };
+            match request {
+                Request::Begin { fault: Fault::Stall { node, site }, lasts, text } => {
+                    let period = (now, lasts.map(|lasts| now + lasts));
+                    self.plan_stall((&node, site), text, period, &mut context);
+                }
                 Request::Begin { fault, lasts, text } => {
                     let name = fault.name();
                     let (id, step) =
                         self.begin(name, fault, Value::string(&text), now, &mut context);
-                    self.script.observe_start(id, text, lasts.map(|lasts| now + lasts));
+                    self.script.observe_start(id, Some(text), lasts.map(|lasts| now + lasts));
                     return Some(step);
                 }
                 Request::End(_) if self.time_limit.is_some_and(|limit| limit <= now) => {
@@ -360,7 +384,11 @@ impl Nemesis {
     ) -> Option<Step> {
         (self.schedules, self.adversary, self.heal_at) = (Vec::new(), None, None);
         self.script.cancel();
-        self.end(self.active.first()?.0, now, &mut FaultContext { world, cluster })
+        let mut context = FaultContext { world, cluster };
+        self.stop_stalling();
+        self.update_searches(now, &mut context);
+        self.expire_stalls(Time::MAX, &mut context);
+        self.end(self.active.first()?.0, now, &mut context)
     }
 
     /// The faults so far, as a script that replays them.
@@ -437,7 +465,10 @@ fn script_of(record: &[Recorded]) -> FaultScript {
             .map(|end| end.since(recorded.start)),
         fault: Some(recorded.fault.clone()),
     };
-    script::write(&record.iter().map(statement).collect::<Vec<_>>())
+    // The statement of a stall begins before the stall is recorded.
+    let mut record: Vec<&Recorded> = record.iter().collect();
+    record.compact_sort_by_key(|recorded| recorded.start);
+    script::write(&record.into_iter().map(statement).collect::<Vec<_>>())
 }
 
 #[cfg(test)]

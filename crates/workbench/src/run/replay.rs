@@ -35,12 +35,13 @@ use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{Operation, Process};
+use glomers_world::internal::stalls::Stalling;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use story::story;
 
 use super::nemeses::adversary::pin_tactic;
-use super::nemeses::{ADVERSARY, script};
+use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
 use crate::plan::{ClusterFile, FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
 
@@ -129,14 +130,16 @@ impl Replay {
         operations.retain(|operation| operation.at < plan.time_limit && !is_final(operation));
         let nemesis_script = Some(faults.clone());
         let recorded = script::in_plan(script::of_history(plan, history).text(), plan);
+        let stalls_threads = stalling(plan) == Stalling::Anywhere;
         let plan = plan.clone().into_plan();
         let mut origin = Plan { fail_fast: true, ..plan.clone() };
-        if origin.nemesis.iter().any(|name| name == ADVERSARY) {
+        if origin.has_fault(ADVERSARY) {
             // Otherwise each further seed would choose another tactic.
             pin_tactic(&mut origin);
         }
         let origin = plan.operations.is_none().then_some(origin);
-        let mut replay = Self::new(Plan { operations: Some(operations), nemesis_script, ..plan })?;
+        let operations = Some(operations);
+        let mut replay = Self::new(Plan { operations, nemesis_script, stalls_threads, ..plan })?;
         // The history does not describe faults that were edited.
         let recorded = recorded.iter().flatten().map(|statement| &statement.fault);
         if recorded.eq(replay.plan.faults().iter().map(|statement| &statement.fault)) {

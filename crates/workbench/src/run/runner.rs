@@ -14,6 +14,7 @@ use std::time::Duration;
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
+use glomers_world::internal::stalls::Stalling;
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
 use super::account::Account;
@@ -57,6 +58,8 @@ pub struct Runner<'a> {
     order: Option<DeliveryOrder>,
     /// When the first operation could start.
     origin: Time,
+    /// The number of switches between threads until then.
+    startup_switches: u64,
     /// When to reseed the network, and with which seed, if that is still pending.
     reseeding: Option<(Time, u64)>,
     /// The index of the next operation.
@@ -142,6 +145,7 @@ impl<'a> Runner<'a> {
             cancel: None,
             stop_at: None,
             origin: Time::ZERO,
+            startup_switches: 0,
             reseeding: None,
             next_index: 0,
             record: Vec::new(),
@@ -198,6 +202,12 @@ impl<'a> Runner<'a> {
                 || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
             faults: mem::take(&mut self.nemesis.injected),
             omissions: mem::take(&mut self.nemesis.omissions),
+            stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
+            stall_restriction: self.cluster.stall_restriction(&self.world),
+            thread_switches: self
+                .cluster
+                .thread_switches(&self.world)
+                .saturating_sub(self.startup_switches),
             restarts: mem::take(&mut self.cluster.restarts),
             logs: mem::take(&mut self.cluster.logs),
             is_test_isolated: self.contact.is_some_and(|contact| !contact.is_made()),
@@ -233,7 +243,7 @@ impl<'a> Runner<'a> {
                 self.record_step(step)?;
             }
             self.clients.follow_members(&mut self.cluster, &mut self.world);
-            let aim = self.nemesis.aim().filter(|_| self.plan.load.is_aimed);
+            let aim = self.nemesis.aim(&self.plan);
             self.clients.free.favor(aim, self.plan.nodes.len());
             let wake = loop {
                 match generator.next(&mut self.clients.context(now)) {

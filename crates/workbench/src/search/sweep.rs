@@ -6,6 +6,7 @@
 //!   Chen and Regehr, "Swarm Testing" (2012): a test that omits features finds bugs that a test
 //!   with all of them hides.
 //! - `aim`: the seeds that use the adversary, and the default faults;
+//! - `races`: the seeds that stall threads;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `report`: the failures in groups, and the verdict.
@@ -13,6 +14,7 @@
 mod aim;
 mod behavior;
 mod goals;
+pub(crate) mod races;
 mod report;
 mod swarm;
 
@@ -32,6 +34,7 @@ pub use self::report::{Group, Report};
 pub use self::swarm::{Swarm, vary};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
+use crate::run::nemeses::STALL;
 use crate::run::{CheckedPlan, PlanError};
 use crate::text::count;
 use crate::verdict::effects::{self, Untested};
@@ -81,6 +84,14 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub omission: Option<String>,
+    /// How often a thread was stalled, if the run looked for races.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stalls: Option<u64>,
+    /// The kinds of stalls that were impossible, in a sentence.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall_restriction: Option<String>,
 }
 
 /// A verdict as sweeps store it.
@@ -136,12 +147,17 @@ impl SeedResult {
             tested_too_little: is_inconclusive,
             sentence,
             operations: conclusion.counts.invoked,
-            succeeded_under_faults: account.hits().next().map(|_| conclusion.counts.ok),
+            succeeded_under_faults: account
+                .hits()
+                .find(|it| it.name != STALL)
+                .map(|_| conclusion.counts.ok),
             virtual_ms: conclusion.ended_at.as_ns() / 1_000_000,
             trace_hash: conclusion.trace_hash,
             behaviour: behavior,
             goals: Goals::of(&conclusion.properties),
             untested: Untested::of(account),
+            stalls: account.stalls_threads.then(|| account.stalls()),
+            stall_restriction: account.stall_restriction.clone(),
             omission: effects::omissions(account).next().map(|warning| warning.sentence),
         }
     }

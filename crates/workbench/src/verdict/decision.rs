@@ -103,6 +103,8 @@ fn weight(check: &Check, facts: &Facts) -> Weight {
         (Part::Recovery, _) if has_broken_function(facts) => Weight::Superseded,
         // What is missing at an early end might have come later.
         _ if check.needs_the_end && facts.end != End::Complete => Weight::Consequence,
+        // Stalls make a correct program slow.
+        (Part::Availability | Part::Expectations, _) if facts.account.stalls() > 0 => Weight::Doubt,
         // A function that never succeeds is more likely the client's fault, and so is low
         // availability after a client has failed.
         (Part::Stats, Policy::Servers) => Weight::Doubt,

@@ -60,6 +60,10 @@ pub(crate) fn omissions(account: &Account) -> impl Iterator<Item = Warning> {
                     "Node {node} never triggered `{statement}`, so that statement had no effect."
                 )
             }
+            Omission::NotReached => format!(
+                "No thread reached the site of `{statement}` in time. The site of an instruction \
+                 is valid only for the build that recorded it."
+            ),
             Omission::TooLate => format!("The time limit came before `{statement}`. {RAISE}"),
             Omission::CutShort(lasted) => {
                 format!("The time limit ended `{statement}` after {}. {RAISE}", Span(*lasted))
@@ -87,9 +91,14 @@ pub(super) fn warnings(facts: &Facts, validity: Validity, completed: u64) -> Vec
         warnings.push(Warning::new(WarningKind::IdleFault, 1, Untested::Servers.to_string()));
     }
     if is_valid && account.has_planned_faults && account.faults.is_empty() && warnings.is_empty() {
-        let sentence = "No fault began before the time limit.";
+        let sentence = match account.stalls_threads {
+            true => "No fault began before the time limit. `stall` needs a node with threads.",
+            false => "No fault began before the time limit.",
+        };
         warnings.push(Warning::new(WarningKind::IdleFault, 1, sentence));
     }
+    let restriction = account.stall_restriction.as_deref().filter(|_| is_valid);
+    warnings.extend(restriction.map(|it| Warning::new(WarningKind::IdleFault, 1, it)));
     // The executions of a test are few, so many of its frequent faults miss them.
     if facts.progress == Progress::NoneInvoked || (facts.policy == Policy::Test && hits > 0) {
         return warnings;

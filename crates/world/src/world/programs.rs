@@ -1,8 +1,10 @@
 //! Nodes that are programs: their input, when the world steps them, and how they end.
 
+use std::collections::VecDeque;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use glomers_lockstep::internal::stalls::{Stall, Stalling};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
@@ -51,6 +53,10 @@ pub(crate) struct Programs {
     next_start: Time,
     /// The machine of the programs that start next.
     pub(crate) machine: MachineModel,
+    /// Where their threads can stall.
+    pub(crate) stalling: Stalling,
+    /// The stalls that have begun, until the caller takes them.
+    pub(crate) stalls: VecDeque<(HostIndex, Stall)>,
     /// When nonzero, ends the steps of programs early.
     interrupt: Option<&'static AtomicUsize>,
 }
@@ -109,6 +115,7 @@ impl World {
             node_seed: self.seed_of_process(&id),
             kill_loss,
             machine: self.programs.machine,
+            stalling: self.programs.stalling,
             starts_at,
             clock_offset_ns,
             date_shift_ns: self.date_shift_ns,
@@ -272,6 +279,11 @@ impl World {
         written.expect("memory takes whatever is written");
         let outcome = stepped.step(now, &input, &mut output);
         let mut reports = stepped.take_reports();
+        if let Some(process) = stepped.process_mut() {
+            self.programs
+                .stalls
+                .extend(process.take_stalls().into_iter().map(|stall| (host, stall)));
+        }
         self.programs.has_used_network |= stepped.has_network_news().is_some();
         self.records.log(
             now,

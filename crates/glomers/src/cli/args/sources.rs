@@ -244,6 +244,11 @@ impl Sources {
         self.get(name).is_some()
     }
 
+    /// Whether an option has its value from a challenge.
+    pub(crate) fn is_official(&self, name: &str) -> bool {
+        self.get(name).is_some_and(|entry| entry.source == Source::Challenge)
+    }
+
     /// Whether the command line sets an option, by its name or by a bare word.
     pub(crate) fn is_typed(&self, name: &str) -> bool {
         self.get(name).is_some_and(|entry| entry.source >= Source::Word)

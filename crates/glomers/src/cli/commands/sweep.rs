@@ -12,7 +12,7 @@ use clap::Args;
 use glomers_check::{FindingKind, Mode};
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::Untested;
+use glomers_workbench::internal::{Untested, has_threads};
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{self, Report, Results, SeedResult, Swarm, Verdict};
@@ -125,6 +125,10 @@ impl SweepArguments {
         let mut plan = faulty.unwrap_or_else(|| plan.into_plan());
         // A fixed interval between faults may not fit into a short run.
         plan.load.grows_with_seed = swarm.faults && !sources.has("time-limit");
+        plan.load.stalls_some_seeds = !self.fixed
+            && plan.nemesis_script.is_none()
+            && (!sources.has("nemesis") || sources.is_official("nemesis"))
+            && has_threads(&plan, &settings.executor(NonZero::new(1)))?;
         let plan = CheckedPlan::new(plan)?;
         warn_about_unchecked_recovery(&plan, settings.mode);
         let shard = self.seeds_of_shard()?;
@@ -293,12 +297,17 @@ pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
 /// The faults of a sweep that names none, and how to add more.
 fn describe_default_faults(plan: &Plan) -> String {
     if plan.nemesis.is_empty() {
-        return "No faults were injected. To add some: --nemesis adversary,partition,loss\n\n"
-            .to_owned();
+        let faults = if plan.load.stalls_some_seeds {
+            "The network had no faults. To add some: --nemesis adversary,partition,loss,stall"
+        } else {
+            "No faults were injected. To add some: --nemesis adversary,partition,loss"
+        };
+        return format!("{faults}\n\n");
     }
     let clocks = if plan.host_kind().has_servers() { "" } else { ", and sets clocks back" };
+    let stall = if plan.load.stalls_some_seeds { ", stall" } else { "" };
     format!(
-        "Faults: {}.\nThe adversary also kills nodes that sync files{clocks}.\nTo choose the \
+        "Faults: {}{stall}.\nThe adversary also kills nodes that sync files{clocks}.\nTo choose the \
          faults, list them after --nemesis, or use --nemesis none.\n\n",
         plan.nemesis.join(", ")
     )

@@ -6,10 +6,11 @@ use nix::libc;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::ptrace::{SignalInfo, only};
-use crate::linux::kernel::sys;
+use crate::linux::kernel::{ptrace, sys};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::signals::{as_seen, is_any_pending};
 use crate::linux::state::spinning::count_query;
+use crate::linux::state::stalls::breakpoints::Breakpoints;
 use crate::linux::state::tasks::PARENT_ID;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, SignalMask, Wait};
@@ -88,5 +89,24 @@ pub(super) fn sent(tree: &mut Tree, request: &mut Request, signal: &Finish) -> O
         tree.signals.note_sent();
         tree.signals.may_have_killed |= signal.number as i32 == libc::SIGKILL;
     }
+    request.as_executed()
+}
+
+/// `rt_sigaction` for SIGTRAP. A breakpoint could reset any action but the default one.
+pub(super) fn set_trap_action(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if request.memory.u64(request.argument(1)).is_ok_and(|handler| handler != libc::SIG_DFL as u64)
+    {
+        let (space, now_ns) = (tree.tasks.process(request.id).space, tree.clock.now_ns);
+        let breakpoints = Breakpoints::of(&mut tree.stalls.spaces, space, request.tid(), now_ns)?;
+        if !std::mem::replace(&mut breakpoints.handles_traps, true) {
+            breakpoints.lift_all();
+        }
+    }
+    Ok(Action::Execute)
+}
+
+/// Records the mask that must be restored after a breakpoint.
+pub(super) fn changed_mask(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    tree.stalls.mask = ptrace::blocked_signals(request.tid())?;
     request.as_executed()
 }

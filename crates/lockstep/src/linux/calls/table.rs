@@ -12,6 +12,7 @@ use super::{
     aio, attempts, clock, directories, files, futex, machine, mappings, net, open, owners, paths,
     polls, processes, reads, signals, sockets, status, syncs, timers, writes,
 };
+use crate::internal::stalls::Stalling;
 use crate::linux::kernel::arch;
 use crate::linux::kernel::sys::system_v::ObjectKind::{Memory, Queue, Semaphores};
 use crate::linux::loader::filter::{self, Condition, Trap};
@@ -42,10 +43,12 @@ enum When {
     /// Like `If`, but only if that state is tracked.
     TrackedIf(&'static [Condition]),
     OnNetwork,
-    /// Without a network, writes to the supervisor's own pipes need not be trapped.
+    /// Without a network or stalls, writes to the supervisor's own pipes need not be trapped.
     Written,
     ForGoInput,
     ForIoctl,
+    /// Only if the program can have breakpoints.
+    ForBreakpoints(Trap),
 }
 
 const fn row(names: &'static str, handler: Handler) -> Row {
@@ -73,6 +76,7 @@ impl Row {
 
 const OUTPUT: [Condition; 2] = [Condition::equal(0, 1), Condition::equal(0, 2)];
 const ONTO_OUTPUT: [Condition; 2] = [Condition::equal(1, 1), Condition::equal(1, 2)];
+const SIGTRAP: [Condition; 1] = [Condition::equal(0, libc::SIGTRAP)];
 const DESCRIPTOR: PathArgument = PathArgument { directory: Some(0), path: None };
 
 #[rustfmt::skip]
@@ -122,6 +126,9 @@ static ROWS: &[Row] = &[
     row("kill tkill rt_sigqueueinfo", |t, r| signals::send(t, r, 1)).then(signals::sent),
     row("tgkill rt_tgsigqueueinfo", |t, r| signals::send(t, r, 2)).then(signals::sent),
     row("pidfd_send_signal", signals::send_by_descriptor).then(signals::sent),
+    row("rt_sigaction", signals::set_trap_action).when(When::ForBreakpoints(Trap::If(&SIGTRAP))),
+    row("rt_sigprocmask", |_, _| Ok(Action::finish())).then(signals::changed_mask)
+        .when(When::ForBreakpoints(Trap::Always)),
     // Threads and processes.
     row("clone", processes::clone),
     row("clone3", processes::clone3),
@@ -310,9 +317,11 @@ pub(crate) fn filter_for(program: &Program) -> BpfProgram {
         When::OnNetwork => has_network.then_some(Trap::Always),
         // A write that has filled its pipe can be finished only if its descriptor is known.
         When::Written if has_network || arch::HIDES_FIRST_ARGUMENT => Some(Trap::Always),
+        When::Written if program.stalling != Stalling::Nowhere => Some(Trap::Always),
         When::Written => Some(Trap::Unless(&OUTPUT)),
         When::ForGoInput => program.has_go_event_loop.then_some(Trap::If(&INPUT)),
         When::ForIoctl => Some(Trap::If(&IOCTLS)),
+        When::ForBreakpoints(trap) => (program.stalling == Stalling::Anywhere).then_some(trap),
     })
 }
 

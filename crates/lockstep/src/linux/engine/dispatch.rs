@@ -3,7 +3,7 @@
 use nix::errno::Errno;
 
 use super::flow::{Flow, Handled};
-use super::{family, shortcuts};
+use super::{family, shortcuts, stalls};
 use crate::linux::calls::table::row_of;
 use crate::linux::kernel::arch::{self, Sysno};
 use crate::linux::kernel::call::{Call, failure};
@@ -33,13 +33,14 @@ pub(super) fn on_trap(tree: &mut Tree, id: Id) -> Handled {
     // Stored replays depend on which calls count as work.
     let is_resize = request.is(Sysno::fcntl) && request.int(1) == nix::libc::F_SETPIPE_SZ;
     let is_free = is_resize || shortcuts::may_answer(&request) || is_plain_output(tree, &request);
-    let pause = if is_free { None } else { spinning::count_work(tree) };
+    let stall = stalls::on_call(tree, &request);
+    let pause = stall.or_else(|| if is_free { None } else { spinning::count_work(tree) });
     let outcome = pause.map_or_else(|| decide(tree, &mut request), Ok);
     shortcuts::count_call_site(tree, &request, &outcome);
     act(tree, request, outcome)
 }
 
-/// Whether a call is a write that only some processors trap. If it could cause a pause, a program
+/// Whether a call is a write that is not always trapped. If it could cause a pause, a program
 /// that prints forever would never reach its limit of output per step.
 fn is_plain_output(tree: &Tree, request: &Request) -> bool {
     [Sysno::write, Sysno::writev, Sysno::pwritev2].into_iter().any(|call| request.is(call))
@@ -126,6 +127,10 @@ fn take_request(tree: &mut Tree, id: Id) -> Request {
 }
 
 fn decide(tree: &mut Tree, request: &mut Request) -> Outcome {
+    // Such a write is trapped only for stalls, which must not change how it is executed.
+    if !arch::HIDES_FIRST_ARGUMENT && is_plain_output(tree, request) {
+        return Ok(Action::Execute);
+    }
     row_of(request.number()).map_or(Ok(Action::Execute), |row| (row.handler)(tree, request))
 }
 

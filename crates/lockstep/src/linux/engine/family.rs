@@ -64,6 +64,11 @@ pub(super) fn on_cloned(tree: &mut Tree, id: Id) -> Handled {
         let new_space = tree.tasks.new_space();
         let parent = tree.tasks.process(id);
         let space = if has(libc::CLONE_VM) { parent.space } else { new_space };
+        if let Some(breakpoints) =
+            tree.stalls.spaces.get(&parent.space).filter(|_| space == new_space)
+        {
+            tree.stalls.spaces.insert(space, breakpoints.fork(new_tid)?);
+        }
         let mut process = TracedProcess::new(new_tid, pidfd, space);
         (process.traps_output, process.is_dumpable) = (parent.traps_output, parent.is_dumpable);
         if let Runtime::Go(_) = parent.runtime {
@@ -141,7 +146,7 @@ pub(super) fn execute(tree: &mut Tree, request: Request) -> Handled {
 pub(super) fn on_executed(tree: &mut Tree, id: Id) -> Handled {
     let thread = tree.tasks.thread_mut(id);
     let (tid, request) = (thread.tid, thread.request.take());
-    thread.clear_tid = 0;
+    (thread.clear_tid, thread.debug_registers) = Default::default();
     let parent =
         tree.tasks.find(|it| matches!(it.event(), Some(&Event::Vfork(child)) if child == id));
     if let (Some(mut request), [parent]) = (request, &parent[..]) {

@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use nix::libc;
 
-use super::{family, idle};
+use super::{family, idle, stalls};
 use crate::error::{StartError, StepError};
 use crate::linux::calls::table::filter_for;
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::arch::{self, Registers};
-use crate::linux::kernel::{procfs, symbols};
+use crate::linux::kernel::code::Code;
+use crate::linux::kernel::procfs;
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::loader::launch::{Launched, launch, raise_descriptor_limit};
 use crate::linux::models::clock::Clock;
@@ -23,6 +24,7 @@ use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::storage::Storage;
 use crate::linux::net::stack::Stack;
 use crate::linux::state::budget::Budget;
+use crate::linux::state::stalls::Stalls;
 use crate::linux::state::streams::Streams;
 use crate::linux::state::tasks::Tasks;
 use crate::linux::state::thread::{State, Thread};
@@ -68,6 +70,7 @@ impl Tree {
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
             rng: Rng::new(seed, Stream::Program),
             spinning: Spinning::new(seed),
+            stalls: Stalls::new(seed),
             budget: Budget::new(program.budget),
             is_paused: false,
             exit: None,
@@ -96,6 +99,7 @@ impl Tree {
             self.clock.now_ns
         );
         self.counters.steps += 1;
+        stalls::begin_step(self, now_ns);
         self.clock.now_ns = now_ns;
         self.update_clock_page();
         syncs::track(self, |disk| disk.advance(now_ns));
@@ -218,7 +222,8 @@ impl Tree {
                 }
                 _ => return None,
             };
-            let stack = Registers::of(thread.tid).map(|it| symbols::stack(thread.tid, &it));
+            let stack =
+                Registers::of(thread.tid).map(|it| Code::of(thread.tid).stack(thread.tid, &it));
             Some(StuckThread {
                 name: self.tasks.describe(id),
                 activity,

@@ -12,7 +12,7 @@ use nix::libc;
 
 use crate::linux::kernel::arch::{Instruction, MAX_INSTRUCTION_BYTES, Registers, is_supervisors};
 use crate::linux::kernel::memory::{Memory, SMALLEST_PAGE_BYTES};
-use crate::linux::kernel::ptrace::{self, Status, Until, only};
+use crate::linux::kernel::ptrace::{self, SignalInfo, Status, Until, only};
 use crate::linux::kernel::{Result, Tid, optional, watchdog};
 use crate::linux::state::wait::Watched;
 
@@ -41,6 +41,8 @@ pub(super) struct Probe {
     code: BTreeMap<u64, Vec<u8>>,
     /// The status with which the thread has left the probe, such as a trapped call.
     pub(super) report: Option<Status>,
+    /// Set it only if no step can block.
+    pub(super) ignores_nudges: bool,
 }
 
 impl Probe {
@@ -57,7 +59,8 @@ impl Probe {
             ptrace::block_signals(tid, blocked & !trap)?;
         }
         let (accessed, operands, code) = Default::default();
-        let mut probe = Probe { process, tid, accessed, operands, code, report: None };
+        let mut probe =
+            Probe { process, tid, accessed, operands, code, report: None, ignores_nudges: false };
         let result = act(&mut probe)?;
         for _ in 0..MAX_OWN_INSTRUCTIONS {
             if probe.report.is_some() || !is_supervisors(Registers::of(tid)?.instruction()) {
@@ -74,10 +77,22 @@ impl Probe {
 
     /// Executes one instruction. Returns false if the thread has stopped for another reason.
     pub(super) fn step(&mut self) -> Result<bool> {
-        ptrace::resume(self.tid, Until::NextInstruction)?;
-        let status = watchdog::wait(self.process, self.tid, Duration::from_secs(1), None);
-        self.report = Some(status).filter(|&status| status != Status::Signal(libc::SIGTRAP));
-        Ok(self.report.is_none())
+        loop {
+            ptrace::resume(self.tid, Until::NextInstruction)?;
+            let status = watchdog::wait(self.process, self.tid, Duration::from_secs(1), None);
+            let is_signal = matches!(status, Status::Signal(_));
+            match is_signal.then(|| SignalInfo::of(self.tid)).transpose()? {
+                // A late nudge must not decide where a stall begins.
+                Some(info) if info.is_nudge() && self.ignores_nudges => {}
+                Some(info) if info.signal == libc::SIGTRAP && !info.is_breakpoint() => {
+                    return Ok(true);
+                }
+                _ => {
+                    self.report = Some(status);
+                    return Ok(false);
+                }
+            }
+        }
     }
 
     /// Executes at most `limit` instructions.

@@ -4,7 +4,7 @@
 use nix::libc;
 
 use super::flow::{Failure, Flow, Handled};
-use super::{dispatch, loops};
+use super::{dispatch, loops, stalls};
 use crate::linux::calls::buffers::{Layout, Transfer};
 use crate::linux::kernel::arch::{HIDES_FIRST_ARGUMENT, Registers, Sysno, TrappedInstruction};
 use crate::linux::kernel::call::Call;
@@ -24,6 +24,9 @@ pub(super) fn on_signal(tree: &mut Tree, id: Id, signal: i32) -> Handled {
     let info = SignalInfo::of(tid)?;
     if info.is_nudge() {
         return on_nudge(tree, id);
+    }
+    if let Some(handled) = stalls::on_signal(tree, id, &info)? {
+        return handled;
     }
     if signal == libc::SIGSEGV && info.sender().is_none() {
         let registers = Registers::of(tid)?;

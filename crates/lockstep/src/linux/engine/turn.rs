@@ -1,7 +1,7 @@
 //! One turn: a thread runs until it waits, yields or ends.
 
 use super::flow::{Failure, Flow, Handled};
-use super::{dispatch, family, loops, shortcuts, signals};
+use super::{dispatch, family, loops, shortcuts, signals, stalls};
 use crate::error::StepError;
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Id, watchdog};
@@ -16,6 +16,7 @@ const TRAPS_PER_BUDGET_CHECK: u64 = 256;
 pub(super) fn take(tree: &mut Tree, id: Id) -> Result<(), StepError> {
     tree.scheduler.epoch += 1;
     tree.counters.turns += 1;
+    tree.counters.switches += u64::from(std::mem::replace(&mut tree.scheduler.last, id) != id);
     tree.scheduler.has_woken = false;
     run(tree, id)
 }
@@ -66,6 +67,7 @@ pub(super) fn run(tree: &mut Tree, mut id: Id) -> Result<(), StepError> {
 }
 
 fn begin(tree: &mut Tree, id: Id, state: State) -> Handled {
+    stalls::begin_turn(tree, id)?;
     match state {
         State::Ready(Resume::Continue) => dispatch::proceed(tree, id),
         State::Ready(Resume::Dispatch) => dispatch::again(tree, id),

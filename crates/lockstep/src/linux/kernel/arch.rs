@@ -11,10 +11,13 @@ use std::str::FromStr;
 
 #[cfg(target_arch = "aarch64")]
 pub(crate) use aarch64::*;
+use nix::libc;
 pub(crate) use page_layout::*;
 pub(crate) use syscalls::Sysno;
 #[cfg(target_arch = "x86_64")]
 pub(crate) use x86_64::*;
+
+use super::ptrace::SignalInfo;
 
 /// The size and alignment of an area for shortcuts.
 pub(crate) const AREA_BYTES: u64 = 32 << 10;
@@ -51,6 +54,43 @@ pub(crate) struct Instruction {
     pub(crate) is_opaque: bool,
 }
 
+/// What matters about an instruction for breakpoints. It does not depend on the registers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Outline {
+    pub(crate) range: Range<u64>,
+    pub(crate) control: Control,
+    /// What it does to memory that other threads may share.
+    pub(crate) access: Option<Access>,
+    /// The address of data that it names relative to itself.
+    pub(crate) data: Option<u64>,
+}
+
+/// How a thread continues after an instruction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Control {
+    Next,
+    /// With the next one, but a single step would change the result.
+    Unsteppable,
+    SystemCall,
+    Call,
+    Branch(u64),
+    Jump(u64),
+    IndirectJump,
+    Return,
+    Trap,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Access {
+    Load,
+    Store,
+    Atomic,
+}
+
+pub(crate) const DEBUG_REGISTERS: usize = 4;
+/// The instructions before which the processor stops a thread, without a change to its code.
+pub(crate) type DebugRegisters = [Option<u64>; DEBUG_REGISTERS];
+
 impl Registers {
     /// After a call: the registers with which the thread makes a call from the same instruction.
     pub(super) fn repeating_call(self, number: i64, arguments: [u64; 6]) -> Self {
@@ -60,6 +100,13 @@ impl Registers {
     /// The instruction by which the thread made the call that it is in, or has just left.
     pub(crate) fn call_instruction(&self) -> u64 {
         self.instruction().wrapping_sub(CALL_INSTRUCTION.len() as u64)
+    }
+}
+
+impl SignalInfo {
+    /// Whether a breakpoint instruction or a debug register has raised it.
+    pub(crate) fn is_breakpoint(&self) -> bool {
+        self.signal == libc::SIGTRAP && [BREAKPOINT_CODE, libc::TRAP_HWBKPT].contains(&self.code)
     }
 }
 

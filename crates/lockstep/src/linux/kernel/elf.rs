@@ -5,11 +5,20 @@
 
 use std::fs::File;
 use std::io::Read;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
+
+use flate2::read::ZlibDecoder;
 
 use super::Tid;
 
 const SECTION_HEADER_BYTES: usize = 64;
+/// The flag `SHF_COMPRESSED`, and the size of the `Elf64_Chdr` that such a section begins with.
+const COMPRESSED: u64 = 0x800;
+const COMPRESSION_HEADER_BYTES: usize = 24;
+/// The size of an `Elf64_Sym`, and the type of a function.
+const SYMBOL_BYTES: usize = 24;
+const FUNCTION: u8 = 2;
 const MAX_STRING_BYTES: u64 = 256;
 /// More is never read at once, whatever sizes the file claims.
 const MAX_READ_BYTES: usize = 256 << 20;
@@ -34,7 +43,8 @@ pub(crate) struct Section {
     name: u32,
     kind: u32,
     link: u32,
-    offset: u64,
+    flags: u64,
+    pub(crate) offset: u64,
     pub(crate) address: u64,
     pub(crate) size: u64,
 }
@@ -71,12 +81,29 @@ impl Executable {
         self.sections.get(section.link as usize).copied()
     }
 
-    /// The address at which a position in the file is linked.
-    pub(crate) fn address_of(&self, position: u64) -> Option<u64> {
-        self.sections.iter().filter(|it| it.address != 0).find_map(|section| {
-            let offset = position.checked_sub(section.offset).filter(|it| *it < section.size)?;
-            Some(section.address + offset)
-        })
+    /// The addresses and names of the functions that a table of symbols defines.
+    pub(crate) fn functions(&self, kind: u32) -> Option<Vec<(Range<u64>, String)>> {
+        let table = self.section_of_type(kind)?;
+        let names = self.content(self.linked_to(table)?)?;
+        let function = |symbol: &[u8]| {
+            let [start, size] = [field(symbol, 8)?, field(symbol, 16)?].map(u64::from_le_bytes);
+            let name = names.get(u32::from_le_bytes(field(symbol, 0)?) as usize..)?;
+            let name = String::from_utf8_lossy(name.split(|&byte| byte == 0).next()?);
+            let is_defined = symbol[4] & 15 == FUNCTION && start != 0;
+            is_defined.then(|| (start..start.saturating_add(size), name.into_owned()))
+        };
+        Some(self.content(table)?.chunks_exact(SYMBOL_BYTES).filter_map(function).collect())
+    }
+
+    /// A whole section, decompressed if necessary.
+    pub(crate) fn content(&self, section: Section) -> Option<Vec<u8>> {
+        let stored = self.bytes(section, 0, section.size as usize)?;
+        if section.flags & COMPRESSED == 0 {
+            return Some(stored);
+        }
+        let decoder = ZlibDecoder::new(stored.get(COMPRESSION_HEADER_BYTES..)?);
+        let mut content = Vec::new();
+        decoder.take(MAX_READ_BYTES as u64).read_to_end(&mut content).ok().map(|_| content)
     }
 
     /// The zero-terminated string at an offset in a section, or its beginning if it is long.
@@ -108,6 +135,7 @@ impl Section {
         Some(Section {
             name: word(0)?,
             kind: word(4)?,
+            flags: long(8)?,
             address: long(16)?,
             offset: long(24)?,
             size: long(32)?,
@@ -128,6 +156,6 @@ fn read(file: &File, offset: u64, length: usize) -> Option<Vec<u8>> {
     file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
 }
 
-pub(super) fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
     bytes.get(offset..)?.first_chunk().copied()
 }

@@ -20,6 +20,7 @@ use super::{Error, Result, Tid, errno_of};
 pub(crate) struct Mapping {
     pub(crate) range: Range<u64>,
     pub(crate) is_executable: bool,
+    pub(crate) is_writable: bool,
     pub(crate) is_shared: bool,
     /// The position of its start in its file.
     pub(crate) offset: u64,
@@ -46,6 +47,7 @@ impl Mapping {
         Some(Mapping {
             range: number(start)?..number(end)?,
             is_executable: access.contains('x'),
+            is_writable: access.contains('w'),
             is_shared: access.ends_with('s'),
             offset: number(offset)?,
             file: (number(major)? << 32 | number(minor)?, fields.next()?.parse().ok()?),

@@ -118,6 +118,15 @@ pub(super) fn write_registers(tid: Tid, set: usize, from: &[u64]) -> Result<()> 
     unsafe { request(libc::PTRACE_SETREGSET, tid, set, &raw mut buffer) }
 }
 
+/// Writes a word at an offset in a thread's `struct user`.
+#[cfg(target_arch = "x86_64")]
+pub(super) fn write_user_area(tid: Tid, offset: usize, word: u64) -> Result<()> {
+    // SAFETY: the request takes the word in place of the data pointer.
+    unsafe {
+        request(libc::PTRACE_POKEUSER, tid, offset, ptr::without_provenance::<()>(word as usize))
+    }
+}
+
 /// The id of the thread that a stopped thread has just created.
 pub(crate) fn new_thread(tid: Tid) -> Result<Tid> {
     let mut message: libc::c_ulong = 0;

@@ -28,6 +28,8 @@ pub(crate) enum Stream {
     Spins,
     /// The order of directory entries.
     Listings,
+    /// The sites of stalls.
+    Stalls,
 }
 
 impl Rng {

@@ -37,6 +37,8 @@ pub(crate) struct Budget {
     ended: Duration,
     /// The CPU time that has carried over from earlier windows.
     carried: Duration,
+    /// The time in this window that breakpoints and single steps have taken.
+    forgiven: Duration,
     /// The supervisor's CPU time in the window's finished steps. It counts, because a program that
     /// makes system calls forever mostly keeps the supervisor busy.
     supervisor: Duration,
@@ -57,6 +59,7 @@ impl Budget {
             program_before: Duration::ZERO,
             ended: Duration::ZERO,
             carried: Duration::ZERO,
+            forgiven: Duration::ZERO,
             supervisor: Duration::ZERO,
             supervisor_before_step: None,
             bound: Duration::ZERO,
@@ -78,7 +81,7 @@ impl Budget {
                 Some(lasted) => self.used(tasks).saturating_sub(lasted),
                 None => Duration::ZERO,
             };
-            self.window_start_ns = Some(now_ns);
+            (self.window_start_ns, self.forgiven) = (Some(now_ns), Duration::ZERO);
             self.program_before = self.program_cpu_time(tasks);
             (self.supervisor, self.bound) = (Duration::ZERO, self.carried);
         }
@@ -100,6 +103,11 @@ impl Budget {
         let result = work();
         *metered_from += own_cpu_time().saturating_sub(before);
         result
+    }
+
+    /// Like `exempt`, for work in which the program has run too.
+    pub(crate) fn forgive(&mut self, real_time: Duration) {
+        self.forgiven += real_time;
     }
 
     /// Makes the next step begin with a full budget.
@@ -157,7 +165,7 @@ impl Budget {
 
     fn used(&self, tasks: &Tasks) -> Duration {
         let program = self.program_cpu_time(tasks).saturating_sub(self.program_before);
-        self.carried + program + self.supervisor_cpu_time()
+        (self.carried + program + self.supervisor_cpu_time()).saturating_sub(self.forgiven)
     }
 
     fn supervisor_cpu_time(&self) -> Duration {

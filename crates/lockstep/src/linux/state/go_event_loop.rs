@@ -23,8 +23,8 @@ use super::wait::Event;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::Call;
+use crate::linux::kernel::code::is_called_by_go_function;
 use crate::linux::kernel::elf::is_go_program;
-use crate::linux::kernel::symbols::is_called_by_go_function;
 
 /// The function behind `os.Stdin.Read`, which waits in `epoll` if a read would block.
 const POLLING_READ: &str = "internal/poll.(*FD).Read";

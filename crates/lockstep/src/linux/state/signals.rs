@@ -41,7 +41,7 @@ fn queue_signaled_threads(tree: &mut Tree) -> Vec<(Id, i32)> {
         let Some(park) = thread.park_mut().filter(|_| is_unchecked) else { continue };
         park.is_without_signals = false;
         let awaited = match park.wait.event {
-            Event::Vfork(_) | Event::Sync | Event::Handover => continue,
+            Event::Vfork(_) | Event::Sync | Event::Handover | Event::Stall => continue,
             Event::Signal(signals) => signals,
             _ => 0,
         };

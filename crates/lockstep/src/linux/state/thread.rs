@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::request::Request;
 use super::wait::{Event, Wait};
-use crate::linux::kernel::arch::Registers;
+use crate::linux::kernel::arch::{DebugRegisters, Registers};
 use crate::linux::kernel::ptrace::{SignalInfo, Signals, Status};
 use crate::linux::kernel::{Id, Tid};
 use crate::linux::models::futexes::AddressSpace;
@@ -39,6 +39,7 @@ pub(crate) struct Thread {
     /// The descriptor of its last `epoll_wait`, whose type need not be checked again.
     pub(crate) epoll: Option<i32>,
     pub(crate) spin: ThreadSpin,
+    pub(crate) debug_registers: DebugRegisters,
     /// Its last sleep, if it is the monitor of a Go program.
     pub(crate) tick: Option<Tick>,
     /// The number of its trapped calls that a shortcut could have answered, by call site.
@@ -136,6 +137,7 @@ impl Thread {
             signals_seen: 0,
             forwarded: Vec::new(),
             spin: ThreadSpin::default(),
+            debug_registers: DebugRegisters::default(),
             tick: None,
             calls_by_site: BTreeMap::new(),
             expired_at_ns: None,

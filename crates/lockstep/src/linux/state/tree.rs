@@ -11,6 +11,7 @@ use std::rc::Rc;
 use nix::sys::stat::fstat;
 
 use super::budget::Budget;
+use super::stalls::Stalls;
 use super::streams::Streams;
 use super::tasks::Tasks;
 use super::thread::{Park, Resume, State};
@@ -60,6 +61,7 @@ pub(crate) struct Tree {
     /// The program's own random numbers.
     pub(crate) rng: Rng,
     pub(crate) spinning: Spinning,
+    pub(crate) stalls: Stalls,
     pub(crate) budget: Budget,
     pub(crate) is_paused: bool,
     pub(crate) exit: Option<ExitStatus>,
@@ -79,6 +81,8 @@ pub(crate) struct Scheduler {
     pub(crate) epoch: u64,
     /// Whether the thread that had the last turn has woken another one, or created it.
     pub(crate) has_woken: bool,
+    /// The thread that had the last turn.
+    pub(crate) last: Id,
     parks: u64,
     /// Held while the program lives.
     _shared_cpu: Option<Rc<SharedCpu>>,
@@ -120,6 +124,7 @@ impl Scheduler {
             rng: Rng::new(seed, Stream::Schedule),
             epoch: 0,
             has_woken: false,
+            last: root,
             parks: 0,
             _shared_cpu: shared_cpu,
         }

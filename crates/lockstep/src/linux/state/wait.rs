@@ -49,6 +49,8 @@ pub(crate) enum Event {
     Pause,
     /// Nothing: the call has succeeded, and other threads run before it returns.
     Handover,
+    /// The caller ends the stall. Like a preempted thread, it handles no signal before that.
+    Stall,
     /// A change of the memory that the thread polls. It is stopped in a loop, not in a call.
     Spin(Vec<Watched>),
     /// A wake-up from the queue that the thread is in.

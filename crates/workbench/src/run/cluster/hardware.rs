@@ -1,4 +1,4 @@
-//! The faults of the nodes' clocks and disks.
+//! The faults of the nodes' clocks, threads and disks.
 
 use glomers_world::{SyncMode, World};
 
@@ -34,6 +34,23 @@ impl Cluster {
         if let Some(host) = server.process {
             world.set_clock_offset_ns(host, server.clock_offset_ns);
         }
+    }
+
+    /// The most switches between the threads of one running host.
+    pub(crate) fn thread_switches(&self, world: &World) -> u64 {
+        self.hosts
+            .iter()
+            .filter_map(|it| Some(world.thread_switches(it.process?)))
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// A sentence on the first running host that can't stall at every kind of site.
+    pub(crate) fn stall_restriction(&self, world: &World) -> Option<String> {
+        self.hosts.iter().find_map(|host| {
+            let reason = world.stall_restriction(host.process?)?;
+            Some(format!("Races in {} may be missed: {reason}.", host.name))
+        })
     }
 
     /// How many syncs a node has begun. The count may start over when the node is killed.

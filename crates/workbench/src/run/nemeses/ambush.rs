@@ -1,7 +1,8 @@
 //! Delays a random fault until the moment at which it does the most harm.
 //!
-//! A sync or a reply takes a few milliseconds, so a fault at a random time rarely hits one. Most
-//! kills therefore wait for a sync, and most resets and some pauses for a reply in flight.
+//! A sync or a reply takes a few milliseconds, and the code between two calls takes no time, so a
+//! fault at a random time rarely or never hits one. Most kills therefore wait for a sync or a call,
+//! and most resets and some pauses for a reply in flight.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -29,6 +30,8 @@ pub(super) struct Ambush {
     to_nodes: u64,
     to_clients: u64,
     waiting: Option<(Generated, Moment)>,
+    /// Whether a kill may wait for a call.
+    awaits_calls: bool,
 }
 
 /// A message with `in_reply_to`, a write by the side that accepted a connection, or anything that
@@ -45,6 +48,8 @@ enum Moment {
     Syncing,
     /// A target has a sync in progress, and has just replied to a client.
     Replied,
+    /// A thread of a target has stalled before a call that changes a file or sends data.
+    BeforeCall,
     /// A reply to a client or to a node is in flight, after `skip` others that the fault would hit.
     InFlight { is_to_client: bool, skip: u64 },
     /// The moment has come, and the fault is due.
@@ -67,6 +72,7 @@ impl Ambush {
             to_nodes: 0,
             to_clients: 0,
             waiting: None,
+            awaits_calls: plan.revision >= 5,
         })
     }
 
@@ -82,6 +88,12 @@ impl Ambush {
             context.world.find(node).is_some_and(|host| context.world.sync_count(host) > 0)
         };
         let moment = match (&generated.fault, self.random.below(4)) {
+            (Fault::Kill(nodes), _)
+                if self.awaits_calls
+                    && self.random.chance(if nodes.iter().any(has_synced) { 0.3 } else { 0.6 }) =>
+            {
+                Moment::BeforeCall
+            }
             (Fault::Kill(nodes), 1) if nodes.iter().any(has_synced) => Moment::Syncing,
             (Fault::Kill(nodes), 2..) if nodes.iter().any(has_synced) => Moment::Replied,
             (Fault::Pause(_), 2..) if self.to_nodes > 0 => self.in_flight(false, now),
@@ -117,12 +129,26 @@ impl Ambush {
                 *skip = skip.saturating_sub(count);
                 has_come
             }
-            Moment::Arrived => false,
+            Moment::BeforeCall | Moment::Arrived => false,
         };
         if has_come {
             *moment = Moment::Arrived;
         }
         has_come
+    }
+
+    /// The nodes whose kill waits until one of them stalls before a call.
+    pub(super) fn awaited_stalls(&self) -> Option<&[NodeId]> {
+        match &self.waiting {
+            Some((Generated { fault: Fault::Kill(nodes), .. }, Moment::BeforeCall)) => Some(nodes),
+            _ => None,
+        }
+    }
+
+    /// Whether the held fault was waiting for such a stall.
+    pub(super) fn observe_stall(&mut self) -> bool {
+        let waiting = self.waiting.as_mut().filter(|(_, moment)| *moment == Moment::BeforeCall);
+        waiting.map(|(_, moment)| *moment = Moment::Arrived).is_some()
     }
 
     /// Takes the held fault, if there is one.

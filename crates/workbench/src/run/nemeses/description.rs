@@ -38,9 +38,9 @@ impl Targets {
     }
 }
 
-/// Describes the result entry of a nemesis action that cuts links or ends a fault: `n1 is cut off
-/// from n0 and n2`, `the partition heals`. `None` for any other operation, such as a restart; for
-/// the start of other faults, use the description in the journal.
+/// Describes the result entry of a nemesis action that cuts links, stalls a thread or ends a fault:
+/// `n1 is cut off from n0 and n2`, `the partition heals`. `None` for any other operation, such as a
+/// restart; for the start of other faults, use the description in the journal.
 pub fn describe(operation: &Operation) -> Option<String> {
     let is_request = operation.value.is_nil() || operation.value.as_str().is_some();
     if operation.process != Process::Nemesis || is_request {
@@ -52,6 +52,8 @@ pub fn describe(operation: &Operation) -> Option<String> {
             return Some(Partition::directed(links.pairs()).description());
         }
         "stop-partition" | "stop-one-way" | "stop-asymmetric" => "the partition heals",
+        "start-stall" => operation.value.as_map()?.first()?.1.as_str()?,
+        "stop-stall" => "the stalled thread continues",
         "stop-loss" => "message loss ends",
         "stop-flaky" => "the flaky links recover",
         "stop-slow" => "the slow links recover",

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use glomers_check::{Name, Value};
 use glomers_protocol::NodeId;
+use glomers_world::internal::stalls::{Site, StallId};
 use glomers_world::{
-    Duplication, Flakiness, Hold, Links, Loss, Partition, Reordering, Rule, RuleId, Slowness,
+    Duplication, Flakiness, Hold, HostIndex, Links, Loss, Partition, Reordering, Rule, RuleId,
+    Slowness,
 };
 
 use super::links::BadLinks;
@@ -52,6 +54,8 @@ pub(crate) enum Fault {
     Kill(Vec<NodeId>),
     /// These nodes are paused.
     Pause(Vec<NodeId>),
+    /// The first thread of a node that reaches a site is held there.
+    Stall { node: NodeId, site: Site },
     /// A new node joins. The fault ends when the node is a member.
     Join(NodeId),
     /// A node leaves permanently.
@@ -77,6 +81,7 @@ impl Fault {
             Self::Reset { .. } => "reset",
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
+            Self::Stall { .. } => "stall",
             Self::Join(_) | Self::Leave(_) => "membership",
         }
     }
@@ -117,7 +122,7 @@ impl Fault {
                 has_others(nodes) & peers.as_mut().is_none_or(has_others)
             }
             Self::OneMessage { message, .. } => message.src != *node && message.dest != *node,
-            Self::Join(changing) | Self::Leave(changing) => changing != node,
+            Self::Join(only) | Self::Leave(only) | Self::Stall { node: only, .. } => only != node,
             Self::Lose { .. } | Self::Duplicate { .. } | Self::Reorder { .. } => true,
         }
     }
@@ -202,6 +207,7 @@ impl Fault {
                 (None, each_node(context, nodes, |it, node| kill(it, node, &has_hit)))
             }
             Self::Pause(nodes) => (None, each_node(context, nodes, pause)),
+            Self::Stall { .. } => unreachable!("a stall begins when a thread reaches its site"),
             Self::Join(node) => (None, membership(node, context.cluster.join(context.world, node))),
             Self::Leave(node) => {
                 (None, membership(node, context.cluster.leave(context.world, node)))
@@ -227,7 +233,7 @@ impl Fault {
             Self::Join(node) | Self::Leave(node) => {
                 context.cluster.is_changing(node).then_some(Effect::Hit)
             }
-            Self::Kill(_) => None,
+            Self::Kill(_) | Self::Stall { .. } => None,
         };
         let without_hit = without_hit.unwrap_or(Effect::NoTarget);
         let f = match self {
@@ -235,7 +241,7 @@ impl Fault {
             _ => Name::from(format!("start-{name}").as_str()),
         };
         let step = Step { fault: self.to_string(), has_begun: true, f, request, result };
-        (Injection { name, fault: self, rule, has_hit, without_hit, disk_hits }, step)
+        (Injection { name, fault: self, rule, stall: None, has_hit, without_hit, disk_hits }, step)
     }
 
     /// The targets on which the active fault is not in force. A pause and a fault of the disk need
@@ -259,9 +265,10 @@ impl Fault {
 /// An active fault.
 #[derive(Debug)]
 pub(super) struct Injection {
-    name: &'static str,
+    pub(super) name: &'static str,
     pub(super) fault: Fault,
     rule: Option<RuleId>,
+    stall: Option<(HostIndex, StallId)>,
     /// Whether it has affected a packet, a connection or a process.
     has_hit: Rc<Cell<bool>>,
     without_hit: Effect,
@@ -270,6 +277,24 @@ pub(super) struct Injection {
 }
 
 impl Injection {
+    /// A stall that has just begun.
+    pub(super) fn of_stall(
+        fault: Fault,
+        stall: (HostIndex, StallId),
+        description: String,
+        context: &mut FaultContext<'_>,
+    ) -> Self {
+        Self {
+            name: fault.name(),
+            fault,
+            rule: Some(context.world.install_rule(Label(description))),
+            stall: Some(stall),
+            has_hit: Rc::default(),
+            without_hit: Effect::Hit,
+            disk_hits: 0,
+        }
+    }
+
     /// What it has done so far.
     pub(super) fn effect(&self, context: &FaultContext<'_>) -> Effect {
         let has_hit = self.has_hit.get() || self.fault.disk_hits(context) > self.disk_hits;
@@ -303,7 +328,11 @@ impl Injection {
                 if let Some(rule) = self.rule {
                     context.world.remove_rule(rule);
                 }
+                if let Some((host, id)) = self.stall {
+                    context.world.end_stall(host, id);
+                }
                 let result = match fault {
+                    Fault::Stall { .. } => Value::keyword("resumed"),
                     Fault::Skew { nodes, offset_ns } => {
                         skew(context, nodes, -offset_ns, "restored")
                     }

@@ -12,7 +12,8 @@ pub(crate) const DEFINITION: Definition = Definition {
 Each time, some nodes are chosen at random and killed. Later, all dead nodes are restarted and
 receive init again. Their memory is lost, but their files remain, unless --nemesis-kill-storage says
 otherwise. Messages that they already sent are still delivered. Messages that arrive while a node is
-down are lost.
+down are lost. Under virtual time, some kills of a program land between two calls that change a file
+or send data.
 
 It finds data that was acknowledged but kept only in memory, and IDs and counters that restart from
 the beginning.",

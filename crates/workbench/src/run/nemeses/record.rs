@@ -35,19 +35,29 @@ impl Nemesis {
         now: Time,
         context: &mut FaultContext<'_>,
     ) -> (InjectionId, Step) {
-        let id = InjectionId(self.record.len());
-        self.record.push(Recorded { fault: fault.clone(), start: now, end: None });
         let (injection, step) = fault.begin(name, request, context);
+        (self.activate(injection, now, context), step)
+    }
+
+    /// Records a fault that has begun, with the start of its statement.
+    pub(super) fn activate(
+        &mut self,
+        injection: Injection,
+        start: Time,
+        context: &FaultContext<'_>,
+    ) -> InjectionId {
+        let id = InjectionId(self.record.len());
+        self.record.push(Recorded { fault: injection.fault.clone(), start, end: None });
         let start = context.world.now().since(Time::ZERO);
         self.injected.push(InjectedFault {
-            name: name.to_owned(),
+            name: injection.name.to_owned(),
             start,
             end: start,
             effect: injection.effect(context),
             overlaps_operation: false,
         });
         self.active.push((id, injection));
-        (id, step)
+        id
     }
 
     /// Ends a fault, if it is active.

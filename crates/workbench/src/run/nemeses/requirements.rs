@@ -17,7 +17,7 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
     use NodeKind::{InPage, InProcess, Supervised};
     let has_fault = |name: &str| {
         let mut scripted = plan.faults().iter().filter_map(|statement| statement.fault.as_ref());
-        plan.nemesis.iter().any(|named| named == name) || scripted.any(|it| it.name() == name)
+        plan.has_fault(name) || scripted.any(|it| it.name() == name)
     };
     let has_trigger = |is_match: fn(&TriggerEvent) -> bool| {
         let mut starts = plan.faults().iter().map(|statement| &statement.start);
@@ -32,6 +32,7 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
     }
     let uses = [
         ("the fault `clock` (`skew`)", has_fault(clock::DEFINITION.name), Some(InProcess)),
+        ("the fault `stall`", has_fault(super::STALL), None),
         ("the fault `sync-stall` (`stall syncs`)", has_fault(syncs::STALL.name), None),
         (
             "the fault `sync-failure` (`fail syncs`)",

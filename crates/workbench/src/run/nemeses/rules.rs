@@ -54,8 +54,8 @@ impl Rule for OneMessage {
     }
 }
 
-/// Affects no message. It puts a fault of clocks, disks or connections into the journal, from which
-/// reports take the descriptions and times of faults.
+/// Affects no message. It puts a fault of clocks, threads, disks or connections into the journal,
+/// from which reports take the descriptions and times of faults.
 pub(super) struct Label(pub(super) String);
 
 impl Rule for Label {

@@ -22,6 +22,7 @@ use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use glomers_world::MessageEnd;
+use glomers_world::internal::stalls::Site;
 pub use history::of_history;
 pub(super) use run::{Request, ScriptRun};
 
@@ -77,6 +78,13 @@ Faults
   pause n1                    pause nodes; they resume when the fault ends
   skew n1 by -5s              set the time of day back (or ahead, with +5s); it
                               jumps to the true time when the fault ends
+  stall n1 at write(state)    hold the next thread that is about to write to
+                              this file, or to `stdout` or a `socket`. Other
+                              calls work too: fsync(state), rename(). Add
+                              `hit 2` for its second such call without a wait.
+  stall n1 at 0x4a3f:9f3a01c2 the same at an instruction of one build, as a run
+                              has recorded it. `store 1` moves on to just after
+                              the first store of the function that it calls.
   stall syncs on n1           no fsync returns until the fault ends
   fail syncs on n1            each fsync fails with EIO
   reset n1                    reset the TCP connections of these nodes
@@ -282,6 +290,16 @@ impl fmt::Display for Fault {
             }
             Self::Kill(nodes) => write!(formatter, "kill {}", list(nodes)),
             Self::Pause(nodes) => write!(formatter, "pause {}", list(nodes)),
+            Self::Stall { node, site: Site { point, hit, stores } } => {
+                write!(formatter, "stall {node} at {point}")?;
+                if *hit > 1 {
+                    write!(formatter, " hit {hit}")?;
+                }
+                if *stores > 0 {
+                    write!(formatter, " store {stores}")?;
+                }
+                Ok(())
+            }
             Self::Join(node) => write!(formatter, "{node} joins"),
             Self::Leave(node) => write!(formatter, "{node} leaves"),
         }

@@ -41,6 +41,8 @@ fn steps(plan: &Plan, history: &[Operation]) -> Vec<(u64, String)> {
     let mut steps: Vec<(u64, String)> = Vec::new();
     let mut open: BTreeMap<Process, (usize, &Value)> = BTreeMap::new();
     let mut request: Option<&Operation> = None;
+    // The step of the latest stall and its node, while it lasts.
+    let mut stall: Option<(usize, &str)> = None;
     let mut assignment = Assignment::new(plan);
     let checked = CheckedPlan::new(plan.clone()).ok();
     let delays = plan.delays.iter().filter(|delays| delays.len() <= MAX_DELAYS).flatten();
@@ -69,14 +71,26 @@ fn steps(plan: &Plan, history: &[Operation]) -> Vec<(u64, String)> {
                     format!("client {process} → {node}  {phase}{f}{argument}"),
                 ));
             }
-            Process::Client(_) => {
+            Process::Client(process) => {
                 if let Some((step, argument)) = open.remove(&operation.process) {
                     steps[step].1 += &format!(": {}", outcome(operation, argument));
+                    let node = assignment.node((process % plan.concurrency as u64) as usize);
+                    if stall
+                        .is_some_and(|(began, stalled)| began < step && stalled == node.as_str())
+                    {
+                        steps[step].1 += " (overtakes)";
+                    }
                 }
             }
             // A fault has two entries: the request, and then the result.
             Process::Nemesis => match request.take().filter(|request| request.f == operation.f) {
                 Some(request) => {
+                    let node = || operation.value.as_map()?.first()?.0.as_str();
+                    match operation.f.as_str() {
+                        "start-stall" => stall = node().map(|node| (steps.len(), node)),
+                        "stop-stall" | "kill" => stall = None,
+                        _ => {}
+                    }
                     steps.push((operation.time_ns, fault(checked.as_ref(), request, operation)));
                 }
                 None => request = Some(operation),

@@ -11,7 +11,7 @@ use crate::run::cluster::INIT_TIMEOUT;
 use crate::run::contact::Contact;
 use crate::run::ending::Ending;
 use crate::run::event::Event;
-use crate::run::nemeses::Nemesis;
+use crate::run::nemeses::{Nemesis, stalling};
 use crate::run::preparation::why_not_ready;
 use crate::run::servers::exit::Exit;
 use crate::run::servers::{Progress, Readiness};
@@ -21,6 +21,7 @@ impl Runner<'_> {
     pub(super) fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services();
         self.world.set_machine_model(self.plan.machine_model());
+        self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());
         }
@@ -42,6 +43,7 @@ impl Runner<'_> {
         }
         self.origin = self.world.now();
         self.world.set_origin(self.origin);
+        self.startup_switches = self.cluster.thread_switches(&self.world);
         if let Some(order) = self.order.take() {
             self.world.set_delivery_order(order);
         }

@@ -43,6 +43,7 @@ pub(super) const PASSES: &[Pass] = &[
     Pass { name: "end", seeds: SAME_DELAYS, next: end },
     Pass { name: "random delays", seeds: SAME_DELAYS, next: random_delays },
     Pass { name: "faults", seeds: OTHER_DELAYS, next: faults },
+    Pass { name: "stalls", seeds: SAME_DELAYS, next: stalls },
     Pass { name: "samples", seeds: SAME_DELAYS, next: samples },
     Pass { name: "operations", seeds: OTHER_DELAYS, next: operations },
     Pass { name: "nodes", seeds: OTHER_DELAYS, next: nodes },
@@ -195,6 +196,16 @@ fn random_delays(smallest: &Smallest, position: &mut Position) -> Option<Scenari
 fn faults(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
     position.next_part(run.faults.len()).map(|part| run.without_faults(part))
+}
+
+/// Makes a stall begin with an earlier operation, in place of the stalls since then. Those may only
+/// have delayed the request that it catches.
+fn stalls(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    const OPERATIONS: usize = 4;
+    let run = &smallest.scenario;
+    let index = position.previous_index(run.faults.len().min(MANY) * OPERATIONS)?;
+    let (fault, skipped) = (index / OPERATIONS, OPERATIONS - 1 - index % OPERATIONS);
+    Some(run.with_earlier_stall(fault, skipped).unwrap_or_else(|| run.clone()))
 }
 
 /// Keeps the operations that the finding names, and a random sample of the others. Nodes with

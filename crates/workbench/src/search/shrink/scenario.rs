@@ -8,6 +8,7 @@ use super::Size;
 use super::tried::OperationId;
 use crate::plan::{Plan, PlannedOperation};
 use crate::run::CheckedPlan;
+use crate::run::nemeses::STALL;
 use crate::run::nemeses::script::{self, Start, Statement};
 
 /// With at most this many operations, coarse changes are skipped: later passes try each operation.
@@ -133,6 +134,34 @@ impl Scenario {
             indices.next().is_some_and(|index| range.contains(&index))
         });
         smaller
+    }
+
+    /// Moves the start of a stall back to an operation, past `skipped` others, and removes the
+    /// stalls that it then overlaps. `None` if there are none.
+    pub(super) fn with_earlier_stall(&self, index: usize, skipped: usize) -> Option<Self> {
+        let period = |statement: &Statement| match statement {
+            Statement { start: Start::At(start), lasts: Some(lasts), fault: Some(fault) }
+                if fault.name() == STALL =>
+            {
+                Some(*start..*start + *lasts)
+            }
+            _ => None,
+        };
+        let old = period(&self.faults[index])?;
+        let start = self.operations.iter().filter(|it| it.at < old.start).nth_back(skipped)?.at;
+        let mut moved = self.clone();
+        let stall = Statement {
+            start: Start::At(start),
+            lasts: Some(old.end - start),
+            ..moved.faults.remove(index)
+        };
+        moved
+            .faults
+            .retain(|other| period(other).is_none_or(|it| it.end <= start || it.start > old.start));
+        let is_later = |other: &Statement| matches!(other.start, Start::At(time) if time > start);
+        let position = moved.faults.iter().position(is_later).unwrap_or(moved.faults.len());
+        moved.faults.insert(position, stall);
+        (moved.faults.len() < self.faults.len()).then_some(moved)
     }
 
     pub(super) fn without_delays(&self, range: Range<usize>) -> Self {

@@ -157,10 +157,15 @@ impl Report {
             text.extend(unmet.iter().map(|goal| format!("  {}\n", escape(goal))));
             text.push('\n');
         }
+        let stalls = self.stalls();
         if !is_invalid {
-            text.extend(self.progress());
+            text.extend(self.progress().into_iter().chain(stalls.clone()));
         }
-        if validity == Validity::Valid && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE {
+        // The estimate knows only messages, and nothing about the orders of threads.
+        if validity == Validity::Valid
+            && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE
+            && stalls.is_none()
+        {
             let _ = writeln!(text, "{}", self.coverage);
         }
         text
@@ -190,6 +195,18 @@ impl Report {
         } else {
             format!("In the runs with faults, {percent:.0}% of operations succeeded.\n")
         })
+    }
+
+    /// Lines on the search for races, if any thread was stalled.
+    fn stalls(&self) -> Option<String> {
+        let counts = self.results.iter().filter_map(|run| run.stalls).filter(|it| *it > 0);
+        let seeds = Some(counts.clone().count() as u64).filter(|seeds| *seeds > 0)?;
+        let (seeds, times) =
+            (count(seeds, "seed"), count(counts.fold(0, u64::saturating_add), "time"));
+        let mut text = format!("{seeds} looked for races, and stalled a thread {times}.\n");
+        let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
+        text.extend(restriction.map(|sentence| format!("{}\n", escape(sentence))));
+        Some(text)
     }
 
     /// How many runs had this verdict.

@@ -11,11 +11,11 @@ use glomers_node::Random;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use serde::Serialize;
 
-use super::aim;
+use super::{aim, races};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
-use crate::run::nemeses::ADVERSARY;
 use crate::run::nemeses::adversary::pin_tactic;
+use crate::run::nemeses::{ADVERSARY, STALL};
 use crate::{text, workloads};
 
 /// The options of a plan that a seed may choose. The others stay as the user set them.
@@ -78,14 +78,31 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         HostKind::ServersWithTest => Swarm { rate: false, clients: false, ..swarm },
         _ => swarm,
     };
-    if mem::take(&mut varied.load.grows_with_seed) && may_be_shortened(plan) {
+    let stream = |name: &str| Random::derive(seed, &format!("swarm {name}"));
+    let adds_stalls = races::choose(&mut varied, &mut stream("stalls"));
+    let is_length_open = mem::take(&mut varied.load.grows_with_seed) && may_be_shortened(&varied);
+    if is_length_open {
         varied.time_limit = plan.time_limit.min(Duration::from_secs(FIRST_LENGTH_S + seed / 2));
     }
-    let stream = |name: &str| Random::derive(seed, &format!("swarm {name}"));
-    let faults = (swarm.faults && !plan.nemesis.is_empty())
+    // Stalls have no interval. Beside other faults, they are in half of the seeds.
+    varied.nemesis.retain(|name| name != STALL);
+    let has_stalls = adds_stalls
+        || plan.has_fault(STALL)
+            && (!swarm.faults || varied.nemesis.is_empty() || stream("stalls").chance(0.5));
+    if has_stalls && is_length_open {
+        races::shorten(&mut varied, (!swarm.rate).then_some(plan.rate_hz));
+    }
+    let faults = (swarm.faults && !varied.nemesis.is_empty())
         .then(|| vary_faults(&mut varied, &mut stream("adversary"), &mut stream("faults")));
+    if faults.is_some() || adds_stalls {
+        // The options of faults that are off would be rejected.
+        let is_unused = |name: &str| crate::run::registry::find_setting(name, &varied).is_err();
+        varied.settings = varied.settings.clone().without(is_unused);
+    }
+    varied.nemesis.extend(has_stalls.then(|| STALL.to_owned()));
     varied.load.is_aimed = swarm.clients && has_adversary(&varied);
-    varied.load.has_bursts = swarm.rate && swarm.clients && stream("bursts").chance(BURSTY);
+    varied.load.has_bursts =
+        swarm.rate && swarm.clients && !has_stalls && stream("bursts").chance(BURSTY);
     let mut choices = Vec::new();
     // A script of faults refers to the nodes of the plan.
     if swarm.nodes && plan.min_node_count() < plan.nodes.len() && plan.nemesis_script.is_none() {
@@ -101,9 +118,15 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         choices.push(vary_latency(&mut varied, &mut stream("latency"), &mut stream("long tail")));
     }
     choices.extend(faults);
+    if swarm != Swarm::NONE {
+        choices.extend(has_stalls.then(|| "stalls of threads".to_owned()));
+        // Maelstrom gives further clients other keys, so that no two writes meet in one node.
+        let has_spare_clients = varied.concurrency >= 4 * varied.endpoints().len();
+        varied.load.is_contended = has_stalls || has_spare_clients && stream("keys").chance(0.5);
+    }
     if needs_calm_period(&varied) {
         add_calm_period(&mut varied);
-        varied.load.has_quiet_end = swarm.rate && !has_limits(plan);
+        varied.load.has_quiet_end = adds_stalls || swarm.rate && !has_limits(plan);
     }
     (varied, choices.join(", "))
 }
@@ -119,7 +142,7 @@ fn may_be_shortened(plan: &Plan) -> bool {
 }
 
 fn has_adversary(plan: &Plan) -> bool {
-    plan.nemesis.iter().any(|name| name == ADVERSARY)
+    plan.has_fault(ADVERSARY)
 }
 
 /// Whether the verdict depends on metrics of the whole run.
@@ -129,7 +152,11 @@ fn has_limits(plan: &Plan) -> bool {
 
 fn vary_nodes(plan: &mut Plan, swarm: Swarm, random: &mut Random) -> String {
     // Two nodes can't replace a leader while it is away.
-    let min = if aim::is_consensus(plan) { 3 } else { 1 + usize::from(!plan.nemesis.is_empty()) };
+    let min = if aim::is_consensus(plan) {
+        3
+    } else {
+        1 + usize::from(plan.nemesis.iter().any(|name| name != STALL))
+    };
     // If the number of clients is fixed, each node still gets one.
     let max =
         if swarm.clients { plan.nodes.len() } else { plan.concurrency.clamp(1, plan.nodes.len()) };
@@ -137,6 +164,9 @@ fn vary_nodes(plan: &mut Plan, swarm: Swarm, random: &mut Random) -> String {
     // With three nodes, a single victim decides every majority.
     if has_adversary(plan) {
         count = if random.chance(0.75) { 3 } else { count.max(4) };
+    }
+    if plan.has_fault(STALL) {
+        count = 1 + (count - 1) % races::MAX_NODES;
     }
     plan.nodes = numbered_nodes(count.max(min).min(max).max(plan.min_node_count()));
     text::count(plan.nodes.len() as u64, "node")
@@ -152,6 +182,8 @@ fn vary_clients(plan: &mut Plan, random: &mut Random) -> String {
     if plan.load.is_aimed || plan.load.has_bursts {
         let per_node = if has_final_operations(plan) { 4 } else { 15 };
         plan.concurrency = max.max(per_node * min).min(max.max(MAX_SPARE_CLIENTS));
+    } else if plan.has_fault(STALL) {
+        plan.concurrency = max.max((races::CLIENTS_PER_NODE * min).min(MAX_SPARE_CLIENTS));
     }
     text::count(plan.concurrency as u64, "client")
 }
@@ -164,7 +196,10 @@ fn vary_rate(plan: &mut Plan, random: &mut Random) -> String {
         lowest = lowest.max(AIMED_HZ.0);
         highest = lowest.max(AIMED_HZ.1).max(plan.rate_hz);
     }
-    let rate_hz = lowest * (highest / lowest).powf(random.f64());
+    let rate_hz = match plan.has_fault(STALL) {
+        true => races::rate_hz(plan),
+        false => lowest * (highest / lowest).powf(random.f64()),
+    };
     plan.rate_hz = (rate_hz * 10.0).round().max(1.0) / 10.0;
     let bursts = if plan.load.has_bursts { " with bursts" } else { "" };
     format!("{} operations/s{bursts}", plan.rate_hz)
@@ -182,7 +217,8 @@ fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) ->
     let instant = if has_adversary(plan) { 0.1 } else { 1.0 / 3.0 };
     let mut share = if random.chance(instant) { 0.0 } else { random.f64() };
     // It prefers short latencies, because a slow cluster completes few writes that could be lost.
-    if share > 0.0 && has_adversary(plan) && plan.latency.is_none() {
+    // So do stalls, which need free clients.
+    if share > 0.0 && (has_adversary(plan) || plan.has_fault(STALL)) && plan.latency.is_none() {
         share = 0.04 + 0.96 * share * share * share;
     }
     plan.latency.mean_ms = (share * bound_ms * 10.0).round() / 10.0;
@@ -220,9 +256,6 @@ fn vary_faults(plan: &mut Plan, adversary: &mut Random, random: &mut Random) -> 
         plan.nemesis.insert(0, ADVERSARY.to_owned());
         descriptions.insert(0, format!("{ADVERSARY} (tactic {})", pin_tactic(plan)));
     }
-    // The options of faults that are off would be rejected.
-    let is_unused = |name: &str| crate::run::registry::find_setting(name, plan).is_err();
-    plan.settings = plan.settings.clone().without(is_unused);
     descriptions.join(", ")
 }
 

@@ -81,7 +81,7 @@ fn build(plan: &Plan) -> Workload {
     let timeout_ms = (10.0 * plan.latency.mean_ms).max(1000.0);
     let client = KeyValueClient { timeout: Duration::from_secs_f64(timeout_ms / 1e3) };
     let deletes = plan.settings.fraction(&DELETES);
-    if plan.load.is_aimed {
+    if plan.load.is_aimed || plan.load.is_contended {
         return Workload::new(UniqueValues::new(deletes, plan.revision >= 4), client);
     }
     let max_operations = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };

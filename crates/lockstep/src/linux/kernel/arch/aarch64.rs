@@ -3,16 +3,22 @@
 //! - `registers`: where a call's number, arguments and result are;
 //! - `instruction_traps`: emulates the instructions that read the counter;
 //! - `operands`: the memory that an instruction may access;
+//! - `breakpoints`: how to stop a thread at an instruction;
 //! - `addresses`: where the parts of a program go;
 //! - `clock_code`: the code that reads the shared page.
 
 mod addresses;
+mod breakpoints;
 mod clock_code;
 mod instruction_traps;
 mod operands;
 mod registers;
 
 pub(crate) use addresses::{PAGE_ADDRESS, SANITIZED_LAYOUT, is_supervisors, ordinary_layout};
+pub(crate) use breakpoints::{
+    BREAKPOINT, BREAKPOINT_ADVANCE, BREAKPOINT_CODE, DWARF_REGISTERS, outlines,
+    set_debug_registers, unlocked_update,
+};
 pub(crate) use instruction_traps::{
     TrappedInstruction, disable_random_keys, set_own_traps, share_counter_trap, trap_counter_reads,
     traps_after_exec,

@@ -10,6 +10,7 @@ use super::super::{Recorded, clock, find, script_of};
 use super::{Start, Statement};
 use crate::plan::FaultScript;
 use crate::run::CheckedPlan;
+use crate::run::nemeses::STALL;
 
 /// The faults in a history as a script that replays them, for a run that was killed before it could
 /// write its own. Faults that are active at the end of the history last until the time limit.
@@ -22,13 +23,24 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
     for [request, result] in entries.as_chunks().0 {
         let now = Time::from_ns(request.time_ns);
         match Action::named(request.f.as_str()) {
+            Action::Start(name @ STALL) => {
+                let statement = request.value.as_str().and_then(|text| parse_quoted(plan, text));
+                if let Some(Statement { start: Start::At(start), lasts, fault: Some(fault) }) =
+                    statement
+                {
+                    let start = Time::ZERO + start;
+                    let due = lasts.map(|lasts| start + lasts);
+                    active.push(Active { name, index: record.len(), is_random: false, due });
+                    record.push(Recorded { fault, start, end: None });
+                }
+            }
             Action::Start(name) => {
                 let text = request.value.as_str();
                 let mut statements = text.iter().flat_map(|_| plan.faults());
                 let statement = statements.find(|statement| Some(&*statement.to_string()) == text);
                 let fault = match (statement, text) {
                     (Some(statement), _) => statement.fault.clone(),
-                    (None, Some(attack)) => parse_attack(plan, attack).and_then(|it| it.fault),
+                    (None, Some(attack)) => parse_quoted(plan, attack).and_then(|it| it.fault),
                     (None, None) => random_fault(plan, name, &request.value, &result.value),
                 };
                 let Some(fault) = fault else { continue };
@@ -37,7 +49,7 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 record.push(Recorded { fault, start: now, end: None });
             }
             Action::End(name) => {
-                let attack = request.value.as_str().and_then(|text| parse_attack(plan, text));
+                let attack = request.value.as_str().and_then(|text| parse_quoted(plan, text));
                 let named = active.iter().position(|fault| {
                     let start = Start::At(record[fault.index].start.since(Time::ZERO));
                     attack.as_ref().is_some_and(|attack| attack.start == start)
@@ -89,8 +101,8 @@ fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
         .or_else(|| first(&|_| true))
 }
 
-/// An attack of the adversary, which the history names at both its start and its end.
-fn parse_attack(plan: &CheckedPlan, text: &str) -> Option<Statement> {
+/// A statement that the history quotes: at the start of a stall, and at both ends of an attack.
+fn parse_quoted(plan: &CheckedPlan, text: &str) -> Option<Statement> {
     super::in_plan(text, plan).ok()?.pop()
 }
 
@@ -123,6 +135,7 @@ fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value)
         Fault::Lose { .. }
         | Fault::Duplicate { .. }
         | Fault::Reorder { .. }
+        | Fault::Stall { .. }
         | Fault::OneMessage { .. } => {}
     }
     Some(fault)

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use glomers_world::MessageEnd;
+use glomers_world::internal::stalls::{Point, Site};
 
 use super::super::fault::Fault;
 use super::super::links::BadLinks;
@@ -206,6 +207,12 @@ impl<'a> Reader<'a> {
                 self.expect("by")?;
                 Fault::Skew { nodes, offset_ns: self.offset_ns()? }
             }
+            "stall" if self.words.get(self.next + 1).is_some_and(|it| it.text == "at") => {
+                Fault::Stall { node: self.node()?, site: self.site()? }
+            }
+            "stall" if self.peek().text != "syncs" => {
+                return Err(self.peek().expected("`syncs on NODE` or `NODE at CALL`"));
+            }
             "stall" | "fail" => {
                 self.expect("syncs")?;
                 self.expect("on")?;
@@ -275,13 +282,29 @@ impl<'a> Reader<'a> {
 
     /// `2 from n1 to n2`.
     fn nth_message(&mut self) -> Result<NthMessage, ScriptError> {
-        let word = self.take();
-        let position = word.text.parse().ok().filter(|position| *position > 0);
-        let position = position.ok_or_else(|| word.expected("a number above 0"))?;
+        let position = self.ordinal()?;
         self.expect("from")?;
         let src = self.node()?;
         self.expect("to")?;
         Ok(NthMessage { src, dest: self.node()?, position })
+    }
+
+    /// `at write(state) hit 2`, or `at 0x4a3f:9f3a01c2 store 1`.
+    fn site(&mut self) -> Result<Site, ScriptError> {
+        self.expect("at")?;
+        let word = self.take();
+        let point: Point = word.text.parse().map_err(|()| {
+            word.expected("a call such as write(FILE) or rename(), or a recorded instruction")
+        })?;
+        let hit = if self.accept("hit") { self.ordinal()? } else { 1 };
+        let has_stores = !matches!(point, Point::Call(_)) && self.accept("store");
+        Ok(Site { point, hit, stores: if has_stores { self.ordinal()? } else { 0 } })
+    }
+
+    fn ordinal<T: TryFrom<u64>>(&mut self) -> Result<T, ScriptError> {
+        let word = self.take();
+        let number = word.text.parse::<u64>().ok().filter(|number| *number > 0);
+        number.and_then(|it| it.try_into().ok()).ok_or_else(|| word.expected("a number above 0"))
     }
 
     fn is_node(&self, name: &str) -> bool {

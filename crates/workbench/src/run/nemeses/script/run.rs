@@ -140,14 +140,14 @@ impl ScriptRun {
         is_due.then(|| self.planned.remove(0).1)
     }
 
-    /// Records that a statement has begun, and plans its end.
+    /// Records that a fault has begun, and plans its end. A random stall has no statement.
     pub(in crate::run::nemeses) fn observe_start(
         &mut self,
         id: InjectionId,
-        text: String,
+        text: Option<String>,
         end: Option<Time>,
     ) {
-        self.begun.push((id, text, end));
+        self.begun.extend(text.map(|text| (id, text, end)));
         if let Some(end) = end {
             self.insert(end, Request::End(id));
         }

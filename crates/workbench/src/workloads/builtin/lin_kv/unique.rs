@@ -1,4 +1,4 @@
-//! The operations of `lin-kv` in a sweep that aims its load.
+//! The operations of `lin-kv` in a sweep that aims its load, or makes its clients contend.
 //!
 //! With Maelstrom's five values, any write that timed out explains most wrong reads. Here every
 //! change has a new value, and a compare-and-set expects the value that was last observed. All

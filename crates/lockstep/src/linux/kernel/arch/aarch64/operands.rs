@@ -12,10 +12,10 @@ const ADDRESS_BITS: u64 = u64::MAX >> 8;
 const READ_THREAD_POINTER: u32 = 0xd53b_d040;
 /// The numbers of the link register and the stack pointer.
 const LINK: u32 = 30;
-const STACK: u32 = 31;
+pub(super) const STACK: u32 = 31;
 
 #[derive(Clone, Copy)]
-struct Encoding(u32);
+pub(super) struct Encoding(pub(super) u32);
 
 impl Instruction {
     /// Decodes the instruction that begins with `code`. Returns `None` if it must not be executed
@@ -43,19 +43,19 @@ impl Instruction {
 }
 
 impl Encoding {
-    fn matches(self, mask: u32, value: u32) -> bool {
+    pub(super) fn matches(self, mask: u32, value: u32) -> bool {
         self.0 & mask == value
     }
 
-    fn field(self, lowest: u32, width: u32) -> u32 {
+    pub(super) fn field(self, lowest: u32, width: u32) -> u32 {
         self.0 >> lowest & ((1 << width) - 1)
     }
 
-    fn signed(self, lowest: u32, width: u32) -> i64 {
+    pub(super) fn signed(self, lowest: u32, width: u32) -> i64 {
         i64::from(self.field(lowest, width)) << (64 - width) >> (64 - width)
     }
 
-    fn has(self, bit: u32) -> bool {
+    pub(super) fn has(self, bit: u32) -> bool {
         self.field(bit, 1) == 1
     }
 

@@ -152,6 +152,11 @@ impl Registers {
         self.words[FRAME]
     }
 
+    /// The register in which a function gets its return address, if there is one.
+    pub(crate) fn link(&self) -> Option<u64> {
+        Some(self.words[FRAME + 1])
+    }
+
     /// Whether an address is the first variable of a running function in Go's assembly language.
     /// Only Go has its frame pointer below the stack pointer.
     pub(crate) fn is_first_go_variable(&self, address: u64) -> bool {

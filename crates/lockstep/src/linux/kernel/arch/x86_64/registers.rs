@@ -155,6 +155,11 @@ impl Registers {
         self.general(RBP)
     }
 
+    /// The register in which a function gets its return address, if there is one.
+    pub(crate) fn link(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether an address is the first variable of a running function in Go's assembly language.
     /// A function called from C or Go code has its return address there.
     pub(crate) fn is_first_go_variable(&self, address: u64) -> bool {

@@ -1,0 +1,171 @@
+//! The functions of an executable or a library. They are read once for all runs of a search.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::{fmt, fs};
+
+use super::go_table::GoTable;
+use super::lines::{Line, Lines};
+use super::names::{Namespace, Origin, RUNTIMES, demangle};
+use super::unwind::FrameTable;
+use crate::linux::kernel::elf::{DYNAMIC_SYMBOLS, Executable, SYMBOLS, Section};
+
+/// Each cached binary holds a descriptor.
+const MAX_CACHED: usize = 128;
+
+pub(crate) struct Binary {
+    executable: Executable,
+    /// The file's name, without its directory.
+    name: String,
+    origin: Origin,
+    text: Option<Section>,
+    /// In order of address.
+    symbols: Vec<(Range<u64>, String)>,
+    namespace: Namespace,
+    /// The address of its first Go function.
+    go_text: Option<u64>,
+    pub(super) frames: Option<FrameTable>,
+    pub(super) runtime: Option<&'static str>,
+    functions: OnceLock<Vec<Function>>,
+    lines: OnceLock<Option<Lines>>,
+}
+
+/// A function whose bounds its compiler has recorded.
+#[derive(Debug)]
+pub(crate) struct Function {
+    pub(crate) range: Range<u64>,
+    pub(crate) origin: Origin,
+}
+
+impl Binary {
+    pub(super) fn open(path: &str) -> Option<Arc<Binary>> {
+        type Version = (u64, u64, u64, i64, i64);
+        static CACHE: Mutex<VecDeque<(Version, Arc<Binary>)>> = Mutex::new(VecDeque::new());
+        let file = fs::metadata(path).ok().filter(fs::Metadata::is_file)?;
+        let version = (file.dev(), file.ino(), file.size(), file.ctime(), file.ctime_nsec());
+        let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        let cached = cache.iter().position(|it| it.0 == version).and_then(|it| cache.remove(it));
+        let binary = cached.map(|it| it.1).or_else(|| Binary::read(path).map(Arc::new))?;
+        cache.push_front((version, Arc::clone(&binary)));
+        cache.truncate(MAX_CACHED);
+        Some(binary)
+    }
+
+    fn read(path: &str) -> Option<Binary> {
+        let executable = Executable::open(path)?;
+        let name = path.rsplit('/').next()?.to_owned();
+        let symbols =
+            executable.functions(SYMBOLS).or_else(|| executable.functions(DYNAMIC_SYMBOLS));
+        let mut symbols = symbols.unwrap_or_default();
+        let address_of = |name: &str| symbols.iter().find(|it| it.1 == name).map(|it| it.0.start);
+        let runtime = RUNTIMES.iter().find(|it| address_of(it.0).is_some()).map(|it| it.1);
+        let go = GoTable::of(&executable, address_of("runtime.text"));
+        let namespace = match &go {
+            Some(table) => {
+                symbols.extend(table.functions());
+                Namespace::of_go(&executable)
+            }
+            None => Namespace::of_symbols(symbols.iter().map(|it| it.1.as_str())),
+        };
+        symbols.retain(|it| !it.0.is_empty());
+        symbols.sort_by_key(|it| it.0.start);
+        symbols.dedup_by_key(|it| it.0.start);
+        Some(Binary {
+            origin: Origin::of_file(&name),
+            name,
+            text: executable.section_named(".text"),
+            symbols,
+            namespace,
+            go_text: go.map(|table| table.text),
+            frames: FrameTable::of(&executable),
+            runtime,
+            functions: OnceLock::new(),
+            lines: OnceLock::new(),
+            executable,
+        })
+    }
+
+    pub(crate) fn is_go(&self) -> bool {
+        self.go_text.is_some()
+    }
+
+    /// The address at which a position in the file is linked, if it is mapped with the code.
+    pub(super) fn address_of(&self, position: u64) -> Option<u64> {
+        self.text.map(|text| text.address.wrapping_add(position).wrapping_sub(text.offset))
+    }
+
+    /// The file's content for a range of addresses that ends in the code, or just after it.
+    pub(crate) fn code(&self, range: Range<u64>) -> Option<Vec<u8>> {
+        let text = self.text?;
+        let offset = range.start.checked_sub(text.address).filter(|it| *it < text.size)?;
+        self.executable.bytes(text, offset, range.end.checked_sub(range.start)? as usize)
+    }
+
+    /// In order of address. Symbols alone don't count, since they may label data.
+    pub(crate) fn functions(&self) -> &[Function] {
+        self.functions.get_or_init(|| {
+            let function = |range: Range<u64>| {
+                let name = || self.symbol_at(range.start).map(demangle).unwrap_or_default();
+                let is_mixed = self.origin == Origin::Own || self.is_go();
+                let origin = if is_mixed { self.origin_of(&name(), None) } else { self.origin };
+                Function { range, origin }
+            };
+            match (self.go_table(), &self.frames) {
+                (Some(table), _) => table.functions().map(|it| function(it.0)).collect(),
+                (_, Some(table)) => {
+                    table.functions.iter().map(|it| function(it.0.clone())).collect()
+                }
+                (None, None) => Vec::new(),
+            }
+        })
+    }
+
+    pub(crate) fn function_at(&self, address: u64) -> Option<&Function> {
+        let functions = self.functions();
+        let earlier = &functions[..functions.partition_point(|it| it.range.start <= address)];
+        earlier.last().filter(|function| function.range.contains(&address))
+    }
+
+    /// The name of the function at an address, or else the address.
+    pub(super) fn describe(&self, address: u64) -> String {
+        self.symbol_at(address).map_or_else(|| format!("{}+{address:#x}", self.name), demangle)
+    }
+
+    /// The innermost function of this origin at an address, with its line if that is known.
+    pub(super) fn location(&self, address: u64, origin: Origin) -> Option<String> {
+        if self.origin > origin {
+            return None;
+        }
+        let lines = self.lines.get_or_init(|| Lines::of(&self.executable));
+        let mut lines = lines.as_ref().map(|lines| lines.at(address)).unwrap_or_default();
+        if lines.is_empty() {
+            let source = self.go_table().and_then(|table| table.line_at(address));
+            lines.push(Line { function: self.describe(address), source });
+        }
+        let is_wanted = |Line { function, source }: &&Line| {
+            self.origin_of(function, source.as_ref().map(|it| it.0.as_str())) == origin
+        };
+        lines.iter().find(is_wanted).map(Line::to_string)
+    }
+
+    fn origin_of(&self, function: &str, path: Option<&str>) -> Origin {
+        self.namespace.origin(function, path).max(self.origin)
+    }
+
+    fn symbol_at(&self, address: u64) -> Option<&str> {
+        let earlier = &self.symbols[..self.symbols.partition_point(|it| it.0.start <= address)];
+        earlier.last().filter(|it| it.0.contains(&address)).map(|it| it.1.as_str())
+    }
+
+    fn go_table(&self) -> Option<GoTable<'_>> {
+        GoTable::of(&self.executable, Some(self.go_text?))
+    }
+}
+
+impl fmt::Debug for Binary {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Binary").field("name", &self.name).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,61 @@
+//! The state of a program's [stalls](crate::internal::stalls).
+//!
+//! - `arms`: the sites that are waiting for a thread;
+//! - `breakpoints`: how a process is made to stop at them;
+//! - `sampler`: which sites a search arms.
+
+pub(crate) mod arms;
+pub(crate) mod breakpoints;
+pub(crate) mod sampler;
+
+use std::collections::BTreeMap;
+
+use self::arms::Arms;
+use self::breakpoints::Breakpoints;
+use self::sampler::Sampler;
+use crate::internal::stalls::{Restriction, Search, Stall, StallId};
+use crate::linux::kernel::Id;
+use crate::linux::kernel::ptrace::Signals;
+use crate::linux::models::futexes::AddressSpace;
+
+#[derive(Debug)]
+pub(crate) struct Stalls {
+    pub(crate) arms: Arms,
+    pub(crate) sampler: Sampler,
+    pub(crate) spaces: BTreeMap<AddressSpace, Breakpoints>,
+    pub(crate) held: BTreeMap<StallId, Held>,
+    /// The stalls that the caller has not taken yet.
+    pub(crate) begun: Vec<Stall>,
+    /// The signals that the running thread blocks.
+    pub(crate) mask: Signals,
+    pub(crate) restriction: Option<Restriction>,
+}
+
+/// A stalled thread.
+#[derive(Debug)]
+pub(crate) struct Held {
+    pub(crate) thread: Id,
+    pub(crate) since_ns: u64,
+    /// The address and the value of a store that ends its current instruction.
+    pub(crate) store: Option<(u64, Vec<u8>)>,
+}
+
+impl Stalls {
+    pub(crate) fn new(seed: u64) -> Stalls {
+        Stalls {
+            arms: Arms::default(),
+            sampler: Sampler::new(seed),
+            spaces: BTreeMap::new(),
+            held: BTreeMap::new(),
+            begun: Vec::new(),
+            mask: 0,
+            restriction: None,
+        }
+    }
+
+    pub(crate) fn set_search(&mut self, search: Search) {
+        if std::mem::replace(&mut self.sampler.search, search) != search {
+            self.arms.forget_sampled(|_| true);
+        }
+    }
+}
