@@ -94,8 +94,8 @@
 //!   hidden from the auxiliary vector, but not from the ID registers. Pointer authentication is
 //!   off. A spin loop that executes an exclusive store is preempted. A program with a sanitizer has
 //!   random addresses in a container. No call sites are patched, and every write is trapped.
-//! - **Data races.** Only one thread runs, and threads switch only at system calls and in spin
-//!   loops, so a race between plain memory accesses is rarely seen. A race detector finds those.
+//! - **Data races.** Only one thread runs. Threads switch at system calls, in spin loops, and where
+//!   the caller stalls one. Memory is always sequentially consistent.
 //! - **Spinning on memory.** A loop without system calls whose state never repeats, such as one
 //!   that counts, is [preempted](Notice::Preempted) in real time, so the run may not repeat.
 //! - **The processor's own randomness.** RDRAND and RDSEED bypass the kernel. They are hidden from

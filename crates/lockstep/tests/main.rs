@@ -24,6 +24,8 @@ mod shortcuts;
 mod sockets;
 mod spinning;
 #[cfg(test)]
+mod stalls;
+#[cfg(test)]
 mod support;
 mod time;
 mod turns;

@@ -1,6 +1,8 @@
 //! Programs under virtual time, from the command line: determinism, sweeps, shrinking and cleanup.
 
 mod machine;
+#[cfg(test)]
+mod races;
 mod searches;
 mod shards;
 

@@ -43,7 +43,7 @@ fn a_failed_seed_ends_early_and_is_stored_from_its_only_run() {
     let count = format!("echo started >>{}; echo hello >&2", starts.display());
     sandbox.write_program("node", &format!("#!/bin/sh\n{count}\nexec {hostile} wrong-echo\n"));
     sandbox
-        .glomers("sweep -w echo --node-count 1 --rate 50 --seeds 0..1 --bin ./node")
+        .glomers("sweep -w echo --node-count 1 --rate 50 --seeds 0..1 --nemesis none --bin ./node")
         .expect_code(1);
     assert_eq!(fs::read_to_string(starts).expect("the file exists"), "started\n");
     assert!(sandbox.read("node-logs/n0.log").contains("hello"));

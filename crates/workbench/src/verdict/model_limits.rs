@@ -24,7 +24,7 @@ enum Symptom {
     /// A node kept the CPU busy until it was killed.
     Loop,
     /// Requests failed, timed out or were slow.
-    Stall,
+    Outage,
     /// Values are missing at the end, but may only be late: the nodes don't agree yet.
     Divergence,
     /// Values are missing at the end, and the nodes agree on that.
@@ -49,7 +49,7 @@ struct Circumstances {
 
 /// Whether a limit may be the cause of a symptom, which then proves nothing about the program.
 fn may_cause(deviation: Deviation, symptom: Symptom, circumstances: Circumstances) -> bool {
-    use Symptom::{Crash, Divergence, FailedTest, Loop, Loss, Stall, Success};
+    use Symptom::{Crash, Divergence, FailedTest, Loop, Loss, Outage, Success};
 
     let Circumstances { is_same_node, is_survived, is_fatal } = circumstances;
     match (deviation, symptom) {
@@ -63,14 +63,14 @@ fn may_cause(deviation: Deviation, symptom: Symptom, circumstances: Circumstance
         (Deviation::Preemption | Deviation::BlockedThread, FailedTest) => is_fatal,
         (_, FailedTest) => true,
         // The only copy of a value may have been in that traffic, or on that node.
-        (Deviation::LostTraffic, Crash | Loop | Stall | Divergence | Loss) => true,
+        (Deviation::LostTraffic, Crash | Loop | Outage | Divergence | Loss) => true,
         (_, Divergence | Loss) if is_fatal => true,
         // A thread is preempted because of its loop, not the other way around.
         (Deviation::Preemption, Loop | Divergence) => false,
         // A node with a blocked thread is still alive.
         (Deviation::BlockedThread, Crash) => false,
         (_, Crash | Loop) => is_same_node,
-        (_, Stall | Divergence) => true,
+        (_, Outage | Divergence) => true,
         (_, Success | Loss | Symptom::WrongAnswer) => false,
     }
 }
@@ -83,12 +83,12 @@ fn symptom(check: &Check, finding: &Finding, facts: &Facts) -> (Symptom, Option<
             (Some(Kind::NotStarted), Some(host)) => return (Symptom::Crash, Some(host.clone())),
             (Some(Kind::NodeExited | Kind::NodeKilled), _) => Symptom::Crash,
             (Some(Kind::CpuLimit | Kind::EndlessLoop | Kind::NeverWaits), _) => Symptom::Loop,
-            (Some(Kind::NotStarted | Kind::NotReady | Kind::InputNotRead), _) => Symptom::Stall,
+            (Some(Kind::NotStarted | Kind::NotReady | Kind::InputNotRead), _) => Symptom::Outage,
             // The other findings are messages that violate the protocol.
             _ => Symptom::WrongAnswer,
         },
         Part::Workload | Part::Challenge => match finding.kind() {
-            Some(Kind::NoFinalRead | Kind::TestTimeout) => Symptom::Stall,
+            Some(Kind::NoFinalRead | Kind::TestTimeout) => Symptom::Outage,
             Some(Kind::TestFailed | Kind::TestConnectionError | Kind::CheckFailed) => {
                 Symptom::FailedTest
             }
@@ -108,7 +108,7 @@ fn symptom(check: &Check, finding: &Finding, facts: &Facts) -> (Symptom, Option<
         Part::Restarts => Symptom::Crash,
         Part::Stopped => Symptom::Loop,
         Part::Sanitizers | Part::Assertions | Part::Exceptions => Symptom::WrongAnswer,
-        Part::Recovery | Part::Availability | Part::Stats | Part::Expectations => Symptom::Stall,
+        Part::Recovery | Part::Availability | Part::Stats | Part::Expectations => Symptom::Outage,
         Part::Input | Part::VirtualTime => Symptom::Success,
     };
     (symptom, finding.node.clone().map(NodeId::from))

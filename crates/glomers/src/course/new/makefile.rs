@@ -50,13 +50,15 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
         None => ("", String::new()),
     };
     let (usage, phony, extra) = match project.language {
-        Language::Go => {
-            ("#   make race   run it in real time with Go's race detector\n", " race", RACE)
-        }
+        Language::Go => (
+            "#   make race   look for data races with Go's race detector\n",
+            " race",
+            format!("{RACE} {node}\n"),
+        ),
         Language::Rust => {
-            ("#   cargo test  run the in-process simulations in src/main.rs\n", "", "")
+            ("#   cargo test  run the in-process simulations in src/main.rs\n", "", String::new())
         }
-        _ => ("", "", ""),
+        _ => ("", "", String::new()),
     };
     format!(
         "# Challenge {number}: {title}\n\
@@ -88,9 +90,10 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
 const READ_CHALLENGE: &str =
     r"sed -n 's/^ *challenge *=[^0-9]*\([[:alnum:]]*\).*/\1/p' glomers.toml 2>/dev/null";
 
-/// The first data race terminates the node, so that the run fails.
+/// The detector sees only races between handlers that overlap, and an official test may have one
+/// client. The first data race terminates the node.
 const RACE: &str = "
 race: export GOFLAGS += -race
 race: export GORACE = halt_on_error=1
-race: run
-";
+race: build
+\t@$(GLOMERS) test $(CHALLENGE) --concurrency 8n --rate 1000 --time-limit 3$(if $(SEED), --seed $(SEED))";

@@ -34,6 +34,9 @@ const SURVEY_STEPS: u32 = 12_000;
 
 /// Lets the search arm more sites. Call it before the clock advances to a step.
 pub(super) fn begin_step(tree: &mut Tree, now_ns: u64) {
+    if tree.stalls.sampler.ended_stall_since_ns.is_none() && now_ns > tree.clock.now_ns {
+        tree.scheduler.straggler = None;
+    }
     tree.stalls.sampler.rest(now_ns);
     if tree.stalls.held.is_empty() && now_ns > tree.clock.now_ns && search(tree) != Search::Off {
         tree.stalls.sampler.sample(&mut tree.stalls.arms, tree.clock.now_ns + 1, now_ns);
@@ -280,6 +283,7 @@ impl Tree {
         }
         let resume = if thread.request.is_some() { Resume::Dispatch } else { Resume::Continue };
         self.make_ready(held.thread, resume);
+        self.scheduler.straggler = Some(held.thread);
         true
     }
 }

@@ -96,14 +96,15 @@ impl Code {
         self.addresses(tid, registers).take(LISTED_FRAMES).map_while(name).collect()
     }
 
-    /// The innermost of the program's own functions on a thread's stack, with its line if that is
-    /// known. Without one, the innermost function of a library.
+    /// The two innermost of the program's own functions on a thread's stack, with their lines if
+    /// known. Without any, those of libraries. A misplaced lock is usually the caller's mistake.
     pub(crate) fn location(&self, tid: Tid, registers: &Registers) -> Option<String> {
         let frames = || {
             self.addresses(tid, registers).take(SEARCHED_FRAMES).map_while(|it| self.resolve(it))
         };
         [Origin::Own, Origin::Library].into_iter().find_map(|origin| {
-            frames().find_map(|(binary, linked)| binary.location(linked, origin))
+            let functions = frames().flat_map(|(binary, linked)| binary.locations(linked, origin));
+            functions.take(2).reduce(|inner, outer| format!("{inner}, called by {outer}"))
         })
     }
 

@@ -38,6 +38,10 @@ pub(crate) const SHORTEST_WAIT_NS: u64 = 1000;
 /// Some notices contain names that the program chooses, so their number is limited.
 const MAX_NOTICES_OF_A_KIND: usize = 16;
 
+/// How often in a row the choice of a straggler is rejected. If it has held an interpreter's lock,
+/// the other threads can overtake it only now. They may also spin for it, so it must not starve.
+const STRAGGLER_SKIPS: usize = 3;
+
 #[derive(Debug)]
 pub(crate) struct Tree {
     pub(crate) program: Program,
@@ -83,6 +87,8 @@ pub(crate) struct Scheduler {
     pub(crate) has_woken: bool,
     /// The thread that had the last turn.
     pub(crate) last: Id,
+    /// The thread whose stall has ended at this instant.
+    pub(crate) straggler: Option<Id>,
     parks: u64,
     /// Held while the program lives.
     _shared_cpu: Option<Rc<SharedCpu>>,
@@ -125,6 +131,7 @@ impl Scheduler {
             epoch: 0,
             has_woken: false,
             last: root,
+            straggler: None,
             parks: 0,
             _shared_cpu: shared_cpu,
         }
@@ -135,7 +142,14 @@ impl Scheduler {
         match self.ready.len() {
             0 => None,
             1 => self.ready.pop(),
-            count => Some(self.ready.remove(self.rng.below(count))),
+            count => {
+                let mut choices = std::iter::repeat_with(|| self.rng.below(count));
+                let other = choices
+                    .by_ref()
+                    .take(STRAGGLER_SKIPS)
+                    .find(|&index| Some(self.ready[index]) != self.straggler);
+                other.or_else(|| choices.next()).map(|index| self.ready.remove(index))
+            }
         }
     }
 }

@@ -375,7 +375,10 @@ fn gaps(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
         }
         let index = position.end?;
         let &[from, to] = events.get(index..index + 2)? else { return None };
-        if let Some(length) = round_lengths(to - from).get(position.next_step()) {
+        // A report should show which request is stalled, and which one overtakes it.
+        let is_stalled = run.stalls().any(|stall| stall.contains(&from));
+        let lengths = round_lengths(to - from, u64::from(is_stalled));
+        if let Some(length) = lengths.get(position.next_step()) {
             return Some(run.with_gap(from..to, *length));
         }
         is_next = true;
@@ -383,9 +386,8 @@ fn gaps(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 }
 
 /// The lengths to try for a gap, the best first. Only a gap that is not round may grow.
-fn round_lengths(gap: Duration) -> Vec<Duration> {
-    const ROUND_MS: [u64; 5] = [0, 100, 1_000, 2_000, 5_000];
-    let mut lengths = ROUND_MS.map(Duration::from_millis).to_vec();
+fn round_lengths(gap: Duration, min_ms: u64) -> Vec<Duration> {
+    let mut lengths = [min_ms, 100, 1_000, 2_000, 5_000].map(Duration::from_millis).to_vec();
     lengths.retain(|length| *length < gap);
     let gap_ms = gap.as_millis() as u64;
     let unit_ms = 10_u64.pow(gap_ms.max(1).ilog10());
@@ -393,6 +395,7 @@ fn round_lengths(gap: Duration) -> Vec<Duration> {
     if Duration::from_millis(floor_ms) < gap {
         lengths.extend([floor_ms, floor_ms + unit_ms, gap_ms].map(Duration::from_millis));
     }
+    lengths.retain(|length| *length >= Duration::from_millis(min_ms));
     lengths
 }
 
@@ -401,7 +404,8 @@ fn times(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     const STEPS_MS: [u64; 3] = [100, 10, 1];
     let run = &smallest.scenario;
     let is_round = run.on_grid(Duration::from_millis(1)) == *run;
-    let step_ms = STEPS_MS.get(position.next_step()).filter(|_| !position.was_kept && !is_round)?;
+    let steps_ms = if run.stalls().next().is_some() { &STEPS_MS[2..] } else { &STEPS_MS };
+    let step_ms = steps_ms.get(position.next_step()).filter(|_| !position.was_kept && !is_round)?;
     Some(run.on_grid(Duration::from_millis(*step_ms)))
 }
 

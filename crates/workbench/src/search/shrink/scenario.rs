@@ -23,6 +23,11 @@ pub(super) struct Scenario {
     pub(super) faults: Vec<Statement>,
 }
 
+fn stall_period(statement: &Statement) -> Option<Range<Duration>> {
+    let Start::At(start) = statement.start else { return None };
+    (statement.fault.as_ref()?.name() == STALL).then_some(start..start + statement.lasts?)
+}
+
 impl Scenario {
     /// The choices of a plan.
     pub(super) fn of(plan: &CheckedPlan) -> Self {
@@ -139,15 +144,7 @@ impl Scenario {
     /// Moves the start of a stall back to an operation, past `skipped` others, and removes the
     /// stalls that it then overlaps. `None` if there are none.
     pub(super) fn with_earlier_stall(&self, index: usize, skipped: usize) -> Option<Self> {
-        let period = |statement: &Statement| match statement {
-            Statement { start: Start::At(start), lasts: Some(lasts), fault: Some(fault) }
-                if fault.name() == STALL =>
-            {
-                Some(*start..*start + *lasts)
-            }
-            _ => None,
-        };
-        let old = period(&self.faults[index])?;
+        let old = stall_period(&self.faults[index])?;
         let start = self.operations.iter().filter(|it| it.at < old.start).nth_back(skipped)?.at;
         let mut moved = self.clone();
         let stall = Statement {
@@ -155,13 +152,18 @@ impl Scenario {
             lasts: Some(old.end - start),
             ..moved.faults.remove(index)
         };
-        moved
-            .faults
-            .retain(|other| period(other).is_none_or(|it| it.end <= start || it.start > old.start));
+        moved.faults.retain(|other| {
+            stall_period(other).is_none_or(|it| it.end <= start || it.start > old.start)
+        });
         let is_later = |other: &Statement| matches!(other.start, Start::At(time) if time > start);
         let position = moved.faults.iter().position(is_later).unwrap_or(moved.faults.len());
         moved.faults.insert(position, stall);
         (moved.faults.len() < self.faults.len()).then_some(moved)
+    }
+
+    /// The periods of the stalls.
+    pub(super) fn stalls(&self) -> impl Iterator<Item = Range<Duration>> {
+        self.faults.iter().filter_map(stall_period)
     }
 
     pub(super) fn without_delays(&self, range: Range<usize>) -> Self {

@@ -6,6 +6,8 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
     SeedResult {
         untested: None,
         omission: None,
+        stalls: None,
+        stall_restriction: None,
         seed,
         variation: format!("{operations} things"),
         validity: if failure.is_some() { Verdict::Invalid } else { Verdict::Valid },

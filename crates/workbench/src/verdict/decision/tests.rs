@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 
-use self::Fact::{Blamed, Doubted, Ended, Exit, Fault, Ran, Reached, Rules, Starved};
+use self::Fact::{Blamed, Doubted, Ended, Exit, Fault, Ran, Reached, Rules, Stalled, Starved};
 use super::*;
 use crate::run::account::{Effect, InjectedFault, Restart};
 use crate::verdict::facts::{Execution, Limit};
@@ -25,6 +25,8 @@ enum Fact {
     Reached(&'static str, Deviation, u64),
     /// From 5 s to 20 s.
     Fault(Effect),
+    /// The faults so far are stalls of threads.
+    Stalled,
     /// n0 started, ran for so long, and exited with this status. It restarts a second later.
     Exit(u64, u64, Option<i32>),
     /// An execution of a test, which takes a second. One that fails is operation 0.
@@ -73,6 +75,10 @@ fn facts(changes: &[Fact]) -> Facts {
                 effect,
                 overlaps_operation: true,
             }),
+            Stalled => {
+                facts.account.stalls_threads = true;
+                facts.account.faults.iter_mut().for_each(|fault| fault.name = "stall".into());
+            }
             Exit(at, uptime, code) => facts.account.restarts.push(Restart {
                 host: "n0".into(),
                 started: ms(at),
@@ -105,6 +111,8 @@ fn the_table_of_verdicts() {
         (&[Blamed(Part::Exceptions, FindingKind::Other)], Valid),
         (&[Doubted(Part::Input)], Unknown),
         (&[Doubted(Part::Input), WRONG], Invalid),
+        (&[HIT, Stalled, Blamed(Part::Expectations, FindingKind::Limit)], Unknown),
+        (&[HIT, Stalled, WRONG], Invalid),
         // Early ends.
         (&[Ended(End::Early)], Unknown),
         (&[Ended(End::Early), WRONG], Invalid),

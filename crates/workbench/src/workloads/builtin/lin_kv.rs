@@ -82,7 +82,8 @@ fn build(plan: &Plan) -> Workload {
     let client = KeyValueClient { timeout: Duration::from_secs_f64(timeout_ms / 1e3) };
     let deletes = plan.settings.fraction(&DELETES);
     if plan.load.is_aimed || plan.load.is_contended {
-        return Workload::new(UniqueValues::new(deletes, plan.revision >= 4), client);
+        let values = UniqueValues::new(deletes, plan.revision >= 4);
+        return Workload::new(values.with_short_lived_keys(!plan.load.is_aimed), client);
     }
     let max_operations = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };
     Workload::new(Registers::new(plan, deletes, max_operations), client)

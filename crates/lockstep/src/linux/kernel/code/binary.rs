@@ -73,7 +73,7 @@ impl Binary {
         symbols.sort_by_key(|it| it.0.start);
         symbols.dedup_by_key(|it| it.0.start);
         Some(Binary {
-            origin: Origin::of_file(&name),
+            origin: runtime.map_or_else(|| Origin::of_file(&name), |_| Origin::Library),
             name,
             text: executable.section_named(".text"),
             symbols,
@@ -133,10 +133,10 @@ impl Binary {
         self.symbol_at(address).map_or_else(|| format!("{}+{address:#x}", self.name), demangle)
     }
 
-    /// The innermost function of this origin at an address, with its line if that is known.
-    pub(super) fn location(&self, address: u64, origin: Origin) -> Option<String> {
+    /// The functions of this origin at an address, innermost first, with their lines if known.
+    pub(super) fn locations(&self, address: u64, origin: Origin) -> Vec<String> {
         if self.origin > origin {
-            return None;
+            return Vec::new();
         }
         let lines = self.lines.get_or_init(|| Lines::of(&self.executable));
         let mut lines = lines.as_ref().map(|lines| lines.at(address)).unwrap_or_default();
@@ -147,7 +147,7 @@ impl Binary {
         let is_wanted = |Line { function, source }: &&Line| {
             self.origin_of(function, source.as_ref().map(|it| it.0.as_str())) == origin
         };
-        lines.iter().find(is_wanted).map(Line::to_string)
+        lines.iter().filter(is_wanted).map(Line::to_string).collect()
     }
 
     fn origin_of(&self, function: &str, path: Option<&str>) -> Origin {

@@ -27,9 +27,11 @@ use crate::linux::models::rng::Rng;
 const LONGEST_SCAN_INTERVAL_NS: u64 = 500_000_000;
 /// A fingerprint covers this many bytes on each side of an address.
 const FINGERPRINT_BYTES: u64 = 16;
-/// How much code of each origin gets scouts. In a larger program, each seed chooses other
-/// functions.
-const SCOUTED_BYTES: [(Origin, u64); 2] = [(Origin::Own, 512 << 10), (Origin::Library, 192 << 10)];
+/// How much of a program's own code, of its libraries, or of its interpreter gets scouts. In a
+/// larger program, each seed chooses other functions.
+const OWN_BYTES: u64 = 512 << 10;
+const LIBRARY_BYTES: u64 = 192 << 10;
+const INTERPRETER_BYTES: u64 = 1 << 20;
 
 #[derive(Debug)]
 pub(crate) struct Breakpoints {
@@ -139,7 +141,9 @@ impl Breakpoints {
     /// Plants scouts at all sites of randomly chosen functions.
     pub(crate) fn scout(&mut self, now_ns: u64, rng: &mut Rng) {
         self.scouted_ns = Some(now_ns);
-        for (origin, mut budget) in SCOUTED_BYTES {
+        let is_interpreted = self.code.runtime().is_some() && self.code.generated.is_empty();
+        let library_bytes = if is_interpreted { INTERPRETER_BYTES } else { LIBRARY_BYTES };
+        for (origin, mut budget) in [(Origin::Own, OWN_BYTES), (Origin::Library, library_bytes)] {
             let mut functions = Vec::new();
             for module in self.code.modules.iter().filter(|module| self.allows(&module.binary)) {
                 let all = module.binary.functions().iter().filter(|it| it.origin == origin);

@@ -41,6 +41,8 @@ fn every_statement_is_read_and_written_back() {
         "at 1s delay message 1 from n1 to n0 by 1s",
         "at 1s skew n0, n1 by -200ms\nat 1s skew n0 by +5s",
         "at 1s stall syncs on n0\nat 1s fail syncs on n0, n1",
+        "at 1s for 5ms stall n0 at write(wal-*.log) hit 2\nat 1s stall n1 at rename()",
+        "at 1s stall n0 at 0x4a3f:0f3a01c2 hit 3 store 2\nat 1s stall n0 at 0x65fe41a0c7",
         "at 1s reset n0\nat 1s reset n0 from n1, n2",
     ] {
         assert_eq!(normal(text), text);

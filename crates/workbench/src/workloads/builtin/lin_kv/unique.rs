@@ -15,6 +15,10 @@ use crate::workloads::prelude::*;
 /// A key is retired after this many operations with an unknown outcome, because each of them makes
 /// the key harder to check.
 const MAX_UNKNOWN: u32 = 12;
+
+/// A short-lived key is retired after this many changes. The creation of a key has races of its
+/// own, and a shrunk run needs the whole chain.
+const MAX_SHORT_CHAIN: u32 = 5;
 /// One key in this many is not a chain, beginning with the first.
 const KEYS_PER_OVERWRITTEN: u64 = 4;
 /// The fraction of the operations that read a retired key, which a node may have lost since.
@@ -30,6 +34,7 @@ pub(super) struct UniqueValues {
     /// Whether one key gets three operations in four, so that more of them conflict, and retired
     /// keys get some reads.
     is_skewed: bool,
+    has_short_lived_keys: bool,
 }
 
 struct Register {
@@ -40,11 +45,19 @@ struct Register {
     /// Whether a compare-and-set has failed since a value was last observed.
     is_outdated: bool,
     unknown_count: u32,
+    change_count: u32,
 }
 
 impl Register {
     fn new(key: u64) -> Self {
-        Self { key, last_observed: None, pending: None, is_outdated: false, unknown_count: 0 }
+        Self {
+            key,
+            last_observed: None,
+            pending: None,
+            is_outdated: false,
+            unknown_count: 0,
+            change_count: 0,
+        }
     }
 
     fn is_chain(&self) -> bool {
@@ -54,7 +67,17 @@ impl Register {
 
 impl UniqueValues {
     pub(super) fn new(deletes: f64, is_skewed: bool) -> Self {
-        Self { registers: [0, 1].map(Register::new), last_value: 0, deletes, is_skewed }
+        Self {
+            registers: [0, 1].map(Register::new),
+            last_value: 0,
+            deletes,
+            is_skewed,
+            has_short_lived_keys: false,
+        }
+    }
+
+    pub(super) fn with_short_lived_keys(self, has_short_lived_keys: bool) -> Self {
+        Self { has_short_lived_keys, ..self }
     }
 
     /// A change of the busier key, which succeeds if the earlier ones do.
@@ -112,7 +135,11 @@ impl Generator for UniqueValues {
         if operation.is_ok() || (operation.kind == OperationKind::Fail && operation.f == "cas") {
             register.is_outdated = !operation.is_ok();
         }
+        register.change_count += u32::from(operation.is_ok() && operation.f != "read");
         match (operation.kind, argument.as_sequence()) {
+            _ if self.has_short_lived_keys && register.change_count > MAX_SHORT_CHAIN => {
+                *register = Register::new(register.key + 2);
+            }
             (OperationKind::Ok, Some([_, to])) => register.last_observed = Some(to.clone()),
             (OperationKind::Ok, _) if argument.as_int().is_some() => {
                 register.last_observed = Some(argument.clone());
