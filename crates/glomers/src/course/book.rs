@@ -81,6 +81,7 @@ mod tests {
         assert_eq!(lookup(REDIRECTS, "figures"), Some("virtual-time#speed"));
         for (name, target) in REDIRECTS {
             assert!(page(name).is_ok() && page(target).is_ok(), "{name}: {target}");
+            assert!(lookup(PAGES, name).is_none(), "a redirect hides the page {name}");
         }
         let python = page("Python").expect("there is such a section");
         assert!(python.starts_with("## Python\n") && !python.contains("## Java"), "{python}");
