@@ -11,6 +11,7 @@ pub use self::recognition::{Kind, Recognition};
 pub use self::types::Types;
 use crate::coverage::Required;
 use crate::formats::Reader;
+pub use crate::missing::ZeroValue;
 use crate::registry::{CheckOptions, Entry};
 pub use crate::sort::CompactSort;
 use crate::{Guarded, HistoryError, Operation};
@@ -18,6 +19,11 @@ use crate::{Guarded, HistoryError, Operation};
 /// Like [`Entry::build`], for a run, which has its own rules for too few successes.
 pub fn build_for_run(entry: &Entry, options: &CheckOptions) -> Guarded {
     entry.build(options).requiring(Required::Nothing)
+}
+
+/// The checker `register`, with the initial value as the [`ZeroValue`].
+pub fn zeroed_register() -> &'static Entry {
+    &crate::registry::ZEROED_REGISTER
 }
 
 /// Adds the rule for too few successes that [`build_for_run`] omits.

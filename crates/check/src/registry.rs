@@ -15,7 +15,9 @@
 use crate::coverage::Required;
 use crate::linear::models::{Builtin, Keyed, Log, MultiRegister, Mutex, Queue, Register, Set};
 use crate::linear::{Linearizability, Model as Object};
+use crate::missing::NilAsZero;
 use crate::name::are_equal;
+use crate::per_key::PerKey;
 use crate::scope::Scope;
 use crate::txn::weak::Level;
 use crate::txn::{ListAppend, Model, Options, RwRegister, VersionOrders};
@@ -73,6 +75,12 @@ impl Entry {
         }
     }
 
+    /// Whether it checks each key for linearizability, and so separates the keys itself.
+    #[doc(hidden)]
+    pub fn is_linear(&self) -> bool {
+        self.takes_keys && self.functions.is_empty()
+    }
+
     /// Builds the checker. It is [`Guarded`]: a malformed history is `unknown`. In strict mode, so
     /// is one in which every operation or every read was unsuccessful, for the checkers of [`ALL`].
     pub fn build(&self, options: &CheckOptions) -> Guarded {
@@ -80,7 +88,13 @@ impl Entry {
         // Maelstrom and Jepsen skip what they do not know.
         let scope = (options.mode == Mode::Strict)
             .then(|| Scope::new(self.name, self.functions, is_single));
-        let checker = Guarded::new((self.new)(options)).within(scope);
+        let checker = if self.takes_keys && !self.is_linear() && options.keys != Keys::None {
+            let (new, of_key) = (self.new, CheckOptions { keys: Keys::None, ..options.clone() });
+            Box::new(PerKey::new(options.keys == Keys::InValue, move || new(&of_key)))
+        } else {
+            (self.new)(options)
+        };
+        let checker = Guarded::new(checker).within(scope);
         if options.mode == Mode::Strict { checker.requiring(self.coverage) } else { checker }
     }
 }
@@ -111,6 +125,14 @@ impl CheckOptions {
     /// The options for one of Maelstrom's workloads.
     pub fn of_workload(keys: Keys, models: Vec<Model>, mode: Mode) -> Self {
         Self { mode, keys, models, is_workload: true, ..Self::default() }
+    }
+
+    /// In a workload, a counter that reads nil violates the protocol.
+    fn counter(&self, checker: impl Checker + 'static) -> Box<dyn Checker> {
+        match self.mode {
+            Mode::Strict if !self.is_workload => Box::new(NilAsZero(checker)),
+            Mode::Strict | Mode::Compat => Box::new(checker),
+        }
     }
 
     /// Builds a checker in this mode. The strict one also reports when Maelstrom's verdict differs.
@@ -242,7 +264,7 @@ static ENTRIES: [Entry; 27] = [
         "pn-counter",
         &[Takes::WholeHistory, Takes::Object(&["add", "read"])],
         "An eventually consistent counter: final reads equal the sum of the adds.",
-        |options| Box::new(PnCounter::new(options.mode)),
+        |options| options.counter(PnCounter::new(options.mode)),
     ),
     entry(
         "unique-ids",
@@ -273,7 +295,9 @@ static ENTRIES: [Entry; 27] = [
         "counter",
         &[Takes::Object(&["add", "read"])],
         "A strict version of Jepsen's counter: adds and reads are linearizable.",
-        |options| Box::new(Counter::new(options.mode).with_interrupt(options.interrupt.clone())),
+        |options| {
+            options.counter(Counter::new(options.mode).with_interrupt(options.interrupt.clone()))
+        },
     ),
     entry(
         "bank",
@@ -320,6 +344,12 @@ static ENTRIES: [Entry; 27] = [
     ),
 ];
 
+/// The checker `register`, for a recorder that reports a missing value as the initial one.
+pub(crate) static ZEROED_REGISTER: Entry =
+    entry("register", &[Takes::Keys, Takes::Initial], "", |options| {
+        linear(Builtin::Register(Register::zeroed(options.initial.clone())), options)
+    });
+
 /// An input that a checker accepts or needs besides the history.
 #[derive(Clone, Copy)]
 enum Takes {
@@ -331,7 +361,7 @@ enum Takes {
     NoReads,
     /// A history that is not truncated.
     WholeHistory,
-    /// Only these functions, on one object.
+    /// Only these functions, on one object per key.
     Object(&'static [&'static str]),
     /// Only these functions, on any number of objects.
     Functions(&'static [&'static str]),
@@ -353,7 +383,9 @@ const fn entry(
             Takes::Keys => (entry.takes_keys, entry.is_single) = (true, true),
             Takes::Initial => entry.takes_initial = true,
             Takes::WholeHistory => entry.needs_the_end = true,
-            Takes::Object(functions) => (entry.functions, entry.is_single) = (functions, true),
+            Takes::Object(functions) => {
+                (entry.functions, entry.takes_keys, entry.is_single) = (functions, true, true);
+            }
             Takes::Functions(functions) => entry.functions = functions,
         }
         index += 1;

@@ -24,8 +24,8 @@ pub(crate) enum Uncovered {
     Function { index: u64, function: Name, checker: &'static str, known: &'static [&'static str] },
     #[error(
         "Operation {index} has key {}, and an earlier one has key {}, but {checker} would treat \
-         them as one object. Check each key in a separate file, or add --fields ignore=key if \
-         the keys do not name objects.",
+         them as one object. Add --checker {checker} to check each key, or --fields ignore=key \
+         if the keys do not name objects.",
         .keys.1,
         .keys.0
     )]

@@ -91,6 +91,8 @@ enum Retry {
     Missing(Box<Operation>),
     /// The checker needs sessions that the reader split.
     KeepSessions,
+    /// The history has this invalid answer, unless the value stands for a missing one.
+    Zero(Box<(Answer, Value)>),
 }
 
 /// Reads a history to its end and checks it.
@@ -113,16 +115,23 @@ pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) ->
     };
     let settled = settle(&options, |options| {
         let (mut options, mut missing) = (options.clone(), None);
+        let mut literal: Option<Box<(Answer, Value)>> = None;
         loop {
             let mut pass = origin.pass(&options, metadata.unfinished, watch);
             metadata.format = pass.format();
-            match examine(path, &mut pass, &metadata, question, watch, missing.as_deref()) {
+            let zero = literal.as_ref().map(|literal| &literal.1);
+            match examine(path, &mut pass, &metadata, question, watch, missing.as_deref(), zero) {
                 Ok(answer) => {
+                    let answer = match literal {
+                        Some(literal) => settle_zero(*literal, answer, question),
+                        None => answer,
+                    };
                     let validity = answer.validity;
                     return Reading::new(answer, validity, pass.layout().cloned());
                 }
                 Err(Retry::Missing(beginning)) => missing = Some(beginning),
                 Err(Retry::KeepSessions) => options.keeps_sessions = true,
+                Err(Retry::Zero(first)) => literal = Some(first),
             }
         }
     });
@@ -137,6 +146,21 @@ pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) ->
             undecided(path, "The check was interrupted.", metadata.seed)
         }
         Err(ambiguity) => undecided(path, &ambiguity.to_string(), metadata.seed),
+    }
+}
+
+/// Chooses between the answers in which `zero` is an ordinary value, and a missing one.
+fn settle_zero((literal, zero): (Answer, Value), zeroed: Answer, question: &Question) -> Answer {
+    let culprit = |answer: &Answer| answer.findings.first()?.operations.last().copied();
+    match zeroed.validity {
+        Validity::Invalid if culprit(&literal) == culprit(&zeroed) => literal,
+        // A store of strings has no other way to say it, but 0 may also be a wrong result.
+        Validity::Valid if zero == Value::Int(0) && question.initial.is_none() => {
+            let reason = "The verdict depends on whether a missing value reads as 0: the history \
+                is valid with `--initial 0`, and invalid with `--initial nil`.";
+            undecided(&zeroed.path, reason, zeroed.seed)
+        }
+        _ => zeroed,
     }
 }
 
@@ -159,7 +183,8 @@ pub(crate) fn check_at(
     Ok(check(path, source, question, watch))
 }
 
-/// Reads a history once. The checker sees the `missing` invocation before all other entries.
+/// Reads a history once. The checker sees the `missing` invocation before all other entries, and
+/// takes `zero` for a missing value.
 ///
 /// # Errors
 /// If another pass is needed.
@@ -170,6 +195,7 @@ fn examine(
     question: &Question,
     watch: &Watch,
     missing: Option<&Operation>,
+    zero: Option<&Value>,
 ) -> Result<Answer, Retry> {
     let mut operations: Operations<'_> = Box::new(&mut *pass);
     if question.has_initial_transaction {
@@ -208,6 +234,9 @@ fn examine(
     let mut examination = match chosen {
         Ok(mut choice) => {
             choice.reason.push_str(&names.explanation());
+            if let Some(zero) = zero {
+                choice.assume_missing(zero, watch);
+            }
             Examination::new(choice, recognition.keys(), metadata, question.mode)
         }
         // If the damage comes so early that nothing can be recognized, report the damage.
@@ -254,6 +283,8 @@ fn examine(
     // Operations that were still open when the recording stopped may be missing, even from the
     // beginning.
     examination.needs_the_end |= layout.is_some_and(Layout::is_by_time);
+    let zero = examination.zero.as_ref().and_then(|zero| zero.get().cloned());
+    let zero = zero.filter(|zero| question.initial.as_ref().is_none_or(|initial| initial == zero));
     let mut answer = examination.finish(path, damage, refuted, layout, metadata.seed);
     let indices = layout.map_or(&[][..], Layout::recorded_indices);
     if !indices.is_sorted() {
@@ -266,7 +297,10 @@ fn examine(
         let note = Finding::new(spans, first.operations.clone());
         records::annotate_first(&mut answer.findings, note);
     }
-    Ok(answer)
+    match zero.filter(|_| answer.validity == Validity::Invalid) {
+        Some(zero) => Err(Retry::Zero(Box::new((answer, zero)))),
+        None => Ok(answer),
+    }
 }
 
 /// A note that the history was sorted by time, with the positions in the file of the first

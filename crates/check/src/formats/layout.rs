@@ -95,6 +95,8 @@ struct Values {
     written_words: Vec<Value>,
     /// Whether digits are strings, because operations concatenate them.
     are_digits_texts: bool,
+    /// Whether only reads set the field `found`, so that false is just its default elsewhere.
+    is_found_unset: bool,
 }
 
 impl Layout {

@@ -32,6 +32,16 @@ pub struct Recognition {
     has_put_values: bool,
     transactions: Transactions,
     reads: Reads,
+    /// The second halves of the pairs that reads returned.
+    keyed_reads: Reads,
+    /// The first invocations without a `:key`, and without a pair.
+    without_key: Option<u64>,
+    without_pair: Option<u64>,
+    has_key: bool,
+    /// Whether some read asks for a key by a pair, or returns one that no add of a pair explains.
+    has_keyed_read: bool,
+    /// Whether every add so far has had a pair. `None` before the first one.
+    adds_pairs: Option<bool>,
 }
 
 /// What is known from micro-operations.
@@ -80,12 +90,24 @@ impl Recognition {
             self.observe_invocation(operation);
         } else if operation.is_ok() && operation.f == "read" {
             self.reads.observe(&operation.value);
+            if let Some([key, value]) = operation.value.as_sequence() {
+                self.keyed_reads.observe(value);
+                self.has_keyed_read |= self.adds_pairs == Some(true) && key.as_sequence().is_none();
+            }
         }
     }
 
     fn observe_invocation(&mut self, operation: &Operation) {
         self.invocation_count += 1;
         self.beside_count += u64::from(operation.get("key").is_some());
+        match operation.get("key") {
+            None | Some(Value::Nil) => _ = self.without_key.get_or_insert(operation.index),
+            Some(_) => self.has_key = true,
+        }
+        if operation.f == "add" {
+            *self.adds_pairs.get_or_insert(true) &=
+                matches!(operation.value.as_sequence(), Some([_, _]));
+        }
         if operation.f == "put" {
             let item =
                 operation.value.as_sequence().and_then(<[Value]>::last).unwrap_or(&operation.value);
@@ -97,8 +119,14 @@ impl Recognition {
         if is_cas && matches!(operation.value.as_sequence(), Some([_, _, _])) {
             self.pair_count += 1;
             self.nested_cas_count += 1;
+            return;
         }
-        let Some([_, second]) = operation.value.as_sequence() else { return };
+        let Some([_, second]) = operation.value.as_sequence() else {
+            self.without_pair.get_or_insert(operation.index);
+            return;
+        };
+        self.has_keyed_read |=
+            second.is_nil() && matches!(operation.f.as_str(), "read" | "get" | "dequeue");
         self.pair_count += 1;
         // A compare-and-set of a single register is a pair too, but it does not read a value.
         self.read_pair_count += u64::from(second.is_nil() && !is_cas);
@@ -117,6 +145,29 @@ impl Recognition {
         if all(self.pair_count) && is_keyed { Keys::InValue } else { Keys::None }
     }
 
+    /// Checks that all operations have a key, or none.
+    ///
+    /// # Errors
+    /// A sentence that names the first operation without one.
+    pub fn check_keys(&self) -> Result<(), String> {
+        match (self.without_key, self.without_pair) {
+            (Some(index), _) if self.has_key && self.keys() != Keys::InValue => Err(format!(
+                "Operation {index} has no key, but others do. Give every operation a key, or add \
+                 --fields ignore=key if they all use one object."
+            )),
+            (Some(_), Some(index)) if self.has_keyed_read => Err(format!(
+                "Operation {index} has no [key, value] pair, but others do. Give every invocation \
+                 a pair, such as [key, null] for a read or a delete."
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// What reads returned, without their keys.
+    fn reads(&self) -> &Reads {
+        if self.keys() == Keys::InValue { &self.keyed_reads } else { &self.reads }
+    }
+
     /// The functions that clients called.
     pub fn functions(&self) -> &BTreeSet<Name> {
         &self.functions
@@ -130,7 +181,7 @@ impl Recognition {
         let may_be_lists = !self.transactions.has_others && !self.transactions.is_decisive();
         let only =
             |allowed: &[&str]| self.functions.iter().all(|function| allowed.contains(&&**function));
-        let may_be_set = only(&["add", "read"]) && !self.reads.is_decisive();
+        let may_be_set = only(&["add", "read"]) && !self.reads().is_decisive();
         may_have_keys || may_be_lists || may_be_set
     }
 
@@ -166,7 +217,7 @@ impl Recognition {
             return because("broadcast", "");
         }
         if only(&["add", "read"]) && any(&["add"]) {
-            match self.reads {
+            match self.reads() {
                 Reads { has_integers: true, has_elements: false, has_others: false } => {
                     return because(
                         "pn-counter",

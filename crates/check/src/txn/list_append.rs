@@ -88,8 +88,7 @@ impl Checker for ListAppend {
 
 impl TransactionChecker<Lists> {
     fn judge(&mut self) -> Result<Decision, Unusable> {
-        self.transactions.finish();
-        self.options.resolve(self.transactions.are_of_single_keys());
+        self.end();
         let wanted = self.options.wanted();
         let order = search::needed_order(wanted);
         self.transactions.check_usable(order)?;

@@ -207,8 +207,7 @@ impl TransactionChecker<Registers> {
         models: &[Model],
         exactly: bool,
     ) -> Result<Decision, Unusable> {
-        self.transactions.finish();
-        self.options.resolve(self.transactions.are_of_single_keys());
+        self.end();
         let wanted = self.options.wanted().union(Model::prohibited(models.iter().copied()));
         let order = search::needed_order(wanted);
         self.transactions.check_usable(order)?;

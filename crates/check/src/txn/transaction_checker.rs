@@ -2,6 +2,7 @@
 
 use super::cycle::Scope;
 use super::evidence::Excerpts;
+use super::model::Model;
 use super::options::Options;
 use super::report::Report;
 use super::search;
@@ -12,6 +13,10 @@ use crate::anomaly::Anomaly;
 use crate::anomaly::set::Set;
 use crate::{Mode, Operation, Requirement, Verdict};
 
+/// Models that need no order of execution, the strongest first.
+const TIMELESS: [&str; 4] =
+    ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"];
+
 /// Follows a history of transactions over one data type. [`ListAppend`](super::ListAppend) and
 /// [`RwRegister`](super::RwRegister) judge it.
 pub(super) struct TransactionChecker<D: DataType> {
@@ -21,6 +26,7 @@ pub(super) struct TransactionChecker<D: DataType> {
     pub(super) updates: Updates<D::Observed>,
     /// The reason why a history without anomalies still cannot be called valid.
     pub(super) undecided: Option<String>,
+    has_invocations: bool,
 }
 
 impl<D: DataType<Observed: Ord>> TransactionChecker<D> {
@@ -30,18 +36,43 @@ impl<D: DataType<Observed: Ord>> TransactionChecker<D> {
             report: Report::default(),
             updates: Updates::default(),
             undecided: None,
+            has_invocations: false,
             options,
         }
     }
 
     /// Processes an entry of the history. Returns the transaction that it commits, if any.
     pub(super) fn observe(&mut self, operation: &Operation) -> Option<TransactionId> {
+        self.has_invocations |= operation.is_invoke() && operation.is_client();
         let transaction = self.transactions.observe(operation)?;
         if !self.transactions.is_ok(transaction) {
             return None;
         }
         self.updates.observe(transaction, self.transactions.micro_operations(transaction));
         Some(transaction)
+    }
+
+    /// Ends the history, and settles on the models that it can decide. Without invocations it has
+    /// no real-time order, but an anomaly of a weaker model still refutes one that needs it.
+    pub(super) fn end(&mut self) {
+        self.transactions.finish();
+        self.options.resolve(self.transactions.are_of_single_keys());
+        let is_short = !self.has_invocations && self.transactions.without_invocation.is_some();
+        if !is_short || self.options.mode == Mode::Compat {
+            return;
+        }
+        for model in &mut self.options.models {
+            let mut timeless = TIMELESS.into_iter().map(Model::known);
+            if search::needed_order(Model::prohibited([*model])) == Scope::RealTime
+                && let Some(weaker) = timeless.find(|it| model.implied().contains(*it))
+            {
+                self.undecided = Some(format!(
+                    "The history has no invocations, so its real-time order is unknown, which \
+                     {model} needs. To check the rest, add --consistency-models {weaker}."
+                ));
+                *model = weaker;
+            }
+        }
     }
 
     pub(super) fn requirement(&self) -> Requirement {

@@ -1,8 +1,8 @@
 //! Chooses the checkers for a history: from the command line, from the run, or from its operations.
 
-use glomers_check::internal::Recognition;
+use glomers_check::internal::{Recognition, zeroed_register};
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
-use glomers_check::{Availability, Checker, Exceptions, Stats};
+use glomers_check::{Availability, Checker, Exceptions, Stats, Value};
 use glomers_workbench::internal::Part;
 use glomers_workbench::workloads::Definition;
 
@@ -24,6 +24,8 @@ pub(super) struct Choice {
     pub(super) needs_sessions: bool,
     /// Whether `checker` takes an initial value, and none was given.
     pub(super) lacks_initial: bool,
+    /// Whether `checker` is that of registers, for a history that another program has recorded.
+    pub(super) is_recorded_register: bool,
     /// The guess from the beginning of the history.
     pub(super) guess: Guess,
 }
@@ -33,6 +35,21 @@ pub(super) struct Choice {
 pub(super) struct Guess {
     checker: Option<&'static str>,
     keys: Option<Keys>,
+}
+
+impl Choice {
+    /// Makes a checker of registers take `zero` for a missing value.
+    pub(super) fn assume_missing(&mut self, zero: &Value, watch: &Watch) {
+        let options = CheckOptions {
+            keys: self.guess.keys.unwrap_or_default(),
+            initial: zero.clone(),
+            interrupt: watch.interrupt().clone(),
+            ..CheckOptions::default()
+        };
+        self.checker = Box::new(zeroed_register().build(&options));
+        self.reason += &format!("; {zero} was read as a missing value");
+        (self.is_recorded_register, self.lacks_initial) = (false, false);
+    }
 }
 
 impl Guess {
@@ -51,6 +68,9 @@ impl Guess {
                      Select a checker with --checker."
                 ));
             }
+        }
+        if self.keys.is_some() {
+            all.check_keys()?;
         }
         match self.keys {
             Some(guessed) if guessed != all.keys() => Err(
@@ -106,6 +126,9 @@ fn single(
         guess: Guess { checker: guessed, keys: entry.takes_keys.then_some(keys) },
         checked_as: name_with(entry, keys, question, metadata),
         reason: reason_with(reason, entry, question) + ignored_results(entry),
+        is_recorded_register: entry.name == zeroed_register().name
+            && question.mode == glomers_check::Mode::Strict
+            && metadata.plan.is_none(),
         general: Vec::new(),
         coverage: None,
         checker: Box::new(entry.build(&options(keys, false, question, metadata, watch))),
@@ -184,6 +207,7 @@ fn workload_choice(
     }
     Ok(Choice {
         guess: Guess::default(),
+        is_recorded_register: false,
         checked_as,
         reason: reason_with(who, entry, question),
         general,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use glomers_check::formats::{Layout, Role};
-use glomers_check::internal::{Hints, Types, require_coverage};
+use glomers_check::internal::{Hints, Types, ZeroValue, require_coverage};
 use glomers_check::registry::{Entry, Keys};
 use glomers_check::{Checker, Finding, Guarded, Mode, Operation, Validity, Value, Verdict};
 use glomers_workbench::internal::{
@@ -28,6 +28,7 @@ pub(super) struct Examination {
     types: Types,
     records: Records,
     hints: Hints,
+    pub(super) zero: Option<ZeroValue>,
     lacks_initial: bool,
     /// Whether the workload's checker is unreliable on a truncated history.
     pub(super) needs_the_end: bool,
@@ -66,6 +67,7 @@ impl Examination {
             types: Types::new(keys),
             records: Records::default(),
             hints: Hints::default(),
+            zero: choice.is_recorded_register.then(|| ZeroValue::new(keys == Keys::InValue)),
             lacks_initial: choice.lacks_initial,
             needs_the_end: choice.needs_the_end,
             needs_sessions: choice.needs_sessions,
@@ -90,18 +92,24 @@ impl Examination {
         self.types.observe(operation);
         self.records.observe(operation);
         self.hints.observe(operation);
+        if let Some(zero) = &mut self.zero {
+            zero.observe(operation);
+        }
     }
 
     /// Builds the answer. If the guessed kind of history was `refuted`, the workload's verdict is
     /// unknown.
     pub(super) fn finish(
-        self,
+        mut self,
         path: &Path,
         damage: Option<String>,
         refuted: Option<String>,
         layout: Option<&Layout>,
         seed: Option<u64>,
     ) -> Answer {
+        // Elle's short form has only completions.
+        let OperationCounts { invoked, ok, failed, unknown, .. } = &mut self.counts;
+        *invoked = (*ok + *failed + *unknown).max(*invoked);
         let general: Vec<(Part, Verdict)> =
             self.general.into_iter().map(|(name, it)| (name, Box::new(it).finish())).collect();
         let passes = general.iter().all(|(_, verdict)| verdict.validity == Validity::Valid);

@@ -1,10 +1,11 @@
 //! `glomers check` as a script sees it: formats, stores and exit statuses.
 //!
 //! - `recorded`: histories with known verdicts. `broken`: malformed ones. `endless`: checks that
-//!   take too long. `layouts`: fields, times and pipes.
+//!   take too long. `layouts`: fields, times and pipes. `keys`: keys and missing values.
 
 mod broken;
 mod endless;
+mod keys;
 mod layouts;
 mod recorded;
 

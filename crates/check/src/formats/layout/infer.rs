@@ -168,7 +168,12 @@ impl Layout {
         let has_list = |row: &Row<'_>| {
             row.record.fields.iter().any(|(_, value)| value.as_elements().is_some())
         };
+        let has_found = |class, truth| {
+            let mut rows = rows.iter().filter(|row| row.class == class);
+            rows.any(|row| self.find(row.record, Role::Found).and_then(flag) == Some(truth))
+        };
         self.values = Values {
+            is_found_unset: has_found(Class::Write, false) && !has_found(Class::Delete, true),
             reads_have_output: false,
             may_be_texts: written.is_empty()
                 || written.iter().any(|value| text_of(value).is_some()),

@@ -107,7 +107,8 @@ pub(crate) enum Class {
     Cas,
     /// Acquires or releases a lock.
     Lock,
-    /// Changes something, and needs no argument.
+    Delete,
+    /// Changes something else, and needs no argument.
     Update,
     Other,
 }
@@ -122,7 +123,8 @@ impl Class {
             }
             "cas" | "compareandset" | "compareandswap" => Self::Cas,
             "acquire" | "release" | "lock" | "unlock" => Self::Lock,
-            "delete" | "del" | "remove" | "increment" | "inc" | "incr" | "increase" => Self::Update,
+            "delete" | "del" | "remove" => Self::Delete,
+            "increment" | "inc" | "incr" | "increase" => Self::Update,
             _ => Self::Other,
         }
     }

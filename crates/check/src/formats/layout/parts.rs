@@ -199,7 +199,7 @@ impl Layout {
             asked = change(parts, asked, kind);
         }
         let mut found = output.unwrap_or_else(|| asked.clone());
-        let error = parts.field(Role::Error).filter(|error| {
+        let mut error = parts.field(Role::Error).filter(|error| {
             has_outcome && self.notation != Notation::Table
                 || ![Value::Nil, "".into(), false.into()].contains(error)
         });
@@ -207,6 +207,11 @@ impl Layout {
         let is_shared = |name: &Name| self.names(Role::Found).any(|found| found == name);
         if class == Class::Read && self.names(Role::Success).any(is_shared) {
             parts.take(Role::Success);
+        }
+        if class == Class::Delete
+            && (self.values.is_found_unset || self.names(Role::Success).any(is_shared))
+        {
+            parts.take(Role::Found);
         }
         let kind = match kind {
             None | Some(OperationKind::Ok) => {
@@ -216,12 +221,18 @@ impl Layout {
                         found = Value::Nil;
                         OperationKind::Ok
                     }
+                    Word::NotFound if class == Class::Delete => {
+                        error = Some(Value::Vector(vec![Value::keyword("key-does-not-exist")]));
+                        OperationKind::Fail
+                    }
                     Word::NotFound if class.is_conditional() => OperationKind::Fail,
                     Word::NotFound => OperationKind::Info,
                     Word::Ended(OperationKind::Ok) if found == Value::Bool(false) => match class {
                         Class::Cas | Class::Lock => OperationKind::Fail,
                         // It may have failed, or have found nothing to replace.
-                        Class::Write | Class::Update if asked != found => OperationKind::Info,
+                        Class::Write | Class::Delete | Class::Update if asked != found => {
+                            OperationKind::Info
+                        }
                         _ => OperationKind::Ok,
                     },
                     Word::Ended(kind) => kind,
@@ -260,7 +271,8 @@ fn outcome(
     if parts.flag(Role::TimedOut) == Some(true) {
         return Ok(UNKNOWN);
     }
-    let is_missing = class == Class::Read && parts.flag(Role::Found) == Some(false);
+    let is_missing =
+        matches!(class, Class::Read | Class::Delete) && parts.flag(Role::Found) == Some(false);
     let success = parts.take(Role::Success);
     let success = success.map(|success| flag(&success).map_or(success, Value::Bool));
     let mut is_ok = is_reported;

@@ -35,13 +35,20 @@ use crate::{Mode, Operation, Value};
 #[derive(Clone, Debug)]
 pub struct Register {
     initial: Value,
+    /// What a read returns after a delete.
+    missing: Value,
     mode: Mode,
 }
 
 impl Register {
     /// A register with this initial value.
     pub fn new(initial: Value, mode: Mode) -> Self {
-        Self { initial, mode }
+        Self { initial, missing: Value::Nil, mode }
+    }
+
+    /// A register that reads as `zero` while it has no value.
+    pub(crate) fn zeroed(zero: Value) -> Self {
+        Self { initial: zero.clone(), missing: zero, mode: Mode::Strict }
     }
 
     /// The observation that an error implies.
@@ -49,7 +56,7 @@ impl Register {
         let kind = end.error.as_ref()?.as_sequence()?.first()?.as_keyword()?;
         match (self.mode, kind, begin.f.as_str()) {
             (Mode::Strict, "key-does-not-exist", "read" | "cas" | "delete") => {
-                Some(RegisterAction::Read(Value::Nil))
+                Some(RegisterAction::Read(self.missing.clone()))
             }
             (Mode::Strict, "precondition-failed", "cas") => {
                 Some(RegisterAction::Missed(begin.value.as_sequence()?.first()?.clone()))
@@ -127,7 +134,7 @@ impl Model for Register {
         let write = match begin.f.as_str() {
             "read" => None,
             "write" => Some(RegisterAction::Write(begin.value.clone())),
-            "delete" => Some(RegisterAction::Write(Value::Nil)),
+            "delete" => Some(RegisterAction::Write(self.missing.clone())),
             "cas" => match begin.value.as_sequence() {
                 Some([from, to]) => Some(RegisterAction::CompareAndSet(from.clone(), to.clone())),
                 _ => {
@@ -166,6 +173,10 @@ impl Model for Register {
         Some(match action {
             RegisterAction::Read(Value::Nil) => "found no value".to_owned(),
             RegisterAction::Read(value) => format!("read {}", Json(value)),
+            RegisterAction::Write(Value::Nil) => "deleted the value".to_owned(),
+            RegisterAction::Write(value) if *value == self.missing => {
+                format!("reset the value to {}", Json(value))
+            }
             RegisterAction::Write(value) => format!("wrote {}", Json(value)),
             RegisterAction::CompareAndSet(from, to) => {
                 format!("completed a cas from {} to {}", Json(from), Json(to))

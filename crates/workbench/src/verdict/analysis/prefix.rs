@@ -23,7 +23,7 @@ impl PrefixCheck {
     /// `None` unless the plan fails fast, and an invalid prefix proves that its history is invalid.
     pub(super) fn of(plan: &CheckedPlan, mode: Mode, interrupt: &Interrupt) -> Option<Self> {
         let checker = &plan.definition().checker;
-        let is_sound = (checker.takes_models || checker.takes_keys) && !checker.needs_the_end;
+        let is_sound = (checker.takes_models || checker.is_linear()) && !checker.needs_the_end;
         (plan.fail_fast && plan.revision >= 4 && mode == Mode::Strict && is_sound).then(|| Self {
             plan: plan.clone(),
             interrupt: interrupt.clone(),

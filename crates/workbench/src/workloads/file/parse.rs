@@ -184,7 +184,7 @@ impl Reader<'_> {
         self.check_keys(table, name.span(), "an operation", keys::OPERATION);
         let request = table.get("request")?;
         let mut variables = function.takes.variables().to_vec();
-        if checker.entry.takes_keys {
+        if checker.entry.is_linear() {
             variables.push(KEY);
         }
         let before = self.mistakes.len();

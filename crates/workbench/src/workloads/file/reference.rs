@@ -30,7 +30,7 @@ pub fn reference() -> String {
     for entry in
         registry::ALL.iter().filter(|entry| checkers().any(|checker| *checker == entry.name))
     {
-        let takes_keys = if entry.takes_keys { "yes" } else { "" };
+        let takes_keys = if entry.is_linear() { "yes" } else { "" };
         let _ = writeln!(page, "| `{}` | {} | {takes_keys} |", entry.name, entry.doc);
     }
     page.push_str(
