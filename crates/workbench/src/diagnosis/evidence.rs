@@ -103,8 +103,7 @@ pub enum EvidenceKind {
     LateReply,
     /// Two nodes began to lead on equal replies from one peer.
     SameReplyTwice,
-    /// No longer reported.
-    #[doc(hidden)]
+    /// The last changes of the leader.
     Takeovers,
 }
 

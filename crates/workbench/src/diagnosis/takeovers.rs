@@ -17,12 +17,13 @@ use crate::run::rounds::{Exchanges, INSTANT, REACTION, Role};
 use crate::trace::Position;
 
 /// A node begins to lead. Each round is represented by its first message.
-#[derive(Clone, Copy)]
 pub(super) struct Takeover<'a> {
     pub(super) campaign: &'a Transfer,
     /// The reply that seems to have decided the campaign. It is older than the campaign only if
     /// the newer replies make no majority.
     pub(super) reply: &'a Transfer,
+    /// The peers that have sent a reply of that type to the campaign, and don't seem to refuse.
+    pub(super) voters: BTreeSet<&'a NodeId>,
     pub(super) round: &'a Transfer,
     /// Whether the round directly followed the reply.
     pub(super) is_prompt: bool,
@@ -155,7 +156,9 @@ pub(super) fn find(run: &Recording) -> Vec<Takeover<'_>> {
             let late = recent.iter().copied().filter(may_be_vote).find(is_late);
             let Some(reply) = late.or(timely.first().copied()) else { continue };
             let is_prompt = recent.iter().any(|sent| sent.index == reply.index);
-            takeovers.push(Takeover { campaign, reply, round, is_prompt });
+            let votes = timely.into_iter().chain([reply]).filter(|it| it.kind() == reply.kind());
+            let voters = votes.map(|vote| &vote.src).collect();
+            takeovers.push(Takeover { campaign, reply, voters, round, is_prompt });
         }
     }
     takeovers

@@ -7,23 +7,54 @@ use glomers_protocol::NodeId;
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Incident, Recording};
-use crate::diagnosis::step::Step;
+use crate::diagnosis::step::{Importance, Step};
 use crate::diagnosis::takeovers::{self, Takeover};
-use crate::diagnosis::wording::{crashed, kind, name};
+use crate::diagnosis::wording::{crashed, kind, name, names, seconds};
 use crate::run::rounds::REACTION;
 
 /// Only this many of the last takeovers may be the cause of a failure.
 const RECENT: usize = 3;
 
-/// A node took over on a reply that it should not have counted.
+/// Without a cause, a report shows this many changes of the leader.
+const SHOWN: usize = 2;
+
+/// A node took over on a reply that it should not have counted, or else who took over.
 pub(super) fn change_of_leader(case: &Case<'_>) -> Option<Evidence> {
     let (run, end) = (case.run, failure_time(case)?);
     let mut takeovers = takeovers::find(run);
     takeovers.retain(|takeover| takeover.round.sent.time <= end);
-    (0..takeovers.len()).rev().take(RECENT).find_map(|index| {
-        let (earlier, takeover) = (&takeovers[..index], takeovers[index]);
+    let cause = (0..takeovers.len()).rev().take(RECENT).find_map(|index| {
+        let (earlier, takeover) = (&takeovers[..index], &takeovers[index]);
         late_reply(run, takeover).or_else(|| same_reply(run, earlier, takeover))
-    })
+    });
+    cause.or_else(|| last_changes(run, &takeovers))
+}
+
+fn last_changes(run: &Recording, takeovers: &[Takeover<'_>]) -> Option<Evidence> {
+    let changes = takeovers.iter().zip(takeovers.iter().skip(1));
+    let changes = changes.rev().filter(|(old, new)| old.node() != new.node()).take(SHOWN);
+    let describe = |(old, new): (&Takeover<'_>, &Takeover<'_>)| {
+        let voters = names(&mut new.voters.iter().copied());
+        text!(
+            "{} takes over from {}, after `{}` from {}",
+            name(new.node()),
+            name(old.node()),
+            kind(new.reply),
+            voters
+        )
+    };
+    let last = changes.clone().next()?;
+    let sentence = text!("At {}, {}.", seconds(last.1.round.sent.time), describe(last));
+    let steps = changes.flat_map(|change @ (_, new)| {
+        let step = Step::event(new.round.sent, Some(new.node()), describe(change));
+        let request = run.transfers[..new.reply.index].iter().rfind(|sent| {
+            (&sent.src, &sent.dest, sent.kind())
+                == (new.node(), &new.reply.src, new.campaign.kind())
+        });
+        let messages = run.show(&[request.unwrap_or(new.campaign), new.reply]);
+        messages.into_iter().chain([step.of(Importance::Key)])
+    });
+    Some(Evidence::fact(EvidenceKind::Takeovers, sentence).steps(steps.collect()))
 }
 
 /// When the failure showed, if it is of a kind that two leaders could cause.
@@ -38,8 +69,8 @@ fn failure_time(case: &Case<'_>) -> Option<Time> {
 }
 
 /// The reply was sent before the campaign that it seems to have won.
-fn late_reply(run: &Recording, takeover: Takeover<'_>) -> Option<Evidence> {
-    let Takeover { campaign, reply, round, .. } = takeover;
+fn late_reply(run: &Recording, takeover: &Takeover<'_>) -> Option<Evidence> {
+    let Takeover { campaign, reply, round, .. } = *takeover;
     if reply.sent > campaign.sent || !takeover.is_prompt {
         return None;
     }
@@ -60,14 +91,14 @@ fn late_reply(run: &Recording, takeover: Takeover<'_>) -> Option<Evidence> {
 
 /// Two nodes took over on equal replies from one peer. Both requests have a number in common with
 /// the replies, which is most likely the term.
-fn same_reply(run: &Recording, earlier: &[Takeover<'_>], last: Takeover<'_>) -> Option<Evidence> {
+fn same_reply(run: &Recording, earlier: &[Takeover<'_>], last: &Takeover<'_>) -> Option<Evidence> {
     let (voter, payload) = (&last.reply.src, last.reply.payload());
     let has_same_term = |first: &Takeover<'_>| {
         let requests = [first.campaign.payload(), last.campaign.payload()];
         let mut numbers = payload.iter().filter(|(_, value)| value.is_number());
         numbers.any(|(name, value)| requests.iter().all(|request| request.get(name) == Some(value)))
     };
-    let first = *earlier.iter().rfind(|first| {
+    let first = earlier.iter().rfind(|first| {
         first.node() != last.node()
             && first.is_prompt
             && last.is_prompt
