@@ -21,6 +21,7 @@ type Entry = {
   further: string;
   runs: { options: string; all_options: string; targets: Target[]; script: string | null }[];
   sweep: object | null;
+  search: { options: string; with: string; needs_linux: boolean }[];
   solutions: string[];
   solution_arguments: string[];
   goals: Target[];
@@ -63,6 +64,9 @@ export async function readCourse(glomers: Glomers): Promise<{ challenges: Challe
         commands: runs.map(({ all_options, targets }) =>
           ["test", all_options, ...targets.map(({ expect }) => `--expect '${expect}'`)].join(" "),
         ),
+        search: entry.search
+          .filter((sweep) => !sweep.needs_linux)
+          .map((sweep) => ({ command: `sweep ${sweep.options} --stop-at-first`, condition: sweep.with })),
         hasSweep: Boolean(entry.sweep),
         scripts: Object.fromEntries(
           runs.flatMap(({ options, script }) => (script ? [[options.match(/builtin:\S+/)?.[0], script]] : [])),

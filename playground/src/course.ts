@@ -20,8 +20,10 @@ export type Challenge = {
   /** The technique that solves it. */
   idea: string;
   further: string;
-  /** The official commands, without the program. The challenge is solved when each has passed. */
+  /** The official commands, without the program. */
   commands: string[];
+  /** The sweeps that a solution must pass after them, and what each adds, such as `overlapping requests`. */
+  search: { command: string; condition: string }[];
   /** Whether the challenge ends with a sweep, which the page leaves to an installed Glomers. */
   hasSweep: boolean;
   /** The texts of the built-in fault scripts that the commands name. */

@@ -97,6 +97,10 @@ pub struct Plan {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub stalls_threads: bool,
+    /// Whether `seq-kv` answers from the oldest state that it may, instead of a random one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_stalest_reads: bool,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -225,6 +229,7 @@ impl Plan {
             nemesis_delay: Duration::ZERO,
             nemesis_script: None,
             stalls_threads: false,
+            has_stalest_reads: false,
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,

@@ -3,6 +3,13 @@
 mod in_process;
 
 pub use glomers_lockstep::internal::{plain_path, stalls, used_files};
+use glomers_lockstep::{Process, Program, StartError};
 
 pub use self::in_process::{BAD_ARGUMENTS, InProcess};
 pub use crate::node_files::SanitizerReport;
+
+/// Whether this system supports and permits virtual time. Starts a process, but does not run it.
+pub fn has_virtual_time() -> bool {
+    let error = Process::start(&Program::new("/bin/sh")).err();
+    !matches!(error, Some(StartError::Unsupported { .. } | StartError::Forbidden { .. }))
+}

@@ -63,7 +63,15 @@ impl World {
     /// # Panics
     /// If a host with the name of a service is alive.
     pub fn add_services(&mut self) -> Vec<HostIndex> {
+        self.add_services_with(false)
+    }
+
+    /// Like [`World::add_services`], but `seq-kv` can be as stale as it is allowed to be.
+    #[doc(hidden)]
+    pub fn add_services_with(&mut self, has_stalest_reads: bool) -> Vec<HostIndex> {
         let add = |definition: &Definition| {
+            let is_replaced = has_stalest_reads && definition.name == seq_kv::STALEST.name;
+            let definition = if is_replaced { &seq_kv::STALEST } else { definition };
             let random = self.random(&format!("service/{}", definition.name));
             let core = definition.build(CoreOptions::new(random));
             self.add_local(definition.name.into(), HostRole::Service, core)

@@ -17,7 +17,7 @@ export type Assessment = { remarks: Node[]; isNewlySolved?: boolean };
 const paragraph = (...content: (Node | string)[]) => make("p", {}, ...content);
 
 /** Assesses the result of the draft's commands, and records it if it solves a challenge. */
-export function assess(workspace: Workspace, lines: string[], { status, runs }: Result): Assessment {
+export function assess(workspace: Workspace, lines: string[], { line, status, runs }: Result): Assessment {
   const { exercise } = workspace;
   const { challenge, name, original, draft } = exercise;
   if (!challenge) {
@@ -26,6 +26,11 @@ export function assess(workspace: Workspace, lines: string[], { status, runs }: 
     return { remarks: isFixed ? [paragraph(text, make("a", { href: "#1" }, "start the challenges"), ".")] : [] };
   }
   const score = scoreOf(challenge, runs);
+  const sweep = challenge.search.find(({ command }) => line.startsWith(command) && !lines.includes(line));
+  if (sweep && status !== 0) {
+    const outcome = status === 1 ? "fails" : "has no verdict";
+    return { remarks: [paragraph(`The program passes the official test, but ${outcome} with ${sweep.condition}.`)] };
+  }
   // The targets matter only once the program is correct.
   if (status !== 0) return { remarks: runs.at(-1)?.file.headline?.limit ? [scoreTable(score)] : [] };
   if (isOfficial(challenge, lines)) {

@@ -135,6 +135,15 @@ export function isOfficial({ commands }: Pick<Challenge, "commands">, lines: str
   return commands.every((command) => given.includes(essence(command)));
 }
 
+/** The lines of a challenge's search for the program that these lines run, if they are the official ones. */
+export function searchAfter(challenge: Challenge, lines: string[]): string[] {
+  const line = lines.find((line) => isOfficial({ commands: challenge.commands.slice(0, 1) }, [line]));
+  if (!line || !isOfficial(challenge, lines)) return [];
+  const [words, [program = ""]] = [split(line), programsOf(line)];
+  const rest = words.includes("--") ? words.slice(words.indexOf("--")) : [];
+  return challenge.search.map(({ command }) => `${command} ${join(["--bin", `./${program}`, ...rest])}`);
+}
+
 /** Returns true if the challenge was not solved before. */
 export function markSolved({ number }: Challenge): boolean {
   const before = solved();

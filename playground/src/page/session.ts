@@ -4,7 +4,7 @@ import { OPENING } from "../raft.ts";
 import { assess } from "./assessment.ts";
 import { differences } from "./difference.ts";
 import { make, part } from "./elements.ts";
-import { builtins } from "./exercise.ts";
+import { builtins, searchAfter } from "./exercise.ts";
 import { listFaults } from "./fault-list.ts";
 import { type Fault, faultsIn, lineOf, manualFaults, withFault, withLine, withoutFaults } from "./faults.ts";
 import { mistakesIn, printsIn } from "./mistakes.ts";
@@ -47,12 +47,15 @@ export class Session {
     this.#suggest(null);
   }
 
-  /** Runs the commands of the draft. */
+  /** Runs the commands of the draft, and the search of its challenge. */
   async run(): Promise<void> {
     const lines = commandsIn(this.#workspace.draft.commands);
     if (lines.length === 0) return setStatus("Enter a command first, or press “Start over” to restore the default.");
-    const result = await this.#execute(lines);
+    const { challenge } = this.#workspace.exercise;
+    const result = await this.#execute([...lines, ...(challenge ? searchAfter(challenge, lines) : [])]);
     if (!result) return;
+    // A search that passes has no run to show.
+    if (result.status === 0) result.line = lines.at(-1) ?? result.line;
     const { remarks, isNewlySolved } = assess(this.#workspace, lines, result);
     this.#present(result, remarks);
     if (isNewlySolved) revealView("task");

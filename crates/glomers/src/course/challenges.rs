@@ -4,12 +4,15 @@
 mod advice;
 mod consensus;
 mod ideas;
+mod search;
 
 use std::time::Duration;
 
 pub use advice::Advice;
+pub use consensus::CONSENSUS;
 use consensus::SCRIPTS;
-pub use consensus::{CONSENSUS, Sweep};
+pub use search::Sweep;
+pub(crate) use search::SweepKind;
 
 /// A challenge.
 #[derive(Debug)]
@@ -72,9 +75,14 @@ impl Challenge {
         ALL.iter().any(|official| official.number == self.number)
     }
 
-    /// The sweep that a program must pass after the challenge's runs, if there is one.
+    /// The sweeps that a program must pass after the challenge's runs.
+    pub(crate) fn search(&self) -> &'static [Sweep] {
+        search::of(self.number)
+    }
+
+    /// The sweep that the task itself asks for, if there is one. `glomers challenge` runs more.
     pub fn sweep(&self) -> Option<&'static Sweep> {
-        (self.number == "7c").then_some(&consensus::ADVERSARY)
+        self.search().iter().find(|sweep| sweep.kind == SweepKind::PowerFailures)
     }
 
     /// The idea that it teaches, as Markdown. It gives away the solution.

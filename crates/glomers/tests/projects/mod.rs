@@ -7,6 +7,7 @@ mod consensus;
 mod handlers;
 mod libraries;
 mod mistakes;
+mod search;
 mod tasks;
 
 use std::fs;

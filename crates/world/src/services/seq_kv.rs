@@ -4,10 +4,11 @@
 //! past state of the whole store. Only an operation that would change the observed state must act
 //! on the newest one. So even a write may act in the past, if it writes the value that was there.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::BuildHasher;
 
 use glomers_node::{Json, NodeId, Random, RpcError};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::Definition;
 use super::key_value::{self, Key, LIMIT_BYTES, Operation, Store, Values, Weigh};
@@ -17,6 +18,18 @@ pub(crate) const DEFINITION: Definition = Definition {
     doc: "a sequentially consistent key-value store: reads may be stale, but never go back in time",
     build: |options, id| key_value::serve(options, id, SeqKv::default()),
 };
+
+/// The same store, which always chooses the oldest state that it may.
+pub(super) const STALEST: Definition = Definition {
+    build: |options, id| {
+        key_value::serve(options, id, SeqKv { repeats: Some(BTreeMap::new()), ..SeqKv::default() })
+    },
+    ..DEFINITION
+};
+
+/// The stalest store answers this many of a client's requests for a key from the past, unless
+/// something changes. A node that polls must see the newest state in the end.
+const MAX_STALE_REPEATS: u32 = 3;
 
 /// How many states are observable, including the newest.
 const STATE_COUNT: usize = 32;
@@ -42,6 +55,9 @@ struct SeqKv {
     /// The last state that each client observed. A client may be missing if it has seen nothing
     /// newer than the oldest state.
     shown: FxHashMap<NodeId, u64>,
+    /// In the stalest store, the number of requests since the last change, by the hash of their
+    /// client and key.
+    repeats: Option<BTreeMap<u64, u32>>,
 }
 
 /// The step from one state to the next.
@@ -65,9 +81,15 @@ impl SeqKv {
         }
     }
 
-    fn choose_state(&self, client: &NodeId, random: &mut Random) -> u64 {
+    fn choose_state(&mut self, client: &NodeId, key: &Key, random: &mut Random) -> u64 {
         let earliest = self.shown.get(client).copied().unwrap_or_default().max(self.oldest());
-        earliest + random.below(self.newest - earliest + 1)
+        let Some(repeats) = self.repeats.as_mut().filter(|repeats| repeats.len() < CLIENT_LIMIT)
+        else {
+            return earliest + random.below(self.newest - earliest + 1);
+        };
+        let count = repeats.entry(FxBuildHasher.hash_one((client, key))).or_default();
+        *count = count.saturating_add(1);
+        if *count > MAX_STALE_REPEATS { self.newest } else { earliest }
     }
 
     fn change(&mut self, key: &Key, value: Json) {
@@ -79,6 +101,7 @@ impl SeqKv {
         self.change_bytes += change.weigh();
         self.changes.push_back(change);
         self.newest += 1;
+        self.repeats.iter_mut().for_each(BTreeMap::clear);
         while self.change_bytes > PAST_LIMIT_BYTES {
             self.forget_oldest();
         }
@@ -119,7 +142,7 @@ impl Store for SeqKv {
         operation: &Operation,
         random: &mut Random,
     ) -> Result<Json, RpcError> {
-        let state = self.choose_state(client, random);
+        let state = self.choose_state(client, &operation.key, random);
         let before = self.value_at(state, &operation.key);
         let result = operation.act_on(before);
         let changes_nothing = match &result {

@@ -7,7 +7,7 @@ mod next;
 mod official;
 mod page;
 mod score;
-mod sweep;
+mod search;
 mod table;
 
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use serde_json::Value;
 
 pub(super) use self::demo::DemoArguments;
 pub(super) use self::official::OfficialArguments;
-use self::sweep::{SweepResult, Swept};
+use self::search::{SearchResult, Searched, Stage};
 use self::table::Outcome;
 use super::test;
 use crate::cli::args::program::{self, NodeArguments};
@@ -33,7 +33,7 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
-use crate::course::challenges::{self, Challenge};
+use crate::course::challenges::{self, Challenge, Sweep, SweepKind};
 use crate::execution::{Report, Request, fresh_seed};
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::shell;
@@ -69,8 +69,8 @@ pub(crate) struct ChallengeArguments {
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
-    /// Override the official duration, in seconds unless a unit is given. Such a run does not count
-    /// as solved.
+    /// Override the official duration, in seconds unless a unit is given. Such a run omits the
+    /// search, and does not count as solved.
     #[arg(long, value_name = "TIME", value_parser = values::seconds)]
     time_limit: Option<Duration>,
 
@@ -140,8 +140,8 @@ impl TableFormat {
 struct Task<'a> {
     title: &'a str,
     options: String,
-    /// The options of the sweep that follows the challenge's runs.
-    sweep_options: Option<String>,
+    /// The sweeps that follow the challenge's runs, and their options.
+    search: Vec<(&'static Sweep, String)>,
     /// Overrides the time limit in `options`.
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
@@ -183,7 +183,9 @@ impl ChallengeArguments {
             }
             sources.warn_unused(&["nodes"], "with a program of your own");
         }
-        if !self.common.is_virtual && chosen.iter().all(|challenge| challenge.sweep().is_none()) {
+        if !self.common.is_virtual
+            && chosen.iter().all(|challenge| self.search(challenge).is_empty())
+        {
             sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
         }
         let RunLimitArguments { message_limit, cpu_limit } = self.limits;
@@ -194,11 +196,14 @@ impl ChallengeArguments {
         let mut tasks = Vec::new();
         for challenge in &chosen {
             let program = self.program(challenge)?;
-            let sweep = challenge.sweep().map(|sweep| override_options(sweep.options, &overrides));
+            let search = self
+                .search(challenge)
+                .iter()
+                .map(|sweep| (sweep, override_options(sweep.options, &overrides)));
             tasks.extend(challenge.runs.iter().map(|run| Task {
                 title: challenge.number,
                 options: override_options(&run.all_options(), &overrides),
-                sweep_options: sweep.clone(),
+                search: search.clone().collect(),
                 time_limit: self.time_limit,
                 targets: run.targets,
                 figures: run.figures,
@@ -209,6 +214,14 @@ impl ChallengeArguments {
             }));
         }
         self.common.run("glomers challenge", &tasks)
+    }
+
+    /// A run of another length is a quick trial, and gets only the sweep of the task itself.
+    fn search(&self, challenge: &Challenge) -> &'static [Sweep] {
+        match self.time_limit.is_none_or(|limit| challenge.has_time_limit(limit)) {
+            true => challenge.search(),
+            false => challenge.sweep().map_or(&[], std::slice::from_ref),
+        }
     }
 
     /// Prints the table of all challenges, or the tasks or hints of the chosen ones.
@@ -310,26 +323,27 @@ impl CommonArguments {
                 results.add(task.title, &report);
                 overview.push(table::overview_row(task, &report));
                 format.print_map(&report.conclusion.results)?;
-                status = status.worst(verdict::exit_status(&report));
+                let own_status = verdict::exit_status(&report);
+                status = status.worst(own_status);
                 runs.push((task, report));
-                if is_interrupted(status) {
+                // Commands such as `why` refer to the latest run.
+                if own_status != ExitStatus::Valid {
                     break;
                 }
             }
-            let mut swept = None;
-            if runs.iter().all(|(_, report)| verdict::exit_status(report) == ExitStatus::Valid) {
-                match self.run_sweep(&tasks[0], &runs[0].1.directory)? {
-                    Some(Swept::Passed(summary)) => swept = Some(summary),
-                    Some(Swept::Failed(report)) => {
-                        results.add(tasks[0].title, &report);
-                        format.print_map(&report.conclusion.results)?;
-                        status = status.worst(verdict::exit_status(&report));
-                        runs.push((&tasks[0], *report));
-                    }
-                    None => {}
-                }
+            let has_passed =
+                runs.iter().all(|(_, report)| verdict::exit_status(report) == ExitStatus::Valid);
+            let is_searched = has_passed && !tasks[0].search.is_empty();
+            let searched =
+                is_searched.then(|| self.search(&tasks[0], &runs[0].1.directory)).transpose()?;
+            if let Some(Searched::Failed(kind, report)) = &searched {
+                results.add(tasks[0].title, report);
+                overview
+                    .push(table::row(&format!("{}, {}", tasks[0].title, kind.phrase()), report));
+                format.print_map(&report.conclusion.results)?;
+                status = status.worst(verdict::exit_status(report));
             }
-            let text = Outcome { runs: &runs, swept: swept.as_deref(), is_single }
+            let text = Outcome { runs: &runs, searched: searched.as_ref(), is_single }
                 .to_text(detail, format.columns());
             format.print_prose(&if is_single { text } else { text + "\n" })?;
             if is_interrupted(status) {
@@ -360,28 +374,29 @@ impl CommonArguments {
         test::run_on_terminal(&request, self.noise.quiet)
     }
 
-    /// Runs the sweep of a task's challenge, if it has one, and records the result in `directory`,
-    /// which is that of the task's run.
-    fn run_sweep(&self, task: &Task<'_>, directory: &Path) -> Result<Option<Swept>, CliError> {
-        let sweep = task.challenge.and_then(Challenge::sweep);
-        let Some((sweep, options)) = sweep.zip(task.sweep_options.as_deref()) else {
-            return Ok(None);
-        };
-        let plan = plan::official(options, &[], task.time_limit, sweep.seeds.start)?;
-        let seeds = ["--seeds".to_owned(), format!("{:?}", sweep.seeds)];
-        let settings = Settings {
-            program: task.program.clone(),
-            mode: Mode::Strict,
-            store: self.store.path.clone(),
-            argv: self.equivalent("sweep", options, task, seeds),
-        };
-        if self.noise.verbose {
-            let line = format!("{}: {}\n", task.title, shell::command_line(&settings.argv));
-            self.format.of_test().print_prose(&line)?;
+    /// Runs the search of a task's challenge, and records the result in `directory`, which is that
+    /// of the task's run.
+    fn search(&self, task: &Task<'_>, directory: &Path) -> Result<Searched, CliError> {
+        let mut stages = Vec::new();
+        for (sweep, options) in &task.search {
+            let time_limit = task.time_limit.filter(|_| sweep.kind == SweepKind::PowerFailures);
+            let seeds = ["--seeds".to_owned(), format!("{:?}", sweep.seeds)];
+            let settings = Settings {
+                program: task.program.clone(),
+                mode: Mode::Strict,
+                store: self.store.path.clone(),
+                argv: self.equivalent("sweep", options, time_limit, task, seeds),
+            };
+            if self.noise.verbose {
+                let line = format!("{}: {}\n", task.title, shell::command_line(&settings.argv));
+                self.format.of_test().print_prose(&line)?;
+            }
+            let plan = plan::official(options, &[], time_limit, sweep.seeds.start)?;
+            stages.push(Stage { sweep, plan, settings });
         }
-        let swept = sweep::run(sweep, &plan, &settings, self.noise.quiet)?;
-        SweepResult::of(&swept).write(directory)?;
-        Ok(Some(swept))
+        let searched = search::run(&stages, self.noise.quiet)?;
+        SearchResult::of(&searched).write(directory)?;
+        Ok(searched)
     }
 
     /// The `glomers test` command that performs the same run, for the user to paste.
@@ -391,7 +406,7 @@ impl CommonArguments {
             words.extend(["--expect".to_owned(), (*target).to_owned()]);
         }
         words.extend(["--seed".to_owned(), seed.to_string()]);
-        self.equivalent("test", &task.options, task, words)
+        self.equivalent("test", &task.options, task.time_limit, task, words)
     }
 
     /// A command with these options and `more`, on the program of a task.
@@ -399,12 +414,13 @@ impl CommonArguments {
         &self,
         command: &str,
         options: &str,
+        time_limit: Option<Duration>,
         task: &Task<'_>,
         more: impl IntoIterator<Item = String>,
     ) -> Vec<String> {
         let mut words = vec![shell::program(), command.to_owned()];
         words.extend(options.split_whitespace().map(str::to_owned));
-        if let Some(limit) = task.time_limit {
+        if let Some(limit) = time_limit {
             let option = ["--time-limit".to_owned(), limit.as_secs_f64().to_string()];
             words = shell::with_options(&words, &["--time-limit"], option);
         }

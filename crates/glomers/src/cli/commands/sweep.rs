@@ -119,7 +119,7 @@ impl SweepArguments {
         if self.out.is_some() {
             sources.warn_unused(&["store"], "with --out, since no run is stored");
         }
-        let swarm = if self.fixed { Swarm::NONE } else { open_choices(sources) };
+        let swarm = if self.fixed { Swarm::NONE } else { open_choices(&|name| sources.has(name)) };
         let is_bare = !sources.has("nemesis") && !sources.has_challenge() && !plan.has_faults();
         let faulty = sweep::with_default_faults(&plan).filter(|_| is_bare && swarm.faults);
         let mut plan = faulty.unwrap_or_else(|| plan.into_plan());
@@ -327,8 +327,8 @@ fn warn_about_unchecked_recovery(plan: &Plan, mode: Mode) {
 }
 
 /// The parameters that no option sets, which each seed may choose.
-fn open_choices(sources: &Sources) -> Swarm {
-    let are_open = |names: &[&str]| !names.iter().any(|name| sources.has(name));
+pub(super) fn open_choices(is_set: &dyn Fn(&str) -> bool) -> Swarm {
+    let are_open = |names: &[&str]| !names.iter().any(|name| is_set(name));
     Swarm {
         nodes: are_open(&["node-count", "nodes", "node", "nodes-file"]),
         faults: are_open(&["nemesis-interval"]),
@@ -388,7 +388,8 @@ mod tests {
             let line = format!("glomers sweep --bin x {options}");
             let argv: Vec<String> = line.split(' ').map(str::to_owned).collect();
             let matches = definition().get_matches_from(&argv);
-            open_choices(&gather(&definition(), &matches, &argv, Path::new("/")).expect("valid"))
+            let sources = gather(&definition(), &matches, &argv, Path::new("/")).expect("valid");
+            open_choices(&|name| sources.has(name))
         };
         assert_eq!(open("-- --rate 1 --latency 2"), Swarm::ALL);
         assert_eq!(open("-nn1 -nn2"), Swarm { nodes: false, ..Swarm::ALL });

@@ -1,25 +1,6 @@
 //! Challenges 7a to 7c, which are not part of Gossip Glomers: a linearizable store by consensus.
 
-use std::ops::Range;
-
 use super::{AVAILABILITY, Challenge, Run, advice};
-
-/// A sweep that a program must pass after the runs of a challenge.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct Sweep {
-    /// The options of `glomers sweep`, without `--bin` and `--seeds`.
-    pub options: &'static str,
-    /// The seeds.
-    pub seeds: Range<u64>,
-}
-
-impl Sweep {
-    /// Its options, including `--seeds`.
-    pub(crate) fn all_options(&self) -> String {
-        format!("{} --seeds {:?}", self.options, self.seeds)
-    }
-}
 
 /// A fault script that a challenge uses.
 #[derive(Debug)]
@@ -77,12 +58,6 @@ const KILLS: Run = Run {
     options: "-w lin-kv --node-count 3 --concurrency 2n --time-limit 30 --rate 50 --nemesis-script \
         builtin:kills",
     ..PARTITIONS
-};
-
-pub(super) const ADVERSARY: Sweep = Sweep {
-    options: "-w lin-kv --node-count 3 --time-limit 20 --nemesis \
-        adversary,kill,partition,loss,reordering --nemesis-kill-storage unsynced-lost",
-    seeds: 0..50,
 };
 
 /// The challenges on consensus, which follow the official ones.

@@ -63,7 +63,7 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
     format!(
         "# Challenge {number}: {title}\n\
          #   make test   run the challenge in virtual time, with seed 1\n\
-         #   make run    run it in real time, with a random seed\n\
+         #   make run    run only its official test, in real time, with a random seed\n\
          {usage}\
          # Add SEED=2 for another seed, or CHALLENGE=NUMBER to override glomers.toml.\n\n\
          CONFIGURED := $(shell {READ_CHALLENGE})\n\
@@ -78,7 +78,7 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
          KEPT := $(if $(VIRTUAL),$(wildcard {FOLDER}/*.txt))\n\n\
          .PHONY: run test{phony}{needs}\n\n\
          run:{needs}\n\
-         \t@$(GLOMERS) challenge $(CHALLENGE)$(if $(SEED), --seed $(SEED)) {node}\n\n\
+         \t@$(GLOMERS) test $(CHALLENGE)$(if $(SEED), --seed $(SEED)) {node}\n\n\
          test:{needs}\n\
          \t@$(if $(KEPT),$(GLOMERS) replay {FOLDER} {node})\n\
          \t@$(GLOMERS) challenge $(CHALLENGE) $(VIRTUAL) --seed $(or $(SEED),1) {node}\n\

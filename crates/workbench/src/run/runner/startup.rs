@@ -19,7 +19,7 @@ use crate::run::servers::{Progress, Readiness};
 impl Runner<'_> {
     /// Starts every node, and waits until each has answered init.
     pub(super) fn start_nodes(&mut self) -> Result<(), Stop> {
-        self.world.add_services();
+        self.world.add_services_with(self.plan.has_stalest_reads);
         self.world.set_machine_model(self.plan.machine_model());
         self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {

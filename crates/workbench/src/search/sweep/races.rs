@@ -57,7 +57,10 @@ pub fn has_threads(plan: &Plan, executor: &Executor<'_>) -> Result<bool, Execute
         seed: 0,
         ..plan.clone()
     })?;
-    Ok(executor.run(Job::new(&trial))?.conclusion.facts.account.thread_switches >= MIN_SWITCHES)
+    let facts = executor.run(Job::new(&trial))?.conclusion.facts;
+    // A program that is written for its number of nodes may exit before it shows its threads.
+    let needs_all_nodes = trial.nodes != plan.nodes && !facts.exits.is_empty();
+    Ok(facts.account.thread_switches >= MIN_SWITCHES || needs_all_nodes)
 }
 
 /// Decides whether the plan's seed adds stalls. If so, removes what does not go with them.

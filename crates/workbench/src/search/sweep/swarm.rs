@@ -120,6 +120,7 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     choices.extend(faults);
     if swarm != Swarm::NONE {
         choices.extend(has_stalls.then(|| "stalls of threads".to_owned()));
+        varied.has_stalest_reads = seed.is_multiple_of(2) && !plan.host_kind().has_servers();
         // Maelstrom gives further clients other keys, so that no two writes meet in one node.
         let has_spare_clients = varied.concurrency >= 4 * varied.endpoints().len();
         varied.load.is_contended = has_stalls || has_spare_clients && stream("keys").chance(0.5);

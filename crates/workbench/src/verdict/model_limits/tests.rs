@@ -1,7 +1,7 @@
-use super::Symptom::{Crash, Divergence, Loop, Loss, Stall, Success, WrongAnswer};
+use super::Symptom::{Crash, Divergence, Loop, Loss, Outage, Success, WrongAnswer};
 use super::*;
 
-const SYMPTOMS: [Symptom; 7] = [Success, Crash, Loop, Stall, Divergence, Loss, WrongAnswer];
+const SYMPTOMS: [Symptom; 7] = [Success, Crash, Loop, Outage, Divergence, Loss, WrongAnswer];
 
 #[test]
 fn each_limit_explains_only_what_it_can_cause() {
@@ -12,20 +12,20 @@ fn each_limit_explains_only_what_it_can_cause() {
     let table: &[(Deviation, Circumstances, &[Symptom])] = &[
         (Deviation::None, here, &[]),
         (Deviation::Unrepeatable, here, &[]),
-        (Deviation::Preemption, here, &[Crash, Stall]),
-        (Deviation::Preemption, elsewhere, &[Stall]),
+        (Deviation::Preemption, here, &[Crash, Outage]),
+        (Deviation::Preemption, elsewhere, &[Outage]),
         (Deviation::Preemption, survived, &[]),
-        (Deviation::FailedCall, here, &[Crash, Loop, Stall, Divergence]),
-        (Deviation::FailedCall, elsewhere, &[Stall, Divergence]),
+        (Deviation::FailedCall, here, &[Crash, Loop, Outage, Divergence]),
+        (Deviation::FailedCall, elsewhere, &[Outage, Divergence]),
         (Deviation::FailedCall, survived, &[]),
-        (Deviation::Exhaustion, survived, &[Crash, Loop, Stall, Divergence]),
-        (Deviation::Exhaustion, fatal, &[Stall, Divergence, Loss]),
-        (Deviation::BlockedThread, here, &[Loop, Stall, Divergence]),
-        (Deviation::BlockedThread, elsewhere, &[Stall, Divergence]),
-        (Deviation::LostTraffic, elsewhere, &[Crash, Loop, Stall, Divergence, Loss]),
-        (Deviation::LostTraffic, survived, &[Crash, Loop, Stall, Divergence, Loss]),
+        (Deviation::Exhaustion, survived, &[Crash, Loop, Outage, Divergence]),
+        (Deviation::Exhaustion, fatal, &[Outage, Divergence, Loss]),
+        (Deviation::BlockedThread, here, &[Loop, Outage, Divergence]),
+        (Deviation::BlockedThread, elsewhere, &[Outage, Divergence]),
+        (Deviation::LostTraffic, elsewhere, &[Crash, Loop, Outage, Divergence, Loss]),
+        (Deviation::LostTraffic, survived, &[Crash, Loop, Outage, Divergence, Loss]),
         (Deviation::WrongFiles, elsewhere, &SYMPTOMS),
-        (Deviation::StaleFiles, survived, &[Crash, Loop, Stall, Divergence, Loss, WrongAnswer]),
+        (Deviation::StaleFiles, survived, &[Crash, Loop, Outage, Divergence, Loss, WrongAnswer]),
         (Deviation::Killed, here, &[Success]),
     ];
     for &(deviation, circumstances, expected) in table {

@@ -289,3 +289,19 @@ fn every_store_is_bounded() {
     check_that_it_fills_up(SeqKv::default());
     check_that_it_fills_up(lww_kv::LwwKv::default());
 }
+
+#[test]
+fn the_stalest_store_is_current_only_after_a_change_or_repeated_reads() {
+    let answers = |operations: &[(usize, Operation)]| -> Vec<Answer> {
+        let store = SeqKv { repeats: Some(BTreeMap::new()), ..SeqKv::default() };
+        let steps = history(store, 0, operations);
+        assert!(is_explained(&steps, false));
+        steps.into_iter().map(|step| step.2).collect()
+    };
+    let operations = [(1, write("x", 1)), (0, write("x", 2))];
+    let polled = answers(&Vec::from_iter(operations.into_iter().chain(vec![(1, read("x")); 4])));
+    assert_eq!([&polled[2], &polled[4], &polled[5]], [&polled[0], &polled[0], &polled[1]]);
+    assert_ne!(polled[0], polled[1]);
+    let fenced = answers(&[(0, write("x", 2)), (1, write("y", 1)), (1, read("x"))]);
+    assert_eq!(fenced[2], polled[1]);
+}

@@ -49,7 +49,7 @@ impl DemoArguments {
             Ok(Task {
                 title: demonstration.node,
                 options: override_options(demonstration.options, &overrides),
-                sweep_options: None,
+                search: Vec::new(),
                 time_limit: Some(self.time_limit),
                 targets: &[],
                 figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],

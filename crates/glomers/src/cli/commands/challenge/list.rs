@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::next;
 use super::score::Standing;
-use crate::course::challenges::{Challenge, Run};
+use crate::course::challenges::{Challenge, Run, Sweep};
 use crate::course::new::{Language, has_solution, node_file, solution_arguments};
 
 /// Everything about a challenge. Texts are Markdown with paragraphs, lists and code blocks.
@@ -23,6 +23,7 @@ pub(super) fn entry(challenge: &Challenge, standing: &Standing) -> Value {
         "idea": challenge.idea(),
         "runs": challenge.runs.iter().map(run).collect::<Vec<_>>(),
         "sweep": challenge.sweep().map(|sweep| json!({"options": sweep.all_options()})),
+        "search": challenge.search().iter().map(sweep).collect::<Vec<_>>(),
         "goals": challenge.goals().iter().map(|goal| target(goal)).collect::<Vec<_>>(),
         // Released key; it no longer has a value.
         "published": null,
@@ -49,6 +50,14 @@ fn run(run: &Run) -> Value {
         "all_options": run.all_options(),
         "script": run.script(),
         "targets": run.targets.iter().map(|target| self::target(target)).collect::<Vec<_>>(),
+    })
+}
+
+fn sweep(sweep: &Sweep) -> Value {
+    json!({
+        "options": sweep.all_options(),
+        "with": sweep.kind.phrase(),
+        "needs_linux": sweep.kind.needs_supervisor(),
     })
 }
 

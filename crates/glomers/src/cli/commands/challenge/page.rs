@@ -109,6 +109,13 @@ pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String 
     if let Some(sweep) = challenge.sweep() {
         parts.push(command_line("sweep", &sweep.all_options()));
     }
+    let kinds: Vec<&str> = challenge.search().iter().map(|sweep| sweep.kind.phrase()).collect();
+    if !kinds.is_empty() {
+        parts.push(markdown::plain(&format!(
+            "A solution must also pass a search with {}.",
+            kinds.join(", and with ")
+        )));
+    }
     parts.push(markdown::plain(&format!("Going further: {}", advice.further)));
     let mut end = commands(challenge);
     if let Some(attempt) = standing.attempt() {

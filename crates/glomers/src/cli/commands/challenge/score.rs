@@ -1,5 +1,6 @@
 //! The score: which challenges are solved, according to the runs of all projects of a course. A run
-//! counts if its plan is the official one, whichever command started it.
+//! counts if its plan is the official one, whichever command started it, but only
+//! `glomers challenge` adds the search.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::verdict;
 use glomers_workbench::verdict::perf::Latencies;
 
-use super::sweep::SweepResult;
+use super::search::SearchResult;
 use crate::cli::args::plan;
 use crate::cli::bundled;
 use crate::course::challenges::{self, Challenge, Run};
@@ -36,14 +37,15 @@ pub(super) enum Standing {
 /// A run of a challenge.
 #[derive(Debug, Clone)]
 pub(super) struct Attempt {
-    /// An index into the challenge's runs. Its sweep follows the last run.
+    /// An index into the challenge's runs. Its search follows the last run.
     part: usize,
     program: NodeProgram,
     pub(super) directory: PathBuf,
     /// The verdict in a sentence.
     pub(super) sentence: String,
     has_passed: bool,
-    /// Whether it ran without the challenge's [checks](Run::checks), as in earlier versions.
+    /// Whether it ran without the challenge's [checks](Run::checks) or its search, as in earlier
+    /// versions.
     is_unchecked: bool,
     fails_checks: bool,
     meets_goals: bool,
@@ -112,7 +114,7 @@ pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
                 }
                 if let Some(results) = results.get_or_insert_with(|| reading::results(&directory)) {
                     let attempt = Attempt::new(challenge, part, &run, &directory, results);
-                    attempts[index].extend(attempt.sweep(challenge));
+                    attempts[index].extend(attempt.search(challenge, &run.plan));
                     attempts[index].push(attempt);
                 }
             }
@@ -195,13 +197,19 @@ impl Attempt {
         }
     }
 
-    /// The attempt at the challenge's sweep that followed this run, if there was one.
-    fn sweep(&self, challenge: &Challenge) -> Option<Self> {
-        challenge.sweep()?;
-        let SweepResult { has_passed, sentence, run } = SweepResult::read(&self.directory)?;
+    /// The attempt at the challenge's search that followed this run, if there was one. A run from
+    /// before there were searches stands in for its own.
+    fn search(&self, challenge: &Challenge, plan: &Plan) -> Option<Self> {
+        let attempt =
+            (self.part == 0).then(|| Self { part: challenge.runs.len(), ..self.clone() })?;
+        let Some(SearchResult { has_passed, sentence, run }) = SearchResult::read(&self.directory)
+        else {
+            let is_earlier = plan.revision < 5 && self.has_passed && challenge.sweep().is_none();
+            return is_earlier.then_some(Self { is_unchecked: true, ..attempt });
+        };
         let directory =
             run.map_or(self.directory.clone(), |run| self.directory.with_file_name(run));
-        Some(Self { part: challenge.runs.len(), directory, sentence, has_passed, ..self.clone() })
+        Some(Self { directory, sentence, has_passed, fails_checks: !has_passed, ..attempt })
     }
 
     /// The metrics for the table, if the nodes exchanged any messages.
@@ -222,7 +230,7 @@ impl Standing {
         let refuted: Vec<NodeProgram> = refuted.map(|attempt| attempt.program.clone()).collect();
         attempts.retain(|attempt| !(attempt.is_unchecked && refuted.contains(&attempt.program)));
         let has_passed_all = |program: &NodeProgram| {
-            (0..challenge.runs.len() + usize::from(challenge.sweep().is_some())).all(|part| {
+            (0..challenge.runs.len() + usize::from(!challenge.search().is_empty())).all(|part| {
                 attempts.iter().any(|other| {
                     other.part == part && other.has_passed && other.program == *program
                 })
@@ -268,7 +276,7 @@ impl Standing {
             Self::New => "-".to_owned(),
             Self::Example => "example only".to_owned(),
             Self::Tried(Some(_)) => "failed".to_owned(),
-            Self::Tried(None) => "one run left".to_owned(),
+            Self::Tried(None) => "incomplete".to_owned(),
             Self::Solved(best) => match best.metrics() {
                 None => "solved".to_owned(),
                 Some(metrics) => format!("solved: {metrics}"),
@@ -330,9 +338,9 @@ mod tests {
         let store = scratch.path();
         assert_eq!(standing(store, "3d"), "-");
         add_run(store, 1, "3d", 0, "/mine", [21.0, 122.0, 345.0], true);
-        assert_eq!(standing(store, "3d"), "one run left");
+        assert_eq!(standing(store, "3d"), "incomplete");
         add_run(store, 2, "3d", 1, "/other", [21.0, 122.0, 9000.0], true);
-        assert_eq!(standing(store, "3d"), "one run left");
+        assert_eq!(standing(store, "3d"), "incomplete");
         add_run(store, 3, "3d", 1, "/mine", [21.0, 122.0, 9000.0], true);
         assert_eq!(standing(store, "3d"), "solved: 21.00 msgs/op, median 122 ms");
         // The same runs miss the target of 3e, which has the same plan.
@@ -375,15 +383,28 @@ mod tests {
         for part in [0, 1] {
             add_run(store, part as u32, "7c", part, "/mine", [0.0; 3], true);
         }
-        assert_eq!([standing(store, "7b"), standing(store, "7c")], ["one run left"; 2]);
+        assert_eq!([standing(store, "7b"), standing(store, "7c")], ["incomplete"; 2]);
         add_run(store, 2, "7b", 1, "/mine", [0.0; 3], true);
         add_run(store, 3, "7a", 0, "/mine", [0.0; 3], true);
         assert_eq!([standing(store, "7a"), standing(store, "7b")], ["solved"; 2]);
         for (has_passed, expected) in [(false, "failed"), (true, "solved")] {
-            let result = SweepResult { has_passed, sentence: String::new(), run: None };
+            let result = SearchResult { has_passed, sentence: String::new(), run: None };
             result.write(&store.join("lin-kv/20261201T000000")).expect("writable");
             assert_eq!(standing(store, "7c"), expected);
         }
+    }
+
+    #[test]
+    fn a_pass_of_an_earlier_version_counts_until_the_program_fails_the_search() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let store = scratch.path();
+        for time in [1, 2] {
+            add_run(store, time, "4", 0, "/mine", [0.0; 3], true);
+        }
+        assert_eq!(standing(store, "4"), "solved");
+        let result = SearchResult { has_passed: false, sentence: String::new(), run: None };
+        result.write(&store.join("g-counter/20261201T000002")).expect("writable");
+        assert_eq!(standing(store, "4"), "failed");
     }
 
     #[test]

@@ -5,6 +5,7 @@ use glomers_protocol::text;
 use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::verdict::WarningKind;
 
+use super::search::Searched;
 use super::{Task, next};
 use crate::cli::terminal::verdict::{self, Detail, full, metrics};
 use crate::course::challenges::Challenge;
@@ -16,18 +17,22 @@ use crate::text::{shell, wrap};
 pub(super) struct Outcome<'a> {
     /// At least one.
     pub(super) runs: &'a [(&'a Task<'a>, Report)],
-    /// The summary of the challenge's sweep, if it has one that passed.
-    pub(super) swept: Option<&'a str>,
+    /// The challenge's search, if its runs have passed.
+    pub(super) searched: Option<&'a Searched>,
     /// Whether the command runs no other challenge.
     pub(super) is_single: bool,
 }
 
 impl Outcome<'_> {
-    /// Explains the worst run, or lists the metrics if all runs are valid.
+    /// Explains the failed run, or lists the metrics if all runs are valid.
     pub(super) fn to_text(&self, detail: Detail, columns: Option<usize>) -> String {
         let reports = self.runs.iter().map(|(_, report)| report);
-        let failed = reports.filter(|report| report.state() != State::Finished(Validity::Valid));
-        match failed.rev().max_by_key(|report| report.conclusion.validity) {
+        let mut reports = reports.chain(match self.searched {
+            Some(Searched::Failed(_, report)) => Some(&**report),
+            _ => None,
+        });
+        let failed = reports.find(|report| report.state() != State::Finished(Validity::Valid));
+        match failed {
             Some(report) => verdict::failure(report, &self.footer(report), detail, columns),
             None if detail == Detail::Verdict => {
                 self.runs.iter().map(|(_, report)| verdict::headline(report, columns)).collect()
@@ -62,7 +67,21 @@ impl Outcome<'_> {
         if report.conclusion.headline.as_ref().is_some_and(|headline| headline.limit.is_some()) {
             rows.splice(..0, metrics::targets(report).into_iter().map(|text| ("target", text)));
         }
-        format!("{}\n{}\n", verdict::rows(&rows), verdict::last_line(&self.subject(), report))
+        let last_line = match self.searched {
+            Some(Searched::Failed(kind, _)) => {
+                let validity = report.conclusion.validity.max(Validity::Unknown);
+                let outcome =
+                    if validity == Validity::Invalid { "fails" } else { "has no verdict" };
+                let outcome = verdict::colored(outcome, validity);
+                format!(
+                    "{} passes the official test, but {outcome} with {}.",
+                    self.subject(),
+                    kind.phrase()
+                )
+            }
+            _ => verdict::last_line(&self.subject(), report),
+        };
+        format!("{}\n{last_line}\n", verdict::rows(&rows))
     }
 
     /// The challenge's unofficial goal for a metric, and whether the run reaches it.
@@ -87,7 +106,11 @@ impl Outcome<'_> {
             let lines = metrics::targets(report).into_iter().chain(others);
             parts.push(lines.map(|line| full::paragraph(&line, "  ", "    ", columns)).collect());
         }
-        parts.extend(self.swept.map(|summary| full::paragraph(summary, "", "", columns)));
+        if let Some(Searched::Passed(summary)) = self.searched
+            && !summary.is_empty()
+        {
+            parts.push(full::paragraph(summary, "", "", columns));
+        }
         let Task { challenge, time_limit, program, .. } = self.task();
         if let (Some(challenge), Some(limit)) = (challenge, time_limit)
             && !challenge.has_time_limit(*limit)
@@ -127,7 +150,10 @@ fn without_failed_requests(report: &Report, columns: Option<usize>) -> String {
 /// A run's row in the table that follows several challenges.
 pub(super) fn overview_row(task: &Task<'_>, report: &Report) -> String {
     let faults = if task.options.contains("--nemesis") { ", with partitions" } else { "" };
-    let title = format!("{}{faults}", task.title);
+    row(&format!("{}{faults}", task.title), report)
+}
+
+pub(super) fn row(title: &str, report: &Report) -> String {
     format!("  {title:34}{}\n", painted(report.state().name()))
 }
 

@@ -1,0 +1,59 @@
+//! The search that follows the official test of a challenge.
+
+use std::fs;
+
+use super::{can_try, new_project};
+use crate::support::Sandbox;
+use crate::support::requirements::is_installed;
+
+/// Writes the Python starter of a challenge with a mistake, and returns its path.
+fn plant(sandbox: &Sandbox, challenge: &str, file: &str, right: &str, wrong: &str) -> String {
+    let path = new_project(sandbox, "python", challenge).join(file);
+    let text = fs::read_to_string(&path).expect("the project has the file");
+    assert!(text.contains(right));
+    fs::write(&path, text.replace(right, wrong)).expect("it is writable");
+    path.display().to_string()
+}
+
+#[test]
+fn a_mistake_that_passes_the_official_test_fails_the_challenge() {
+    if !can_try("python3", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let write = r#""type": "write", "key": node.id, "value": change["to"]"#;
+    let node = plant(&sandbox, "4", "g_counter.py", r#""type": "cas", **change"#, write);
+    let said = "Challenge 4 passes the official test, but fails with overlapping requests.";
+    let ended = sandbox.glomers(format!("challenge 4 {node} --virtual --seed 1"));
+    ended.expect_code(1).expect_said(&[said]);
+    sandbox.glomers("why").expect_said(&["the acknowledged adds sum to"]);
+    sandbox.glomers("replay store/latest").expect_code(1);
+    sandbox.glomers("challenge 4 --explain").expect_said(&["result   failed"]);
+}
+
+#[test]
+fn a_failure_after_a_change_of_leader_shows_the_election() {
+    if !can_try("python3", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let node =
+        plant(&sandbox, "7b", "lin_kv.py", r#" and request["log_end"] >= self.log_end()"#, "");
+    let ended = sandbox.glomers(format!("challenge 7b {node} --virtual --seed 1"));
+    ended.expect_code(1).expect_said(&[" takes over from n", "`request_vote_ok` from n"]);
+}
+
+/// A process can have only one tracer.
+#[test]
+fn without_virtual_time_the_search_says_what_it_did_not_try() {
+    if !is_installed("strace", "-V") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let glomers = crate::support::workbench_program().display();
+    let line = format!("-f -e trace=none -o /dev/null {glomers} challenge 3a");
+    sandbox.run(&mut sandbox.workbench("strace".as_ref(), line)).expect_code(0).expect_said(&[
+        "also passes 1 run with overlapping requests",
+        "no virtual time: 8 runs with stalled threads",
+    ]);
+}
