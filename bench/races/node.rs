@@ -1,6 +1,7 @@
 //! unique-ids on one node with four threads. BUG=atomic uses `load` and `store` instead of
 //! `fetch_add`. That is safe Rust, and no data race.
-use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
 
 static NEXT: AtomicU64 = AtomicU64::new(0);
 

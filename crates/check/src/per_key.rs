@@ -32,7 +32,7 @@ impl PerKey {
         let invoked = self.open.remove(&entry.process).filter(|_| !entry.is_invoke());
         let key = invoked.or(own.cloned()).ok_or("has no key")?;
         if own.is_some_and(|own| *own != key && !own.is_nil()) {
-            return Err("has another key than its invocation");
+            return Err("and its invocation have different keys");
         }
         self.open.extend(entry.is_invoke().then(|| (entry.process, key.clone())));
         Ok((key, value.clone()))

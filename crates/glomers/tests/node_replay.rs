@@ -116,7 +116,9 @@ fn earlier_starts_are_replayed_first_to_recreate_files() {
     let set = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/stored_set.py");
     let options =
         "--node-count 1 --rate 20 --time-limit 3 --recovery-time 1 --concurrency 10 --seed 5";
-    let faults = "--nemesis kill --nemesis-interval 0.5 --nemesis-delay 0.5";
+    // A random kill may interrupt a handler, which a replay of the input alone would finish.
+    sandbox.write("faults.txt", "at 0.5s for 0.5s kill n0");
+    let faults = "--nemesis-script faults.txt";
     sandbox
         .glomers(format!("test --virtual -w g-set --bin {set} {options} {faults}"))
         .expect_code(0);

@@ -67,8 +67,8 @@
 //!   `message_event`: [`MessageEvent`], for a log of the
 //!   network.
 //! - `model_limit`: [`ModelLimit`], a difference between virtual time and Linux; `stuck_thread`:
-//!   [`StuckThread`]; `world::stuck`: finds threads that spin or are blocked; `world::stalls`: holds
-//!   single threads.
+//!   [`StuckThread`]; `world::stuck`: finds threads that spin or are blocked; `world::stalls`:
+//!   holds single threads.
 //! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
 //!   `world::storm`: ends the storm.
 //! - `wake`: [`WakeHandle`], to end a wait from outside.

@@ -24,7 +24,7 @@ pub(super) struct Choice {
     pub(super) needs_sessions: bool,
     /// Whether `checker` takes an initial value, and none was given.
     pub(super) lacks_initial: bool,
-    /// Whether `checker` is that of registers, for a history that another program has recorded.
+    /// Whether `checker` is that of registers, for a text that another program has recorded.
     pub(super) is_recorded_register: bool,
     /// The guess from the beginning of the history.
     pub(super) guess: Guess,
@@ -128,6 +128,7 @@ fn single(
         reason: reason_with(reason, entry, question) + ignored_results(entry),
         is_recorded_register: entry.name == zeroed_register().name
             && question.mode == glomers_check::Mode::Strict
+            && metadata.format.is_some()
             && metadata.plan.is_none(),
         general: Vec::new(),
         coverage: None,

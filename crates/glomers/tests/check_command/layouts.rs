@@ -155,6 +155,7 @@ fn a_cas_may_list_its_key_with_both_values() {
 fn a_first_read_of_zero_suggests_an_initial_value() {
     let sandbox =
         with_files(&[("h", "client,op,value,call,return\n0,read,0,1,2\n0,write,0,3,4\n")]);
-    sandbox.glomers("check h").expect_code(1).expect_said(&["add --initial 0"]);
+    sandbox.glomers("check h").expect_code(2).expect_said(&["`--initial 0`"]);
+    sandbox.glomers("check h --checker cas-register").expect_said(&["add --initial 0"]);
     sandbox.glomers("check h --initial 0").expect_code(0);
 }

@@ -37,8 +37,8 @@ fn make_uses_the_configured_challenge_and_the_given_seed() {
     let file = project.join("glomers.toml");
     let text = fs::read_to_string(&file).expect("it exists");
     fs::write(&file, text.replace(" = \"3a\"", "='3c' # was 3b")).expect("writable");
-    for target in ["test", "run"] {
-        dry_run(&format!("{target} SEED=2")).expect_said(&[" challenge 3c ", " --seed 2 "]);
+    for (target, command) in [("test", " challenge 3c "), ("run", " test 3c ")] {
+        dry_run(&format!("{target} SEED=2")).expect_said(&[command, " --seed 2 "]);
     }
     fs::remove_file(&file).expect("it exists");
     dry_run("test").expect_said(&[" challenge 3a "]);

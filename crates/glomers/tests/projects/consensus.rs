@@ -153,7 +153,9 @@ fn raft_that_never_syncs_fails_the_sweep_of_7c() {
     let library = sandbox.path().join("python-7a/node.py");
     let text = fs::read_to_string(&library).expect("it has a library");
     fs::write(library, text.replace("os.fsync(", "id(")).expect("writable");
-    challenge(&sandbox, "7c --time-limit 5").expect_code(1).expect_said(&["Challenge 7c failed"]);
+    challenge(&sandbox, "7c --time-limit 5")
+        .expect_code(1)
+        .expect_said(&["but fails with power failures"]);
     let run: Value = serde_json::from_str(&sandbox.read("run.json")).expect("it is JSON");
     assert_eq!(run["argv"][1], "sweep");
 }

@@ -388,7 +388,7 @@ fn every_challenge_has_a_project_whose_run_is_the_official_command() {
         for language in ["rust", "go", "python", "javascript", "java"] {
             let project = new_project(&sandbox, language, challenge.number);
             let said = make(&sandbox, &project, "-n run").stdout;
-            assert!(said.contains(&format!(" challenge {} --bin ", challenge.number)), "{said}");
+            assert!(said.contains(&format!(" test {} --bin ", challenge.number)), "{said}");
             // `make test` runs a challenge in every language, and can move on to another one.
             let said = make(&sandbox, &project, "-n test CHALLENGE=3c").stdout;
             assert!(said.contains(" challenge 3c ") && !said.contains("cargo test"), "{said}");

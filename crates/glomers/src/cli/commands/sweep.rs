@@ -128,7 +128,11 @@ impl SweepArguments {
         plan.load.stalls_some_seeds = !self.fixed
             && plan.nemesis_script.is_none()
             && (!sources.has("nemesis") || sources.is_official("nemesis"))
-            && has_threads(&plan, &settings.executor(NonZero::new(1)))?;
+            && match has_threads(&plan, &settings.executor(NonZero::new(1))) {
+                // The report says that no seed has run. A file must not get the wrong plan.
+                Err(ExecuteError::Canceled) if self.out.is_none() => false,
+                answer => answer?,
+            };
         let plan = CheckedPlan::new(plan)?;
         warn_about_unchecked_recovery(&plan, settings.mode);
         let shard = self.seeds_of_shard()?;
@@ -307,8 +311,8 @@ fn describe_default_faults(plan: &Plan) -> String {
     let clocks = if plan.host_kind().has_servers() { "" } else { ", and sets clocks back" };
     let stall = if plan.load.stalls_some_seeds { ", stall" } else { "" };
     format!(
-        "Faults: {}{stall}.\nThe adversary also kills nodes that sync files{clocks}.\nTo choose the \
-         faults, list them after --nemesis, or use --nemesis none.\n\n",
+        "Faults: {}{stall}.\nThe adversary also kills nodes that sync files{clocks}.\nTo choose \
+         the faults, list them after --nemesis, or use --nemesis none.\n\n",
         plan.nemesis.join(", ")
     )
 }

@@ -56,7 +56,11 @@ impl SweepKind {
 /// `sweep!(KIND, NUMBER OF SEEDS, OPTIONS…)`
 macro_rules! sweep {
     ($kind:ident, $seeds:literal, $first:literal $(, $more:literal)*) => {
-        Sweep { options: concat!($first $(, " ", $more)*), seeds: 0..$seeds, kind: SweepKind::$kind }
+        Sweep {
+            options: concat!($first $(, " ", $more)*),
+            seeds: 0..$seeds,
+            kind: SweepKind::$kind,
+        }
     };
 }
 

@@ -64,7 +64,7 @@ fn a_vote_is_late_unless_the_request_was_only_retried() {
         })
     };
     assert_eq!(trail(3).cause_kind(), Some(EvidenceKind::LateReply));
-    assert_eq!(trail(2).evidence(), []);
+    assert_eq!(trail(2).cause(), None);
     insta::assert_snapshot!(trail(3));
 }
 
@@ -100,7 +100,7 @@ fn equal_votes_for_requests_of_different_terms_are_not_called_a_double_vote() {
         campaign(script, "n2", 2);
         script.pass("n1", "n2", &vote(1));
     });
-    assert_eq!(trail.evidence(), []);
+    assert_eq!((trail.evidence(), trail.cause()), (&[EvidenceKind::Takeovers][..], None));
 }
 
 #[test]
