@@ -16,6 +16,5 @@ while True:
         for deposit, wallet, amount in sql.fetchall():
             print(f"crediting deposit {deposit}", flush=True)
             sql.execute(CREDIT, [wallet, amount])
-            time.sleep(0.1)  # Stands for slow work, such as rendering a receipt.
             sql.execute("update deposits set pending = false where id = %s", [deposit])
     time.sleep(0.1)

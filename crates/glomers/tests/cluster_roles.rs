@@ -109,14 +109,16 @@ fn a_test_that_fails_without_faults_has_no_verdict() {
 }
 
 #[test]
-fn with_allow_failure_only_the_check_decides() {
+fn allow_failure_excuses_a_failed_request_but_not_the_check() {
     let Some(sandbox) = project() else { return };
     let (strict, tolerant) = (format!("{DB}{TEST}"), format!("{DB}{TEST}allow-failure = true"));
     let pause = "at 1s for 2s pause db";
     scripted(&sandbox, &strict, pause).expect_code(1).expect_said(&["`allow-failure", "paused"]);
     assert_eq!(kind(&sandbox), "test-connection-error");
     scripted(&sandbox, &tolerant, pause).expect_code(0);
-    sandbox.glomers("sweep --cluster set.toml --seeds 0..3").expect_code(0);
+    sandbox
+        .glomers("sweep --cluster set.toml --seeds 0..3 --nemesis-kill-storage kept")
+        .expect_code(0);
     let lost = scripted(&sandbox, &tolerant, "at 1s for 100ms kill db");
     lost.expect_code(1).expect_said(&["a value is missing", "db is killed"]);
     assert_eq!(kind(&sandbox), "check-failed");

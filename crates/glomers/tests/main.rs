@@ -21,6 +21,7 @@ mod no_harm;
 mod node_replay;
 mod other_languages;
 mod own_workloads;
+mod planned_faults;
 mod projects;
 mod protocol_page;
 mod released;

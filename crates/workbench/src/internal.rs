@@ -1,8 +1,12 @@
 //! Items for the `glomers` program. Any version may change them.
 
+pub use crate::plan::service::{Survey, TestRule};
 pub use crate::run::account::Account;
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::search::sweep::races::has_threads;
+pub use crate::search::sweep::service::coverage::{PlanCoverage, ServiceResult};
+pub use crate::search::sweep::service::schedule::default_seeds;
+pub use crate::search::sweep::service::survey::{OpenChoices, survey};
 pub use crate::verdict::decision::{Outcome, decide};
 pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};

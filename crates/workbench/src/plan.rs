@@ -17,10 +17,12 @@ mod fault_script;
 pub(crate) mod hosts;
 mod operations;
 mod schedule;
+pub(crate) mod service;
 pub mod settings;
 pub mod span;
 mod workload_file;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
@@ -39,6 +41,7 @@ pub use self::hosts::HostKind;
 pub(crate) use self::hosts::{Kind, PlannedHost};
 pub use self::operations::PlannedOperation;
 pub use self::schedule::{PlannedDelay, Schedule};
+use self::service::{Survey, TestRule};
 use self::settings::Settings;
 pub use self::workload_file::WorkloadFile;
 
@@ -101,6 +104,14 @@ pub struct Plan {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_stalest_reads: bool,
+    /// How a sweep judges the test of a cluster file.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub test_rules: BTreeSet<TestRule>,
+    /// What a sweep of this plan derives its faults from.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub survey: Option<Survey>,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -172,6 +183,9 @@ pub struct Load {
     /// Whether a sweep of this plan adds the fault `stall` to some seeds.
     #[serde(skip_serializing_if = "is_default")]
     pub stalls_some_seeds: bool,
+    /// Whether a sweep has planned the operations and faults, which therefore suit other seeds too.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_planned: bool,
 }
 
 #[doc(hidden)]
@@ -230,6 +244,8 @@ impl Plan {
             nemesis_script: None,
             stalls_threads: false,
             has_stalest_reads: false,
+            test_rules: BTreeSet::new(),
+            survey: None,
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,

@@ -27,6 +27,7 @@ pub mod operation_record;
 mod preparation;
 pub mod registry;
 pub mod replay;
+pub(crate) mod requests;
 pub(crate) mod rounds;
 mod runner;
 pub mod servers;

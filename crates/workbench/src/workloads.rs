@@ -78,7 +78,7 @@ pub mod file;
 pub mod generator;
 pub mod schema;
 pub mod service_rpcs;
-mod test_program;
+pub(crate) mod test_program;
 mod transactions;
 
 use std::rc::Rc;

@@ -7,6 +7,7 @@ use glomers_lockstep::{Process, Program, StartError};
 
 pub use self::in_process::{BAD_ARGUMENTS, InProcess};
 pub use crate::node_files::SanitizerReport;
+pub use crate::records::Payload;
 
 /// Whether this system supports and permits virtual time. Starts a process, but does not run it.
 pub fn has_virtual_time() -> bool {

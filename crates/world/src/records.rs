@@ -5,7 +5,9 @@ use std::borrow::Cow;
 
 use glomers_node::Time;
 use glomers_node::sans_io::{Agreements, KeyedValue, Report};
+use glomers_protocol::NodeId;
 
+use crate::Side;
 use crate::connection::{Connection, ConnectionEvent};
 use crate::datagram::{Datagram, DatagramEvent, DatagramStatistics};
 use crate::journal::{Extension, JournalWriter, Name, WireEntry};
@@ -20,6 +22,22 @@ use crate::states::States;
 use crate::traffic::TrafficMeter;
 use crate::violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 
+/// The data of a write or a datagram from one host to another.
+#[derive(Debug, Clone, Copy)]
+pub struct Payload<'a> {
+    /// When it was sent.
+    pub time: Time,
+    /// The sender.
+    pub src: &'a NodeId,
+    /// The receiver.
+    pub dest: &'a NodeId,
+    /// The number of its connection, and the sender's side. `None` for a datagram.
+    pub connection: Option<(u64, Side)>,
+    /// The bytes, which may be anything.
+    pub data: &'a [u8],
+}
+
+type PayloadWatcher = Box<dyn FnMut(&Payload<'_>)>;
 type LogWatcher = Box<dyn FnMut(&LogLine<'_>)>;
 type ConnectionWatcher = Box<dyn FnMut(Time, &Connection, &ConnectionEvent)>;
 type DatagramWatcher = Box<dyn FnMut(Time, &Datagram, &DatagramEvent)>;
@@ -35,6 +53,7 @@ pub(crate) struct Records {
     pub(crate) traffic: TrafficMeter,
     pub(crate) watchers: Vec<Watcher>,
     pub(crate) log_watchers: Vec<LogWatcher>,
+    pub(crate) payload_watchers: Vec<PayloadWatcher>,
     pub(crate) connection_watchers: Vec<ConnectionWatcher>,
     pub(crate) connection_statistics: ConnectionStatistics,
     pub(crate) datagram_watchers: Vec<DatagramWatcher>,
@@ -157,6 +176,10 @@ impl Records {
         for watcher in &mut self.connection_watchers {
             watcher(now, connection, &event);
         }
+    }
+
+    pub(crate) fn payload(&mut self, payload: &Payload<'_>) {
+        self.payload_watchers.iter_mut().for_each(|watcher| watcher(payload));
     }
 
     pub(crate) fn datagram(&mut self, now: Time, datagram: &Datagram, event: DatagramEvent) {

@@ -140,6 +140,7 @@ impl World {
                 traffic: TrafficMeter::new(options.limits.messages_per_s),
                 watchers: Vec::new(),
                 log_watchers: Vec::new(),
+                payload_watchers: Vec::new(),
                 connection_watchers: Vec::new(),
                 connection_statistics: ConnectionStatistics::default(),
                 datagram_watchers: Vec::new(),

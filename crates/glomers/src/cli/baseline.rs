@@ -8,6 +8,7 @@ use glomers_check::Validity;
 use glomers_workbench::executor::Job;
 use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::run::CheckedPlan;
+use glomers_workbench::verdict::Conclusion;
 use glomers_workbench::workloads;
 
 use super::args::Sources;
@@ -20,16 +21,16 @@ use super::terminal::verdict::{self, Detail, Format};
 /// The duration of the test is rounded up to a multiple of this.
 const STEP_MS: u64 = 100;
 
-/// Returns the plan, with defaults that fit the duration of its test. If the test does not pass,
-/// reports that run instead, and returns the status with which the command must end.
+/// Returns the plan, with defaults that fit the duration of its test, and that test's run. If it
+/// does not pass, reports it instead, and returns the status with which the command must end.
 pub(super) fn run(
     plan: CheckedPlan,
     settings: &Settings,
     sources: &Sources,
     format: Format,
-) -> Result<ControlFlow<ExitStatus, CheckedPlan>, CliError> {
+) -> Result<ControlFlow<ExitStatus, (CheckedPlan, Option<Conclusion>)>, CliError> {
     let Some(mut baseline) = workloads::baseline(&plan) else {
-        return Ok(ControlFlow::Continue(plan));
+        return Ok(ControlFlow::Continue((plan, None)));
     };
     loop {
         // A fixed seed gives every shard of a sweep, and every rerun of one seed, the same plan.
@@ -44,7 +45,7 @@ pub(super) fn run(
         let runs_twice = baseline.operations.as_ref().is_some_and(|planned| planned.len() > 1);
         if duration <= baseline.time_limit || !runs_twice {
             let fitted = fit(plan.into_plan(), duration, sources);
-            return Ok(ControlFlow::Continue(CheckedPlan::new(fitted)?));
+            return Ok(ControlFlow::Continue((CheckedPlan::new(fitted)?, Some(run.conclusion))));
         }
         // The second execution had no time to start.
         baseline.time_limit = duration;

@@ -31,7 +31,11 @@ pub(crate) fn sweep(
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let run = |seed, executor: &Executor<'_>| {
-        let (result, run) = record(&Seed::new(plan, swarm, seed)?, program, executor)?;
+        let (result, run) = Seed::new(plan, swarm, seed)?.settle(
+            executor,
+            |seed| record(seed, program, executor),
+            |run| &run.concluded.conclusion,
+        )?;
         let run = (result.validity != Verdict::Valid).then_some(run);
         Ok((result, run))
     };

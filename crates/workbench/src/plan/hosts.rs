@@ -6,8 +6,8 @@ use glomers_protocol::NodeId;
 use glomers_world::client_name;
 
 use super::Plan;
-use super::cluster_file::TEST;
-use super::cluster_file::definition::{Definition, Faults};
+use super::cluster_file::definition::{Definition, Faults, TestOptions};
+use super::cluster_file::{ClusterFile, TEST};
 
 /// A row of [`Plan::hosts`].
 #[derive(Debug, Clone)]
@@ -16,6 +16,9 @@ pub(crate) struct PlannedHost {
     pub(crate) kind: Kind,
     /// The random faults that may choose it.
     pub(crate) faults: Faults,
+    /// The name of a server's role. Empty for other hosts.
+    pub(crate) role: String,
+    pub(crate) is_volatile: bool,
 }
 
 /// What one host is. This decides how it starts, which faults it accepts, and what its exit means.
@@ -33,7 +36,18 @@ pub(crate) enum Kind {
 
 impl PlannedHost {
     pub(crate) fn node(name: &NodeId) -> Self {
-        Self { name: name.clone(), kind: Kind::Node, faults: Faults::All }
+        Self {
+            name: name.clone(),
+            kind: Kind::Node,
+            faults: Faults::All,
+            role: String::new(),
+            is_volatile: false,
+        }
+    }
+
+    /// Whether a planned fault may choose it.
+    pub(crate) fn accepts(&self, fault: &str) -> bool {
+        self.faults.allow(fault) && !(self.kind.is_driver() && matches!(fault, "kill" | "pause"))
     }
 }
 
@@ -85,13 +99,21 @@ impl Plan {
             name: name.clone(),
             kind: Kind::Server { restart: role(index).and_then(|role| role.restart) },
             faults: faults(index),
+            role: role(index)
+                .and_then(|it| Some(it.servers.first()?.name.clone()))
+                .unwrap_or_default(),
+            is_volatile: role(index).is_some_and(|role| role.is_volatile),
         });
         match self.host_kind() {
             HostKind::Program => self.nodes.iter().map(PlannedHost::node).collect(),
             HostKind::ServersWithTest => {
                 let faults = faults(self.nodes.len());
                 servers
-                    .chain([PlannedHost { name: TEST.into(), kind: Kind::Test, faults }])
+                    .chain([PlannedHost {
+                        kind: Kind::Test,
+                        faults,
+                        ..PlannedHost::node(&TEST.into())
+                    }])
                     .collect()
             }
             HostKind::ServersWithClients => {
@@ -100,13 +122,17 @@ impl Plan {
                     definition.as_ref().is_none_or(|it| it.has_client(*index))
                 });
                 let clients = served.map(|(of, server)| PlannedHost {
-                    name: client_name(server),
                     kind: Kind::Client { of },
                     faults: table.map(|it| it.faults.clone()).unwrap_or_default(),
+                    ..PlannedHost::node(&client_name(server))
                 });
                 servers.chain(clients).collect()
             }
         }
+    }
+
+    pub(crate) fn test_options(&self) -> TestOptions {
+        self.cluster.as_ref().and_then(ClusterFile::test_options).unwrap_or_default()
     }
 
     /// The hosts that receive operations. Client `i` talks to number `i` modulo their count.

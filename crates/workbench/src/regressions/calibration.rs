@@ -18,6 +18,9 @@ use crate::verdict::Failure;
 
 /// A measurement ends after this many hits, which give the rate within a factor of two.
 const ENOUGH_HITS: u64 = 8;
+
+/// A fault that is aimed at a request hardly depends on the seed, so this many hits in a row do.
+const PLANNED_HITS: u64 = 3;
 /// A shortened test is given up once it has used this many seeds per hit.
 const MAX_SEEDS_PER_HIT: u64 = 6;
 /// The search gets enough seeds to find the bug with this probability.
@@ -93,7 +96,9 @@ impl Calibration {
             executor.for_each(later_seeds(&test, max_seeds), run, |seed| {
                 this.count(&seed);
                 progress(&this);
-                stop_if(this.hits == ENOUGH_HITS || is_given_up(&this))
+                let is_certain =
+                    test.load.is_planned && (this.hits, this.tried) == (PLANNED_HITS, PLANNED_HITS);
+                stop_if(this.hits == ENOUGH_HITS || is_certain || is_given_up(&this))
             })?;
             if this.hits > 0 && !is_given_up(&this) {
                 let seeds = seeds_needed(this.hits, this.tried).min(max_seeds);

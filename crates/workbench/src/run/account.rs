@@ -7,6 +7,8 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::requests::Entry;
+
 /// A start has failed if the host exits with an error within this time.
 const START_PERIOD: Duration = Duration::from_millis(100);
 
@@ -34,6 +36,9 @@ pub struct Account {
     pub(crate) is_test_isolated: bool,
     #[serde(skip)]
     pub(crate) logs: Logs,
+    /// In the run of a test program, the requests and syncs before the final operations.
+    #[serde(skip)]
+    pub(crate) requests: Vec<Entry>,
 }
 
 /// The log of each host that is a process, and its length before the run.

@@ -137,7 +137,7 @@ impl Replay {
             // Otherwise each further seed would choose another tactic.
             pin_tactic(&mut origin);
         }
-        let origin = plan.operations.is_none().then_some(origin);
+        let origin = (plan.operations.is_none() || plan.load.is_planned).then_some(origin);
         let operations = Some(operations);
         let mut replay = Self::new(Plan { operations, nemesis_script, stalls_threads, ..plan })?;
         // The history does not describe faults that were edited.
@@ -178,6 +178,12 @@ impl Replay {
             workload_file: self.plan.workload_file.clone(),
             ..origin
         })
+    }
+
+    /// Whether a sweep has aimed its fault at a request.
+    #[doc(hidden)]
+    pub fn is_planned(&self) -> bool {
+        self.origin.as_ref().is_some_and(|origin| origin.load.is_planned)
     }
 
     pub(crate) fn with_origin(self, origin: Option<Plan>) -> Self {

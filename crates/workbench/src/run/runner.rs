@@ -26,6 +26,7 @@ use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis, Step};
+use super::requests::RequestLog;
 use super::{CheckedPlan, operation_record};
 use crate::plan::Plan;
 use crate::workloads::Workload;
@@ -46,6 +47,7 @@ pub struct Runner<'a> {
     clients: Clients,
     nemesis: Nemesis,
     contact: Option<Contact>,
+    requests: Option<RequestLog>,
     observer: &'a mut dyn Observer,
     /// The number of the signal that ends the run; zero until there is one.
     signal: &'a AtomicUsize,
@@ -136,6 +138,7 @@ impl<'a> Runner<'a> {
             clients: Clients::new(&plan),
             nemesis: Nemesis::default(),
             contact: None,
+            requests: None,
             order: (world.options().clock == ClockKind::Virtual).then(|| plan.delivery_order()),
             plan,
             workload,
@@ -210,6 +213,7 @@ impl<'a> Runner<'a> {
                 .saturating_sub(self.startup_switches),
             restarts: mem::take(&mut self.cluster.restarts),
             logs: mem::take(&mut self.cluster.logs),
+            requests: self.requests.map(RequestLog::finish).unwrap_or_default(),
             is_test_isolated: self.contact.is_some_and(|contact| !contact.is_made()),
         }));
         Ok(Ended {
@@ -288,6 +292,7 @@ impl<'a> Runner<'a> {
         if self.plan.revision >= 5 {
             self.clients.random = Random::derive(self.plan.seed, "final operations");
         }
+        self.requests.iter_mut().for_each(RequestLog::stop);
         self.observer.event(&Event::Finishing);
         self.operate(&mut generator)?;
         self.drain(&mut generator, true)
@@ -384,6 +389,7 @@ impl<'a> Runner<'a> {
             self.lateness.record(self.world.now().since(until));
         }
         self.cluster.observe_disks(&self.world);
+        self.log_syncs();
         self.cluster.end_due_startups(&mut self.world);
         for exit in turn.exits {
             let is_after_fault = !self.nemesis.is_idle_for(FAULT_AFTERMATH, self.elapsed());
@@ -395,6 +401,13 @@ impl<'a> Runner<'a> {
         self.report_violations();
         self.report_assertions();
         Ok(())
+    }
+
+    fn log_syncs(&mut self) {
+        let Some(log) = &mut self.requests else { return };
+        for (index, node) in self.plan.nodes.iter().enumerate() {
+            log.observe_syncs(self.world.now(), node, self.cluster.sync_count(&self.world, index));
+        }
     }
 
     /// Hands an operation to a thread's client.
@@ -448,6 +461,9 @@ impl<'a> Runner<'a> {
         operation.index = self.next_index;
         operation.time_ns = self.elapsed().as_ns();
         self.next_index += 1;
+        if let Some(contact) = self.contact.as_mut().filter(|_| self.plan.revision >= 5) {
+            contact.observe(self.world.now(), operation);
+        }
         self.record.clear();
         operation_record::encode(operation, &mut self.record);
         self.world.append_user_record(&self.record);

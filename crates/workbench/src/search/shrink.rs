@@ -195,7 +195,7 @@ impl Shrinker {
             smallest: Smallest {
                 scenario: Scenario::of(replay.checked()),
                 run: first,
-                needs_luck: None,
+                needs_luck: replay.is_planned().then_some(false),
             },
             replay: replay.clone(),
             runs: 1,
@@ -230,9 +230,14 @@ impl Shrinker {
         // The first pass often leaves so little that there is no need for an earlier failure.
         self.run_pass(&PASSES[0], &mut passes[0], progress, run_plans)?;
         self.find_earlier_failure(progress, run_plans)?;
+        // The times of a planned fault are those of its request, and an outage needs its length.
+        let is_planned = self.replay.is_planned();
         loop {
             let kept_before: u64 = passes.iter().map(|pass| pass.kept).sum();
             for (index, (pass, counts)) in PASSES.iter().zip(&mut passes).enumerate() {
+                if is_planned && !matches!(pass.name, "faults" | "operations") {
+                    continue;
+                }
                 if index > 0 && pass.seeds > 1 {
                     self.test_luck(progress, run_plans)?;
                 }

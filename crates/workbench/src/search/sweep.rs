@@ -6,7 +6,7 @@
 //!   Chen and Regehr, "Swarm Testing" (2012): a test that omits features finds bugs that a test
 //!   with all of them hides.
 //! - `aim`: the seeds that use the adversary, and the default faults;
-//! - `races`: the seeds that stall threads;
+//! - `races`: the seeds that stall threads; `service`: the planned seeds of a test program;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `report`: the failures in groups, and the verdict.
@@ -16,13 +16,14 @@ mod behavior;
 mod goals;
 pub(crate) mod races;
 mod report;
+pub(crate) mod service;
 mod swarm;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
-use glomers_check::Validity;
+use glomers_check::{RemarkKind, Validity};
 use glomers_world::LatencyDistribution;
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +32,8 @@ use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
 pub use self::goals::Goals;
 pub use self::report::{Group, Report};
+use self::service::coverage::ServiceResult;
+use self::service::inquiry::Inquiry;
 pub use self::swarm::{Swarm, vary};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
@@ -38,7 +41,9 @@ use crate::run::nemeses::STALL;
 use crate::run::{CheckedPlan, PlanError};
 use crate::text::count;
 use crate::verdict::effects::{self, Untested};
+use crate::verdict::facts::Policy;
 use crate::verdict::{Conclusion, Failure, Sufficiency};
+use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
@@ -92,6 +97,18 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall_restriction: Option<String>,
+    /// What it tried, if the sweep has planned its faults.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<ServiceResult>,
+    /// The messages of the test program's failures that a fault explains.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_failures: Vec<String>,
+    /// What would decide the run of a test program, if it has no verdict.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hint: Option<String>,
 }
 
 /// A verdict as sweeps store it.
@@ -139,7 +156,23 @@ impl SeedResult {
             _ => conclusion.sentence.clone(),
         };
         let account = &conclusion.facts.account;
+        let allowed = conclusion
+            .results
+            .get("workload")
+            .and_then(|it| it.get(ALLOWED_FAILURES)?.as_sequence());
+        let is_undecided_test =
+            (conclusion.facts.policy, conclusion.validity) == (Policy::Test, Validity::Unknown);
+        let hint = conclusion
+            .all_findings()
+            .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         Self {
+            service: None,
+            allowed_failures: allowed
+                .into_iter()
+                .flatten()
+                .filter_map(|it| Some(it.as_str()?.to_owned()))
+                .collect(),
+            hint: hint.map(|hint| hint.sentence.clone()),
             seed,
             variation,
             validity: if is_inconclusive { Verdict::Unknown } else { conclusion.validity.into() },
@@ -176,8 +209,8 @@ pub fn sweep(
     see: impl FnMut(SeedResult) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let run = |seed, executor: &Executor<'_>| {
-        let seed = Seed::new(plan, swarm, seed)?;
-        Ok(seed.run(Job::new(seed.plan()), executor)?.0)
+        let once = |seed: &Seed| seed.run(Job::new(seed.plan()), executor);
+        Ok(Seed::new(plan, swarm, seed)?.settle(executor, once, |conclusion| conclusion)?.0)
     };
     executor.for_each(seeds, run, see)
 }
@@ -189,6 +222,7 @@ pub struct Seed {
     plan: CheckedPlan,
     variation: String,
     swarm: Swarm,
+    inquiry: Option<Inquiry>,
 }
 
 impl Seed {
@@ -197,8 +231,37 @@ impl Seed {
     /// # Errors
     /// If the plan is invalid.
     pub fn new(plan: &Plan, swarm: Swarm, seed: u64) -> Result<Self, PlanError> {
-        let (plan, variation) = vary(plan, swarm, seed);
-        Ok(Self { plan: CheckedPlan::new(plan)?, variation, swarm })
+        let inquiry = Inquiry::new(plan, swarm, seed);
+        let (plan, variation) =
+            inquiry.as_ref().map_or_else(|| vary(plan, swarm, seed), Inquiry::plan);
+        Ok(Self { plan: CheckedPlan::new(plan)?, variation, swarm, inquiry })
+    }
+
+    /// Calls `run` until a run decides the seed, and returns that one. Only a planned sweep needs
+    /// more than one.
+    ///
+    /// # Errors
+    /// As [`Executor::run`].
+    pub fn settle<T>(
+        mut self,
+        executor: &Executor<'_>,
+        run: impl Fn(&Self) -> Result<(SeedResult, T), ExecuteError>,
+        conclusion: fn(&T) -> &Conclusion,
+    ) -> Result<(SeedResult, T), ExecuteError> {
+        loop {
+            let (result, record) = run(&self)?;
+            let Some(inquiry) = &mut self.inquiry else { return Ok((result, record)) };
+            if !inquiry.reconsider(conclusion(&record), executor)? {
+                // The coverage says what was left out.
+                let service = Some(inquiry.result.clone());
+                return Ok((
+                    SeedResult { service, omission: None, succeeded_under_faults: None, ..result },
+                    record,
+                ));
+            }
+            let (plan, variation) = inquiry.plan();
+            (self.plan, self.variation) = (CheckedPlan::new(plan)?, variation);
+        }
     }
 
     /// The varied plan.
@@ -215,7 +278,7 @@ impl Seed {
         mut job: Job<'_>,
         executor: &Executor<'_>,
     ) -> Result<(SeedResult, Conclusion), ExecuteError> {
-        let Self { plan, variation, swarm } = self;
+        let Self { plan, variation, swarm, .. } = self;
         let behavior = Behavior::watch(job.world());
         let conclusion = executor.run(job)?.conclusion;
         let mut result =

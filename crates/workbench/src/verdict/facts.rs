@@ -129,9 +129,9 @@ pub(crate) struct Limit {
 pub(crate) struct Execution {
     /// The index of its completion in the history.
     pub(super) index: u64,
-    pub(super) start: Duration,
-    pub(super) end: Duration,
-    pub(super) is_ok: bool,
+    pub(crate) start: Duration,
+    pub(crate) end: Duration,
+    pub(crate) is_ok: bool,
 }
 
 /// How far the operations got.

@@ -1,17 +1,26 @@
 //! The workload of a cluster file's `[test]`. One operation is one execution of the test, which the
 //! launcher on the test's host performs.
 
+mod blame;
 mod checker;
 
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::registry::Entry;
+use glomers_node::Time;
 
-use self::checker::{ALLOWED_TO_FAIL, Executions};
+pub(crate) use self::blame::Requests;
+use self::blame::{ALLOWED_TO_FAIL, LISTED, RETRIED};
+use self::checker::Executions;
+pub(crate) use self::checker::{ALLOWED_FAILURES, grouped_messages};
 use super::prelude::*;
+use crate::plan::PlannedOperation;
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{self, TestOptions};
-use crate::plan::{ClusterFile, PlannedOperation};
+use crate::plan::service::TestRule;
 
 pub(super) static DEFINITION: Definition = Definition {
     name: TEST,
@@ -37,21 +46,29 @@ const CHECK: Rpc =
 /// How much longer than the test's timeout a client waits for the launcher, which enforces it.
 const REPLY_MARGIN: Duration = Duration::from_secs(1);
 
+/// How often a sweep tries the execution after recovery, and how long it waits in between.
+const FINAL_TRIES: u32 = 12;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// An execution that begins as soon as its client is free.
+pub(crate) fn execution(thread: usize) -> PlannedOperation {
+    PlannedOperation {
+        at: Duration::ZERO,
+        thread,
+        f: RUN.name.into(),
+        value: Value::Nil,
+        extra: Vec::new(),
+    }
+}
+
 /// The run that must be valid before a failure of `plan` says anything about the servers: the test
 /// without faults, and a second time if it must be repeatable. `None` unless the plan has a test.
 pub fn baseline(plan: &Plan) -> Option<Plan> {
     let options = plan.cluster.as_ref()?.test_options()?;
-    let run = PlannedOperation {
-        at: Duration::ZERO,
-        thread: 0,
-        f: RUN.name.into(),
-        value: Value::Nil,
-        extra: Vec::new(),
-    };
     // Without a check, the final operation is the second execution.
     let count = if options.has_check && !options.runs_once { 2 } else { 1 };
     Some(Plan {
-        operations: Some(vec![run; count]),
+        operations: Some(vec![execution(0); count]),
         concurrency: 1,
         nemesis: Vec::new(),
         nemesis_script: None,
@@ -62,43 +79,96 @@ pub fn baseline(plan: &Plan) -> Option<Plan> {
 }
 
 fn build(plan: &Plan) -> Workload {
-    let options = plan.cluster.as_ref().and_then(ClusterFile::test_options).unwrap_or_default();
-    let executions = Limited {
-        request: OperationRequest::new(0, RUN.name, ()),
-        remaining: if options.runs_once { plan.concurrency } else { usize::MAX },
-        end: Next::WhenFree,
-    };
+    let options = plan.test_options();
+    let has = |rule| plan.test_rules.contains(&rule);
     // Without a check, one more execution shows that the servers have recovered.
-    let last = if options.has_check { CHECK.name } else { RUN.name };
-    Workload::new(executions, Launcher(options)).ending_with(Limited {
-        request: OperationRequest::new(0, last, ()).with("final?", true),
-        remaining: usize::from(options.has_check || !options.runs_once),
-        end: Next::Done,
-    })
+    let is_run_due = Rc::new(Cell::new(!options.has_check || has(TestRule::Outage)));
+    let runs = Runs {
+        remaining: if options.runs_once { plan.concurrency } else { usize::MAX },
+        has_failed: if has(TestRule::Lenient) { Rc::clone(&is_run_due) } else { Rc::default() },
+    };
+    let ending = Ending {
+        is_run_due: if options.runs_once { Rc::default() } else { is_run_due },
+        retries: if has(TestRule::Lenient) { FINAL_TRIES - 1 } else { 0 },
+        is_check_due: options.has_check,
+        recovery: plan.recovery,
+        due: Some(Time::ZERO),
+    };
+    let launcher = Launcher { options, rules: plan.test_rules.clone(), revision: plan.revision };
+    let workload = Workload::new(runs, launcher);
+    if has(TestRule::Probe) { workload } else { workload.ending_with(ending) }
 }
 
-/// Generates a number of equal operations, on any threads.
-struct Limited {
-    request: OperationRequest,
+/// Generates the executions under faults, on any threads.
+struct Runs {
     remaining: usize,
-    /// What follows the last one. [`Next::Done`] would also heal the faults.
-    end: Next,
+    has_failed: Rc<Cell<bool>>,
 }
 
-impl Generator for Limited {
+impl Generator for Runs {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
-        if self.remaining == 0 {
-            return self.end.clone();
-        }
-        let Some(thread) = context.free.pick(context.random) else { return Next::WhenFree };
+        // `Next::Done` would also heal the faults.
+        let thread = (self.remaining > 0).then(|| context.free.pick(context.random)).flatten();
+        let Some(thread) = thread else { return Next::WhenFree };
         self.remaining -= 1;
-        Next::Operation(OperationRequest { thread, ..self.request.clone() })
+        Next::Operation(OperationRequest::new(thread, RUN.name, ()))
     }
 
-    fn observe(&mut self, _: usize, _: &Operation) {}
+    fn observe(&mut self, _: usize, operation: &Operation) {
+        self.has_failed.set(self.has_failed.get() || !operation.is_invoke() && !operation.is_ok());
+    }
 }
 
-struct Launcher(TestOptions);
+/// Generates the executions after recovery: the test if it is due, and then the check.
+struct Ending {
+    is_run_due: Rc<Cell<bool>>,
+    retries: u32,
+    is_check_due: bool,
+    /// The check may expect that the work of the last execution has had this time to finish.
+    recovery: Duration,
+    /// `None` while an execution is in progress.
+    due: Option<Time>,
+}
+
+impl Generator for Ending {
+    fn next(&mut self, context: &mut Context<'_>) -> Next {
+        if !self.is_run_due.get() && !self.is_check_due {
+            return Next::Done;
+        }
+        let thread = match self.due {
+            Some(due) if context.now < due => return Next::Later(due),
+            due => due.and_then(|_| context.free.pick(context.random)),
+        };
+        let Some(thread) = thread else { return Next::WhenFree };
+        let request = |rpc: Rpc| OperationRequest::new(thread, rpc.name, ()).with("final?", true);
+        self.due = None;
+        Next::Operation(if !self.is_run_due.get() {
+            self.is_check_due = false;
+            request(CHECK)
+        } else if self.retries > 0 {
+            self.retries -= 1;
+            request(RUN).with(RETRIED, true)
+        } else {
+            self.is_run_due.set(false);
+            request(RUN)
+        })
+    }
+
+    fn observe(&mut self, _: usize, operation: &Operation) {
+        if !operation.is_invoke() {
+            self.is_run_due.set(blame::is_retried(operation));
+            let pause = if self.is_run_due.get() { RETRY_DELAY } else { self.recovery };
+            self.due = Some(Time::from_ns(operation.time_ns) + pause);
+        }
+    }
+}
+
+/// Completions carry the rules by which they are judged, since a checker sees only the history.
+struct Launcher {
+    options: TestOptions,
+    rules: BTreeSet<TestRule>,
+    revision: u32,
+}
 
 impl Client for Launcher {
     fn check(&self, f: &str, _: &Value) -> Result<(), String> {
@@ -106,14 +176,24 @@ impl Client for Launcher {
     }
 
     fn invoke(&self, connection: Connection, mut operation: Operation) -> Completion {
-        let TestOptions { allows_failure, timeout, .. } = self.0;
-        let rpc = if operation.f == CHECK.name { &CHECK } else { &RUN };
-        if allows_failure && operation.f == RUN.name {
-            operation.extra.push((ALLOWED_TO_FAIL.into(), true.into()));
-        }
+        let TestOptions { allows_failure, allowed_messages, timeout, .. } = self.options.clone();
+        let is_run = operation.f == RUN.name;
+        let allowance =
+            (allows_failure && (is_run || self.revision >= 5)).then_some(ALLOWED_TO_FAIL);
+        let keys = self.rules.iter().map(|rule| rule.key()).chain(allowance);
+        operation.extra.extend(keys.map(|key| (key.into(), true.into())));
         Box::pin(async move {
+            let rpc = if is_run { &RUN } else { &CHECK };
             let reply = connection.call(rpc, &fields([]), timeout + REPLY_MARGIN).await;
-            complete(operation, reply.map(|_| Value::Nil), false)
+            let mut completion = complete(operation, reply.map(|_| Value::Nil), false);
+            let message = checker::outcome(&completion)
+                .lines()
+                .next()
+                .filter(|_| is_run && !completion.is_ok());
+            if message.is_some_and(|it| allowed_messages.iter().any(|part| it.contains(part))) {
+                completion.extra.push((LISTED.into(), true.into()));
+            }
+            completion
         })
     }
 }

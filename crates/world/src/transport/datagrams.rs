@@ -12,6 +12,7 @@ use super::{Stack, TransportTimer};
 use crate::datagram::{Datagram, DatagramEvent};
 use crate::ids::HostIndex;
 use crate::network::{Decision, DropReason, Route, RuleId};
+use crate::records::Payload;
 
 /// The datagrams in flight.
 #[derive(Debug, Default)]
@@ -58,6 +59,13 @@ impl Stack<'_> {
         let machines = &self.transport.machines;
         let ends = machines.running(host).zip(machines.at(*packet.destination.ip()));
         let Some((from, to)) = ends else { return };
+        self.records.payload(&Payload {
+            time: self.now,
+            src: &machines[from].name,
+            dest: &machines[to].name,
+            connection: None,
+            data: &packet.bytes,
+        });
         let datagram = Datagram::new(
             self.transport.datagrams.next_number,
             (machines[from].name.clone(), packet.source.port()),

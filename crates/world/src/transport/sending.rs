@@ -11,6 +11,7 @@ use super::timeouts::CONNECT_TIMEOUT;
 use super::{Stack, TimerKind};
 use crate::connection::{Connection, ConnectionEvent, ResetCause, Side};
 use crate::ids::HostIndex;
+use crate::records;
 
 /// A receiver reopens the window in steps of this size, since each update costs the sender a step.
 const WINDOW_UPDATE_BYTES: usize = WINDOW_BYTES / 4;
@@ -102,6 +103,13 @@ impl Stack<'_> {
     fn send_data(&mut self, stream: &mut Stream, from: Side, mut data: Vec<u8>) {
         let (bytes, hash) = (data.len() as u32, xxh3_64(&data) as u32);
         self.record(stream, ConnectionEvent::Sent { from, bytes, hash });
+        self.records.payload(&records::Payload {
+            time: self.now,
+            src: stream.connection.host(from),
+            dest: stream.connection.host(from.peer()),
+            connection: Some((stream.connection.number, from)),
+            data: &data,
+        });
         let Some(mut rest) = self.split(&mut data, self.transport.split_probability) else {
             return self.send(stream, from, Payload::Data(data));
         };

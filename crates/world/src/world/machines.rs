@@ -14,6 +14,7 @@ use crate::ids::HostIndex;
 use crate::lockstep::Purpose;
 use crate::network::ConnectionStatistics;
 use crate::program::{HostSpec, SpawnError};
+use crate::records::Payload;
 use crate::transport::{MAX_TCP_NODES, Stack, TcpOptions, Transport, client_name};
 use crate::world::World;
 use crate::world::turn::Timer;
@@ -100,6 +101,12 @@ impl World {
         watcher: impl FnMut(Time, &Connection, &ConnectionEvent) + 'static,
     ) {
         self.records.connection_watchers.push(Box::new(watcher));
+    }
+
+    /// Adds a watcher, which is called for the data of each write and each datagram.
+    #[doc(hidden)]
+    pub fn watch_payloads(&mut self, watcher: impl FnMut(&Payload<'_>) + 'static) {
+        self.records.payload_watchers.push(Box::new(watcher));
     }
 
     /// The totals over all connections. They don't count as messages.

@@ -105,7 +105,9 @@ impl ShrinkArguments {
         {
             output::note(&format!("warning: can't link the pages of the two runs: {error}"));
         }
-        let runs_left = self.max_runs.saturating_sub(shrunk.runs);
+        // A planned failure becomes inevitable with its one fault.
+        let runs_left =
+            if shrunk.replay.is_planned() { 0 } else { self.max_runs.saturating_sub(shrunk.runs) };
         // The shrunk run may violate the same isolation level through a different anomaly.
         let failure = smallest.failure().unwrap_or(&failure);
         match find_inevitability(&executor, &shrunk.replay, failure, &report.directory, runs_left) {

@@ -9,14 +9,14 @@ use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 
 use clap::Args;
-use glomers_check::{FindingKind, Mode};
+use glomers_check::Mode;
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Untested, has_threads};
+use glomers_workbench::internal::{OpenChoices, Untested, default_seeds, has_threads, survey};
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{self, Report, Results, SeedResult, Swarm, Verdict};
-use glomers_workbench::verdict::Failure;
+use glomers_workbench::verdict::{Conclusion, Failure};
 use glomers_world::internal::used_files;
 
 use self::summary::Summary;
@@ -25,6 +25,7 @@ use crate::cli::baseline;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::{Settings, TestDescription};
+use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::SearchProgress;
 use crate::cli::terminal::verdict::Format;
@@ -39,17 +40,14 @@ const MAX_STORED: usize = 5;
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
 const MAX_FAILED_STARTS: u32 = 3;
 
-const FRAGILE_TEST_HINT: &str = "\
-hint: requests are expected to fail under faults. If the test doesn't retry
-  them, set `allow-failure = true` in [test], so that only `check` decides.\n\n";
-
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
 pub(crate) struct SweepArguments {
     #[command(flatten)]
     test: TestDescription,
 
-    /// The seeds to run, such as 0..1000. The end of the range is excluded.
+    /// The seeds to run, such as 0..1000. The end of the range is excluded. For a service, the
+    /// default grows to cover its planned faults, up to 0..200.
     #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = seed_range)]
     seeds: Range<u64>,
 
@@ -100,7 +98,7 @@ pub(crate) struct SweepArguments {
 }
 
 impl SweepArguments {
-    pub(crate) fn run(self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
+    pub(crate) fn run(mut self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
         if self.out.is_some() {
             used_files::start_recording();
         }
@@ -135,11 +133,16 @@ impl SweepArguments {
             };
         let plan = CheckedPlan::new(plan)?;
         warn_about_unchecked_recovery(&plan, settings.mode);
-        let shard = self.seeds_of_shard()?;
+        // A wrong shard is refused before any run.
+        self.seeds_of_shard()?;
         let plan = match baseline::run(plan, &settings, sources, self.format)? {
-            ControlFlow::Continue(plan) => plan,
+            ControlFlow::Continue((plan, None)) => plan,
+            ControlFlow::Continue((plan, Some(baseline))) => {
+                self.plan_faults(plan.into_plan(), &baseline, &settings, sources)?
+            }
             ControlFlow::Break(status) => return Ok(status),
         };
+        let shard = self.seeds_of_shard()?;
         let (seeds, mut file, mut results) = match &self.out {
             None => (Vec::from([shard.clone()]), None, Results::default()),
             Some(path) => {
@@ -204,9 +207,6 @@ impl SweepArguments {
             self.format.print_prose(&describe_default_faults(&plan))?;
         }
         self.format.print_prose(&summary.details)?;
-        if has_fragile_test(&report) {
-            self.format.print_prose(FRAGILE_TEST_HINT)?;
-        }
         if !is_interrupted {
             for (group, failure) in report.groups().iter().zip(&mut summary.failures) {
                 let Some((_, run)) = shortest.0.remove(&group.failure) else { continue };
@@ -224,6 +224,28 @@ impl SweepArguments {
         summary.publish(self.format)?;
         executor.check()?;
         Ok(ExitStatus::of(summary.validity))
+    }
+
+    /// Adds what a few more runs reveal about a test program, and fits the default seeds to that.
+    fn plan_faults(
+        &mut self,
+        plan: Plan,
+        baseline: &Conclusion,
+        settings: &Settings,
+        sources: &Sources,
+    ) -> Result<CheckedPlan, CliError> {
+        let _bar = Bar::new("sweep", None, "learning the requests of the service");
+        let fixing = ["nemesis", "nemesis-script", "expect", "availability"];
+        let open = OpenChoices {
+            faults: !self.fixed && !fixing.iter().any(|name| sources.has(name)),
+            overlap: !sources.has("concurrency"),
+            power: sources.value("nemesis-kill-storage").is_none_or(|mode| mode != "kept"),
+        };
+        let plan = survey(plan, baseline, open, &settings.executor(self.jobs))?;
+        if !sources.has("seeds") {
+            self.seeds.end = default_seeds(&plan, self.seeds.end);
+        }
+        Ok(CheckedPlan::new(plan)?)
     }
 
     /// The seeds that this process is responsible for.
@@ -253,21 +275,6 @@ impl ShortestFailures {
             self.0.retain(|_, (rank, _)| Some(*rank) != last);
         }
     }
-}
-
-/// Whether a test program seems to fail at its first failed request: by its message, or because it
-/// fails in every seed.
-fn has_fragile_test(report: &Report) -> bool {
-    const ENOUGH_SEEDS: u64 = 5;
-    let has = |kind| {
-        report
-            .groups()
-            .iter()
-            .any(|it| it.failure.short_kinds().next().map(FindingKind::from_name) == Some(kind))
-    };
-    let tally = report.tally();
-    has(FindingKind::TestConnectionError)
-        || (has(FindingKind::TestFailed) && tally.valid == 0 && tally.invalid >= ENOUGH_SEEDS)
 }
 
 /// Whether a search was interrupted, so that its results so far can be reported. Other errors are

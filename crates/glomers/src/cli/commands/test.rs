@@ -89,7 +89,7 @@ impl TestArguments {
             sources.warn_unused(&["log-stderr"], "with --quiet");
         }
         let plan = match baseline::run(plan, &settings, sources, self.format)? {
-            ControlFlow::Continue(plan) => plan,
+            ControlFlow::Continue((plan, _)) => plan,
             ControlFlow::Break(status) => return Ok(status),
         };
         let mut results = RunResults::default();

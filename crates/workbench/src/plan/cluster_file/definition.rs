@@ -29,6 +29,8 @@ pub(crate) struct Definition {
 /// Hosts that run the same programs: a table `[host.NAME]`, or `[test]`.
 #[derive(Debug, Default)]
 pub(crate) struct Role {
+    /// Whether a sweep spares it power failures.
+    pub(crate) is_volatile: bool,
     /// The indices of its hosts. The range may extend beyond the last node.
     pub(crate) hosts: Range<usize>,
     pub(crate) servers: Vec<Server>,
@@ -66,12 +68,14 @@ pub(crate) struct Clients {
 }
 
 /// The keys of `[test]` that shape its workload.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct TestOptions {
     pub(crate) timeout: Duration,
     pub(crate) has_check: bool,
     /// Whether `run` may fail under faults.
     pub(crate) allows_failure: bool,
+    /// Parts of the messages with which it may fail although its requests were answered.
+    pub(crate) allowed_messages: Vec<String>,
     /// Whether `run` is executed only once in a run.
     pub(crate) runs_once: bool,
 }

@@ -83,7 +83,7 @@ pub(super) struct Host {
 impl Host {
     /// A host that has not been started.
     pub(super) fn new(planned: PlannedHost, seed: u64, membership: Membership) -> Self {
-        let PlannedHost { name, kind, faults } = planned;
+        let PlannedHost { name, kind, faults, .. } = planned;
         Self {
             storage_random: Random::derive(seed, &format!("storage {name}")),
             name,

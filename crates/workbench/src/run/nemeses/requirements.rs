@@ -23,9 +23,12 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
         let mut starts = plan.faults().iter().map(|statement| &statement.start);
         starts.any(|start| matches!(start, Start::When { trigger, .. } if is_match(&trigger.event)))
     };
-    if has_fault(reset::DEFINITION.name) && !plan.has_tcp() {
+    let has_reset = has_fault(reset::DEFINITION.name);
+    if (has_reset || has_trigger(|it| matches!(it, TriggerEvent::Request { .. })))
+        && !plan.has_tcp()
+    {
         return Err(PlanError::OutOfRange {
-            what: "the fault `reset`",
+            what: if has_reset { "the fault `reset`" } else { "`requests` or `answers`" },
             expected: "needs simulated TCP (--cluster or --simulate-tcp)",
             value: "used without it".to_owned(),
         });

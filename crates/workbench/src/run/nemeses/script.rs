@@ -54,6 +54,12 @@ Start
   when NODE logs "TEXT"       logs a line that contains the text, or begins a
   when NODE syncs             sync. Add `3 times` for the third time, and
                               `after TIME` for a delay. Each fires once.
+  when api requests "insert into" from db
+  when db answers "insert into" from api
+                              the same for a request over TCP or UDP, or for
+                              its reply, while that is in flight. Give up to
+                              four of its first words, as a sweep prints them:
+                              without punctuation and words that have digits.
 Duration
   for TIME                    without this, the fault lasts until `heal` or the
                               time limit
@@ -192,6 +198,8 @@ pub(crate) enum TriggerEvent {
     Message(MessageEnd, String),
     /// The node logs a line that contains this text.
     Log(String),
+    /// The node sends `peer` a request whose shape begins with these words, or replies to one.
+    Request { is_reply: bool, words: String, peer: NodeId },
     /// The node begins a sync.
     Sync,
 }
@@ -200,7 +208,8 @@ impl Statement {
     /// Removes a node from the statement. Returns `false` if nothing is left of the statement.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
         if let Start::When { trigger, .. } = &self.start
-            && trigger.node == *node
+            && (trigger.node == *node
+                || matches!(&trigger.event, TriggerEvent::Request { peer, .. } if peer == node))
         {
             return false;
         }
@@ -238,6 +247,10 @@ impl fmt::Display for TriggerEvent {
             Self::Message(MessageEnd::Sent, kind) => write!(formatter, "sends {kind}"),
             Self::Message(MessageEnd::Delivered, kind) => write!(formatter, "receives {kind}"),
             Self::Log(text) => write!(formatter, "logs {}", serde_json::Value::from(text.as_str())),
+            Self::Request { is_reply, words, peer } => {
+                let verb = if *is_reply { "answers" } else { "requests" };
+                write!(formatter, "{verb} {} from {peer}", serde_json::Value::from(words.as_str()))
+            }
             Self::Sync => formatter.write_str("syncs"),
         }
     }

@@ -13,6 +13,7 @@ use crate::run::ending::Ending;
 use crate::run::event::Event;
 use crate::run::nemeses::{Nemesis, stalling};
 use crate::run::preparation::why_not_ready;
+use crate::run::requests::RequestLog;
 use crate::run::servers::exit::Exit;
 use crate::run::servers::{Progress, Readiness};
 
@@ -54,6 +55,8 @@ impl Runner<'_> {
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
         self.contact = Contact::watch(&self.plan, &mut self.world);
+        self.requests = self.contact.is_some().then(|| RequestLog::start(&mut self.world));
+        self.log_syncs();
         self.clients.open(&mut self.cluster, &mut self.world);
         self.nemesis = Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind());
         Ok(())

@@ -187,7 +187,7 @@ impl fmt::Display for Coverage {
             Some(runs) => {
                 writeln!(formatter, "New behavior appears about once in {}.", count(runs, "seed"))
             }
-            None => writeln!(formatter, "More seeds are unlikely to show new behavior."),
+            None => writeln!(formatter, "The last seeds showed no new pattern of messages."),
         }
     }
 }

@@ -9,9 +9,11 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
+use super::service::coverage::PlanCoverage;
 use super::{Coverage, Goals, SeedResult, Verdict};
 use crate::text::count;
 use crate::verdict::{Failure, Tally, headline};
+use crate::workloads::test_program::grouped_messages;
 
 /// How many groups are shown with an example. The others take one line each.
 const MAX_DETAILED: usize = 3;
@@ -122,6 +124,7 @@ impl Report {
         let mut text = String::new();
         for (index, group) in self.groups.iter().enumerate() {
             text += &group.describe(&format!("failed with {}", group.failure.quoted()), index);
+            text.extend(self.advice(group));
         }
         let is_invalid = !self.groups.is_empty();
         let validity = self.tally().validity();
@@ -137,7 +140,9 @@ impl Report {
             };
             // These seeds matter less than a failure, so they get no example then.
             let rank = if is_invalid { MAX_DETAILED } else { 0 };
-            text += &Group::new(&Failure::default(), runs).describe(outcome, rank);
+            let group = Group::new(&Failure::default(), runs);
+            text += &group.describe(outcome, rank);
+            text.extend(self.advice(&group).filter(|_| !is_invalid));
         }
         let mut omissions =
             self.results.iter().filter_map(|run| Some((run.seed, run.omission.as_ref()?)));
@@ -157,6 +162,9 @@ impl Report {
             text.extend(unmet.iter().map(|goal| format!("  {}\n", escape(goal))));
             text.push('\n');
         }
+        text.extend(self.allowed_failures());
+        let planned = self.plan_coverage();
+        text.extend(planned.iter().filter(|_| !is_invalid).map(|coverage| format!("{coverage}\n")));
         let stalls = self.stalls();
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(stalls.clone()));
@@ -165,10 +173,52 @@ impl Report {
         if validity == Validity::Valid
             && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE
             && stalls.is_none()
+            && planned.is_none()
+            && self.coverage.runs_to_next_new().is_some()
         {
             let _ = writeln!(text, "{}", self.coverage);
         }
         text
+    }
+
+    /// What a sweep with planned faults has tried.
+    #[doc(hidden)]
+    pub fn plan_coverage(&self) -> Option<PlanCoverage<'_>> {
+        PlanCoverage::of(self.results.iter().filter_map(|run| run.service.as_ref()))
+    }
+
+    /// The messages of the test program's failures that a fault explains, with their counts.
+    #[doc(hidden)]
+    pub fn allowed_messages(&self) -> Vec<(&str, u64)> {
+        grouped_messages(
+            self.results.iter().flat_map(|run| &run.allowed_failures).map(String::as_str),
+        )
+    }
+
+    fn allowed_failures(&self) -> Option<String> {
+        const MAX_LISTED: usize = 8;
+        let groups = Some(self.allowed_messages()).filter(|groups| !groups.is_empty())?;
+        let mut text =
+            "Faults explain these failures of the test, so they don't count:\n".to_owned();
+        for (message, times) in groups.iter().take(MAX_LISTED) {
+            let _ = writeln!(text, "  {times} × {}", escape(message));
+        }
+        if groups.len() > MAX_LISTED {
+            let _ = writeln!(
+                text,
+                "  and {} more, which --format json lists",
+                groups.len() - MAX_LISTED
+            );
+        }
+        Some(text + "\n")
+    }
+
+    /// What the example of a group needs to fail, or else to get a verdict.
+    fn advice(&self, group: &Group) -> Option<String> {
+        let run = self.results.iter().find(|run| run.seed == group.seeds[0])?;
+        let note = run.service.as_ref().and_then(|it| it.note.clone());
+        let advice = note.or_else(|| Some(format!("hint: {}", run.hint.as_ref()?)))?;
+        Some(format!("{}\n\n", escape(&advice)))
     }
 
     /// The fraction of operations that succeeded in the runs with faults, if there were any.

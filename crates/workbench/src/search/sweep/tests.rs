@@ -7,6 +7,9 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         untested: None,
         omission: None,
         stalls: None,
+        service: None,
+        allowed_failures: Vec::new(),
+        hint: None,
         stall_restriction: None,
         seed,
         variation: format!("{operations} things"),
@@ -291,6 +294,6 @@ fn the_next_new_behavior_is_estimated_from_what_was_seen_once() {
     insta::assert_snapshot!(advice.concat(), @r"
     New behavior appears about once in 100 seeds.
     Runs still show new behavior; try more seeds.
-    More seeds are unlikely to show new behavior.
+    The last seeds showed no new pattern of messages.
     ");
 }

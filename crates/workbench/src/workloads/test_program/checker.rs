@@ -3,20 +3,27 @@
 //! A failure counts against the servers only if a fault or a concurrent execution may have caused
 //! it. Otherwise the test or its configuration is more likely to be wrong, and the run is unknown.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use glomers_check::internal::CompactSort;
 use glomers_check::{
     Checker, Finding, FindingKind, Operation, OperationKind, Pairing, RemarkKind, Validity, Value,
     Verdict,
 };
 
+use super::blame::{self, Blame, Circumstances, Requests};
 use crate::plan::cluster_file::definition::CHECK;
+use crate::plan::service::TestRule;
 use crate::text::count;
 use crate::workloads::clients::is_timeout;
 
-/// The key of a completion whose failure under faults is not a violation.
-pub(super) const ALLOWED_TO_FAIL: &str = "allow-failure?";
+/// The key in the results that lists the messages of the first failures that a fault explains.
+pub(crate) const ALLOWED_FAILURES: &str = "allowed-failures";
+const MAX_ALLOWED_FAILURES: usize = 50;
 
 /// Parts of the messages with which systems and libraries report a failed request, in lower case.
+/// Runs before revision 5 have no other evidence.
 const CONNECTION_ERRORS: [&str; 10] = [
     "connection",
     "econn",
@@ -44,7 +51,15 @@ pub(super) struct Executions {
     violations: Vec<Failed>,
     /// Why the failures of this run prove nothing.
     doubts: Vec<Finding>,
-    last_allowed: Option<Failed>,
+    allowed: Vec<Failed>,
+    /// The first failure that may or may not count against the servers.
+    undecided: Vec<Finding>,
+    /// The entries of the nemesis that began faults, less those that ended them.
+    active_faults: i64,
+    /// The index and the time of its last entry.
+    last_fault: Option<(u64, u64)>,
+    /// Whether a check has passed in a sweep, which has seen the test pass without faults.
+    is_checked: bool,
 }
 
 /// An execution that did not succeed.
@@ -60,6 +75,10 @@ impl Checker for Executions {
     fn observe(&mut self, operation: &Operation) {
         if !operation.is_client() {
             self.is_disturbed = true;
+            let is_end = matches!(operation.f.as_str(), "start" | "resume")
+                || operation.f.starts_with("stop-");
+            self.active_faults += if is_end { -1 } else { 1 };
+            self.last_fault = Some((operation.index, operation.time_ns));
         } else if operation.is_invoke() {
             self.open.begin(operation.process, operation.index);
             self.open_count += 1;
@@ -83,24 +102,44 @@ impl Checker for Executions {
             if first.kind == FindingKind::TestConnectionError {
                 findings.push(hint(
                     "requests are expected to fail under faults. Retry them in the test, or set \
-                     `allow-failure = true` in [test], so that only `check` decides.",
+                     `allow-failure = true` in [test].",
                 ));
             }
             (Validity::Invalid, findings)
         } else if !self.doubts.is_empty() {
             (Validity::Unknown, self.doubts)
-        } else if self.ok_count == 0 {
+        } else if !self.undecided.is_empty() {
+            (Validity::Unknown, self.undecided)
+        } else if self.ok_count == 0 && !self.is_checked {
             (Validity::Unknown, self.nothing_succeeded())
         } else {
-            (Validity::Valid, Vec::new())
+            let remark = |(message, times)| {
+                Finding::new(
+                    format!("A fault explains {} that {message}", count(times, "execution")),
+                    [],
+                )
+            };
+            (
+                Validity::Valid,
+                grouped_messages(self.allowed.iter().map(Failed::message))
+                    .into_iter()
+                    .map(remark)
+                    .collect(),
+            )
         };
         let counts = [("ok-executions", self.ok_count), ("failed-executions", self.fail_count)];
-        Verdict { findings, ..Verdict::new(validity, counts) }
+        let mut verdict = Verdict { findings, ..Verdict::new(validity, counts) };
+        if !self.allowed.is_empty() {
+            let messages = self.allowed.iter().map(|failed| Value::from(failed.message()));
+            verdict.results.insert(ALLOWED_FAILURES, Value::Vector(messages.collect()));
+        }
+        verdict
     }
 }
 
 impl Executions {
     fn complete(&mut self, invocation: u64, completion: &Operation) {
+        self.is_checked |= completion.is_ok() && completion.get(TestRule::Lenient.key()).is_some();
         if completion.f != CHECK {
             self.ok_count += u64::from(completion.is_ok());
             self.fail_count += u64::from(!completion.is_ok());
@@ -121,16 +160,55 @@ impl Executions {
                  node-logs/test.log."
             };
             self.doubts = vec![failed.finding("Without any fault, the"), hint(advice)];
-        } else if completion.get(ALLOWED_TO_FAIL).is_some() {
-            self.last_allowed = Some(failed);
-        } else if self.violations.iter().all(|earlier| earlier.kind != failed.kind) {
-            self.violations.push(failed);
+        } else {
+            let is_calm = self.active_faults <= 0;
+            let since =
+                |(_, time_ns)| Duration::from_nanos(completion.time_ns.saturating_sub(time_ns));
+            let circumstances = Circumstances {
+                calm_for: is_calm.then(|| self.last_fault.map_or(Duration::MAX, since)),
+                overlaps_fault: !is_calm
+                    || self.last_fault.is_some_and(|(index, _)| index > invocation),
+                follows_failure: !self.allowed.is_empty() || !self.undecided.is_empty(),
+            };
+            self.add(failed, blame::of(completion, circumstances));
+        }
+    }
+
+    fn add(&mut self, failed: Failed, blame: Blame) {
+        let (opening, advice) = match blame {
+            Blame::Fault => {
+                return self
+                    .allowed
+                    .extend((self.allowed.len() < MAX_ALLOWED_FAILURES).then_some(failed));
+            }
+            Blame::Service => {
+                let is_new = self.violations.iter().all(|earlier| earlier.kind != failed.kind);
+                return self.violations.extend(is_new.then_some(failed));
+            }
+            Blame::Unexplained => (
+                "Although its last request was answered, the",
+                "that may be a wrong answer. If it is an honest refusal, list a part of the \
+                 message in [test], as in `allow-failure = [\"try later\"]`.",
+            ),
+            Blame::MaybeFault => (
+                "Some time after a request that failed, the",
+                "the test does not retry, so the fault may explain that. Retry requests, or set \
+                 `allow-failure = true` in [test], and assert in `check` what must always hold.",
+            ),
+            Blame::MaybeLeftovers => (
+                "After an execution that a fault had ended, the",
+                "it may rely on that execution. If `check` must pass whichever requests failed, \
+                 set `allow-failure = true` in [test].",
+            ),
+        };
+        if self.undecided.is_empty() {
+            self.undecided = vec![failed.finding(opening), hint(advice)];
         }
     }
 
     fn nothing_succeeded(&self) -> Vec<Finding> {
         let kind = FindingKind::NothingSucceeded;
-        let Some(Failed { outcome, .. }) = &self.last_allowed else {
+        let Some(Failed { outcome, .. }) = self.allowed.last() else {
             return vec![Finding::of(kind, "The test was never executed.", [])];
         };
         let executions = count(self.fail_count, "execution");
@@ -143,17 +221,17 @@ impl Executions {
 
 impl Failed {
     fn new(invocation: u64, completion: &Operation) -> Self {
-        let outcome = match completion.error.as_ref().and_then(Value::as_sequence) {
-            Some([_, Value::String(text)]) => text.to_string(),
-            _ => "failed.".to_owned(),
-        };
+        let outcome = outcome(completion).to_owned();
         let message = outcome.lines().next().unwrap_or_default().to_lowercase();
         let kind = if completion.f == CHECK {
             FindingKind::CheckFailed
         } else if completion.kind == OperationKind::Info {
             FindingKind::TestTimeout
         } else if completion.get("final?").is_none()
-            && CONNECTION_ERRORS.iter().any(|error| message.contains(error))
+            && Requests::of(completion).map_or_else(
+                || CONNECTION_ERRORS.iter().any(|error| message.contains(error)),
+                |requests| requests == Requests::LastFailed,
+            )
         {
             FindingKind::TestConnectionError
         } else {
@@ -162,12 +240,39 @@ impl Failed {
         Self { kind, outcome, operations: vec![invocation, completion.index] }
     }
 
+    fn message(&self) -> &str {
+        self.outcome.lines().next().unwrap_or_default()
+    }
+
     /// A finding whose sentence begins with `opening`, which ends in an article.
     fn finding(&self, opening: &str) -> Finding {
         let Self { kind, outcome, operations } = self;
         let program = if *kind == FindingKind::CheckFailed { "check" } else { "test" };
         Finding::of(*kind, format!("{opening} {program} {outcome}"), operations.clone())
     }
+}
+
+/// The launcher's description of a failure.
+pub(super) fn outcome(completion: &Operation) -> &str {
+    completion
+        .error
+        .as_ref()
+        .and_then(|error| error.as_sequence()?.get(1)?.as_str())
+        .unwrap_or("failed.")
+}
+
+/// One of each set of messages that differ only in their numbers, with their count. The most
+/// frequent comes first.
+pub(crate) fn grouped_messages<'a>(messages: impl Iterator<Item = &'a str>) -> Vec<(&'a str, u64)> {
+    let mut groups: BTreeMap<Vec<&str>, (&str, u64)> = BTreeMap::new();
+    for message in messages {
+        let words =
+            message.split(' ').filter(|word| !word.contains(|it: char| it.is_ascii_digit()));
+        groups.entry(words.collect()).or_insert((message, 0)).1 += 1;
+    }
+    let mut groups = Vec::from_iter(groups.into_values());
+    groups.compact_sort_by_key(|(_, count)| u64::MAX - count);
+    groups
 }
 
 fn hint(advice: &str) -> Finding {

@@ -30,6 +30,8 @@ pub(super) struct Summary<'a> {
     verdict: String,
     /// How many seeds or orders were tried, with their key in the results.
     tried: (&'static str, Value),
+    /// Further results, for a test program.
+    of_test: Vec<(&'static str, Value)>,
     pub(super) failures: Vec<FailureSummary>,
 }
 
@@ -56,6 +58,12 @@ impl<'a> Summary<'a> {
             .groups()
             .iter()
             .map(|group| FailureSummary::new(&group.failure, &group.sentence, &group.seeds));
+        let coverage = report.plan_coverage().map(|coverage| ("coverage", coverage.to_value()));
+        let group = |(message, count): (&str, u64)| {
+            Value::record([("message", Value::from(message)), ("count", count.into())])
+        };
+        let allowed: Vec<Value> = report.allowed_messages().into_iter().map(group).collect();
+        let allowed = (!allowed.is_empty()).then_some(("allowed-failures", Value::Vector(allowed)));
         let mut details = report.details();
         if reused > 0 {
             let all = report.results().len();
@@ -70,6 +78,7 @@ impl<'a> Summary<'a> {
             validity: report.tally().validity(),
             details,
             verdict: report.summary(),
+            of_test: coverage.into_iter().chain(allowed).collect(),
             tried: ("seeds", Value::record(counts)),
             failures: failures.collect(),
         }
@@ -87,6 +96,7 @@ impl<'a> Summary<'a> {
             validity: orders.tally().validity(),
             details: orders.details(),
             verdict: orders.summary(),
+            of_test: Vec::new(),
             tried: ("orders", Value::record(tried)),
             failures: failures.collect(),
         }
@@ -114,12 +124,10 @@ impl<'a> Summary<'a> {
             };
             output::print(&junit::report("glomers sweep", [case])?)?;
         }
-        Ok(format.print_map(&Value::record([
-            ("workload", self.workload.into()),
-            self.tried.clone(),
-            ("failures", failures),
-            ("valid?", self.validity.to_value()),
-        ]))?)
+        let head = [("workload", self.workload.into()), self.tried.clone(), ("failures", failures)];
+        let entries = head.into_iter().chain(self.of_test.clone());
+        Ok(format
+            .print_map(&Value::record(entries.chain([("valid?", self.validity.to_value())])))?)
     }
 }
 

@@ -77,16 +77,19 @@ impl Reader<'_> {
     }
 
     fn test_options(&self, table: &DeTable<'_>) -> Result<TestOptions, Mistake> {
+        let listed = table.get("allow-failure").filter(|value| value.get_ref().is_array());
+        let messages = listed.map(|value| self.names(value)).transpose()?.unwrap_or_default();
         let options = TestOptions {
             timeout: table.get("timeout").map_or(Ok(TASK_TIMEOUT), |it| self.duration(it))?,
             has_check: table.contains_key(CHECK),
-            allows_failure: self.flag(table, "allow-failure")? == Some(true),
+            allowed_messages: messages.into_iter().map(|(text, _)| text).collect(),
+            allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
         };
         match table.get("allow-failure") {
             Some(value) if options.allows_failure && !options.has_check => Err(self.error(
                 value.span(),
-                "with `allow-failure`, only `check` decides, so the test needs that command",
+                "with `allow-failure`, the test needs a `check` that must pass",
             )),
             _ => Ok(options),
         }

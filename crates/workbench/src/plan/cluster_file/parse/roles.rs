@@ -16,7 +16,7 @@ use crate::plan::document::{Item, Key, Mistake, entries};
 use crate::plan::name_problem;
 
 /// The keys of a role, besides those of its own server.
-const ROLE_KEYS: [&str; 6] = ["count", "needs", "restart", "setup", "faults", "server"];
+const ROLE_KEYS: [&str; 7] = ["count", "needs", "restart", "setup", "faults", "volatile", "server"];
 /// These have another meaning in logs, to the resolver, or in fault scripts.
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
 /// The test needs an address too.
@@ -95,6 +95,7 @@ impl Reader<'_> {
             match key.get_ref().as_ref() {
                 "needs" => role.needs = self.role_indices(value)?,
                 "faults" => role.faults = self.faults(value)?,
+                "volatile" => role.is_volatile = self.flag(table, "volatile")? == Some(true),
                 "restart" => role.restart = self.restart(value)?,
                 "server" => {
                     let tables = self.table(value)?;

@@ -112,7 +112,20 @@ impl<'a> Reader<'a> {
             "receives" => TriggerEvent::Message(MessageEnd::Delivered, self.message_type()?),
             "logs" => TriggerEvent::Log(self.quoted()?),
             "syncs" => TriggerEvent::Sync,
-            _ => return Err(verb.expected("`sends`, `receives`, `logs` or `syncs`")),
+            "requests" | "answers" => {
+                let words = self.quoted()?;
+                self.expect("from")?;
+                TriggerEvent::Request {
+                    is_reply: verb.text == "answers",
+                    words,
+                    peer: self.node()?,
+                }
+            }
+            _ => {
+                return Err(
+                    verb.expected("`sends`, `receives`, `requests`, `answers`, `logs` or `syncs`")
+                );
+            }
         };
         let mut count = 1;
         if let Ok(number) = self.peek().text.parse::<u64>() {

@@ -13,6 +13,7 @@ use super::super::fault::Fault;
 use super::{Start, Statement, Trigger, TriggerEvent};
 use crate::run::account::Omission;
 use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};
+use crate::run::requests::{self, Entry};
 
 /// The next action of a script.
 #[derive(Debug, Clone)]
@@ -68,6 +69,8 @@ impl ScriptRun {
         if !run.waiting.borrow().statements.is_empty() {
             let waiting = Rc::clone(&run.waiting);
             world.watch(move |event| waiting.borrow_mut().observe_message(event));
+            let waiting = Rc::clone(&run.waiting);
+            requests::watch(world, move |entry| waiting.borrow_mut().observe_request(entry));
             let waiting = Rc::clone(&run.waiting);
             world.watch_logs(move |line| {
                 waiting.borrow_mut().observe(
@@ -132,7 +135,9 @@ impl ScriptRun {
             let Start::When { trigger, after } = &statement.start else { continue };
             let after = match trigger.event {
                 TriggerEvent::Message(..) => *after,
-                TriggerEvent::Log(_) | TriggerEvent::Sync => REACTION_TIME.max(*after),
+                TriggerEvent::Log(_) | TriggerEvent::Request { .. } | TriggerEvent::Sync => {
+                    REACTION_TIME.max(*after)
+                }
             };
             self.plan(now + after, statement);
         }
@@ -178,6 +183,15 @@ impl Waiting {
         self.observe(node, 1, |event| {
             matches!(event, TriggerEvent::Message(end, kind)
                 if *end == message.end && header.as_ref().is_some_and(|it| *kind == it.kind))
+        });
+    }
+
+    fn observe_request(&mut self, entry: &Entry) {
+        let (node, other) =
+            if entry.is_reply { (&entry.dest, &entry.src) } else { (&entry.src, &entry.dest) };
+        self.observe(node, 1, |event| {
+            matches!(event, TriggerEvent::Request { is_reply, words, peer }
+                if (*is_reply, peer) == (entry.is_reply, other) && entry.has_words(words))
         });
     }
 

@@ -36,6 +36,8 @@ fn every_statement_is_read_and_written_back() {
         "when n1 sends append_entries 10 times after 50ms for 1s kill n1",
         "when n2 receives init pause n2",
         r##"when n0 logs "a \"b\"; #c, \\" 2 times kill n0"##,
+        r#"when n0 requests "GET users" from n1 2 times reset n0 from n1"#,
+        r#"when n1 answers "GET" from n0 for 1s kill n1"#,
         "when n0 syncs after 1ms kill n0",
         "at 1s for 0.000002ms lose message 2 from n1 to n0",
         "at 1s delay message 1 from n1 to n0 by 1s",
@@ -113,7 +115,7 @@ fn errors_have_a_line_and_a_column() {
         ("at 1s kill n1,", "line 1, column 15: the statement ends here, where a node of this run"),
         (
             "when n1 says x kill n1",
-            "line 1, column 9: expected `sends`, `receives`, `logs` or `syncs`, found \"says\"",
+            "line 1, column 9: expected `sends`, `receives`, `requests`, `answers`, `logs` or `syncs`, found \"says\"",
         ),
         (
             "when n1 sends",

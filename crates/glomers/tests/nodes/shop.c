@@ -1,0 +1,60 @@
+// A shop with a store and an API, and its test. TRAITS has the words that make either deviate.
+#include "shop.h"
+
+enum { TRY_LATER = 503 };
+
+static int has(const char *trait) { return strstr(TRAITS, trait) != NULL; }
+
+// Charges for an order, and replies how often it was charged. Tries the store for 20 s.
+static long api(char *order) {
+    static int has_given_up;
+    if (is(order, "ticket")) {
+        long last = insist("store", "get ticket");
+        return insist("store", "add ticket"), last;
+    }
+    for (int attempt = 0; attempt < 20 && !has_given_up; attempt++) {
+        long charges = ask("store", has("charges-twice") ? "add %s;" : "put %s;", order);
+        if (charges != FAILED) return charges;
+        sleep(1);
+    }
+    has_given_up = has("never-recovers");
+    return TRY_LATER;
+}
+
+// Returns whether an order was charged once. Unless the test is fragile, it retries for 5 s.
+static int order(FILE *orders) {
+    long id = fresh_id(), charges = ask("api-1", "%ld", id);
+    for (int retry = 0; retry < 10 && charges == FAILED && !has("fragile"); retry++)
+        nap(500), charges = ask("api-1", "%ld", id);
+    if (charges == 1) fprintf(orders, "%ld\n", id), fflush(orders);
+    else puts(charges == FAILED ? "no answer" : charges == TRY_LATER ? "try later" : "overcharged");
+    return charges == 1;
+}
+
+static int run(FILE *orders) {
+    if (has("tickets")) {
+        long ticket = insist(fresh_id() % 2 ? "api-1" : "api-2", "ticket");
+        return fprintf(orders, "%ld\n", ticket) < 0;
+    }
+    if (has("exclusive") && !fopen("fixture", "wx")) return puts("the fixture exists"), 1;
+    int failures = 0;
+    for (int i = 0; i < 3 && (failures == 0 || has("suite")); i++) failures += !order(orders);
+    if (failures == 0) unlink("fixture");
+    return failures > 0;
+}
+
+static int check(FILE *orders) {
+    static char holders[1 << 16];
+    for (long id; fscanf(orders, "%ld", &id) == 1;) {
+        if (has("tickets") && holders[id]++) return puts("a ticket was issued twice"), 1;
+        if (!has("tickets") && !insist("store", "get %ld;", id)) return puts("an order is lost"), 1;
+    }
+    return 0;
+}
+
+int main(int count, char **arguments) {
+    store_syncs = !has("never-syncs");
+    if (is(arguments[1], "store")) serve(store);
+    if (is(arguments[1], "api")) serve(api);
+    return (is(arguments[1], "run") ? run : check)(fopen("orders", "a+"));
+}

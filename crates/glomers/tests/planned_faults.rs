@@ -1,0 +1,98 @@
+//! A plain sweep of a service finds each kind of bug, and blames no correct service for its test.
+
+use serde_json::Value;
+
+use crate::support::{Ended, Sandbox, compile, has_virtual_time};
+
+/// Builds `shop.c` with these traits. The store and the test get these further keys.
+fn build(sandbox: &Sandbox, traits: &str, store: &str, test: &str) {
+    sandbox.write("shop.h", include_str!("nodes/shop.h"));
+    sandbox.write("shop.c", format!("#define TRAITS {traits:?}\n{}", include_str!("nodes/shop.c")));
+    compile(sandbox.path(), "cc -w -o shop shop.c");
+    let file = format!(
+        "version = 2\n[host.store]\nrun = './shop store'\nready.port = 7000\n{store}\n\
+         [host.api]\nrun = './shop api'\nready.port = 7000\ncount = 2\n\
+         [test]\nrun = './shop run'\ncheck = './shop check'\n{test}"
+    );
+    sandbox.write("shop.toml", file);
+}
+
+fn shop(traits: &str, test: &str) -> Option<Sandbox> {
+    has_virtual_time().then(Sandbox::new).inspect(|sandbox| build(sandbox, traits, "", test))
+}
+
+fn sweep(sandbox: &Sandbox, options: &str) -> Ended {
+    sandbox.glomers(format!("sweep --cluster shop.toml --stop-at-first --seeds 0..50 {options}"))
+}
+
+#[test]
+fn a_lost_reply_is_found_shrunk_and_kept() {
+    let Some(sandbox) = shop("charges-twice", "") else { return };
+    sweep(&sandbox, "").expect_code(1).expect_said(&["overcharged", "at api-1 → store \"add\""]);
+    sandbox.glomers("shrink").expect_code(1).expect_said(&["1 fault"]);
+    sandbox.glomers("keep").expect_code(0);
+    sandbox.glomers("replay regressions").expect_code(1);
+    build(&sandbox, "", "", "");
+    sandbox.glomers("replay regressions").expect_code(0);
+}
+
+#[test]
+fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
+    let Some(sandbox) = shop("never-recovers", "") else { return };
+    sweep(&sandbox, "").expect_code(1).expect_said(&["try later", "store down for 70 s"]);
+}
+
+#[test]
+fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
+    let Some(sandbox) = shop("never-syncs", "") else { return };
+    let said = ["an order is lost", "`volatile = true` in [host.store]"];
+    sweep(&sandbox, "").expect_code(1).expect_said(&said);
+    build(&sandbox, "never-syncs", "volatile = true", "");
+    sweep(&sandbox, "").expect_code(0);
+}
+
+#[test]
+fn the_test_runs_beside_itself() {
+    let Some(sandbox) = shop("tickets", "") else { return };
+    sweep(&sandbox, "").expect_code(1).expect_said(&["issued twice", "concurrent executions"]);
+}
+
+#[test]
+fn a_correct_service_passes_whatever_its_test_tolerates() {
+    for (traits, keys, said) in [
+        ("suite", "", "api 600 s, store 600 s"),
+        ("exclusive", "", "fails beside itself"),
+        ("fragile", "", "× exited with status 1: no answer"),
+        ("fragile suite", "allow-failure = true", "no answer"),
+        ("", "repeat = false", "`repeat = false`"),
+    ] {
+        let Some(sandbox) = shop(traits, keys) else { return };
+        sweep(&sandbox, "").expect_code(0).expect_said(&[said]);
+    }
+    let Some(sandbox) = shop("fragile suite", "") else { return };
+    sweep(&sandbox, "").expect_code(2).expect_said(&["`allow-failure = true`"]);
+}
+
+#[test]
+fn allow_failure_excuses_a_wrong_answer_only_if_it_is_listed() {
+    let Some(sandbox) = shop("charges-twice fragile", "allow-failure = true") else { return };
+    sandbox.write("faults.txt", "when store answers \"add\" from api-1 reset api-1 from store");
+    let test = || sandbox.glomers("test --cluster shop.toml --seed 0 --nemesis-script faults.txt");
+    test().expect_code(2).expect_said(&["overcharged"]);
+    build(&sandbox, "charges-twice fragile", "", "allow-failure = ['overch']");
+    test().expect_code(0).expect_said(&["overcharged"]);
+}
+
+#[test]
+fn shards_and_json_have_the_same_coverage() {
+    let Some(sandbox) = shop("", "") else { return };
+    let ended = sweep(&sandbox, "--format json");
+    let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
+    let runs = &results["coverage"]["planned-runs"];
+    assert_eq!((&runs["tried"], &runs["left"]), (&runs["known"], &0.into()), "{results}");
+    for shard in [1, 2] {
+        sweep(&sandbox, &format!("--shard {shard}/2 --out {shard}")).expect_code(0);
+    }
+    let merged = sandbox.glomers("merge 1 2").stdout;
+    assert!(merged.contains("planned runs") && ended.stderr.contains(&merged), "{merged}");
+}

@@ -1,0 +1,168 @@
+//! The requests in the traffic between hosts, in a protocol that is not known.
+//!
+//! A request is a datagram, or a write by the side that opened a connection. Its reply is the next
+//! write by the other side. Its *shape* is its first words without identifiers, or else its size.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use glomers_world::{Side, World};
+
+use crate::plan::service::PointKind;
+
+const SHAPE_BYTES: usize = 512;
+const SHAPE_WORDS: usize = 4;
+const MAX_WORD_BYTES: usize = 32;
+/// Sizes that differ only by the length of an identifier mostly fall into one range.
+const SIZE_RANGE: usize = 16;
+/// A log ends after this many entries, and only this many connections await a reply.
+const MAX_ENTRIES: usize = 20_000;
+
+/// A request, its reply, or a sync of its receiver.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Entry {
+    /// Counted from the start of the watch.
+    pub(crate) at: Duration,
+    pub(crate) kind: PointKind,
+    pub(crate) is_reply: bool,
+    /// The sender and the receiver of the request.
+    pub(crate) src: NodeId,
+    pub(crate) dest: NodeId,
+    pub(crate) shape: String,
+}
+
+impl Entry {
+    /// Whether its shape begins with these words.
+    pub(crate) fn has_words(&self, words: &str) -> bool {
+        self.shape.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+    }
+}
+
+/// Reports each request and reply from now on, when it is sent.
+pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
+    let (start, mut open) = (world.now(), BTreeMap::<u64, Entry>::new());
+    world.watch_payloads(move |payload| {
+        let at = payload.time.since(start);
+        let request = |kind| {
+            let (src, dest) = (payload.src.clone(), payload.dest.clone());
+            Entry { at, kind, is_reply: false, src, dest, shape: shape(payload.data) }
+        };
+        match payload.connection {
+            None => see(&request(PointKind::Datagram)),
+            Some((number, Side::Acceptor)) => {
+                if let Some(request) = open.remove(&number) {
+                    see(&Entry { at, is_reply: true, ..request });
+                }
+            }
+            // The body of a request may have a write of its own.
+            Some((number, _)) if open.get(&number).is_some_and(|head| head.at == at) => {}
+            Some((number, _)) => {
+                let request = request(PointKind::Request);
+                see(&request);
+                open.insert(number, request);
+                if open.len() > MAX_ENTRIES {
+                    open.pop_first();
+                }
+            }
+        }
+    });
+}
+
+/// The requests, replies and syncs of a run.
+pub(super) struct RequestLog {
+    entries: Rc<RefCell<Vec<Entry>>>,
+    start: Time,
+    /// How many entries count.
+    length: usize,
+    sync_counts: BTreeMap<NodeId, u64>,
+}
+
+impl RequestLog {
+    pub(super) fn start(world: &mut World) -> Self {
+        let entries = Rc::<RefCell<Vec<Entry>>>::default();
+        let log = Self {
+            entries: Rc::clone(&entries),
+            start: world.now(),
+            length: MAX_ENTRIES,
+            sync_counts: BTreeMap::new(),
+        };
+        watch(world, move |entry| {
+            if entries.borrow().len() < MAX_ENTRIES {
+                entries.borrow_mut().push(entry.clone());
+            }
+        });
+        log
+    }
+
+    /// Attributes a host's new syncs to the last request that was sent to it.
+    pub(super) fn observe_syncs(&mut self, now: Time, host: &NodeId, count: u64) {
+        let before = self.sync_counts.insert(host.clone(), count).unwrap_or(count);
+        let mut entries = self.entries.borrow_mut();
+        for _ in (before..count).take(MAX_ENTRIES - entries.len()) {
+            let request = entries.iter().rfind(|it| it.dest == *host && !it.is_reply);
+            let (src, shape) = request.map_or((host, ""), |it| (&it.src, &it.shape));
+            let (src, dest, shape) = (src.clone(), host.clone(), shape.to_owned());
+            let at = now.since(self.start);
+            entries.push(Entry { at, kind: PointKind::Sync, is_reply: false, src, dest, shape });
+        }
+    }
+
+    /// Ignores what follows.
+    pub(super) fn stop(&mut self) {
+        self.length = self.entries.borrow().len();
+    }
+
+    pub(super) fn finish(self) -> Vec<Entry> {
+        self.entries.take().into_iter().take(self.length).collect()
+    }
+}
+
+/// Whether a write begins with a record of TLS.
+pub(super) fn is_encrypted(data: &[u8]) -> bool {
+    matches!(data, [20..=23, 3, 0..=4, ..])
+}
+
+fn shape(data: &[u8]) -> String {
+    let mut head = data[..data.len().min(SHAPE_BYTES)].to_vec();
+    // The last byte of a 32-bit length may look like a letter.
+    for (index, bytes) in data[..head.len()].windows(4).enumerate() {
+        if matches!(bytes, [0, 0, 0..16, _]) {
+            head[index + 3] = 0;
+        }
+    }
+    let is_word = |word: &&[u8]| {
+        (2..=MAX_WORD_BYTES).contains(&word.len())
+            && !word.iter().any(u8::is_ascii_digit)
+            && (word.len() < 4 || !word.iter().all(u8::is_ascii_hexdigit))
+    };
+    let words = head.split(|byte| !byte.is_ascii_alphanumeric()).filter(is_word).take(SHAPE_WORDS);
+    let words: Vec<_> = words.map(String::from_utf8_lossy).collect();
+    let is_binary = 4 * head.iter().filter(|byte| !byte.is_ascii()).count() > head.len();
+    if words.is_empty() || is_binary || is_encrypted(data) {
+        let least = data.len() / SIZE_RANGE * SIZE_RANGE;
+        return format!("{least}-{}B {}B", least + SIZE_RANGE - 1, data.len());
+    }
+    words.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shape_has_neither_identifiers_nor_lengths() {
+        for (data, expected) in [
+            (&b"PUT /users/17/cafe-12ab HTTP/1.1\r\nHost: api\r\n"[..], "PUT users HTTP Host"),
+            (b"*2\r\n$7\r\nHGETALL\r\n$9\r\nrq:job:4f\r\n", "HGETALL rq job"),
+            (b"Q\0\0\0xinsert into wallets values ('a')", "insert into wallets values"),
+            (b"\x17\x03\x03\0\x0cby pure luck", "16-31B 17B"),
+            (b"1234\n", "0-15B 5B"),
+        ] {
+            assert_eq!(shape(data), expected);
+        }
+    }
+}

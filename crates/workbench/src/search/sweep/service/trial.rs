@@ -1,0 +1,242 @@
+//! One planned fault, and the run that injects it.
+
+use std::fmt;
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+use glomers_world::{Latency, LatencyDistribution};
+
+use crate::plan::service::{Point, PointKind, TestRule};
+use crate::plan::span::Span;
+use crate::plan::{FaultScript, KillStorage, Load, Plan};
+use crate::workloads::test_program::execution;
+
+/// How long a host is down, unless the trial is an outage. Random faults last up to twice as long.
+pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
+/// How much later than expected a point may occur, besides taking twice as long.
+const SLACK: Duration = Duration::from_secs(1);
+/// How often the executions of an overlap start together.
+const ROUNDS: usize = 3;
+/// The time from one kill of a flapping host to the next.
+const FLAP_PERIOD_S: usize = 8;
+
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Trial {
+    pub(super) action: Action,
+    /// Where the fault begins. Without a point, that is after the execution.
+    pub(super) point: Option<Point>,
+    /// The index of the point's occurrence, modulo their number.
+    pub(super) occurrence: usize,
+    /// How long an execution takes without faults.
+    pub(super) duration: Duration,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub(super) enum Action {
+    KillSender,
+    LoseReply,
+    CutPower,
+    LoseRequest,
+    Outage {
+        kind: Outage,
+        hosts: Vec<NodeId>,
+        lasts: Duration,
+    },
+    /// No fault, but this many concurrent executions.
+    Overlap(usize),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outage {
+    Kill,
+    /// Short kills, one after another. Some state goes wrong only at a later reconnection.
+    Flap,
+    Pause,
+    Isolate,
+    /// A power failure, of which the peers learn only when they send something.
+    Vanish,
+}
+
+impl Trial {
+    pub(super) fn new(action: Action, point: Option<&Point>, duration: Duration) -> Self {
+        // In the middle of the test, there is data to lose and work left to do.
+        let occurrence = point.map_or(0, |point| (point.occurrences.len() - 1) / 2);
+        Self { action, point: point.cloned(), occurrence, duration }
+    }
+
+    /// The host that loses power, if one does.
+    pub(super) fn unpowered(&self) -> Option<&NodeId> {
+        match &self.action {
+            Action::CutPower => self.point.as_ref().map(|point| &point.dest),
+            Action::Outage { kind: Outage::Vanish, hosts, .. } => hosts.first(),
+            _ => None,
+        }
+    }
+
+    pub(super) fn outage(&self) -> Option<Duration> {
+        if let Action::Outage { lasts, .. } = self.action { Some(lasts) } else { None }
+    }
+
+    /// The run, with the other options of `base`.
+    pub(super) fn plan(&self, base: &Plan) -> Plan {
+        let mut plan = calm(base);
+        if let Action::Overlap(count) = self.action {
+            let threads = (0..count).cycle().take(count * ROUNDS);
+            plan.operations = Some(threads.map(execution).collect());
+            (plan.concurrency, plan.time_limit) = (count, 2 * self.duration + SLACK);
+            plan.latency = Latency { distribution: LatencyDistribution::Uniform, ..plan.latency };
+            return plan;
+        }
+        let first_kill = self.point.as_ref().and_then(|point| point.after_kill_of.as_ref());
+        let first_kill = first_kill.map(|host| kill_midway(host, self.duration));
+        let expected = self.aim().map_or(self.duration, |(_, at)| at);
+        // A request of the second execution may differ from all of the first.
+        let is_late = self.point.is_some() && expected >= self.duration && first_kill.is_none();
+        if is_late && !base.test_options().runs_once {
+            plan.operations = Some(vec![execution(0); 2]);
+        }
+        plan.nemesis_script =
+            Some(FaultScript::new(first_kill.unwrap_or_default() + &self.script(base)));
+        let window = Duration::from_secs((2 * expected + SLACK).as_secs() + 1);
+        plan.time_limit = window + self.outage().unwrap_or(DOWNTIME);
+        plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
+        if self.unpowered().is_some() && plan.nemesis_kill_storage == KillStorage::Kept {
+            plan.nemesis_kill_storage = KillStorage::UnsyncedLost;
+        }
+        plan
+    }
+
+    fn aim(&self) -> Option<(u64, Duration)> {
+        let occurrences = &self.point.as_ref()?.occurrences;
+        Some(occurrences[self.occurrence % occurrences.len()])
+    }
+
+    /// The start of a statement.
+    fn start(&self, delay: Duration) -> String {
+        let Some((point, (count, _))) = self.point.as_ref().zip(self.aim()) else {
+            return format!("at {}", Span(2 * self.duration + delay));
+        };
+        let Point { src, dest, words, .. } = point;
+        let trigger = match (point.kind, &self.action) {
+            (PointKind::Sync, _) => format!("{dest} syncs"),
+            (_, Action::LoseReply | Action::CutPower) => {
+                format!("{dest} answers {words:?} from {src}")
+            }
+            _ => format!("{src} requests {words:?} from {dest}"),
+        };
+        format!("when {trigger} {count} times after {}", Span(delay))
+    }
+
+    fn flaps(&self, hosts: &[NodeId], lasts: Duration) -> String {
+        let starts = (0..lasts.as_secs())
+            .step_by(FLAP_PERIOD_S)
+            .map(|delay| self.start(Duration::from_secs(delay)));
+        let kill = format!(" for {} kill {}\n", Span(DOWNTIME), list(hosts));
+        starts.map(|start| start + &kill).collect()
+    }
+
+    pub(super) fn script(&self, plan: &Plan) -> String {
+        let (start, downtime) = (self.start(Duration::ZERO), Span(DOWNTIME));
+        match (&self.action, &self.point) {
+            (Action::Outage { kind, hosts, lasts }, _) => {
+                let fault = match kind {
+                    Outage::Flap => return self.flaps(hosts, *lasts),
+                    Outage::Kill | Outage::Vanish => format!("kill {}", list(hosts)),
+                    Outage::Pause => format!("pause {}", list(hosts)),
+                    Outage::Isolate => {
+                        format!("cut {} from {}", list(hosts), list(&peers(plan, hosts)))
+                    }
+                };
+                format!("{start} for {} {fault}\n", Span(*lasts))
+            }
+            (Action::Overlap(_), _) | (_, None) => String::new(),
+            (Action::KillSender, Some(Point { src, .. })) => {
+                format!("{start} for {downtime} kill {src}\n")
+            }
+            // This trial is about the disk, so the peers learn that their connections are gone.
+            (Action::CutPower, Some(Point { dest, .. })) => {
+                format!(
+                    "{start} for {downtime} kill {dest}\n{} reset {dest}\n",
+                    self.start(DOWNTIME / 2)
+                )
+            }
+            (_, Some(Point { kind: PointKind::Datagram, src, dest, .. })) => {
+                format!("{start} for 100ms cut {src} to {dest}\n")
+            }
+            (_, Some(Point { src, dest, .. })) => format!("{start} reset {src} from {dest}\n"),
+        }
+    }
+}
+
+/// One execution of a plan's test, without faults.
+pub(super) fn calm(base: &Plan) -> Plan {
+    Plan {
+        operations: Some(vec![execution(0)]),
+        concurrency: 1,
+        nemesis: Vec::new(),
+        nemesis_script: None,
+        nemesis_delay: Duration::ZERO,
+        expectations: Vec::new(),
+        settings: base.settings.clone().without(|_| true),
+        load: Load { is_planned: true, ..Load::default() },
+        survey: None,
+        fail_fast: true,
+        ..base.clone()
+    }
+}
+
+/// The statement that makes a host and its peers recover, in an execution of this duration.
+pub(super) fn kill_midway(host: &NodeId, duration: Duration) -> String {
+    format!("at {} for {} kill {host}\n", Span(duration / 2), Span(DOWNTIME))
+}
+
+/// The other hosts whose links may be cut.
+pub(super) fn peers(plan: &Plan, hosts: &[NodeId]) -> Vec<NodeId> {
+    let allowed = plan.hosts().into_iter().filter(|host| host.faults.allow("partition"));
+    allowed.map(|host| host.name).filter(|name| !hosts.contains(name)).collect()
+}
+
+pub(super) fn list(hosts: &[NodeId]) -> String {
+    hosts.iter().map(NodeId::as_str).collect::<Vec<_>>().join(", ")
+}
+
+impl fmt::Display for Action {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::KillSender => formatter.write_str("killed sender"),
+            Self::LoseReply => formatter.write_str("lost reply"),
+            Self::CutPower => formatter.write_str("power failure"),
+            Self::LoseRequest => formatter.write_str("lost request"),
+            Self::Overlap(count) => write!(formatter, "{count} concurrent executions"),
+            Self::Outage { kind, hosts, lasts } => {
+                let state = match kind {
+                    Outage::Kill => "down",
+                    Outage::Flap => "restarting repeatedly",
+                    Outage::Pause => "paused",
+                    Outage::Isolate => "isolated",
+                    Outage::Vanish => "without power",
+                };
+                write!(formatter, "{} {state} for {} s", list(hosts), lasts.as_secs())
+            }
+        }
+    }
+}
+
+impl fmt::Display for Point {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { src, dest, words, .. } = self;
+        match self.kind {
+            PointKind::Sync if words.is_empty() => write!(formatter, "a sync of {dest}")?,
+            PointKind::Sync => write!(formatter, "the sync after {src} → {dest} {words:?}")?,
+            _ => write!(formatter, "{src} → {dest} {words:?}")?,
+        }
+        self.after_kill_of.iter().try_for_each(|host| write!(formatter, " after a kill of {host}"))
+    }
+}
+
+impl fmt::Display for Trial {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}", self.action)?;
+        self.point.iter().try_for_each(|point| write!(formatter, ", at {point}"))
+    }
+}
