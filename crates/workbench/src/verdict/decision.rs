@@ -1,6 +1,6 @@
 //! The one function that turns facts into a verdict, for every command.
 
-use glomers_check::{Finding, Validity};
+use glomers_check::{Finding, FindingKind, Validity};
 
 use super::facts::{Check, End, Facts, Part, Policy, Progress, Starvation};
 use super::failure::Failure;
@@ -132,6 +132,7 @@ fn had_nothing_to_check(facts: &Facts) -> bool {
 /// A check as it counts.
 fn weigh(check: &Check, facts: &Facts) -> Option<Check> {
     let (worst, findings) = match weight(check, facts) {
+        Weight::Full if facts.end == End::Early => (Validity::Invalid, proven(&check.findings)),
         Weight::Full => (Validity::Invalid, check.findings.clone()),
         Weight::Doubt => (Validity::Unknown, check.findings.clone()),
         Weight::Consequence => (Validity::Unknown, Vec::new()),
@@ -140,6 +141,15 @@ fn weigh(check: &Check, facts: &Facts) -> Option<Check> {
         Weight::Superseded => return None,
     };
     Some(Check { validity: check.validity.min(worst), findings, ..*check })
+}
+
+/// The findings of a run that has ended at a violation. A value that is missing then might still
+/// have arrived, unless that is the violation. Remarks belong to the finding before them.
+fn proven(findings: &[Finding]) -> Vec<Finding> {
+    let groups = findings.chunk_by(|_, next| next.kind.is_none());
+    let others: Vec<Finding> =
+        groups.filter(|it| !it[0].is(FindingKind::Lost)).flatten().cloned().collect();
+    if others.iter().any(|finding| finding.kind.is_some()) { others } else { findings.to_vec() }
 }
 
 impl Outcome {

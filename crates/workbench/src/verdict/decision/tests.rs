@@ -101,6 +101,15 @@ fn facts(changes: &[Fact]) -> Facts {
 }
 
 #[test]
+fn a_run_that_ends_at_another_violation_has_not_lost_its_missing_values() {
+    let findings = [FindingKind::Lost, FindingKind::Duplicated].map(|it| Finding::of(it, "?", [0]));
+    let mut facts = Facts::from_iter([Check::new(Part::Workload, Invalid, findings.to_vec())]);
+    assert_eq!(decide(&facts).findings, findings);
+    facts.end = End::Early;
+    assert_eq!(decide(&facts).findings, findings[1..]);
+}
+
+#[test]
 fn the_table_of_verdicts() {
     let refused = |host, at| Reached(host, Deviation::FailedCall, at);
     let failing = |at| Exit(at, 2000, Some(1));

@@ -115,7 +115,8 @@ fn errors_have_a_line_and_a_column() {
         ("at 1s kill n1,", "line 1, column 15: the statement ends here, where a node of this run"),
         (
             "when n1 says x kill n1",
-            "line 1, column 9: expected `sends`, `receives`, `requests`, `answers`, `logs` or `syncs`, found \"says\"",
+            "line 1, column 9: expected `sends`, `receives`, `requests`, `answers`, `logs` or \
+             `syncs`, found \"says\"",
         ),
         (
             "when n1 sends",

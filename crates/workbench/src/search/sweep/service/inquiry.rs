@@ -139,6 +139,10 @@ impl Inquiry {
         {
             return Ok(self.serialize(run));
         }
+        if self.trial.is_some() && plan.concurrency > 1 {
+            let note = "If the test must never run beside itself, add --concurrency 1.";
+            self.result.note = Some(note.to_owned());
+        }
         let unpowered = self.trial.as_ref().and_then(Trial::unpowered).cloned();
         let is_beyond_model = run.validity == Validity::Unknown && !run.facts.limits.is_empty();
         if unpowered.is_some() && is_beyond_model && self.steps.insert(Step::KeepPower) {
@@ -153,8 +157,8 @@ impl Inquiry {
             && survey::run(control, executor)?.validity == Validity::Valid
         {
             self.result.note = Some(format!(
-                "This needs a power failure, which loses unsynced data and closes no connection. If \
-                 {host} need not survive one, set `volatile = true` in [host.{}].",
+                "This needs a power failure, which loses unsynced data and closes no connection. \
+                 If {host} need not survive one, set `volatile = true` in [host.{}].",
                 survey::role(&self.base.hosts(), &host)
             ));
         }
