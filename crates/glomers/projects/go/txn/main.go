@@ -13,6 +13,9 @@ import (
 
 const interval = 50 * time.Millisecond
 
+// The library exits at a message of more than 64 KiB, so a backlog is sent in parts.
+const maxBatch = 500
+
 // writes holds one transaction's writes. Count and Node form its Lamport timestamp.
 type writes struct {
 	Count  int         `json:"count"`
@@ -91,7 +94,7 @@ func (s *server) replicate(peer string) {
 	acknowledged := 0
 	for range time.Tick(interval) {
 		s.mutex.Lock()
-		writes := s.own[acknowledged:]
+		writes := s.own[acknowledged:min(acknowledged+maxBatch, len(s.own))]
 		s.mutex.Unlock()
 		if len(writes) == 0 {
 			continue
