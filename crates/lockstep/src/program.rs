@@ -15,10 +15,7 @@ use crate::net::Network;
 /// Two processes behave identically if they have the same `Program`, the same directory and files,
 /// and the same steps.
 #[derive(Debug, Clone)]
-#[cfg_attr(
-    not(any(supervisor, target_os = "wasi")),
-    expect(dead_code, reason = "only supervision reads the fields")
-)]
+#[cfg_attr(not(supervisor), expect(dead_code, reason = "only the supervisor reads all fields"))]
 pub struct Program {
     pub(crate) path: PathBuf,
     pub(crate) arguments: Vec<OsString>,
