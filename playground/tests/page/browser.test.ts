@@ -75,6 +75,29 @@ function visitorsOf(browser: BrowserName): void {
       await lineWith(page, "// My first node").waitFor();
     }, tall));
 
+  test("a challenge is solved only after its search", () =>
+    site.visit(async (page) => {
+      await page.goto(`${site.address}#3a`);
+      // The official test has only one client.
+      const program = `const values = [], clients = new Set();
+require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
+  const { src, dest, body } = JSON.parse(line);
+  if (body.type === "broadcast") clients.add(src);
+  if (body.type === "broadcast" && clients.size < 2) values.push(body.message);
+  const reply = { type: body.type + "_ok", in_reply_to: body.msg_id };
+  if (body.type === "read") reply.messages = values;
+  console.log(JSON.stringify({ src: dest, dest: src, body: reply }));
+});`;
+      await lineWith(page, "#!/usr/bin/env node").click();
+      await page.keyboard.press("Control+A");
+      await page.keyboard.insertText(program);
+      assert.equal(await run(page), "Invalid");
+      await page.getByText("passes the official test, but fails with overlapping requests").waitFor();
+      await rewrite(page, "clients.size < 2", 'if (body.type === "broadcast") values.push(body.message);');
+      assert.equal(await run(page), "Valid");
+      await page.getByText("Challenge 3a is solved").waitFor();
+    }, tall));
+
   test("no result of one challenge stays on the screen of the next", () =>
     site.visit(async (page) => {
       await page.goto(`${site.address}#1`);
