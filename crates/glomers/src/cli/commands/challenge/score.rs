@@ -198,7 +198,7 @@ impl Attempt {
     }
 
     /// The attempt at the challenge's search that followed this run, if there was one. A run from
-    /// before there were searches stands in for its own.
+    /// an earlier version counts as a passed search.
     fn search(&self, challenge: &Challenge, plan: &Plan) -> Option<Self> {
         let attempt =
             (self.part == 0).then(|| Self { part: challenge.runs.len(), ..self.clone() })?;
