@@ -47,7 +47,7 @@ const RUNS: [directory: string, program: string, words: string][] = [
   [
     PROJECTS,
     "txn.js",
-    "-w txn-rw-register --node-count 3 --time-limit 10 --rate 20 --nemesis kill --nemesis-interval 3",
+    "-w txn-rw-register --node-count 3 --time-limit 10 --rate 20 --nemesis-script kills.txt",
   ],
   // No timeouts, because they take one more loop iteration in Python 3.11 than in 3.14.
   [PYTHON, "broadcast.py", "-w broadcast --node-count 3 --time-limit 5 --latency 20"],
@@ -58,6 +58,9 @@ const RUNS: [directory: string, program: string, words: string][] = [
   [PROGRAMS, "environment.py", "-w unique-ids --node-count 2 --time-limit 2 --rate 10"],
   [PROGRAMS, "lines.mjs", "-w broadcast --node-count 4 --time-limit 5 --latency 7 --latency-dist exponential"],
 ];
+
+/** Random kills would differ: natively they aim at system calls, which a page can't see. */
+const KILLS = "at 2s for 2s kill n1\nat 6s for 1s kill n0, n2\n";
 
 const all = mkdtempSync(join(tmpdir(), "glomers-traces-"));
 after(() => rmSync(all, { recursive: true }));
@@ -76,7 +79,7 @@ const hashIn = (text: string): string => text.match(/trace hash ([0-9a-f]{16})/)
 
 for (const [directory, program, words] of RUNS) {
   test(`the same trace as natively: ${program} ${words}`, { skip }, async () => {
-    const files = filesOf(directory);
+    const files = { ...filesOf(directory), "kills.txt": KILLS };
     const scratch = mkdtempSync(join(all, "run-"));
     for (const [name, text] of Object.entries(files)) writeFileSync(join(scratch, name), text);
     chmodSync(join(scratch, program), 0o755);

@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use glomers_node::{Random, Time};
 use glomers_protocol::{Header, NodeId, RawValue};
-use glomers_world::{ConnectionEvent, DatagramEvent, MachineModel, MessageEnd, Side, World};
+use glomers_world::{
+    ConnectionEvent, DatagramEvent, HAS_SUPERVISOR, MachineModel, MessageEnd, Side, World,
+};
 
 use super::fault::Fault;
 use super::{FaultContext, Generated, kill, pause, reset};
@@ -72,7 +74,7 @@ impl Ambush {
             to_nodes: 0,
             to_clients: 0,
             waiting: None,
-            awaits_calls: plan.revision >= 5,
+            awaits_calls: HAS_SUPERVISOR && plan.revision >= 5,
         })
     }
 
