@@ -59,7 +59,8 @@ runs:
         echo "artifact=${ARTIFACT:-glomers-runs-$JOB-$(date +%s)}" >>"$GITHUB_OUTPUT"
         eval "glomers $ARGUMENTS"
 
-    # Exclude the store's links, which would be followed and duplicate their runs.
+    # Exclude the store's links, which would be followed and duplicate their runs, and the captured
+    # traffic, which may hold passwords.
     - name: Upload the runs
       if: failure() && steps.run.outcome == 'failure'
       uses: actions/upload-artifact@v7
@@ -70,4 +71,5 @@ runs:
           !${{ inputs.working-directory }}/store/current
           !${{ inputs.working-directory }}/store/latest
           !${{ inputs.working-directory }}/store/*/latest
+          !${{ inputs.working-directory }}/store/**/run.payloads
         if-no-files-found: ignore

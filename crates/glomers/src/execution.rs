@@ -34,9 +34,10 @@ use std::time::Duration;
 
 use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
 use glomers_node::Time;
+use glomers_workbench::executor::Job;
+use glomers_workbench::internal::run_experiment_with;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
-use glomers_workbench::search::run_experiment;
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
 use glomers_world::{ClockKind, Journal, World};
 
@@ -50,7 +51,7 @@ use crate::report::why::{self, Call};
 use crate::store::run_directory::journal::Journal as ReadJournal;
 use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
-use crate::store::run_directory::{RunDirectory, StoreError, facts, files};
+use crate::store::run_directory::{RunDirectory, StoreError, facts, files, timeline};
 use crate::store::summary::State;
 
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
@@ -273,7 +274,22 @@ fn write_results(
     let excerpt = explain(&mut conclusion, request.mode, directory, &mut problems);
     if request.clock == ClockKind::Virtual {
         let executor = virtual_run::executor(request.program, request.mode, NonZero::new(1));
-        run_experiment(&mut conclusion, plan, &executor);
+        run_experiment_with(&mut conclusion, plan, &executor, &mut |calm| {
+            let output = directory.file(files::WITHOUT_FAULTS);
+            match plan.has_test() {
+                true => seeds::record_in(&output, calm, request.program, &executor),
+                false => Some(executor.run(Job::new(calm)).ok()?.conclusion),
+            }
+        });
+        if let Err(error) = timeline::restamp_logs(directory.path()) {
+            problems.push(format!("can't put the logs on the clock of the report: {error}"));
+        }
+    }
+    if let Some(trail) = &mut conclusion.trail {
+        why::add_rows(trail, directory.path());
+        if conclusion.results.get("trail").is_some() {
+            conclusion.results.insert("trail", trail.to_value());
+        }
     }
     if let Some(remark) = leftovers::remark(&leftovers, &conclusion) {
         conclusion.add_explanation(remark);
@@ -345,12 +361,6 @@ fn explain(
             _ => Vec::new(),
         }
     });
-    if let Some(trail) = &mut conclusion.trail {
-        why::add_log_lines(trail, directory.path());
-        if conclusion.results.get("trail").is_some() {
-            conclusion.results.insert("trail", trail.to_value());
-        }
-    }
     problems.extend(damage.map(|damage| format!("the explanation is incomplete: {damage}")));
     excerpt
 }
@@ -372,6 +382,9 @@ fn run_nodes(
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
     let mut world = World::new(plan.world_options(request.clock), journal);
     recorder.watch_messages(&mut world, request);
+    if plan.has_tcp() {
+        timeline::capture(&mut world, directory.path());
+    }
     // It is removed when the run is over, so that no run finds another's files.
     let scratch = virtual_run::scratch_directory(plan)?;
     let logs = directory.file(files::NODE_LOGS);

@@ -3,8 +3,11 @@
 //! - `perfetto`: a trace for Perfetto, hosts as processes, operations as slices, messages as flows.
 //! - `shiviz`: every event with its vector clock, for ShiViz.
 //! - `otlp`: OpenTelemetry spans as JSON lines, which `glomers check --otlp` reads back.
+//! - `pcap`: the traffic of sockets as packets, for Wireshark.
 
 pub(crate) mod otlp;
+#[cfg(unix)]
+mod pcap;
 mod perfetto;
 mod shiviz;
 
@@ -12,6 +15,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
+use clap::builder::PossibleValue;
 use glomers_protocol::text::escape;
 use glomers_workbench::trace::Message;
 
@@ -32,6 +36,38 @@ pub enum Target {
     /// OpenTelemetry spans as JSON lines, in the collector's format; `glomers check --otlp` reads
     /// them.
     Otlp,
+}
+
+/// The values of `--to`. [`Target`] is released, so it can't get further variants.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tool {
+    Trace(Target),
+    #[cfg(unix)]
+    Pcap,
+}
+
+impl ValueEnum for Tool {
+    fn value_variants<'a>() -> &'a [Self] {
+        &[
+            Self::Trace(Target::Perfetto),
+            Self::Trace(Target::Shiviz),
+            Self::Trace(Target::Otlp),
+            #[cfg(unix)]
+            Self::Pcap,
+        ]
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        match self {
+            Self::Trace(target) => target.to_possible_value(),
+            #[cfg(unix)]
+            Self::Pcap => Some(
+                PossibleValue::new("pcap")
+                    .alias("pcapng")
+                    .help("The TCP and UDP traffic with its content, for Wireshark"),
+            ),
+        }
+    }
 }
 
 /// Why a run can't be exported.
@@ -69,14 +105,26 @@ pub fn export(
     target: Target,
     out: &mut impl Write,
 ) -> Result<Exported, ExportError> {
+    export_for(directory, Tool::Trace(target), out)
+}
+
+pub(crate) fn export_for(
+    directory: &Path,
+    tool: Tool,
+    out: &mut impl Write,
+) -> Result<Exported, ExportError> {
     let unreadable =
         |file| move |source| ExportError::Run { path: directory.to_owned(), file, source };
     let run = RunFile::read(directory).map_err(unreadable(files::RUN))?;
     let journal = Journal::open(directory).map_err(unreadable(files::JOURNAL))?;
-    let (written, damage) = journal.read(|journal| match target {
-        Target::Perfetto => perfetto::write(journal, out).map(|()| None),
-        Target::Shiviz => shiviz::write(journal, out),
-        Target::Otlp => otlp::write(journal, &run, directory, out).map(|()| None),
+    let (written, damage) = journal.read(|journal| match tool {
+        #[cfg(unix)]
+        Tool::Pcap => {
+            pcap::write(journal, crate::store::run_directory::timeline::payloads(directory), out)
+        }
+        Tool::Trace(Target::Perfetto) => perfetto::write(journal, out).map(|()| None),
+        Tool::Trace(Target::Shiviz) => shiviz::write(journal, out),
+        Tool::Trace(Target::Otlp) => otlp::write(journal, &run, directory, out).map(|()| None),
     });
     let left_out = written?;
     out.flush()?;

@@ -29,5 +29,6 @@ mod run_page;
 mod support;
 mod terminal;
 mod tidy;
+mod timeline;
 mod verdicts;
 mod virtual_time;

@@ -90,9 +90,14 @@ fn shards_and_json_have_the_same_coverage() {
     let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
     let runs = &results["coverage"]["planned-runs"];
     assert_eq!((&runs["tried"], &runs["left"]), (&runs["known"], &0.into()), "{results}");
+    let page = std::fs::read_to_string(sandbox.store().join("sweep.html")).expect("it is written");
+    assert_eq!(runs["tried"], page.matches("<td class=\"valid\">").count());
     for shard in [1, 2] {
         sweep(&sandbox, &format!("--shard {shard}/2 --out {shard}")).expect_code(0);
     }
     let merged = sandbox.glomers("merge 1 2").stdout;
-    assert!(merged.contains("planned runs") && ended.stderr.contains(&merged), "{merged}");
+    assert!(
+        merged.contains("planned runs") && merged.lines().all(|line| ended.stderr.contains(line)),
+        "{merged}"
+    );
 }

@@ -12,7 +12,7 @@
 //!   (when the leader changed).
 //! - `detectors`: one function per known mistake. Each returns `evidence`, or nothing.
 //! - `faults`: the faults that touched the nodes of a case.
-//! - `story`: each `step` of a case; `log_lines`: steps from the logs of servers; `wording`:
+//! - `story`: each `step` of a case; `excerpt`: steps from logs and traffic; `wording`:
 //!   shared phrases.
 //! - `execution`: the steps of a failed test program.
 //! - [`trail`]: the result.
@@ -22,11 +22,11 @@ mod carried;
 mod case;
 mod detectors;
 mod evidence;
+mod excerpt;
 mod execution;
 mod experiment;
 mod faults;
 mod flow;
-mod log_lines;
 mod question;
 mod reach;
 mod recording;
@@ -43,7 +43,7 @@ use glomers_world::journal::Record;
 
 use self::case::{Case, Scope};
 pub use self::evidence::{Claim, EvidenceKind};
-use self::log_lines::LogSources;
+use self::excerpt::Excerpt;
 use self::question::{Limit, Question};
 use self::recording::Recording;
 use self::story::Story;
@@ -125,7 +125,7 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     }
     story.states = question.kind.and_then(|_| story::states::describe(&run, &scope));
     let trail = Trail::new(case.subject(), evidence, story);
-    if run.is_opaque() { trail.of_servers(LogSources::new(&case, &scope)) } else { trail }
+    if run.is_opaque() { trail.of_servers(Excerpt::new(&case, &scope)) } else { trail }
 }
 
 #[cfg(test)]

@@ -3,11 +3,22 @@
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::run::account::Account;
 pub use crate::run::nemeses::script::length::fit_time_limit;
+pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::sweep::races::has_threads;
 pub use crate::search::sweep::service::coverage::{PlanCoverage, ServiceResult};
+pub use crate::search::sweep::service::grid::{Cell, Grid, grids};
 pub use crate::search::sweep::service::schedule::default_seeds;
 pub use crate::search::sweep::service::survey::{OpenChoices, survey};
 pub use crate::verdict::decision::{Outcome, decide};
 pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
+pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
+
+/// The timeline of a run.
+pub mod rows {
+    pub use crate::trace::rows::{
+        Differences, Log, Mark, Payloads, Row, RowKind, RowSources, microseconds, origin, read,
+        restamp,
+    };
+}

@@ -30,6 +30,7 @@ pub mod regressions;
 mod released;
 pub mod run;
 pub mod search;
+mod similarity;
 pub mod simulation;
 mod text;
 pub mod trace;

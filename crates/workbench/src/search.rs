@@ -8,7 +8,7 @@
 //! - [`run_experiment`]: a failed run with one change, to test its cause.
 
 pub mod exhaustive;
-mod experiment;
+pub(crate) mod experiment;
 pub mod inevitable;
 pub(crate) mod shorter;
 pub mod shrink;

@@ -3,7 +3,7 @@
 //! [`read`] turns records into [`Event`]s: it decodes operations, finds the origin of the history's
 //! clock, and connects each delivery or drop to its [`Message`]. Three analyses build on the
 //! events: [`Replies`] pairs replies with requests, [`VectorClocks`] computes happens-before, and
-//! [`Connections`] summarizes each TCP connection.
+//! [`Connections`] summarizes each TCP connection. `rows` merges the events with the hosts' logs.
 //!
 //! ```
 //! use glomers_workbench::trace::{self, Replies};
@@ -31,6 +31,7 @@ mod fates;
 mod message;
 mod reader;
 mod replies;
+pub(crate) mod rows;
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;

@@ -14,7 +14,7 @@ pub(crate) mod decision;
 pub(crate) mod effects;
 mod expectations;
 pub(crate) mod facts;
-mod failure;
+pub(crate) mod failure;
 mod final_reads;
 mod findings;
 mod judgement;

@@ -10,12 +10,13 @@ use glomers_protocol::NodeId;
 use crate::Side;
 use crate::connection::{Connection, ConnectionEvent};
 use crate::datagram::{Datagram, DatagramEvent, DatagramStatistics};
-use crate::journal::{Extension, JournalWriter, Name, WireEntry};
+use crate::journal::{Extension, Journal, JournalWriter, Name, WireEntry};
 use crate::log_line::LogLine;
 use crate::message_event::{MessageEnd, MessageEvent, Watcher};
 use crate::model_limit::ModelLimit;
 use crate::network::{Addressee, ConnectionStatistics, DropReason, Endpoint, Message, Trace};
 use crate::note::{Note, NoteKind};
+use crate::options::Limits;
 use crate::program::{Line, LineSplitter};
 use crate::properties::Properties;
 use crate::states::States;
@@ -71,6 +72,27 @@ pub(crate) struct Comparisons {
 }
 
 impl Records {
+    pub(crate) fn new(journal: Journal, limits: Limits) -> Self {
+        Self {
+            journal: JournalWriter::new(journal),
+            violations: ProtocolViolations::default(),
+            notes: Vec::new(),
+            model_limits: Vec::new(),
+            properties: Properties::default(),
+            comparisons: Comparisons::default(),
+            states: States::default(),
+            traffic: TrafficMeter::new(limits.messages_per_s),
+            watchers: Vec::new(),
+            log_watchers: Vec::new(),
+            payload_watchers: Vec::new(),
+            connection_watchers: Vec::new(),
+            connection_statistics: ConnectionStatistics::default(),
+            datagram_watchers: Vec::new(),
+            datagram_statistics: DatagramStatistics::default(),
+            in_flight_limit_bytes: limits.input_bytes,
+        }
+    }
+
     /// Journals something that happened to a host, and returns the entry's number.
     pub(crate) fn host_entry<'a>(
         &mut self,

@@ -25,26 +25,24 @@ use self::real_time::RealTime;
 use self::turn::Timer;
 pub use self::turn::{Turn, TurnOutcome};
 use crate::clock::{Clock, ClockKind};
-use crate::datagram::DatagramStatistics;
 use crate::host::{Host, Program};
 use crate::ids::{HostIndex, HostRole};
-use crate::journal::{Journal, JournalError, JournalWriter, Name, WireEntry};
+use crate::journal::{Journal, JournalError, Name, WireEntry};
 use crate::log_line::LogLine;
 use crate::message_event::{MessageEvent, Watcher};
 use crate::model_limit::ModelLimit;
 use crate::network::{
-    ConnectionStatistics, DeliveryOrder, DropReason, EndpointKind, LinkDelay, LinkOrder, Network,
-    NetworkOptions, NetworkStatistics, Presence, Rule, RuleId,
+    DeliveryOrder, DropReason, EndpointKind, LinkDelay, LinkOrder, Network, NetworkOptions,
+    NetworkStatistics, Presence, Rule, RuleId,
 };
 use crate::note::Note;
 use crate::options::WorldOptions;
 use crate::process::RealProcess;
 use crate::program::{ExitReport, LoggedError};
 use crate::properties::Properties;
-use crate::records::{Comparisons, Records};
+use crate::records::Records;
 use crate::schedule::{PlanningOrder, Schedule};
-use crate::states::States;
-use crate::traffic::{MessageStorm, TrafficMeter};
+use crate::traffic::MessageStorm;
 use crate::transport::Transport;
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
 
@@ -129,24 +127,7 @@ impl World {
             armed: Vec::new(),
             programs: Programs::default(),
             real_time: RealTime::default(),
-            records: Records {
-                journal: JournalWriter::new(journal),
-                violations: ProtocolViolations::default(),
-                notes: Vec::new(),
-                model_limits: Vec::new(),
-                properties: Properties::default(),
-                comparisons: Comparisons::default(),
-                states: States::default(),
-                traffic: TrafficMeter::new(options.limits.messages_per_s),
-                watchers: Vec::new(),
-                log_watchers: Vec::new(),
-                payload_watchers: Vec::new(),
-                connection_watchers: Vec::new(),
-                connection_statistics: ConnectionStatistics::default(),
-                datagram_watchers: Vec::new(),
-                datagram_statistics: DatagramStatistics::default(),
-                in_flight_limit_bytes: options.limits.input_bytes,
-            },
+            records: Records::new(journal, options.limits),
             storm: None,
             is_storm_active: false,
             outputs: if options.passes_payloads || options.clock == ClockKind::Virtual {

@@ -29,7 +29,9 @@ pub(super) fn run(
     sources: &Sources,
     format: Format,
 ) -> Result<ControlFlow<ExitStatus, (CheckedPlan, Option<Conclusion>)>, CliError> {
-    let Some(mut baseline) = workloads::baseline(&plan) else {
+    // The constant keeps this code out of the playground's download.
+    let Some(mut baseline) = workloads::baseline(&plan).filter(|_| glomers_world::HAS_SUPERVISOR)
+    else {
         return Ok(ControlFlow::Continue((plan, None)));
     };
     loop {

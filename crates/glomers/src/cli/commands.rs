@@ -8,6 +8,7 @@ mod diff;
 mod explain;
 mod export;
 mod keep;
+mod logs;
 mod merge;
 mod new;
 #[cfg(feature = "nodes")]
@@ -78,7 +79,9 @@ pub(super) enum Command {
     Node(node::NodeArguments),
     /// Explain why a run failed.
     Why(why::WhyArguments),
-    /// Export a run for Perfetto, ShiViz or OpenTelemetry.
+    /// Print the logs of all hosts and the faults, in one order.
+    Logs(logs::LogsArguments),
+    /// Export a run for Perfetto, ShiViz, Wireshark or OpenTelemetry.
     Export(export::ExportArguments),
     /// View stored runs in a web browser.
     Serve(serve::ServeArguments),
@@ -130,6 +133,7 @@ impl Command {
             Self::Demo(demo) => sources.merge(demo)?.run(),
             Self::Keep(keep) => sources.merge(keep)?.run(sources),
             Self::Why(why) => sources.merge(why)?.run(),
+            Self::Logs(logs) => sources.merge(logs)?.run(),
             Self::Export(export) => sources.merge(export)?.run(),
             Self::Serve(serve) => sources.merge(serve)?.run(sources),
             Self::New(new) | Self::Init(new) => sources.merge(new)?.run(),

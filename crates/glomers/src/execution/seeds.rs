@@ -11,6 +11,7 @@ use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
 use glomers_workbench::search::sweep::{Seed, SeedResult, Swarm, Verdict};
+use glomers_workbench::verdict::Conclusion;
 use glomers_world::Journal;
 
 use super::history::HistoryFollower;
@@ -19,7 +20,7 @@ use crate::platform::clock::Stopwatch;
 use crate::platform::scratch::Scratch;
 use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::NodeProgram;
-use crate::store::run_directory::{StoreError, files};
+use crate::store::run_directory::{StoreError, files, timeline};
 
 /// Like [`glomers_workbench::search::sweep::sweep`], but `see` also gets the run of each seed that
 /// is not valid. `executor` must host `program`.
@@ -48,7 +49,7 @@ pub(crate) struct UnstoredRun {
     concluded: Concluded,
     /// The lines of the workbench's log.
     events: Vec<String>,
-    /// The journal and the nodes' logs.
+    /// The journal, the payloads and the nodes' logs.
     output: Scratch,
 }
 
@@ -64,8 +65,8 @@ impl UnstoredRun {
             let unreadable = |error| StoreError::new("read", output, error);
             for entry in fs::read_dir(output).map_err(unreadable)? {
                 let name = entry.map_err(unreadable)?.file_name();
-                let target = match name == files::JOURNAL {
-                    true => directory.file(files::JOURNAL),
+                let target = match name == files::JOURNAL || name == files::PAYLOADS {
+                    true => directory.path().join(&name),
                     false => directory.file(files::NODE_LOGS).join(&name),
                 };
                 fs::copy(output.join(name), &target)
@@ -85,7 +86,6 @@ fn record(
     let plan = seed.plan();
     let disks = virtual_run::scratch_directory(plan)?;
     let output = virtual_run::scratch_directory(plan)?;
-    let journal = Journal::to_file(&output.path().join(files::JOURNAL)).map_err(RunError::from)?;
     let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
     let mut observe = |event: &Event<'_>| {
         events.push(event.to_string());
@@ -96,10 +96,36 @@ fn record(
     };
     let nodes = LoggedNodes { program, disks: disks.path(), logs: output.path() };
     let stopwatch = Stopwatch::start();
-    let job = Job::with_journal(plan, journal).on_event(&mut observe);
+    let job = recorded_job(plan, output.path())?.on_event(&mut observe);
     let (result, conclusion) = seed.run(job, &executor.with_nodes(&nodes))?;
     let concluded = Concluded { conclusion, real_time: stopwatch.elapsed(), leftovers };
     Ok((result, UnstoredRun { plan: plan.clone(), concluded, events, output }))
+}
+
+/// Runs a plan, and keeps its timeline in a new directory. Leaves none if the run has no result.
+pub(super) fn record_in(
+    output: &Path,
+    plan: &CheckedPlan,
+    program: &NodeProgram,
+    executor: &Executor<'_>,
+) -> Option<Conclusion> {
+    let (disks, logs) = (Scratch::new().ok()?, output.join(files::NODE_LOGS));
+    fs::create_dir(output).and_then(|()| fs::create_dir(&logs)).ok()?;
+    let nodes = LoggedNodes { program, disks: disks.path(), logs: &logs };
+    let run = recorded_job(plan, output).and_then(|job| executor.with_nodes(&nodes).run(job));
+    // The comparison is optional, and reads logs on either clock.
+    let _ = if run.is_ok() { timeline::restamp_logs(output) } else { fs::remove_dir_all(output) };
+    Some(run.ok()?.conclusion)
+}
+
+/// A job that writes its journal and its payloads to `output`.
+fn recorded_job<'a>(plan: &'a CheckedPlan, output: &Path) -> Result<Job<'a>, ExecuteError> {
+    let journal = Journal::to_file(&output.join(files::JOURNAL)).map_err(RunError::from)?;
+    let mut job = Job::with_journal(plan, journal);
+    if plan.has_tcp() {
+        timeline::capture(job.world(), output);
+    }
+    Ok(job)
 }
 
 /// Nodes whose logs outlive their run.

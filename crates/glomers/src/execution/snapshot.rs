@@ -13,6 +13,7 @@ use super::virtual_run;
 use crate::platform::scratch::Scratch;
 use crate::platform::{signals, system};
 use crate::store::run_directory::manifest::NodeProgram;
+use crate::store::run_directory::timeline;
 
 /// A run that has stopped. Its programs are frozen, so their files are those of one instant.
 pub(crate) struct Snapshot {
@@ -21,6 +22,7 @@ pub(crate) struct Snapshot {
     pub(crate) elapsed: Duration,
     /// Dropping it kills the programs, and flushes their logs.
     world: World,
+    origin: Time,
     files: Scratch,
     logs: Scratch,
 }
@@ -42,7 +44,14 @@ impl Snapshot {
         let runner = Runner::of(plan, mode, world, hosting, &mut origin, signals::watch());
         let ended = runner.stop_at(until).run()?;
         let elapsed = origin.0.map(|origin| ended.world.now().since(origin)).unwrap_or_default();
-        Ok(Self { ending: ended.ending, elapsed, world: ended.world, files, logs })
+        Ok(Self {
+            ending: ended.ending,
+            elapsed,
+            world: ended.world,
+            origin: origin.0.unwrap_or_default(),
+            files,
+            logs,
+        })
     }
 
     /// Copies each host's directory to `target/HOST`, and its log to `target/HOST.log`. Returns the
@@ -60,6 +69,9 @@ impl Snapshot {
             }
         }
         drop(self.world);
+        for host in &hosts {
+            timeline::restamp(&self.logs.path().join(format!("{host}.log")), self.origin)?;
+        }
         copy_entries(self.logs.path(), target)?;
         hosts.sort();
         Ok(hosts)

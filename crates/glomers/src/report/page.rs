@@ -4,7 +4,7 @@
 //!   when the failure became inevitable.
 //! - `title` names the run.
 //! - `links` turns references in sentences into links; `address` builds the URLs of files.
-//! - `scripts` has the page's scripts; `columns` and `history` encode the journal for them.
+//! - `scripts` has the page's scripts; `columns`, `history` and `rows` encode the run for them.
 //! - `one_file` is the page as one file that needs no server.
 
 pub(crate) mod address;
@@ -14,6 +14,7 @@ pub(crate) mod history;
 mod inevitable;
 mod links;
 pub(crate) mod one_file;
+pub(crate) mod rows;
 pub(crate) mod scripts;
 pub(crate) mod title;
 mod trail;
@@ -85,6 +86,9 @@ pub(crate) struct RunPage {
     /// The name of the log that is shown first.
     first_log: String,
     has_timeline: bool,
+    /// Whether the run executed a test program. Its page opens on the rows.
+    is_service: bool,
+    has_payloads: bool,
     /// Whether the run has a journal, which the scripts draw.
     pub(crate) has_journal: bool,
     refresh: bool,
@@ -168,6 +172,7 @@ impl RunPage {
         let sentence = linked(&verdict(&summary), nodes);
         let has_links = sentence.iter().any(|span| span.link.is_some());
         let unlinked = summary.headline.as_ref().filter(|_| !has_links);
+        let plan = RunFile::read(directory).ok().map(|run| run.plan);
         RunPage {
             address: encoded(relative),
             path: shell::path(directory),
@@ -182,7 +187,9 @@ impl RunPage {
             hint: hint.map(|hint| linked(&hint, nodes)),
             command: summary.command(),
             is_deterministic: summary.clock.as_deref() == Some("virtual"),
-            time_limit_ns: RunFile::read(directory).ok().map(|run| run.plan.time_limit.as_nanos()),
+            time_limit_ns: plan.as_ref().map(|plan| plan.time_limit.as_nanos()),
+            is_service: plan.is_some_and(|plan| plan.has_test()),
+            has_payloads: exists(files::PAYLOADS),
             state,
             workload: summary.workload.unwrap_or_default(),
             trouble: summary.trouble,
@@ -256,16 +263,11 @@ impl RunPage {
         ];
         links.into_iter().filter_map(|(name, link)| Some((name, link?)))
     }
-
-    /// The names of the nodes' logs.
-    fn log_names(&self) -> impl Iterator<Item = &str> {
-        self.logs.iter().map(|(_, name, _)| name.as_str())
-    }
 }
 
 /// The style of all pages.
 pub(crate) fn style_sheet() -> Result<String, askama::Error> {
-    Style { inks: Ink::OF_PAGES }.render()
+    Ok(Style { inks: Ink::OF_PAGES }.render()? + include_str!("../../templates/sweep.css"))
 }
 
 #[derive(Template)]

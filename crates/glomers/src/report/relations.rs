@@ -5,20 +5,18 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use glomers_check::Value;
-use serde::Deserialize;
 
 use super::page::title::{test_name, title};
 use super::page::{one_file, style_sheet};
 use crate::platform::atomic_file;
-use crate::store::related::{Group, Related, Sweep};
+use crate::store::Store;
+use crate::store::related::{Related, Sweep};
 use crate::store::run_directory::files;
+use crate::store::run_directory::manifest::{NodeProgram, RunFile};
 use crate::store::summary::RunSummary;
 
-/// The page of a sweep, in the directory of each run that it stored.
+/// The page of a sweep, in the directory of each run that it stored, or else in the store.
 const SWEEP_PAGE: &str = "sweep.html";
-/// How many seeds of a group the page lists.
-const MAX_SEEDS: usize = 40;
 
 #[derive(Template)]
 #[template(path = "sweep.html")]
@@ -43,43 +41,38 @@ pub(crate) fn link_shrunk(original: &Path, shrunk: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes the page of a sweep, and returns its path; `None` if the sweep stored no run. `scope`
-/// names the seeds, and `failures` are those of `glomers sweep --format json`.
+/// Writes the page of a sweep into the `stored` runs, or else into `store`, and returns its path.
 pub(crate) fn link_sweep(
-    scope: &str,
-    verdict: &str,
-    failures: &Value,
+    mut sweep: Sweep,
+    stored: &[PathBuf],
+    store: Option<&Path>,
 ) -> io::Result<Option<PathBuf>> {
-    #[derive(Deserialize)]
-    struct Failure {
-        kinds: Vec<String>,
-        sentence: String,
-        seeds: Vec<u64>,
-        directory: Option<PathBuf>,
+    let Some(first) = stored.first().map(PathBuf::as_path).or(store) else { return Ok(None) };
+    if !stored.is_empty() {
+        sweep.title = format!("{} · {}", test_name(&RunSummary::read(first).into()), sweep.title);
     }
-    let failures: Vec<Failure> = serde_json::from_str(&failures.to_json())?;
-    let stored: Vec<PathBuf> = failures.iter().filter_map(|it| it.directory.clone()).collect();
-    let Some(first) = stored.first() else { return Ok(None) };
-    let groups = failures.into_iter().map(|Failure { kinds, sentence, seeds, directory }| Group {
-        kinds,
-        sentence,
-        count: seeds.len() as u64,
-        seeds: seeds.into_iter().take(MAX_SEEDS).collect(),
-        run: directory.as_deref().and_then(name),
-    });
-    let sweep = Sweep {
-        title: format!("{} · {scope}", test_name(&RunSummary::read(first).into())),
-        verdict: verdict.to_owned(),
-        groups: groups.collect(),
-    };
     let inlined = Some(style_sheet().map_err(io::Error::other)?);
     let page = SweepPage { sweep: &sweep, around_run: ["../", "/report.html"], inlined };
     let page = page.render().map_err(io::Error::other)?;
-    for directory in &stored {
+    if stored.is_empty() {
+        std::fs::create_dir_all(first)?;
+        atomic_file::store(&first.join(SWEEP_PAGE), &page)?;
+    }
+    for directory in stored {
         atomic_file::store(&directory.join(SWEEP_PAGE), &page)?;
         update(directory, |related| related.sweep = Some(sweep.clone()))?;
     }
     Ok(Some(first.join(SWEEP_PAGE)))
+}
+
+/// The command that runs a seed again, if it has failed in a recent sweep of this program.
+pub(crate) fn failed_seed(store: &Path, program: &NodeProgram, seed: u64) -> Option<String> {
+    const RECENT_RUNS: usize = 20;
+    Store::open(store).ok()?.runs().into_iter().take(RECENT_RUNS).find_map(|run| {
+        let groups = Related::read(&run.directory).sweep?.groups;
+        let failed = groups.into_iter().flat_map(|it| it.details).find(|it| it.seed == seed)?;
+        (RunFile::read(&run.directory).ok()?.program == *program).then_some(failed.command)
+    })
 }
 
 /// Changes the relations of a run, and rewrites its page.
@@ -91,6 +84,7 @@ fn update(directory: &Path, change: impl FnOnce(&mut Related)) -> io::Result<()>
     atomic_file::store(&directory.join(files::REPORT), page)
 }
 
-fn name(directory: &Path) -> Option<String> {
+/// The name by which other runs refer to a run.
+pub(crate) fn name(directory: &Path) -> Option<String> {
     Some(directory.file_name()?.to_str()?.to_owned())
 }

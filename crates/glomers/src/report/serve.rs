@@ -161,6 +161,7 @@ pub fn router(store: Store, allowed_hosts: Vec<String>) -> Router {
         .route("/data/{*path}", get(data::columns))
         .route("/detail/{*path}", get(data::detail))
         .route("/history/{*path}", get(data::history))
+        .route("/rows/{*path}", get(data::rows))
         .route("/report/{*path}", get(run::download))
         .route("/live/{*path}", get(live::events))
         .route("/compare", get(compare::page))
@@ -217,6 +218,14 @@ async fn harden(request: Request, next: Next) -> Response {
     // The content of an address can change at any moment, so browsers must not cache it.
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     response
+}
+
+/// The query of a download.
+#[derive(Debug, Clone, Copy, Default, serde::Deserialize)]
+#[serde(default)]
+struct Sharing {
+    /// Whether to include the content of the traffic, which may hold passwords.
+    payloads: bool,
 }
 
 /// The state that every handler gets.

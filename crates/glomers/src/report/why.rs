@@ -1,6 +1,5 @@
 //! Why a run failed: the trails of its findings, read from its directory.
 
-use std::io::{BufReader, Read};
 use std::path::Path;
 use std::{fmt, io};
 
@@ -14,7 +13,7 @@ use rustc_hash::FxHashMap;
 use crate::check::{self, Question, Source, Watch};
 use crate::store::run_directory::journal::{Damage, Journal, Passes};
 use crate::store::run_directory::manifest::RunFile;
-use crate::store::run_directory::{files, reading};
+use crate::store::run_directory::timeline::Timeline;
 
 /// The finding that the verdict of a run quotes. The first release stored only its sentence, so for
 /// those runs this is the first finding of a new check.
@@ -173,7 +172,7 @@ fn trail(
 ) -> io::Result<Option<Trail>> {
     match Journal::open(directory)?.read(trace) {
         (Some(mut trail), damage) => {
-            add_log_lines(&mut trail, directory);
+            add_rows(&mut trail, directory);
             Ok(Some(with_damage(trail, damage.as_ref())))
         }
         (None, Some(damage)) => Err(io::Error::new(io::ErrorKind::InvalidData, damage)),
@@ -181,16 +180,16 @@ fn trail(
     }
 }
 
-/// Adds lines from the logs in a run's directory to a trail, if the nodes are servers.
-pub(crate) fn add_log_lines(trail: &mut Trail, directory: &Path) {
+/// Adds rows of a run's timeline to a trail, if the nodes are servers.
+pub(crate) fn add_rows(trail: &mut Trail, directory: &Path) {
     /// How much of a log is searched.
     const MAX_BYTES: u64 = 64 << 20;
-    trail.add_log_lines(|node| {
-        // The name comes from the journal, which may be another user's.
-        let name = Path::new(node.as_str()).file_name()?.to_str()?;
-        let path = directory.join(files::NODE_LOGS).join(format!("{name}.log"));
-        Some(BufReader::new(reading::open_regular(&path).ok()?.take(MAX_BYTES)))
-    });
+    if cfg!(unix) && trail.takes_rows() {
+        let mut timeline = Timeline::of(directory);
+        timeline.log_bytes = MAX_BYTES;
+        // The trail was read from the same journal, and reports its damage.
+        let _ = timeline.read(&mut |rows| trail.add_rows(rows));
+    }
 }
 
 /// Adds a note to a trail from a damaged journal, since later events are unknown.

@@ -4,6 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use glomers_workbench::internal::Grid;
 use serde::{Deserialize, Serialize};
 
 use super::run_directory::{reading, start_of};
@@ -11,7 +12,7 @@ use crate::platform::atomic_file;
 
 const FILE: &str = "related.json";
 /// The file is untrusted. Those that we write are far smaller.
-const MAX_BYTES: u64 = 4 << 20;
+const MAX_BYTES: u64 = 16 << 20;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -31,6 +32,10 @@ pub(crate) struct Sweep {
     pub(crate) title: String,
     pub(crate) verdict: String,
     pub(crate) groups: Vec<Group>,
+    /// The verdict in one word. Released versions recorded only invalid sweeps.
+    pub(crate) state: Option<String>,
+    #[serde(default)]
+    pub(crate) grids: Vec<Grid>,
 }
 
 /// The seeds of a sweep that failed in the same way.
@@ -42,6 +47,18 @@ pub(crate) struct Group {
     /// The first few seeds, and the stored run of the first one.
     pub(crate) seeds: Vec<u64>,
     pub(crate) run: Option<String>,
+    #[serde(default)]
+    pub(crate) details: Vec<FailedSeed>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct FailedSeed {
+    pub(crate) seed: u64,
+    pub(crate) sentence: String,
+    pub(crate) variation: String,
+    pub(crate) faults: Vec<String>,
+    /// The command line that runs only this seed.
+    pub(crate) command: String,
 }
 
 impl Related {

@@ -21,6 +21,7 @@ pub mod journal;
 pub(crate) mod log;
 pub mod manifest;
 pub mod reading;
+pub(crate) mod timeline;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -37,6 +38,13 @@ pub mod files {
     pub const RUN: &str = "run.json";
     /// The fate of every message and every operation, in a single order.
     pub const JOURNAL: &str = "run.journal";
+    /// The bytes that the hosts sent through sockets. They may hold passwords.
+    pub(crate) const PAYLOADS: &str = "run.payloads";
+    /// The journal, payloads and logs of the same run without faults, if a test program failed.
+    pub(crate) const WITHOUT_FAULTS: &str = "without-faults";
+    /// For each host, the world's time in microseconds from which the times in its log count.
+    /// Without an entry, that is zero.
+    pub(crate) const LOG_CLOCK: &str = "log-clock.json";
     /// What the verdict was decided from.
     pub(crate) const FACTS: &str = "facts.json";
     /// The results map, as Maelstrom writes it.

@@ -257,7 +257,7 @@ commands! {
     every_option_of_a_search_has_an_effect: "sweep", "diff", "shrink", "replay", "keep";
     every_option_of_the_course_has_an_effect: "challenge", "demo", "new", "doc";
     every_option_of_a_reader_has_an_effect: "check", "why", "export", "serve", "playground",
-        "store list", "store show", "store prune";
+        "logs", "store list", "store show", "store prune";
 }
 
 #[test]

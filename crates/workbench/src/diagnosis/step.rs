@@ -36,6 +36,8 @@ pub struct Step {
     importance: Importance,
     #[serde(default, skip_serializing, rename = "fault")]
     is_fault: bool,
+    #[serde(skip)]
+    pub(super) has_payload: bool,
 }
 
 /// Decides which steps a short report shows, and which a long trail omits first.
@@ -103,6 +105,11 @@ impl Step {
         Self { summary: Some(short), is_fault: true, ..Self::event(at, host, full) }
     }
 
+    /// A step that quotes the traffic of a socket.
+    pub(super) fn payload(at: Position, sender: &NodeId, pieces: Text) -> Self {
+        Self { has_payload: true, ..Self::event(at, Some(sender), pieces) }
+    }
+
     pub(super) fn event(at: Position, host: Option<&NodeId>, pieces: Text) -> Self {
         Self {
             time: at.time,
@@ -116,6 +123,7 @@ impl Step {
             summary: None,
             importance: Importance::Normal,
             is_fault: false,
+            has_payload: false,
         }
     }
 

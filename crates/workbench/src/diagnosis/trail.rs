@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io::BufRead;
+use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, Text, Validity, Value};
@@ -11,14 +12,15 @@ use serde::{Deserialize, Serialize};
 
 pub use super::carried::CarriedValue;
 use super::evidence::{Claim, Evidence, EvidenceKind, Suspect};
+use super::excerpt::{Excerpt, Selection};
 use super::experiment;
-use super::log_lines::LogSources;
 use super::question::Question;
 pub use super::step::Step;
 use super::step::{self, Importance};
 use super::story::Story;
 pub(crate) use super::wording::name;
 use crate::text::count;
+use crate::trace::rows::{self, Log, Row, RowSources};
 
 /// The maximum number of steps in a trail. Further steps are only counted.
 const MAX_STEPS: usize = 24;
@@ -67,7 +69,7 @@ pub struct Details {
     #[serde(skip)]
     suspect: Option<Suspect>,
     #[serde(skip)]
-    logs: Option<LogSources>,
+    excerpt: Option<Excerpt>,
 }
 
 impl Trail {
@@ -88,7 +90,7 @@ impl Trail {
                 evidence: Vec::new(),
                 claims: story.claims,
                 suspect: cause.and_then(|cause| cause.suspect.clone()),
-                logs: None,
+                excerpt: None,
             },
         };
         for (index, found) in evidence.into_iter().enumerate() {
@@ -117,24 +119,58 @@ impl Trail {
 
     /// Adapts a trail to nodes that communicate by TCP. Its minor steps would only repeat the
     /// history, and their room goes to log lines.
-    pub(super) fn of_servers(mut self, logs: LogSources) -> Self {
+    pub(super) fn of_servers(mut self, excerpt: Excerpt) -> Self {
         self.steps.retain(|step| step.importance() > Importance::Minor || step.route().is_none());
-        self.details.logs = Some(logs);
+        self.details.excerpt = Some(excerpt);
         self
     }
 
     /// Adds a few lines that the servers logged between the first key step and the last. `open`
     /// returns a node's log, whose lines begin with their virtual time. Does nothing unless the run
     /// had TCP traffic, or if called again.
-    pub fn add_log_lines<R: BufRead>(&mut self, open: impl FnMut(&NodeId) -> Option<R>) {
-        let Some(logs) = self.details.logs.take() else { return };
+    pub fn add_log_lines<R: BufRead>(&mut self, mut open: impl FnMut(&NodeId) -> Option<R>) {
+        let Some(Excerpt { nodes, origin, .. }) = &self.details.excerpt else { return };
+        let log = |host: &NodeId| {
+            Some(Log { host: host.clone(), text: Box::new(open(host)?), origin_us: Some(0) })
+        };
+        let logs = nodes.iter().filter_map(log).collect();
+        let sources = RowSources { origin: *origin, logs, ..RowSources::default() };
+        self.add_rows(&mut rows::read(&mut std::iter::empty(), sources));
+    }
+
+    /// Whether [`add_rows`](Self::add_rows) can add anything.
+    #[doc(hidden)]
+    pub fn takes_rows(&self) -> bool {
+        self.details.excerpt.is_some()
+    }
+
+    /// Like [`add_log_lines`](Self::add_log_lines), from the whole timeline.
+    #[doc(hidden)]
+    pub fn add_rows(&mut self, rows: &mut dyn Iterator<Item = Row>) {
+        /// The precision of the rows' times.
+        const TICK: Duration = Duration::from_micros(1);
+        let Some(excerpt) = self.details.excerpt.take() else { return };
         let key = self.key_steps(MAX_STEPS);
-        let first = key.iter().find(|step| !step.is_fault() || step.is_essential());
+        let first = key
+            .iter()
+            .find(|step| excerpt.is_about_test || !step.is_fault() || step.is_essential());
         let Some((first, last)) = first.zip(key.last()) else { return };
-        for mut line in logs.select(open, first.time..=last.time) {
-            let index = self.steps.partition_point(|step| step.time < line.time);
-            line.sequence = self.steps[..index].last().map_or(0, |step| step.sequence);
-            self.steps.insert(index, line);
+        let Selection { steps, differs_at } = excerpt.select(rows, first.time..=last.time);
+        // The fault before a difference matters more than the last ones of the run.
+        let fault = self.steps.iter_mut().rfind(|it| it.is_fault() && Some(it.time) <= differs_at);
+        if let Some(fault) = fault {
+            *fault = fault.clone().of(Importance::Key);
+        }
+        for mut row in steps {
+            let index = self.steps.partition_point(|step| {
+                step.time + TICK < row.time
+                    || (step.time <= row.time + TICK && step.sequence < row.sequence)
+            });
+            let (before, after) = (self.steps[..index].last(), self.steps.get(index));
+            row.sequence = before.map_or(0, |step| step.sequence);
+            row.time = before.map_or(row.time, |step| step.time.max(row.time));
+            row.time = after.map_or(row.time, |step| step.time.min(row.time));
+            self.steps.insert(index, row);
         }
     }
 
@@ -252,12 +288,22 @@ impl Trail {
         self.conclusions.iter().zip(pieces).map(|(sentence, pieces)| pieces.or_plain(sentence))
     }
 
-    /// The trail as the results store it under `:trail`.
+    /// The trail as the results store it under `:trail`. Results get shared, so they omit the steps
+    /// that quote the traffic of sockets.
     pub fn to_value(&self) -> Value {
         let pieces = self.details.conclusion_pieces.iter().map(Text::to_value).collect();
         let mut value = Value::record([
             ("subject", Value::from(self.subject.as_str())),
-            ("steps", Value::Vector(self.steps.iter().map(Step::to_value).collect())),
+            (
+                "steps",
+                Value::Vector(
+                    self.steps
+                        .iter()
+                        .filter(|step| !step.has_payload)
+                        .map(Step::to_value)
+                        .collect(),
+                ),
+            ),
             ("left-out", self.left_out.into()),
             ("conclusions", self.conclusions.clone().into()),
             ("conclusion-pieces", Value::Vector(pieces)),

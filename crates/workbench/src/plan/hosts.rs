@@ -131,6 +131,12 @@ impl Plan {
         }
     }
 
+    /// Whether the operations are executions of a cluster file's test program.
+    #[doc(hidden)]
+    pub fn has_test(&self) -> bool {
+        self.cluster.as_ref().and_then(ClusterFile::test_options).is_some()
+    }
+
     pub(crate) fn test_options(&self) -> TestOptions {
         self.cluster.as_ref().and_then(ClusterFile::test_options).unwrap_or_default()
     }

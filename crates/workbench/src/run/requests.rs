@@ -122,18 +122,25 @@ impl RequestLog {
 }
 
 /// Whether a write begins with a record of TLS.
-pub(super) fn is_encrypted(data: &[u8]) -> bool {
+pub(crate) fn is_encrypted(data: &[u8]) -> bool {
     matches!(data, [20..=23, 3, 0..=4, ..])
 }
 
-fn shape(data: &[u8]) -> String {
-    let mut head = data[..data.len().min(SHAPE_BYTES)].to_vec();
-    // The last byte of a 32-bit length may look like a letter.
-    for (index, bytes) in data[..head.len()].windows(4).enumerate() {
-        if matches!(bytes, [0, 0, 0..16, _]) {
-            head[index + 3] = 0;
+/// The data without the last byte of each small 32-bit length, which may look like a letter.
+pub(crate) fn without_lengths(data: &[u8]) -> Vec<u8> {
+    let mut text = data.to_vec();
+    for (index, bytes) in data.windows(4).enumerate() {
+        // A length below 16 and the letter after it look like a larger length.
+        let is_text = bytes[2] > 0 && data[..index].ends_with(&[0]);
+        if matches!(bytes, [0, 0, 0..16, _]) && !is_text {
+            text[index + 3] = 0;
         }
     }
+    text
+}
+
+fn shape(data: &[u8]) -> String {
+    let head = without_lengths(&data[..data.len().min(SHAPE_BYTES)]);
     let is_word = |word: &&[u8]| {
         (2..=MAX_WORD_BYTES).contains(&word.len())
             && !word.iter().any(u8::is_ascii_digit)

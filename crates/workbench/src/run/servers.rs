@@ -32,6 +32,7 @@ use glomers_world::{ExitReport, HostSpec, ProcessSpec, SpawnError, World};
 
 pub use self::command::ServerCommand;
 pub use self::logs::Announcement;
+pub(crate) use self::logs::LAUNCHER_PREFIX;
 use self::logs::Logs;
 pub use self::preparation::{PrepareError, prepare, prepare_at};
 pub(crate) use self::readiness::{Progress, Readiness};

@@ -23,15 +23,27 @@ const BYTES_PER_MESSAGE: u64 = 100;
 /// such message, a second replay omits all faults. The run must have used virtual time, and the
 /// executor must host the same nodes. A replay that is canceled or can't start adds nothing.
 pub fn run_experiment(conclusion: &mut Conclusion, plan: &CheckedPlan, executor: &Executor<'_>) {
+    let mut run = |plan: &CheckedPlan| Some(executor.run(Job::new(plan)).ok()?.conclusion);
+    run_experiment_with(conclusion, plan, executor, &mut run);
+}
+
+/// Like [`run_experiment`], for a caller that records the run without faults. The report on a test
+/// program compares with that run, so its size does not matter.
+pub fn run_experiment_with(
+    conclusion: &mut Conclusion,
+    plan: &CheckedPlan,
+    executor: &Executor<'_>,
+    run_without_faults: &mut dyn FnMut(&CheckedPlan) -> Option<Conclusion>,
+) {
     let is_small = message_count(conclusion) <= MAX_MESSAGES && plan.nodes.len() <= MAX_NODES;
     let has_faults = !conclusion.faults.text().trim().is_empty();
     let (Some(trail), Some(failure)) = (&mut conclusion.trail, &conclusion.failure) else { return };
-    if !is_small || !has_faults {
+    if !(is_small || plan.has_test()) || !has_faults {
         return;
     }
     let delivered = deliver(trail, plan, executor);
     trail.details.experiment = delivered.or_else(|| {
-        let replay = executor.run(Job::new(&without_faults(plan)?)).ok()?.conclusion;
+        let replay = run_without_faults(&without_faults(plan)?)?;
         match &replay.failure {
             Some(other) => failure
                 .is_shown_by(other)

@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
 use glomers_check::{RemarkKind, Validity};
-use glomers_world::LatencyDistribution;
+use glomers_world::{HAS_SUPERVISOR, LatencyDistribution};
 use serde::{Deserialize, Serialize};
 
 pub use self::aim::with_default_faults;
@@ -109,6 +109,14 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
+    /// What tells its failure from others of the same kind.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symptom: Option<String>,
+    /// Its first faults as lines of a script, if it has failed.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<String>,
 }
 
 /// A verdict as sweeps store it.
@@ -167,6 +175,12 @@ impl SeedResult {
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         Self {
             service: None,
+            symptom: conclusion.failure.as_ref().and_then(|failure| failure.symptom.clone()),
+            faults: conclusion
+                .failure
+                .iter()
+                .flat_map(|_| first_faults(conclusion.faults.text()))
+                .collect(),
             allowed_failures: allowed
                 .into_iter()
                 .flatten()
@@ -194,6 +208,15 @@ impl SeedResult {
             omission: effects::omissions(account).next().map(|warning| warning.sentence),
         }
     }
+}
+
+/// The first statements of a script, and a comment that counts the others.
+fn first_faults(script: &str) -> Vec<String> {
+    const MAX_FAULTS: usize = 6;
+    let mut lines = script.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let mut faults: Vec<String> = lines.by_ref().take(MAX_FAULTS).map(str::to_owned).collect();
+    faults.extend(lines.next().map(|_| format!("# and {} more", 1 + lines.count())));
+    faults
 }
 
 /// Runs each seed's [variation](vary) of a plan, and passes the results to `see` in the order of
@@ -231,7 +254,7 @@ impl Seed {
     /// # Errors
     /// If the plan is invalid.
     pub fn new(plan: &Plan, swarm: Swarm, seed: u64) -> Result<Self, PlanError> {
-        let inquiry = Inquiry::new(plan, swarm, seed);
+        let inquiry = HAS_SUPERVISOR.then(|| Inquiry::new(plan, swarm, seed)).flatten();
         let (plan, variation) =
             inquiry.as_ref().map_or_else(|| vary(plan, swarm, seed), Inquiry::plan);
         Ok(Self { plan: CheckedPlan::new(plan)?, variation, swarm, inquiry })
@@ -250,7 +273,10 @@ impl Seed {
     ) -> Result<(SeedResult, T), ExecuteError> {
         loop {
             let (result, record) = run(&self)?;
-            let Some(inquiry) = &mut self.inquiry else { return Ok((result, record)) };
+            // The constant keeps the planner out of the playground's download.
+            let Some(inquiry) = self.inquiry.as_mut().filter(|_| HAS_SUPERVISOR) else {
+                return Ok((result, record));
+            };
             if !inquiry.reconsider(conclusion(&record), executor)? {
                 // The coverage says what was left out.
                 let service = Some(inquiry.result.clone());
@@ -309,6 +335,9 @@ impl Results {
     pub fn add(&mut self, result: &mut SeedResult) {
         self.features.keep_new(result.seed, &mut result.behaviour);
         self.goals.keep_new(&mut result.goals);
+        if let Some(failure) = &mut result.failure {
+            failure.symptom.clone_from(&result.symptom);
+        }
         let kept = SeedResult {
             behaviour: Behavior::default(),
             goals: Goals::default(),

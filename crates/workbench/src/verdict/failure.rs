@@ -8,6 +8,7 @@ use glomers_protocol::text::{escape, list};
 use serde::{Deserialize, Serialize};
 
 use super::facts::Part;
+use crate::similarity::pattern;
 
 /// What is wrong with an invalid run: the kinds of its findings, the most important first. Equal
 /// kinds need not have the same cause, but different kinds mean different failures.
@@ -16,8 +17,8 @@ use super::facts::Part;
 pub struct Failure {
     /// The kinds as files and results have them.
     kinds: Vec<String>,
-    /// Their names alone, each with whether the workload's checker reported it.
-    names: Vec<(String, bool)>,
+    /// The first finding's test or host, and its message without numbers. Not in the stored form.
+    pub(crate) symptom: Option<String>,
 }
 
 /// The name of the workload checker's part of a verdict. Each checker chooses its own kinds of
@@ -27,11 +28,7 @@ const WORKLOAD: &str = "workload";
 /// Reads the stored form.
 impl From<Vec<String>> for Failure {
     fn from(kinds: Vec<String>) -> Self {
-        let name = |kind: &String| match kind.split_once(": ") {
-            Some((WORKLOAD, name)) => (name.to_owned(), true),
-            _ => (kind.clone(), kind == WORKLOAD),
-        };
-        Self { names: kinds.iter().map(name).collect(), kinds }
+        Self { kinds, symptom: None }
     }
 }
 
@@ -45,23 +42,28 @@ impl Failure {
     /// Adds the kinds of the findings of an invalid part of the verdict, or the part's name if no
     /// finding has a kind.
     pub(crate) fn add(&mut self, part: Part, findings: &[Finding]) {
+        if self.kinds.is_empty() {
+            self.symptom = findings.iter().find(|it| it.kind.is_some()).and_then(symptom);
+        }
         let is_of_workload = matches!(part, Part::Workload | Part::Challenge);
-        let mut push = |kind: String, name: &str| {
+        let mut push = |kind: String| {
             if !self.kinds.contains(&kind) {
                 self.kinds.push(kind);
-                self.names.push((name.to_owned(), is_of_workload));
             }
         };
         let mut names = findings.iter().filter_map(|finding| finding.kind.as_deref()).peekable();
         if names.peek().is_none() {
-            push(part.key().to_owned(), part.key());
+            push(part.key().to_owned());
         }
         for name in names {
-            push(
-                if is_of_workload { format!("{WORKLOAD}: {name}") } else { name.to_owned() },
-                name,
-            );
+            push(if is_of_workload { format!("{WORKLOAD}: {name}") } else { name.to_owned() });
         }
+    }
+
+    /// A text that is equal for the failures that a sweep reports as one.
+    #[doc(hidden)]
+    pub fn identity(&self) -> String {
+        self.symptom.clone().unwrap_or_else(|| self.to_string())
     }
 
     /// A failure with these stored kinds.
@@ -77,7 +79,10 @@ impl Failure {
 
     /// The kinds without the `workload: ` prefix, the most important first.
     pub fn short_kinds(&self) -> impl Iterator<Item = &str> {
-        self.names.iter().map(|(name, _)| name.as_str())
+        self.kinds.iter().map(|kind| match kind.split_once(": ") {
+            Some((WORKLOAD, name)) => name,
+            _ => kind,
+        })
     }
 
     /// The kinds, the most important first.
@@ -92,7 +97,7 @@ impl Failure {
 
     /// Whether the workload's checker reported the most important kind.
     pub(crate) fn is_from_workload(&self) -> bool {
-        matches!(self.names.first(), Some((_, true)))
+        self.kinds.first().is_some_and(|kind| kind.split(": ").next() == Some(WORKLOAD))
     }
 
     /// Whether the nodes flooded each other with messages.
@@ -174,12 +179,41 @@ impl Failure {
 
     /// Whether another run fails for the same reason: it has this failure's first kind, and its own
     /// first kind is among this failure's. For instance, lost values are no longer a separate
-    /// failure once a node has crashed.
+    /// failure once a node has crashed. A failed test or an exit must also have the same message,
+    /// apart from its numbers.
     pub fn is_shown_by(&self, other: &Self) -> bool {
         let (Some(kind), Some(first)) = (self.kinds.first(), other.kinds.first()) else {
             return false;
         };
-        other.kinds.contains(kind) && self.kinds.contains(first)
+        let symptoms = self.symptom.as_ref().zip(other.symptom.as_ref());
+        other.kinds.contains(kind)
+            && self.kinds.contains(first)
+            && symptoms.is_none_or(|(one, other)| one == other)
+    }
+}
+
+/// The name in a line with which pytest, unittest, Go or TAP reports a failed test.
+pub fn failed_test(line: &str) -> Option<&str> {
+    if let Some(numbered) = line.strip_prefix("not ok ") {
+        return Some(numbered);
+    }
+    let prefixes = ["FAILED ", "FAIL: ", "--- FAIL: ", "ERROR: "];
+    prefixes.iter().find_map(|prefix| line.strip_prefix(prefix))?.split([' ', '[', '(']).next()
+}
+
+/// What tells apart the findings of a kind whose message is the program's own.
+fn symptom(finding: &Finding) -> Option<String> {
+    use FindingKind::{CheckFailed, NodeExited, NodeKilled, TestConnectionError, TestFailed};
+    let mut lines = finding.sentence.lines();
+    let message = pattern(lines.next()?);
+    match finding.kind()? {
+        TestFailed | TestConnectionError | CheckFailed => {
+            let test = lines.filter_map(failed_test).rfind(|name| !name.is_empty());
+            Some(format!("{}: {message}", test.unwrap_or_default()))
+        }
+        // The sentence names the host. The hosts of one role differ only in their numbers.
+        NodeExited | NodeKilled => Some(message),
+        _ => None,
     }
 }
 
@@ -193,6 +227,41 @@ impl fmt::Display for Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn failures_differ_by_test_role_and_message_but_not_by_numbers() {
+        use FindingKind::{NodeExited, TestFailed};
+        let failure = |kind, sentence: &str| {
+            let mut failure = Failure::default();
+            failure.add(Part::Workload, &[Finding::of(kind, sentence, [])]);
+            failure
+        };
+        for (kind, one, other, is_same) in [
+            (
+                TestFailed,
+                "assert 1 == 2\nFAILED t::a[1] - x",
+                "assert 3 == 4\nFAILED t::a[2]",
+                true,
+            ),
+            (TestFailed, "assert 1 == 2\nFAILED t::a", "assert 1 == 2\nFAILED t::b", false),
+            (
+                TestFailed,
+                "x\nFAIL: a (M)\nFAILED (failures=1)",
+                "x\nFAIL: b (M)\nFAILED (failures=1)",
+                false,
+            ),
+            (TestFailed, "order 7 is lost", "order 7 is duplicated", false),
+            (NodeExited, "api-1 exited: KeyError: 7", "api-2 exited: KeyError: 8", true),
+            (NodeExited, "api exited: KeyError: 7", "db exited: KeyError: 7", false),
+        ] {
+            let (one, other) = (failure(kind, one), failure(kind, other));
+            assert_eq!(
+                [one.is_shown_by(&other), one.identity() == other.identity()],
+                [is_same; 2],
+                "{one:?}"
+            );
+        }
+    }
 
     fn failure(parts: &[(Part, &[&str])]) -> Failure {
         let mut failure = Failure::default();

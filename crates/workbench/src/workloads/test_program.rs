@@ -15,7 +15,7 @@ use glomers_node::Time;
 pub(crate) use self::blame::Requests;
 use self::blame::{ALLOWED_TO_FAIL, LISTED, RETRIED};
 use self::checker::Executions;
-pub(crate) use self::checker::{ALLOWED_FAILURES, grouped_messages};
+pub(crate) use self::checker::{ALLOWED_FAILURES, grouped_messages, outcome};
 use super::prelude::*;
 use crate::plan::PlannedOperation;
 use crate::plan::cluster_file::TEST;
@@ -186,10 +186,8 @@ impl Client for Launcher {
             let rpc = if is_run { &RUN } else { &CHECK };
             let reply = connection.call(rpc, &fields([]), timeout + REPLY_MARGIN).await;
             let mut completion = complete(operation, reply.map(|_| Value::Nil), false);
-            let message = checker::outcome(&completion)
-                .lines()
-                .next()
-                .filter(|_| is_run && !completion.is_ok());
+            let message =
+                outcome(&completion).lines().next().filter(|_| is_run && !completion.is_ok());
             if message.is_some_and(|it| allowed_messages.iter().any(|part| it.contains(part))) {
                 completion.extra.push((LISTED.into(), true.into()));
             }

@@ -113,7 +113,10 @@ pub(super) fn read(
             if command == "sweep" {
                 let mut inherited = file.section(name, "test");
                 inherited.retain(|entry| {
-                    !sources.argument(entry.name.trim_start_matches("no-")).is_some_and(is_ignored)
+                    entry.name != "seed"
+                        && !sources
+                            .argument(entry.name.trim_start_matches("no-"))
+                            .is_some_and(is_ignored)
                 });
                 sources.add_below(inherited);
             }

@@ -1,5 +1,5 @@
-//! Options that a command accepts but does not obey, because Maelstrom or a released version
-//! accepts them. Each one produces a warning.
+//! Options that a command accepts but does not obey, because Maelstrom, Docker Compose or a
+//! released version accepts them. Each one produces a warning.
 
 use clap::{Arg, ArgAction, Command};
 
@@ -10,19 +10,20 @@ const REMOTE: &str = "no-ssh ssh-private-key= strict-host-key-checking username=
     leave-db-running logging-json";
 /// Options of `glomers test` that concern a single run.
 const SINGLE_RUN: &str = "report history-limit= virtual check-determinism verbose log-stderr \
-    log-net-send log-net-recv test-count= seed=";
+    log-net-send log-net-recv test-count=";
 
 /// Options of Maelstrom's `demo` that each demonstration chooses for itself.
 const DEMO: &str = "bin= workload= node= nodes-file= concurrency= latency-dist= nemesis= \
     nemesis-interval= availability= topology= consistency-models= key-count= max-txn-length= \
     max-writes-per-key= log-net-send log-net-recv test-count=";
 
-/// The ignored options of each command. Only an option of Maelstrom may be added.
-const IGNORED: [(&str, &[&str]); 4] = [
+/// The ignored options of each command. Only an option of another tool may be added.
+const IGNORED: [(&str, &[&str]); 5] = [
     ("demo", &[DEMO, REMOTE]),
     ("test", &[REMOTE]),
     ("sweep", &[SINGLE_RUN, REMOTE]),
-    ("diff", &[SINGLE_RUN, "bin= quiet store= profile= no-config", REMOTE]),
+    ("logs", &["follow"]),
+    ("diff", &[SINGLE_RUN, "seed= bin= quiet store= profile= no-config", REMOTE]),
 ];
 
 /// Marks the options, which are hidden, so the heading itself is never shown.
@@ -51,7 +52,7 @@ fn option(entry: &'static str) -> Arg {
         .short(
             name.chars()
                 .next()
-                .filter(|_| matches!(name, "quiet" | "verbose" | "workload" | "node")),
+                .filter(|_| matches!(name, "follow" | "quiet" | "verbose" | "workload" | "node")),
         )
         .action(if name == entry { ArgAction::SetTrue } else { ArgAction::Set })
         .help_heading(HEADING)
@@ -76,7 +77,8 @@ pub(super) fn discard(sources: &mut Sources) {
         let reason = match name.as_str() {
             _ if !sources.has(&name) => continue,
             "virtual" => ", which always uses virtual time",
-            "seed" | "test-count" if command != "demo" => "; use --seeds, as in --seeds 0..100",
+            "follow" => ", which reads a stored run; `test --log-stderr` shows a running one",
+            "test-count" if command != "demo" => "; use --seeds, as in --seeds 0..100",
             _ => "",
         };
         warn(&format!("--{name} has no effect on `{command}`{reason}"));

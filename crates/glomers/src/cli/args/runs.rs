@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use glomers_check::Validity;
 use glomers_protocol::text::count;
 
 use super::path_as_text;
@@ -11,6 +12,7 @@ use super::words::PathKind;
 use crate::cli::error::CliError;
 use crate::platform::system;
 use crate::store::Store;
+use crate::store::summary::State;
 use crate::text::shell;
 
 /// The run that a command reads.
@@ -29,6 +31,12 @@ pub(crate) struct RunArgument {
 pub(super) fn resolve(sources: &mut Sources, directory: &Path) -> Result<(), CliError> {
     if sources.argument("run").is_none() {
         return Ok(());
+    }
+    if sources.has("last-failed") {
+        let store = sources.value("store").map_or(sources.project_store.as_path(), Path::new);
+        let run = path_as_text(&last_failed(store)?, directory)?;
+        sources.remove("last-failed");
+        sources.set("run", &[run]);
     }
     let typed = sources.value("run");
     let stores = [Some(sources.project_store.as_path()), sources.value("store").map(Path::new)];
@@ -62,6 +70,17 @@ pub(super) fn resolve(sources: &mut Sources, directory: &Path) -> Result<(), Cli
     let prefix = if run.is_empty() || run.starts_with('-') { "./" } else { "" };
     sources.set("run", &[format!("{prefix}{run}")]);
     Ok(())
+}
+
+/// The newest invalid run of a store.
+fn last_failed(path: &Path) -> Result<PathBuf, CliError> {
+    let run = Store::open(path).ok().and_then(|store| {
+        let is_invalid = |run: &_| store.overview(run).state == State::Finished(Validity::Invalid);
+        store.runs().into_iter().find(is_invalid)
+    });
+    run.map(|run| run.directory).ok_or_else(|| {
+        CliError::Arguments(format!("--last-failed: {} has no invalid run.", shell::path(path)))
+    })
 }
 
 /// The run that Jepsen's `--test` names: a directory, or a chronological index such as 0 for the

@@ -126,16 +126,27 @@ pub(crate) fn respell(root: &Command, mut argv: Vec<String>) -> Result<Vec<Strin
 pub(super) fn read(sources: &mut Sources, argv: &[String]) -> Result<(), CliError> {
     let mut take = |ids: &[&str]| ids.iter().flat_map(|id| sources.remove(id)).collect::<Vec<_>>();
     // clap has assigned the words to these arguments by position alone.
-    let words = take(&["old", "new", "number", "name", "words"]);
+    let mut words = take(&["old", "new", "number", "name", "words"]);
     let is_leading = argv.get(2) == words.first();
     match sources.command_name() {
         "test" | "sweep" => {
+            let is_leading = !subject::take_cluster(sources, &mut words) && is_leading;
             let has_program = sources.has("bin") || sources.has("cluster");
             let slots: &[&str] = if has_program { &[] } else { &["bin"] };
             subject::subject_and_programs(sources, &words, is_leading, slots)
         }
         "diff" => subject::subject_and_programs(sources, &words, is_leading, &["old", "new"]),
         "challenge" => subject::challenge_and_program(sources, &words),
+        "logs" => {
+            // No host has a slash in its name.
+            let words = sources.get("hosts").into_iter().flat_map(|entry| &entry.values);
+            match &Vec::from_iter(words.filter(|word| word.contains('/')).cloned())[..] {
+                [] => {}
+                [run] if !sources.has("run") => sources.set("run", &[run]),
+                _ => return Err(CliError::Arguments("`logs` shows one run at a time.".to_owned())),
+            }
+            Ok(())
+        }
         "new" | "init" => project(sources, &words),
         _ => Ok(()),
     }

@@ -35,6 +35,7 @@ use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
 use crate::course::challenges::{self, Challenge, Sweep, SweepKind};
 use crate::execution::{Report, Request, fresh_seed};
+use crate::platform::signals;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::shell;
 
@@ -334,8 +335,16 @@ impl CommonArguments {
             let has_passed =
                 runs.iter().all(|(_, report)| verdict::exit_status(report) == ExitStatus::Valid);
             let is_searched = has_passed && !tasks[0].search.is_empty();
-            let searched =
-                is_searched.then(|| self.search(&tasks[0], &runs[0].1.directory)).transpose()?;
+            let searched = is_searched.then(|| self.search(&tasks[0], &runs[0].1.directory));
+            if let (Some(Err(_)), Some(signal)) = (&searched, signals::cancel().signal()) {
+                format.print_prose(&format!(
+                    "Challenge {} passes the official test, but its search was interrupted.\n",
+                    tasks[0].title
+                ))?;
+                status = ExitStatus::Interrupted { signal };
+                break;
+            }
+            let searched = searched.transpose()?;
             if let Some(Searched::Failed(kind, report)) = &searched {
                 results.add(tasks[0].title, report);
                 overview

@@ -10,8 +10,9 @@ use crate::cli::args::runs::RunArgument;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::export::{self, ExportError, Exported, Target};
+use crate::export::{self, ExportError, Exported, Target, Tool};
 use crate::platform::{atomic_file, system};
+use crate::store::run_directory::files;
 use crate::text::shell;
 
 /// The options of `glomers export`.
@@ -22,7 +23,7 @@ pub(crate) struct ExportArguments {
 
     /// Tool to export the run for.
     #[arg(long, value_name = "TOOL")]
-    to: Target,
+    to: Tool,
 
     /// File to write. The default, or `-`, is stdout.
     #[arg(long, value_name = "FILE")]
@@ -31,6 +32,13 @@ pub(crate) struct ExportArguments {
 
 impl ExportArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
+        if !matches!(self.to, Tool::Trace(_)) && !self.run.path.join(files::PAYLOADS).exists() {
+            return Err(CliError::Arguments(format!(
+                "{} has no captured traffic. Only runs with --cluster or --simulate-tcp have any; \
+                 replay an older or a downloaded one to capture it.",
+                shell::path(&self.run.path)
+            )));
+        }
         let out = self.out.as_deref().filter(|out| *out != Path::new("-"));
         let exported = match out {
             Some(path) => self.to_file(path)?,
@@ -50,7 +58,7 @@ impl ExportArguments {
         let mut exported = Ok(Exported::default());
         let written = atomic_file::write_with(path, &mut |file| {
             let mut out = BufWriter::with_capacity(1 << 18, file);
-            exported = export::export(&self.run.path, self.to, &mut out);
+            exported = export::export_for(&self.run.path, self.to, &mut out);
             if exported.is_ok() { out.flush() } else { Err(io::ErrorKind::Other.into()) }
         });
         let exported = exported?;
@@ -62,14 +70,14 @@ impl ExportArguments {
 
     fn to_stdout(&self) -> Result<Exported, CliError> {
         let stdout = io::stdout();
-        if self.to == Target::Perfetto && stdout.is_terminal() {
+        if !matches!(self.to, Tool::Trace(Target::Shiviz | Target::Otlp)) && stdout.is_terminal() {
             return Err(CliError::Arguments(
-                "a Perfetto trace is binary, and can't be printed to a terminal. Use --out FILE."
+                "this format is binary, and can't be printed to a terminal. Use --out FILE."
                     .to_owned(),
             ));
         }
         let mut out = BufWriter::with_capacity(1 << 18, stdout.lock());
-        match export::export(&self.run.path, self.to, &mut out) {
+        match export::export_for(&self.run.path, self.to, &mut out) {
             // It is not an error if the reader, such as `head`, closes the pipe.
             Err(ExportError::Write(error)) if error.kind() == io::ErrorKind::BrokenPipe => {
                 // Discard the rest of the buffer, which can't be written.
@@ -83,13 +91,17 @@ impl ExportArguments {
     /// Advice on how to use the file.
     fn next_step(&self, path: &Path) -> String {
         match self.to {
-            Target::Perfetto => {
+            #[cfg(unix)]
+            Tool::Pcap => {
+                "Open it in Wireshark. It has all that the hosts sent, even passwords.".to_owned()
+            }
+            Tool::Trace(Target::Perfetto) => {
                 "Open it at https://ui.perfetto.dev, or with trace_processor.".to_owned()
             }
-            Target::Shiviz => {
+            Tool::Trace(Target::Shiviz) => {
                 "Open it in ShiViz; the file includes the parser's regular expression.".to_owned()
             }
-            Target::Otlp => {
+            Tool::Trace(Target::Otlp) => {
                 let path =
                     shell::path(&system::canonical(path).unwrap_or_else(|_| path.to_owned()));
                 format!(

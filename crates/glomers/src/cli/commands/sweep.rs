@@ -51,6 +51,10 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = seed_range)]
     seeds: Range<u64>,
 
+    /// Run only this seed, with the options and faults that it has in any sweep.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
+    seed: Option<u64>,
+
     /// Vary only the seed. By default, each seed also chooses what the options leave open: the
     /// number of nodes and clients, the faults and their frequency, the latency and the rate.
     #[arg(long)]
@@ -70,11 +74,11 @@ pub(crate) struct SweepArguments {
 
     /// How many runs execute in parallel, at most four per CPU [default: one per CPU]. The result
     /// does not depend on it.
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(short, long, value_name = "NUMBER")]
     jobs: Option<NonZero<usize>>,
 
     /// Stop at the first invalid run.
-    #[arg(long)]
+    #[arg(short = 'x', long)]
     stop_at_first: bool,
 
     /// Run only one part of the seeds, such as 3/16. With `auto`, read the part from the
@@ -101,6 +105,11 @@ impl SweepArguments {
     pub(crate) fn run(mut self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
         if self.out.is_some() {
             used_files::start_recording();
+        }
+        if sources.is_typed("seeds") {
+            sources.warn_unused(&["seed"], "with --seeds");
+        } else if let Some(seed) = self.seed {
+            self.seeds = seed..seed + 1;
         }
         let (plan, settings) = self.test.resolve(self.seeds.start, sources)?;
         if let Some(arrivals) = self.exhaustive {
@@ -136,10 +145,10 @@ impl SweepArguments {
         // A wrong shard is refused before any run.
         self.seeds_of_shard()?;
         let plan = match baseline::run(plan, &settings, sources, self.format)? {
-            ControlFlow::Continue((plan, None)) => plan,
-            ControlFlow::Continue((plan, Some(baseline))) => {
+            ControlFlow::Continue((plan, Some(baseline))) if glomers_world::HAS_SUPERVISOR => {
                 self.plan_faults(plan.into_plan(), &baseline, &settings, sources)?
             }
+            ControlFlow::Continue((plan, _)) => plan,
             ControlFlow::Break(status) => return Ok(status),
         };
         let shard = self.seeds_of_shard()?;
@@ -167,7 +176,10 @@ impl SweepArguments {
             done += 1;
             progress.show(done);
             let is_invalid = result.validity == Verdict::Invalid;
-            if is_invalid && !self.quiet && reported.insert(result.failure.clone()) {
+            if is_invalid
+                && !self.quiet
+                && reported.insert(result.failure.as_ref().map(Failure::identity))
+            {
                 output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
             }
             // A challenge may be solved without any message that its partitions could drop.
@@ -203,13 +215,16 @@ impl SweepArguments {
         let report = results.report().with_skipped(skipped);
         let reused = report.results().len() - done as usize;
         let mut summary = Summary::of_sweep(&plan, &self.seeds, &report, reused);
+        if stores_runs {
+            summary.add_page(&plan, &report, &settings);
+        }
         if is_bare && plan.nodes.len() > 1 {
             self.format.print_prose(&describe_default_faults(&plan))?;
         }
         self.format.print_prose(&summary.details)?;
         if !is_interrupted {
             for (group, failure) in report.groups().iter().zip(&mut summary.failures) {
-                let Some((_, run)) = shortest.0.remove(&group.failure) else { continue };
+                let Some((_, run)) = shortest.0.remove(&group.failure.identity()) else { continue };
                 let name = format!("seed {}", run.plan.seed);
                 failure.store(&name, self.format, || settings.store_seed(run))?;
             }
@@ -242,7 +257,7 @@ impl SweepArguments {
             power: sources.value("nemesis-kill-storage").is_none_or(|mode| mode != "kept"),
         };
         let plan = survey(plan, baseline, open, &settings.executor(self.jobs))?;
-        if !sources.has("seeds") {
+        if !sources.has("seeds") && self.seed.is_none() {
             self.seeds.end = default_seeds(&plan, self.seeds.end);
         }
         Ok(CheckedPlan::new(plan)?)
@@ -261,14 +276,14 @@ impl SweepArguments {
 
 /// The shortest run of each of the report's first groups, with its rank in the report.
 #[derive(Default)]
-struct ShortestFailures(BTreeMap<Failure, ((bool, u64, u64), UnstoredRun)>);
+struct ShortestFailures(BTreeMap<String, ((bool, u64, u64), UnstoredRun)>);
 
 impl ShortestFailures {
     fn add(&mut self, result: &SeedResult, run: Option<UnstoredRun>) {
         let (Some(failure), Some(run)) = (&result.failure, run) else { return };
         let rank = (failure.is_about_success(), result.operations, result.seed);
-        if self.0.get(failure).is_none_or(|(best, _)| rank < *best) {
-            self.0.insert(failure.clone(), (rank, run));
+        if self.0.get(&failure.identity()).is_none_or(|(best, _)| rank < *best) {
+            self.0.insert(failure.identity(), (rank, run));
         }
         if self.0.len() > MAX_STORED {
             let last = self.0.values().map(|(rank, _)| *rank).max();

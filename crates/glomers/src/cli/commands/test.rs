@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use clap::Args;
+use glomers_protocol::text::escape;
 use glomers_workbench::plan::{KillStorage, Plan, Schedule};
 use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::ClockKind;
@@ -19,6 +20,7 @@ use crate::cli::terminal::verdict::{self, Detail, Format};
 use crate::execution::determinism::first_difference;
 use crate::execution::{self, Report, Request, history};
 use crate::platform::system::HAS_PROCESSES;
+use crate::report::relations;
 use crate::text::shell;
 
 /// The options of `glomers test`.
@@ -87,6 +89,16 @@ impl TestArguments {
         }
         if self.noise.quiet {
             sources.warn_unused(&["log-stderr"], "with --quiet");
+        }
+        if let Some(command) = self
+            .seed
+            .and_then(|seed| relations::failed_seed(&settings.store, &settings.program, seed))
+        {
+            output::note(&format!(
+                "note: seed {seed} has failed in a sweep, which also chooses options and faults \
+                 by the seed. To get that run:\n  {}",
+                escape(&command)
+            ));
         }
         let plan = match baseline::run(plan, &settings, sources, self.format)? {
             ControlFlow::Continue((plan, _)) => plan,

@@ -31,6 +31,19 @@ pub(crate) fn print_page(text: &str) -> Result<(), OutputError> {
     write_out(&harmless(text))
 }
 
+/// Prints any number of lines like [`print_page`], until the reader closes the pipe.
+///
+/// # Errors
+/// As [`print`].
+pub(crate) fn print_lines(lines: &mut dyn Iterator<Item = String>) -> Result<(), OutputError> {
+    const LINES_PER_WRITE: usize = 256;
+    let mut chunks = std::iter::from_fn(|| {
+        let chunk: String = lines.take(LINES_PER_WRITE).map(|line| line + "\n").collect();
+        (!chunk.is_empty()).then_some(chunk)
+    });
+    unless_closed(chunks.try_for_each(|chunk| write(&harmless(&chunk))))
+}
+
 /// Text whose lines fit the terminal and whose commands can be pasted.
 fn for_display(text: &str, columns: Option<usize>) -> String {
     harmless(&wrap::fit(&shell::with_own_name(text), columns)).into_owned()
@@ -42,11 +55,18 @@ fn harmless(text: &str) -> Cow<'_, str> {
 }
 
 fn write_out(text: &str) -> Result<(), OutputError> {
-    let write = || {
+    unless_closed(write(text))
+}
+
+fn write(text: &str) -> io::Result<()> {
+    bar::above(|| {
         let mut stdout = anstream::stdout().lock();
         stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush())
-    };
-    match bar::above(write) {
+    })
+}
+
+fn unless_closed(written: io::Result<()>) -> Result<(), OutputError> {
+    match written {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(OutputError(error)),
         _ => Ok(()),
     }

@@ -7,7 +7,7 @@
 pub(crate) mod full;
 pub(crate) mod metrics;
 pub(crate) mod next;
-mod screen;
+pub(crate) mod screen;
 
 use std::io;
 use std::os::fd::AsFd;

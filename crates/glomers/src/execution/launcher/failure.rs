@@ -4,6 +4,7 @@
 use std::fmt::Display;
 
 use glomers_protocol::text::shorten;
+use glomers_workbench::internal::failed_test;
 use glomers_world::LoggedError;
 
 /// How much of a line is quoted.
@@ -18,11 +19,7 @@ pub(super) fn describe(outcome: &dyn Display, output: &[String]) -> String {
     let Some(last) = lines.last() else { return format!("{outcome}, and printed nothing.") };
     let error = LoggedError::last_in(output.join("\n").as_bytes()).map(|error| error.summary);
     let message = marked_message(&lines).or(error.as_deref()).unwrap_or(last);
-    let names_test = |line: &&str| {
-        ["FAILED ", "FAIL: ", "--- FAIL: ", "ERROR: ", "not ok "]
-            .iter()
-            .any(|it| line.starts_with(it))
-    };
+    let names_test = |line: &&str| failed_test(line).is_some();
     let mut context: Vec<&str> = lines.iter().copied().filter(names_test).collect();
     if context.is_empty() {
         let end = lines.iter().rposition(|line| line.contains(message));

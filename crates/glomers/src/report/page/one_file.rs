@@ -39,8 +39,12 @@ pub(crate) enum ReportError {
     Page(#[from] askama::Error),
 }
 
-/// The page of the run in a directory.
+/// The page of the run in a directory, without the content of its sockets' traffic.
 pub(crate) fn page(directory: &Path) -> Result<String, ReportError> {
+    page_with(directory, false)
+}
+
+pub(crate) fn page_with(directory: &Path, has_payloads: bool) -> Result<String, ReportError> {
     let name = |path: Option<&Path>| {
         path.and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned()
     };
@@ -57,7 +61,7 @@ pub(crate) fn page(directory: &Path) -> Result<String, ReportError> {
     );
     let used = page.render()?.len() + style.len() + script.len();
     let room = (MAX_BYTES - SPARE).saturating_sub(used).max(MIN_ROOM);
-    let Sections { parts, left_out, .. } = Sections::read(directory, &page, room)?;
+    let Sections { parts, left_out, .. } = Sections::read(directory, room, has_payloads)?;
     let inlined = Inlined { policy, style, script, sections: parts, left_out };
     Ok(page.with(inlined).render()?)
 }

@@ -1,7 +1,7 @@
 //! What the run page's scripts read: the journal as columns, and single messages and operations on
 //! request.
 //!
-//! - `/data/RUN`: the columns.
+//! - `/data/RUN`: the columns; `/rows/RUN`: the timeline.
 //! - `/detail/RUN`: with `?message=N` a body, with `?operation=INDEX` the values of an operation,
 //!   and with `?text=TEXT` or `?carried=VALUE` the messages that contain it. With `?value=JSON` or
 //!   `?finding=N` it is a trail, as in the results; finding 0 is the headline of `run.json`.
@@ -24,9 +24,11 @@ use super::{Failure, Reply, StoreState, blocking};
 use crate::report::escape::shortened;
 use crate::report::page::columns::read_columns;
 use crate::report::page::history::{Values, history_line};
+use crate::report::page::rows::PageRows;
 use crate::report::why;
 use crate::store::run_directory::journal::{Damage, Journal, Passes};
 use crate::store::run_directory::manifest::RunFile;
+use crate::store::summary::RunSummary;
 
 /// Limits how many journals are read concurrently. Each keeps a core busy, and may take a few
 /// hundred megabytes.
@@ -49,6 +51,17 @@ pub(super) async fn columns(State(store): StoreState, Path(path): Path<String>) 
     blocking(move || {
         let bytes = read_columns(&Journal::open(&store.resolve(&path)?)?).encode();
         Ok(([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response())
+    })
+    .await
+}
+
+/// The run's timeline; `page::rows` has the format.
+pub(super) async fn rows(State(store): StoreState, Path(path): Path<String>) -> Reply {
+    let _permit = READING.acquire().await.expect("the semaphore is never closed");
+    blocking(move || {
+        let directory = store.resolve(&path)?;
+        let text = PageRows::of(&directory, &RunSummary::read(&directory)).encode_all()?;
+        Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text).into_response())
     })
     .await
 }

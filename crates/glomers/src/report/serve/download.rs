@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path as FilePath, PathBuf};
 
 use axum::body::{Body, Bytes};
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::IntoResponse;
 use futures::stream;
@@ -13,8 +13,8 @@ use tokio::sync::{Semaphore, mpsc};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-use super::{Failure, Reply, StoreState, blocking, file_type, pages};
-use crate::store::run_directory::reading;
+use super::{Failure, Reply, Sharing, StoreState, blocking, file_type, pages};
+use crate::store::run_directory::{files, reading};
 
 /// How much of a file is sent at once, in bytes.
 const CHUNK: usize = 64 << 10;
@@ -56,7 +56,11 @@ pub(super) async fn file(State(store): StoreState, Path(path): Path<String>) -> 
 }
 
 /// A directory of the store, packed into one file.
-pub(super) async fn archive(State(store): StoreState, Path(path): Path<String>) -> Reply {
+pub(super) async fn archive(
+    State(store): StoreState,
+    Path(path): Path<String>,
+    Query(sharing): Query<Sharing>,
+) -> Reply {
     let path = path.strip_suffix(".zip").unwrap_or(&path).to_owned();
     let directory = store.resolve(&path)?;
     if !directory.is_dir() {
@@ -69,7 +73,7 @@ pub(super) async fn archive(State(store): StoreState, Path(path): Path<String>) 
     let name = top.replace(|next| !is_safe(next), "_");
     tokio::task::spawn_blocking(move || {
         let out = Chunks { sender: sender.clone(), buffer: Vec::new() };
-        if let Err(error) = pack(&directory, &top, out) {
+        if let Err(error) = pack(&directory, &top, sharing, out) {
             // The reader notices that the transfer is cut off. If the reader has gone, sending
             // fails, which does not matter.
             let _ = sender.blocking_send(Err(error));
@@ -85,7 +89,7 @@ pub(super) async fn archive(State(store): StoreState, Path(path): Path<String>) 
 }
 
 /// Writes an archive of a directory. Links are left out: they may lead anywhere.
-fn pack(directory: &FilePath, top: &str, out: Chunks) -> io::Result<()> {
+fn pack(directory: &FilePath, top: &str, sharing: Sharing, out: Chunks) -> io::Result<()> {
     let mut archive = ZipWriter::new_stream(out);
     let options = SimpleFileOptions::default().large_file(true);
     let mut directories: Vec<(PathBuf, String)> = vec![(directory.to_owned(), top.to_owned())];
@@ -98,7 +102,7 @@ fn pack(directory: &FilePath, top: &str, out: Chunks) -> io::Result<()> {
             let kind = entry.file_type()?;
             if kind.is_dir() {
                 directories.push((entry.path(), name));
-            } else if kind.is_file() {
+            } else if kind.is_file() && (sharing.payloads || entry.file_name() != files::PAYLOADS) {
                 archive.start_file(name, options)?;
                 let file = reading::open_regular(&entry.path())?;
                 // The log of a running test may grow while it is read.

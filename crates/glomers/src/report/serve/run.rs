@@ -1,11 +1,13 @@
 //! Sends the page of a run, for viewing or as a single file.
 
 use askama::Template;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::{Html, IntoResponse, Redirect};
 
-use super::{Failure, PAGE_POLICY, Reply, SCRIPT_POLICY, StoreState, blocking, find_run, html};
+use super::{
+    Failure, PAGE_POLICY, Reply, SCRIPT_POLICY, Sharing, StoreState, blocking, find_run, html,
+};
 use crate::report::page::address::encoded;
 use crate::report::page::one_file::ReportError;
 use crate::report::page::{RunPage, one_file};
@@ -50,14 +52,19 @@ fn earlier(store: &Store, relative: &str) -> Option<String> {
 }
 
 /// The single-file page of a run, as a download.
-pub(super) async fn download(State(store): StoreState, Path(path): Path<String>) -> Reply {
+pub(super) async fn download(
+    State(store): StoreState,
+    Path(path): Path<String>,
+    Query(sharing): Query<Sharing>,
+) -> Reply {
     let _permit = super::data::READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
         let directory = find_run(&store, &path)?.directory;
-        let page = one_file::page(&directory).map_err(|error| match error {
-            ReportError::Read(error) => Failure::Io(error),
-            ReportError::Page(error) => Failure::Page(error),
-        })?;
+        let page =
+            one_file::page_with(&directory, sharing.payloads).map_err(|error| match error {
+                ReportError::Read(error) => Failure::Io(error),
+                ReportError::Page(error) => Failure::Page(error),
+            })?;
         let headers = [
             (header::CONTENT_TYPE, "text/html; charset=utf-8"),
             // Send it as an attachment, so that nothing a run recorded can run a script with this

@@ -63,6 +63,16 @@ impl Exit {
                 "if Glomers runs as root, an `unprivileged` server runs as user 65534, who must be \
                  able to read the server's program and files.",
             )
+        } else if has(&[
+            "no module named",
+            "cannot find package",
+            "cannot load such file",
+            "classnotfound",
+        ]) {
+            Some(
+                "install the missing module for the program that `run` names. Hosts don't inherit \
+                 variables such as PYTHONPATH, so set those in `env`.",
+            )
         } else if has(&["no such file or directory", "cannot find module"]) {
             Some(
                 "each host runs in its own directory. Refer to a file beside the cluster file as \

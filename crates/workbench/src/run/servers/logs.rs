@@ -12,7 +12,7 @@ use glomers_world::World;
 use crate::text::excerpt;
 
 /// The start of the launcher's own lines. No server may have the name in it.
-const LAUNCHER_PREFIX: &str = "[glomers] ";
+pub(crate) const LAUNCHER_PREFIX: &str = "[glomers] ";
 /// How many lines of each server are kept. A crash may print the stacks of hundreds of threads.
 const MAX_LINES: usize = 2_000;
 /// How much of each line is kept, in characters.

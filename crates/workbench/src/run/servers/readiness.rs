@@ -185,10 +185,12 @@ impl Condition {
     fn explain(&self, listeners: &[SocketAddrV4]) -> (String, &'static str) {
         const CHECK_READY: &str = "check `ready` in the cluster file. If the server needs more \
             time, raise `ready.timeout`.";
+        const FLUSH: &str = "a server's output goes to a pipe, so it must flush that line, as with \
+            `python3 -u`. Otherwise check `ready.log`, or raise `ready.timeout`.";
         const USE_IP: &str = "make the server listen on `{ip}`, the address of its node.";
         let port = match self {
             Self::Log(text) => {
-                return (format!("it has not logged \"{}\"", excerpt(text, 200)), CHECK_READY);
+                return (format!("it has not logged \"{}\"", excerpt(text, 200)), FLUSH);
             }
             Self::Port(port) => *port,
         };

@@ -17,6 +17,8 @@ use crate::workloads::test_program::grouped_messages;
 
 /// How many groups are shown with an example. The others take one line each.
 const MAX_DETAILED: usize = 3;
+/// The same for groups that only their messages tell apart.
+const MAX_MESSAGES: usize = 10;
 /// With fewer runs, the estimate of unseen behavior means nothing.
 const MIN_RUNS_FOR_COVERAGE: u64 = 10;
 
@@ -50,14 +52,13 @@ impl Report {
     /// The report on these results, which are sorted by seed.
     pub(super) fn new(results: Vec<SeedResult>, features: &Features, goals: Goals) -> Self {
         let results = discount_untested(results);
-        let mut by_failure: BTreeMap<&Failure, Vec<&SeedResult>> = BTreeMap::new();
+        let mut by_failure: BTreeMap<String, Vec<&SeedResult>> = BTreeMap::new();
         for result in &results {
             if let Some(failure) = &result.failure {
-                by_failure.entry(failure).or_default().push(result);
+                by_failure.entry(failure.identity()).or_default().push(result);
             }
         }
-        let mut groups: Vec<Group> =
-            by_failure.into_iter().map(|(failure, runs)| Group::new(failure, runs)).collect();
+        let mut groups: Vec<Group> = by_failure.into_values().map(Group::new).collect();
         // Too few successes are weaker evidence than a safety violation, so such groups come last.
         groups.compact_sort_by_key(|group| {
             (group.failure.is_about_success(), group.operations, group.seeds[0])
@@ -140,7 +141,7 @@ impl Report {
             };
             // These seeds matter less than a failure, so they get no example then.
             let rank = if is_invalid { MAX_DETAILED } else { 0 };
-            let group = Group::new(&Failure::default(), runs);
+            let group = Group::new(runs);
             text += &group.describe(outcome, rank);
             text.extend(self.advice(&group).filter(|_| !is_invalid));
         }
@@ -301,11 +302,11 @@ fn discount_untested(results: Vec<SeedResult>) -> Vec<SeedResult> {
 }
 
 impl Group {
-    fn new(failure: &Failure, mut runs: Vec<&SeedResult>) -> Self {
+    fn new(mut runs: Vec<&SeedResult>) -> Self {
         runs.compact_sort_by_key(|run| (run.operations, run.seed));
         let first = runs[0];
         Self {
-            failure: failure.clone(),
+            failure: first.failure.clone().unwrap_or_default(),
             seeds: runs.iter().map(|run| run.seed).collect(),
             sentence: first.sentence.clone(),
             variation: first.variation.clone(),
@@ -322,7 +323,7 @@ impl Group {
         let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
         let (number, sorted) = (count(seeds.len() as u64, "seed"), list(sorted, MAX_SEEDS));
         let mut text = format!("{number} {outcome} ({noun} {sorted})");
-        if rank >= MAX_DETAILED {
+        if rank >= MAX_DETAILED && (self.failure.symptom.is_none() || rank >= MAX_MESSAGES) {
             return text + ".\n\n";
         }
         let operations = count(*operations, "operation");

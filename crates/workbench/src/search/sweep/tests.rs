@@ -10,6 +10,8 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         service: None,
         allowed_failures: Vec::new(),
         hint: None,
+        symptom: None,
+        faults: Vec::new(),
         stall_restriction: None,
         seed,
         variation: format!("{operations} things"),

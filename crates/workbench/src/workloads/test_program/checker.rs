@@ -15,6 +15,7 @@ use glomers_check::{
 use super::blame::{self, Blame, Circumstances, Requests};
 use crate::plan::cluster_file::definition::CHECK;
 use crate::plan::service::TestRule;
+use crate::similarity::pattern;
 use crate::text::count;
 use crate::workloads::clients::is_timeout;
 
@@ -155,9 +156,14 @@ impl Executions {
             let advice = if completion.f != CHECK && self.ok_count > 0 {
                 "an earlier execution succeeded. Each one finds the data of those before it, so \
                  use fresh keys, or set `repeat = false` in [test]."
+            } else if Requests::of(completion) != Some(Requests::LastFailed)
+                && failed.outcome.to_lowercase().contains("refused")
+            {
+                "the test runs on a host of its own. If it connects to `localhost`, use the name \
+                 of the server's host instead."
             } else {
-                "it must pass before faults can reveal anything. Its whole output is in the run's \
-                 node-logs/test.log."
+                "it must pass before faults can reveal anything. `glomers logs test` prints its \
+                 whole output."
             };
             self.doubts = vec![failed.finding("Without any fault, the"), hint(advice)];
         } else {
@@ -253,7 +259,7 @@ impl Failed {
 }
 
 /// The launcher's description of a failure.
-pub(super) fn outcome(completion: &Operation) -> &str {
+pub(crate) fn outcome(completion: &Operation) -> &str {
     completion
         .error
         .as_ref()
@@ -264,11 +270,9 @@ pub(super) fn outcome(completion: &Operation) -> &str {
 /// One of each set of messages that differ only in their numbers, with their count. The most
 /// frequent comes first.
 pub(crate) fn grouped_messages<'a>(messages: impl Iterator<Item = &'a str>) -> Vec<(&'a str, u64)> {
-    let mut groups: BTreeMap<Vec<&str>, (&str, u64)> = BTreeMap::new();
+    let mut groups: BTreeMap<String, (&str, u64)> = BTreeMap::new();
     for message in messages {
-        let words =
-            message.split(' ').filter(|word| !word.contains(|it: char| it.is_ascii_digit()));
-        groups.entry(words.collect()).or_insert((message, 0)).1 += 1;
+        groups.entry(pattern(message)).or_insert((message, 0)).1 += 1;
     }
     let mut groups = Vec::from_iter(groups.into_values());
     groups.compact_sort_by_key(|(_, count)| u64::MAX - count);

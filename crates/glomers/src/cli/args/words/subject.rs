@@ -58,6 +58,17 @@ pub(super) fn subject_and_programs(
     Ok(())
 }
 
+/// Takes a TOML file in the position of the program for `--cluster`. Returns whether there is one.
+pub(super) fn take_cluster(sources: &mut Sources, words: &mut Vec<String>) -> bool {
+    let is_toml = |text: &String| {
+        Path::new(text).extension().is_some_and(|it| it.eq_ignore_ascii_case("toml"))
+    };
+    let program = words.iter().position(|it| is_toml(it) || matches!(Word::of(it), Word::Path(_)));
+    let is_open = !sources.has("bin") && !sources.has("cluster");
+    let index = program.filter(|index| is_open && is_toml(&words[*index]));
+    index.map(|index| sources.set("cluster", &[words.remove(index)])).is_some()
+}
+
 /// Adds the options of a challenge's first run. Its targets apply in addition to `--expect`.
 pub(crate) fn add_official_options(sources: &mut Sources, challenge: &Challenge) {
     let Challenge { number, runs, .. } = challenge;

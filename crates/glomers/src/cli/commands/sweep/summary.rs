@@ -1,22 +1,32 @@
 //! The outcome of a sweep or an exhaustive search, in each `--format`.
 
+use std::io;
 use std::ops::Range;
+use std::path::PathBuf;
 
 use glomers_check::{Validity, Value};
+use glomers_workbench::internal::{Grid, grids};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
 use glomers_workbench::verdict::Failure;
 
 use crate::cli::error::CliError;
+use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
-use crate::cli::terminal::verdict::Format;
+use crate::cli::terminal::verdict::{Format, screen};
 use crate::execution;
 use crate::platform::signals;
 use crate::report::junit::{self, Case};
 use crate::report::relations;
+use crate::store::related::{FailedSeed, Group, Sweep};
+use crate::store::run_directory::files;
+use crate::store::summary::State;
 use crate::text::shell;
+
+/// How many seeds of a group the page lists.
+const MAX_SEEDS: usize = 200;
 
 /// What a search found.
 pub(super) struct Summary<'a> {
@@ -33,10 +43,19 @@ pub(super) struct Summary<'a> {
     /// Further results, for a test program.
     of_test: Vec<(&'static str, Value)>,
     pub(super) failures: Vec<FailureSummary>,
+    grids: Vec<Grid>,
+    /// The store, if it gets the page even without a failed run.
+    store: Option<PathBuf>,
 }
 
-/// One kind of failure, as a map of the results.
-pub(super) struct FailureSummary(Value);
+/// One distinct failure.
+pub(super) struct FailureSummary {
+    /// Its map in the results.
+    value: Value,
+    /// Its part of the page.
+    group: Group,
+    directory: Option<PathBuf>,
+}
 
 impl<'a> Summary<'a> {
     /// `reused` results of the report were read from the file of `--out`.
@@ -81,6 +100,8 @@ impl<'a> Summary<'a> {
             of_test: coverage.into_iter().chain(allowed).collect(),
             tried: ("seeds", Value::record(counts)),
             failures: failures.collect(),
+            grids: Vec::new(),
+            store: None,
         }
     }
 
@@ -99,14 +120,49 @@ impl<'a> Summary<'a> {
             of_test: Vec::new(),
             tried: ("orders", Value::record(tried)),
             failures: failures.collect(),
+            grids: Vec::new(),
+            store: None,
         }
+    }
+
+    /// Adds what only the page shows: each failed seed, and the result of each planned run.
+    pub(super) fn add_page(&mut self, plan: &CheckedPlan, report: &Report, settings: &Settings) {
+        let failed_seed = |&seed: &u64| {
+            let result = report.results().iter().find(|result| result.seed == seed)?;
+            Some(FailedSeed {
+                seed,
+                sentence: result.sentence.clone(),
+                variation: result.variation.clone(),
+                faults: result.faults.clone(),
+                command: shell::command_line(&shell::with_seeds(&settings.argv, seed)),
+            })
+        };
+        for FailureSummary { group, .. } in &mut self.failures {
+            group.details = group.seeds.iter().filter_map(failed_seed).collect();
+        }
+        if glomers_world::HAS_SUPERVISOR {
+            self.grids = grids(plan, report.results());
+            self.store = (!self.grids.is_empty()).then(|| settings.store.clone());
+        }
+    }
+
+    fn write_page(&self) -> io::Result<Option<PathBuf>> {
+        let sweep = Sweep {
+            title: self.scope.clone(),
+            state: Some(State::Finished(self.validity).name().to_owned()),
+            verdict: self.verdict.clone(),
+            groups: self.failures.iter().map(|failure| failure.group.clone()).collect(),
+            grids: self.grids.clone(),
+        };
+        let stored: Vec<_> = self.failures.iter().filter_map(|it| it.directory.clone()).collect();
+        relations::link_sweep(sweep, &stored, self.store.as_deref())
     }
 
     /// Writes the page, and prints the verdict and the document of a machine-readable format. In
     /// JUnit, the whole search is one test.
     pub(super) fn publish(&self, format: Format) -> Result<(), CliError> {
-        let failures = Value::Vector(self.failures.iter().map(|it| it.0.clone()).collect());
-        match relations::link_sweep(&self.scope, &self.verdict, &failures) {
+        let failures = Value::Vector(self.failures.iter().map(|it| it.value.clone()).collect());
+        match self.write_page() {
             Ok(Some(page)) => format.print_prose(&format!("Report: {}\n\n", shell::path(&page)))?,
             Ok(None) => {}
             Err(error) => output::note(&format!("warning: can't write the sweep's page: {error}")),
@@ -133,11 +189,20 @@ impl<'a> Summary<'a> {
 
 impl FailureSummary {
     fn new(failure: &Failure, sentence: &str, seeds: &[u64]) -> Self {
-        Self(Value::record([
+        let value = Value::record([
             ("kinds", Value::Vector(failure.signs().iter().map(Value::string).collect())),
             ("sentence", sentence.into()),
             ("seeds", Value::Vector(seeds.iter().map(|&seed| seed.into()).collect())),
-        ]))
+        ]);
+        let group = Group {
+            kinds: failure.signs().to_vec(),
+            sentence: sentence.to_owned(),
+            count: seeds.len() as u64,
+            seeds: seeds.iter().copied().take(MAX_SEEDS).collect(),
+            run: None,
+            details: Vec::new(),
+        };
+        Self { value, group, directory: None }
     }
 
     /// Stores the failed run by calling `store`, and prints how to shrink it. An interrupted run is
@@ -153,7 +218,13 @@ impl FailureSummary {
         let stored = (!is_interrupted()).then(store).transpose()?;
         drop(bar);
         let Some(report) = stored.filter(|_| !is_interrupted()) else { return Ok(()) };
-        self.0.insert("directory", Value::string(report.directory.to_string_lossy()));
+        self.group.run = relations::name(&report.directory);
+        self.directory = Some(report.directory.clone());
+        self.value.insert("directory", Value::string(report.directory.to_string_lossy()));
+        if report.directory.join(files::WITHOUT_FAULTS).exists() {
+            let steps = screen::key_steps(&report, format.columns());
+            format.print_prose(&format!("What happened in {name}:\n{steps}\n"))?;
+        }
         let directory = shell::path(&report.directory);
         let shrink = shell::own(&format!("shrink {directory}"));
         Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n\n"))?)

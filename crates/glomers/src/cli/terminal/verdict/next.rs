@@ -19,13 +19,17 @@ pub(crate) fn commands(report: &Report, is_last: bool) -> Vec<(&'static str, Str
         rows.push(("report", format!("{run}/{}", files::REPORT)));
     }
     rows.push(("details", shell::own(&format!("why {run}"))));
+    let is_compared = report.directory.join(files::WITHOUT_FAULTS).exists();
+    if is_compared {
+        rows.push(("logs", shell::own(&format!("logs {run} --traffic --compare"))));
+    }
     // Shrinking needs virtual time. If no operation succeeded, every run fails the same way.
     let can_shrink = glomers_world::HAS_SUPERVISOR || cfg!(target_os = "wasi");
-    if can_shrink && conclusion.failure.is_some() && conclusion.counts.ok > 0 {
+    if can_shrink && conclusion.failure.is_some() && (conclusion.counts.ok > 0 || is_compared) {
         rows.push(("smaller", shell::own(&format!("shrink {run}"))));
     } else if RunFile::read(&report.directory).is_ok_and(|file| file.plan.has_tcp()) {
         // A node with TCP connections can't be replayed alone.
-        rows.push(("logs", format!("{run}/{}", files::NODE_LOGS)));
+        rows.push(("logs", shell::own(&format!("logs {run}"))));
     } else if let Some(node) = conclusion.headline.as_ref().and_then(|found| found.node.as_ref()) {
         let node = shell::quoted(node);
         rows.push(("replay", shell::own(&format!("replay {run} --node {node}"))));

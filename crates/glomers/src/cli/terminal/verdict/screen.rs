@@ -6,6 +6,7 @@
 use glomers_check::{Finding, RemarkKind};
 use glomers_protocol::{NodeId, text};
 use glomers_workbench::diagnosis::trail::{Step, Trail};
+use glomers_workbench::internal::Policy;
 
 use super::full::{self, sections};
 use crate::execution::Report;
@@ -24,6 +25,7 @@ const DETAILS_ROWS: usize = 9;
 const STEP_ROWS: usize = 2;
 /// Only the witness and its faults may need more steps than this.
 const MAX_STEPS: usize = 6;
+const MAX_STEPS_OF_TEST: usize = 10;
 /// A note is omitted rather than cut to fewer rows than this.
 const MIN_NOTE_ROWS: usize = 3;
 
@@ -47,6 +49,8 @@ pub(super) fn explanation(
     let is_explained = trail.is_some_and(|trail| trail.cause().is_some());
     let essential = essential_count(trail);
     let wanted = trail.filter(|_| is_explained).map_or(0, |it| it.key_steps(essential + 2).len());
+    let wanted =
+        trail.filter(|_| has_test(report)).map_or(wanted, |it| it.key_steps(MAX_STEPS + 2).len());
     let rows_for = |steps: usize| match steps {
         0 => 0,
         _ => {
@@ -82,6 +86,16 @@ pub(super) fn explanation(
     }
     let notes = screen.section(|screen| screen.notes(&notes));
     sections([headline + &excerpt, cause, steps, hint, notes])
+}
+
+/// The key steps of a run alone.
+pub(crate) fn key_steps(report: &Report, columns: Option<usize>) -> String {
+    Screen { rows: MAX_STEPS_OF_TEST, columns }.steps(report)
+}
+
+/// Whether the run executed a test program. Its steps are all that explains its failure.
+fn has_test(report: &Report) -> bool {
+    report.conclusion.facts.policy == Policy::Test
 }
 
 fn essential_count(trail: Option<&Trail>) -> usize {
@@ -231,11 +245,13 @@ impl Screen {
         let are_operations =
             trail.is_none_or(|trail| trail.key_steps(MAX_STEPS).iter().all(is_operation));
         let essential = essential_count(trail);
-        for limit in (1..=MAX_STEPS.max(essential + 3)).rev() {
+        let max_steps = if has_test(report) { MAX_STEPS_OF_TEST } else { MAX_STEPS };
+        for limit in (1..=max_steps.max(essential + 3)).rev() {
             let lines = lines(limit);
             // Steps are shortened to make room for those of a cause, but not for mere context.
-            let has_context =
-                limit > essential.max(1) && trail.is_some_and(|it| it.cause().is_none());
+            let has_context = limit > essential.max(1)
+                && !has_test(report)
+                && trail.is_some_and(|it| it.cause().is_none());
             for rows in (if has_context { STEP_ROWS } else { 1 }..=STEP_ROWS).rev() {
                 let needed = lines.iter().map(|(label, words)| {
                     height(&text::escape(words), label, &indent(label)).min(rows)
@@ -283,8 +299,9 @@ fn step_lines(steps: &[&Step]) -> Vec<(String, String)> {
         |step: &Step| step.route().map(|route| text::escape(&route.to_string()).into_owned());
     let widths = steps.iter().filter_map(|step| Some(wrap::width(&route(step)?)));
     let width = widths.filter(|width| *width <= ROUTE_COLUMNS).max().unwrap_or_default();
+    let time_width = steps.last().map_or(0, |last| time(last.time.as_ns()).len());
     let line = |step: &&Step| {
-        let (time, summary) = (time(step.time.as_ns()), step.summary());
+        let (time, summary) = (format!("{:>time_width$}", time(step.time.as_ns())), step.summary());
         match route(step) {
             Some(route) if wrap::width(&route) <= width => {
                 (format!("{time}{route:width$}  "), summary.to_string())

@@ -1,8 +1,7 @@
 //! The data of a run that is embedded in its page. If not everything fits, the parts nearest in
 //! time to the verdict's operations and messages are kept.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 use base64::Engine;
@@ -11,13 +10,13 @@ use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use glomers_workbench::trace::{EventKind, Reader};
 use glomers_world::journal::Record;
-use serde_json::{Map, json};
+use serde_json::json;
 
 use crate::report::escape::shortened;
-use crate::report::page::RunPage;
 use crate::report::page::columns::nearest::{Moments, limit};
 use crate::report::page::columns::{Columns, read_columns};
 use crate::report::page::history::{Values, history_line};
+use crate::report::page::rows::PageRows;
 use crate::report::pictures::axis::grouped;
 use crate::store::run_directory::journal::Journal;
 use crate::store::run_directory::{files, reading};
@@ -29,9 +28,8 @@ const MAX_LINES: usize = 60_000;
 const MAX_BYTES: usize = 48 << 20;
 /// The maximum length of a body, in characters.
 const MAX_BODY: usize = 4000;
-/// The maximum sizes of the results and of a log's tail, in bytes before they are deflated.
+/// The maximum size of the results, in bytes before they are deflated.
 const MAX_RESULTS: u64 = 8 << 20;
-const MAX_LOG: u64 = 256 << 10;
 
 /// The data that is embedded in a page.
 #[derive(Default)]
@@ -64,7 +62,7 @@ impl Lines {
 
 impl Sections {
     /// Reads as much of a run as fits into `room` bytes of base64.
-    pub(super) fn read(directory: &Path, page: &RunPage, room: usize) -> io::Result<Self> {
+    pub(super) fn read(directory: &Path, room: usize, has_payloads: bool) -> io::Result<Self> {
         let mut sections = Self { room, ..Self::default() };
         let summary = RunSummary::read(directory);
         let journal = Journal::open(directory)?;
@@ -83,7 +81,7 @@ impl Sections {
         sections.add_values(&values);
         sections.add_results(directory);
         sections.add_lines("bodies", 0.7, &bodies, ["[", ",", "]"], "message bodies");
-        sections.add_logs(directory, page);
+        sections.add_rows(directory, &summary, has_payloads)?;
         Ok(sections)
     }
 
@@ -190,34 +188,28 @@ impl Sections {
         }
     }
 
-    /// The end of each node's log.
-    fn add_logs(&mut self, directory: &Path, page: &RunPage) {
-        let room = self.share(0.6);
-        let mut length = MAX_LOG;
+    /// Adds the rows of the timeline that are nearest to the failure.
+    fn add_rows(
+        &mut self,
+        directory: &Path,
+        summary: &RunSummary,
+        has_payloads: bool,
+    ) -> io::Result<()> {
+        let mut rows = PageRows::of(directory, summary);
+        let mut nearest = rows.nearest(has_payloads)?;
+        if !has_payloads && directory.join(files::PAYLOADS).exists() {
+            let note = "This file omits the content of the traffic, which may hold passwords. \
+                `glomers serve` shows it.";
+            rows.notes.push(note.to_owned());
+        }
         loop {
-            let mut logs = Map::new();
-            let mut missing = 0;
-            for name in page.log_names() {
-                let path = directory.join(files::NODE_LOGS).join(name);
-                let Ok((text, before)) = end_of(&path, length) else { continue };
-                missing += before;
-                logs.insert(name.to_owned(), json!(text));
+            let deflated = deflate(rows.encode(&nearest).as_bytes());
+            if deflated.len() <= self.share(0.9) || nearest.rows.is_empty() {
+                self.add("rows", &deflated);
+                self.note_of("rows of logs and traffic", nearest.rows.len(), nearest.total);
+                return Ok(());
             }
-            let deflated = deflate(serde_json::Value::Object(logs).to_string().as_bytes());
-            if deflated.len() <= room {
-                self.add("logs", &deflated);
-            } else if length > 256 {
-                length /= 2;
-                continue;
-            } else {
-                self.left_out.push("the node logs".to_owned());
-                return;
-            }
-            if missing > 0 {
-                self.left_out
-                    .push(format!("the first {} bytes of the logs", grouped(missing as f64)));
-            }
-            return;
+            nearest.halve();
         }
     }
 }
@@ -252,18 +244,6 @@ fn lines(
         }
     }
     [history, values, bodies]
-}
-
-/// The tail of a file from the beginning of a line, and the number of bytes before it.
-fn end_of(path: &Path, length: u64) -> io::Result<(String, u64)> {
-    let mut file: File = reading::open_regular(path)?;
-    let start = file.metadata()?.len().saturating_sub(length);
-    file.seek(SeekFrom::Start(start))?;
-    let mut bytes = Vec::new();
-    file.take(length).read_to_end(&mut bytes)?;
-    let first_break = bytes.iter().position(|byte| *byte == b'\n');
-    let cut = first_break.filter(|_| start > 0).map_or(0, |at| at + 1);
-    Ok((String::from_utf8_lossy(&bytes[cut..]).into_owned(), start + cut as u64))
 }
 
 fn deflate(bytes: &[u8]) -> Vec<u8> {

@@ -209,14 +209,7 @@ impl fmt::Display for Action {
             Self::LoseRequest => formatter.write_str("lost request"),
             Self::Overlap(count) => write!(formatter, "{count} concurrent executions"),
             Self::Outage { kind, hosts, lasts } => {
-                let state = match kind {
-                    Outage::Kill => "down",
-                    Outage::Flap => "restarting repeatedly",
-                    Outage::Pause => "paused",
-                    Outage::Isolate => "isolated",
-                    Outage::Vanish => "without power",
-                };
-                write!(formatter, "{} {state} for {} s", list(hosts), lasts.as_secs())
+                write!(formatter, "{} {kind} for {} s", list(hosts), lasts.as_secs())
             }
         }
     }
@@ -238,5 +231,17 @@ impl fmt::Display for Trial {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}", self.action)?;
         self.point.iter().try_for_each(|point| write!(formatter, ", at {point}"))
+    }
+}
+
+impl fmt::Display for Outage {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Kill => "down",
+            Self::Flap => "restarting repeatedly",
+            Self::Pause => "paused",
+            Self::Isolate => "isolated",
+            Self::Vanish => "without power",
+        })
     }
 }

@@ -1,0 +1,254 @@
+//! Selects rows of the timeline as steps of a trail. The text of a row is not interpreted: the
+//! selection depends on its mark, its level and its time, and on the values that it mentions.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use glomers_check::internal::CompactSort;
+use glomers_check::{Piece, text};
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use rustc_hash::FxHashSet;
+
+use super::case::{Case, Scope};
+use super::step::{Importance, Step};
+use super::wording::{clip, name};
+use crate::plan::cluster_file::TEST;
+use crate::run::servers::LAUNCHER_PREFIX;
+use crate::similarity::pattern;
+use crate::trace::Position;
+use crate::trace::rows::{Mark, RECENT_US, Row, RowKind, log_text, microseconds};
+
+/// How much of a row a step quotes, in characters.
+const ROW_CHARS: usize = 110;
+/// The maximum number of different rows that are considered.
+const MAX_CANDIDATES: usize = 10_000;
+/// How many rows a trail gets, and how many of them are key steps. The trail of a test program has
+/// few other steps.
+const ROWS: [usize; 2] = [5, 2];
+const ROWS_OF_TEST: [usize; 2] = [12, 6];
+/// How many nodes' rows are read, except for a test program, which may depend on any.
+const MAX_NODES: usize = 5;
+
+/// Which rows can add steps to a trail.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Excerpt {
+    /// The most relevant first.
+    pub(super) nodes: Vec<NodeId>,
+    /// When the first operation could start, on the world's clock.
+    pub(super) origin: Time,
+    /// The values in question.
+    values: Vec<String>,
+    /// When the last request in question was answered.
+    end: Option<Time>,
+    pub(super) is_about_test: bool,
+}
+
+pub(super) struct Selection {
+    pub(super) steps: Vec<Step>,
+    /// When a host repeated a request, or stopped sending one.
+    pub(super) differs_at: Option<Time>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Relevance {
+    MentionsValue,
+    Repeated,
+    /// The last row of a host before it was killed or paused, or exited.
+    Interrupted,
+    Stopped,
+    Missing,
+    /// The last answer that the test received.
+    LastReply,
+    Warning,
+    Added,
+    Other,
+}
+
+impl Relevance {
+    /// Ranks the rows of one node, which are in the order of time.
+    fn sort(self, rows: &mut [(usize, Row)]) {
+        match self {
+            Self::Repeated | Self::Interrupted | Self::Missing => {}
+            Self::Stopped => rows.compact_sort_by_key(|(_, row)| Reverse(row.mark)),
+            // The last row, the first, and then backward from the end.
+            _ => {
+                rows.reverse();
+                if rows.len() > 2 {
+                    rows[1..].rotate_right(1);
+                }
+            }
+        }
+    }
+}
+
+/// A row with its index, and the index of its node.
+type Candidate = (usize, usize, Row);
+
+impl Excerpt {
+    pub(super) fn new(case: &Case<'_>, scope: &Scope<'_>) -> Self {
+        let is_about_test = case.run.nodes.iter().any(|node| node.as_str() == TEST);
+        // A single digit mostly appears by coincidence.
+        let values = case.values.iter().map(|it| it.value.clone()).filter(|it| it.len() > 1);
+        // The finding already quotes the output of a failed test.
+        let nodes = scope.nodes.iter().filter(|node| node.as_str() != TEST);
+        Self {
+            nodes: nodes
+                .take(if is_about_test { usize::MAX } else { MAX_NODES })
+                .copied()
+                .cloned()
+                .collect(),
+            origin: case.run.origin,
+            values: values.collect(),
+            end: case.last_request().and_then(|last| Some(case.run.reply_to(last)?.sent.time)),
+            is_about_test,
+        }
+    }
+
+    /// The most relevant rows of a period, in order. Among equals, the nodes take turns.
+    pub(super) fn select(
+        &self,
+        rows: &mut dyn Iterator<Item = Row>,
+        period: RangeInclusive<Time>,
+    ) -> Selection {
+        let end = self.end.unwrap_or_default().max(*period.end());
+        // Rows and steps round their times differently.
+        let period = microseconds(*period.start()) - 1..=microseconds(end) + 1;
+        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (relevance, (index, node, row)) in self.candidates(rows, &period) {
+            groups.entry((relevance, node, row.kind)).or_default().push((index, row));
+        }
+        let [limit, key_limit] = if self.is_about_test { ROWS_OF_TEST } else { ROWS };
+        let mut ranked = Vec::new();
+        for ((relevance, ..), mut equals) in groups {
+            relevance.sort(&mut equals);
+            for (turn, row) in equals.into_iter().take(limit).enumerate() {
+                // One difference of each kind says more than many of one kind.
+                let turns = if relevance == Relevance::Stopped { 2 } else { 1 };
+                let is_extra =
+                    self.is_about_test && (turn >= turns || relevance == Relevance::Other);
+                ranked.push(((is_extra, relevance, turn), row));
+            }
+        }
+        ranked.compact_sort_by_key(|(rank, _)| *rank);
+        let differs = |row: &&Row| matches!(row.mark, Some(Mark::Repeated | Mark::Stopped(_)));
+        let difference = ranked
+            .iter()
+            .map(|(_, (_, row))| row)
+            .filter(|row| row.kind.is_traffic())
+            .find(differs);
+        let differs_at = difference.and_then(|row| Some(self.step(row)?.time));
+        let mut steps = BTreeMap::new();
+        for ((is_extra, ..), (index, row)) in ranked {
+            let is_key = steps.len() < if is_extra { ROWS[1] } else { key_limit };
+            if steps.len() < limit {
+                let importance = if is_key { Importance::Key } else { Importance::Minor };
+                steps.entry(index).or_insert_with(|| self.step(&row).map(|it| it.of(importance)));
+            }
+        }
+        Selection { steps: steps.into_values().flatten().collect(), differs_at }
+    }
+
+    /// The rows of a period, except those that differ from an earlier one only in their numbers.
+    fn candidates(
+        &self,
+        rows: &mut dyn Iterator<Item = Row>,
+        period: &RangeInclusive<i64>,
+    ) -> Vec<(Relevance, Candidate)> {
+        let (mut found, mut patterns) = (Vec::new(), FxHashSet::default());
+        let (mut latest, mut last_reply) = (BTreeMap::new(), None);
+        for (index, row) in rows.enumerate() {
+            let Some(time_us) = row.time_us.filter(|time_us| *time_us > 0) else { continue };
+            if time_us > *period.end() || found.len() >= MAX_CANDIDATES {
+                break;
+            }
+            let node = self.nodes.iter().position(|node| Some(node) == row.host.as_ref());
+            let Some(node) = node.filter(|_| self.is_about_test || !row.kind.is_traffic()) else {
+                continue;
+            };
+            let is_within = period.contains(&time_us);
+            match row.kind {
+                RowKind::Fault | RowKind::Exit if is_within && self.is_about_test => {
+                    let is_recent =
+                        |(.., last): &Candidate| last.time_us >= Some(time_us - RECENT_US);
+                    let last =
+                        [RowKind::Log, RowKind::Request].map(|it| latest.remove(&(node, it)));
+                    found.extend(
+                        last.into_iter()
+                            .flatten()
+                            .filter(is_recent)
+                            .map(|it| (Relevance::Interrupted, it)),
+                    );
+                }
+                RowKind::Reply
+                    if is_within && row.peer.as_ref().is_some_and(|it| it.as_str() == TEST) =>
+                {
+                    last_reply = Some((Relevance::LastReply, (index, node, row)));
+                }
+                RowKind::Log if row.text.starts_with(LAUNCHER_PREFIX) => {}
+                RowKind::Log | RowKind::Request => {
+                    if let Some((relevance, pattern)) = is_within.then(|| self.rate(&row)).flatten()
+                        && patterns.insert((node, relevance, pattern))
+                    {
+                        found.push((relevance, (index, node, row.clone())));
+                    }
+                    if !row.mark.is_some_and(Mark::is_absent) {
+                        latest.insert((node, row.kind), (index, node, row));
+                    }
+                }
+                _ => {}
+            }
+        }
+        found.into_iter().chain(last_reply).collect()
+    }
+
+    /// The relevance of a log line or a request, and its pattern.
+    fn rate(&self, row: &Row) -> Option<(Relevance, String)> {
+        let (text, is_warning) = message(row);
+        let mut words =
+            text.split([' ', ',', '=', '"', '\'']).map(|it| it.trim_end_matches([':', '.']));
+        let relevance = match row.mark {
+            Some(Mark::Repeated) => Relevance::Repeated,
+            Some(Mark::Stopped(_)) => Relevance::Stopped,
+            Some(Mark::Missing) => Relevance::Missing,
+            _ if row.kind != RowKind::Log => return None,
+            _ if words.any(|word| self.values.iter().any(|value| value == word)) => {
+                Relevance::MentionsValue
+            }
+            _ if is_warning => Relevance::Warning,
+            Some(Mark::Added) => Relevance::Added,
+            None => Relevance::Other,
+        };
+        Some((relevance, pattern(&text))).filter(|(_, pattern)| !pattern.is_empty())
+    }
+
+    fn step(&self, row: &Row) -> Option<Step> {
+        let (host, elapsed) =
+            (row.host.as_ref()?, Duration::from_micros(row.time_us?.unsigned_abs()));
+        let at = Position {
+            sequence: row.sequence,
+            time: Time::ZERO + elapsed,
+            world_time: self.origin + elapsed,
+        };
+        let quote = Piece::Value { value: clip(&message(row).0, ROW_CHARS) };
+        let [logs, sent] = match row.mark {
+            Some(Mark::Repeated) => ["logs again:", ", again"],
+            Some(Mark::Missing) => ["does not log", ", not sent"],
+            Some(Mark::Stopped(_)) => ["no longer logs", ", never again"],
+            _ => ["logs", ""],
+        };
+        Some(match &row.peer {
+            None => Step::event(at, Some(host), text!("{} {logs} {}", name(host), quote)),
+            Some(peer) => {
+                Step::payload(at, host, text!("{} → {}{sent}: {}", name(host), name(peer), quote))
+            }
+        })
+    }
+}
+
+/// The text that a step quotes, and whether it is a warning.
+fn message(row: &Row) -> (String, bool) {
+    if row.kind == RowKind::Log { log_text::message(&row.text) } else { (row.text.clone(), false) }
+}

@@ -1,0 +1,89 @@
+//! The planned runs of a sweep as tables, with the result of each.
+
+use glomers_check::Validity;
+use serde::{Deserialize, Serialize};
+
+use super::schedule;
+use super::trial::{self, Action, Trial};
+use crate::plan::Plan;
+use crate::search::sweep::SeedResult;
+
+/// A table with a column for each fault.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Grid {
+    /// What the rows are.
+    pub title: String,
+    /// The faults.
+    pub columns: Vec<String>,
+    /// The name of each row, and a cell for each fault that is planned there.
+    pub rows: Vec<(String, Vec<Option<Cell>>)>,
+}
+
+/// The worst result of a planned run.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Cell {
+    /// `valid`, `invalid`, `unknown`, `not reached` or `not run`.
+    pub state: String,
+    /// The first seed with that result.
+    pub seed: Option<u64>,
+}
+
+/// The tables of points, outages and overlaps. Empty unless the sweep has planned its faults.
+pub fn grids(plan: &Plan, results: &[SeedResult]) -> Vec<Grid> {
+    let Some(survey) = &plan.survey else { return Vec::new() };
+    let mut grids = ["Point", "Outage", "Overlap"]
+        .map(|title| Grid { title: title.to_owned(), ..Grid::default() });
+    let [points, outages, overlaps] = &mut grids;
+    for (index, Trial { action, point, .. }) in schedule::trials(plan, survey).iter().enumerate() {
+        let cell = Cell::of(index, results);
+        match (action, point) {
+            (Action::Outage { kind, hosts, lasts }, _) => {
+                outages.set(
+                    format!("{} {kind}", trial::list(hosts)),
+                    format!("{} s", lasts.as_secs()),
+                    cell,
+                );
+            }
+            (_, Some(point)) => points.set(point.to_string(), action.to_string(), cell),
+            (_, None) => overlaps.set("the test".to_owned(), action.to_string(), cell),
+        }
+    }
+    outages.rows.sort_by(|one, other| one.0.cmp(&other.0));
+    grids.into_iter().filter(|grid| !grid.rows.is_empty()).collect()
+}
+
+impl Grid {
+    fn set(&mut self, row: String, column: String, cell: Cell) {
+        let column = self.columns.iter().position(|it| *it == column).unwrap_or_else(|| {
+            self.columns.push(column);
+            self.rows.iter_mut().for_each(|(_, cells)| cells.push(None));
+            self.columns.len() - 1
+        });
+        // The syncs that follow one request have the same name.
+        let free =
+            self.rows.iter().position(|(name, cells)| *name == row && cells[column].is_none());
+        let row = free.unwrap_or_else(|| {
+            self.rows.push((row, vec![None; self.columns.len()]));
+            self.rows.len() - 1
+        });
+        self.rows[row].1[column] = Some(cell);
+    }
+}
+
+impl Cell {
+    fn of(index: usize, results: &[SeedResult]) -> Self {
+        let tried = results.iter().filter_map(|result| {
+            let trial = result.service.as_ref()?.trial.as_ref().filter(|it| it.index == index)?;
+            Some(((Validity::from(result.validity), trial.is_reached), result.seed))
+        });
+        let (worst, seed) = tried.rev().max_by_key(|(rank, _)| *rank).unzip();
+        let state = match worst {
+            None => "not run",
+            Some((Validity::Valid, false)) => "not reached",
+            Some((Validity::Valid, true)) => "valid",
+            Some((Validity::Unknown, _)) => "unknown",
+            Some((Validity::Invalid, _)) => "invalid",
+        };
+        Self { state: state.to_owned(), seed }
+    }
+}
