@@ -55,19 +55,14 @@ export async function answerOf(path, { bytesOf, textOf, jsonOf }) {
     const packed = await bytesOf("columns");
     return packed ? new Response(unpack(packed)) : missing();
   }
-  if (kind === "history") {
-    const text = await textOf(wanted.get("values") === "json" ? "values" : "history");
-    if (text === null) throw new Error("it was omitted to keep this file small");
-    return new Response(text);
+  if (kind === "history" || kind === "rows") {
+    const bytes = await bytesOf(wanted.get("values") === "json" ? "values" : kind);
+    if (bytes === null) throw new Error("it was omitted to keep this file small");
+    return new Response(bytes);
   }
   if (kind === "detail") return detail(wanted, { textOf, jsonOf });
-  if (pathname.endsWith("/results.json")) {
-    const text = await textOf("results");
-    return text === null ? missing() : new Response(text);
-  }
-  const logs = (await jsonOf("logs")) ?? {};
-  const name = decodeURIComponent(pathname.split("/").at(-1));
-  return Object.hasOwn(logs, name) ? new Response(logs[name]) : missing();
+  const text = pathname.endsWith("/results.json") ? await textOf("results") : null;
+  return text === null ? missing() : new Response(text);
 }
 
 async function detail(wanted, { textOf, jsonOf }) {

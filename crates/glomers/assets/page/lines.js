@@ -2,7 +2,7 @@
 
 const NEWLINE = 10;
 /** A search yields to the browser after this many lines. */
-const BATCH = 20_000;
+const BATCH = 10_000;
 
 const decoder = new TextDecoder();
 
@@ -18,41 +18,21 @@ export class Lines {
       this.starts[line++] = at + 1;
   }
 
-  get(line) {
-    return decoder.decode(this.bytes.subarray(this.starts[line], this.starts[line + 1] - 1));
+  get(line, end = line + 1) {
+    return decoder.decode(this.bytes.subarray(this.starts[line], this.starts[end] - 1));
   }
 
   /** The numbers of the matching lines, or null if `isStale` cancels the search. */
   async search(passes, isStale = () => false) {
     const found = [];
-    for (let line = 0; line < this.length; line++) {
-      if (line % BATCH === BATCH - 1) {
-        await new Promise((resolve) => setTimeout(resolve));
-        if (isStale()) return null;
+    for (let line = 0; line < this.length; ) {
+      if (line > 0) await new Promise((resolve) => setTimeout(resolve));
+      if (isStale()) return null;
+      for (const text of this.get(line, Math.min(line + BATCH, this.length)).split("\n")) {
+        if (passes(text, line)) found.push(line);
+        line++;
       }
-      if (passes(this.get(line))) found.push(line);
     }
     return Uint32Array.from(found);
   }
-}
-
-/** About the last `limit` bytes of a response, from the start of a line, and whether earlier bytes were dropped. */
-export async function endOf(answer, limit) {
-  const reader = answer.body.getReader();
-  let [chunks, length, isCut] = [[], 0, false];
-  for (let part = await reader.read(); !part.done; part = await reader.read()) {
-    chunks.push(part.value);
-    length += part.value.length;
-    while (length - chunks[0].length >= limit) {
-      length -= chunks.shift().length;
-      isCut = true;
-    }
-  }
-  const bytes = new Uint8Array(length);
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return { bytes: isCut ? bytes.subarray(bytes.indexOf(NEWLINE) + 1) : bytes, isCut };
 }

@@ -1,33 +1,21 @@
 // The log lines of all hosts by time, for the cluster view and the time axis.
 
 import { HEADING } from "./connections.js";
-import { lowerBound, plain } from "./data.js";
+import { lowerBound } from "./data.js";
 import { strength } from "./detail.js";
 import { LEFT } from "./lanes.js";
-import { endOf, Lines } from "./lines.js";
-import { timeOfLine } from "./records.js";
-import { ask } from "./source.js";
 
-/** Only this many bytes from the ends of all logs are kept. */
-const MAX_BYTES = 8 << 20;
 /** The maximum length of a line, in characters. */
 const MAX_LINE = 300;
 /** The height of a host's row in the pane, and the maximum number of rows. */
 const [ROW, MAX_ROWS] = [16, 50];
 
-/** A log whose lines have timestamps, as they do under virtual time. Other logs have the length 0. */
-export class TimedLog {
-  /** `start` is when the nodes started, on the page's clock. */
-  constructor(bytes, start) {
-    this.lines = new Lines(bytes);
-    this.length = this.lines.length > 0 && !Number.isNaN(timeOfLine(this.lines.get(0))) ? this.lines.length : 0;
-    this.times = new Float64Array(this.length);
-    // A line without a timestamp belongs to the one before.
-    for (let line = 0, time = start; line < this.length; line++) {
-      const stamp = start + Math.round(timeOfLine(this.lines.get(line)));
-      if (stamp > time) time = stamp;
-      this.times[line] = time;
-    }
+/** The log lines of one host. `lines` are the numbers of their rows. */
+class TimedLog {
+  constructor(rows, lines) {
+    this.rows = rows;
+    this.lines = lines;
+    this.times = new Float64Array(lines).map((row) => rows.times[row]);
   }
 
   /** The number of lines that were written up to a time. */
@@ -35,13 +23,10 @@ export class TimedLog {
     return lowerBound(this.times, Math.floor(time) + 1);
   }
 
-  /** A line without its timestamp, and without the time of day that servers put first. The server's name stays. */
+  /** A line without the time of day that servers put first. The server's name stays. */
   textOf(line) {
-    const text = this.lines
-      .get(line)
-      .replace(/^\[\d+\.\d{6}\] /, "")
-      .slice(0, MAX_LINE);
-    return plain(text.replace(/^(\[[^\]]*\] )?.{0,47}?\d\d:\d\d:\d\d[^ ,]*[ ,]+/, "$1"));
+    const text = this.rows.get(this.lines[line]).text.slice(0, MAX_LINE);
+    return text.replace(/^(\[[^\]]*\] )?.{0,47}?\d\d:\d\d:\d\d[^ ,]*[ ,]+/, "$1");
   }
 
   /** The texts of at most `limit` lines before line `count`. */
@@ -50,15 +35,15 @@ export class TimedLog {
   }
 }
 
-/** Reads the logs that the options of a list name. Returns those with timestamps, by the number of their host. */
-export async function readLogs(options, { hosts, start_ns: start }) {
+/** The logs that have times, as they do under virtual time, by the index of their host in `hosts`. */
+export function timedLogs(rows, hosts) {
+  const lines = rows.head.hosts.map(() => []);
+  for (const row of rows.where(rows.isLog))
+    if (rows.happened(row) && rows.times[row] < Infinity) lines[rows.hosts[row]]?.push(row);
   const logs = new Map();
-  for (const { text, value } of options) {
-    const host = hosts.findIndex(({ name }) => `${name}.log` === text);
-    const answer = host < 0 ? null : await ask(`/files/${value}`);
-    if (!answer?.ok) continue;
-    const log = new TimedLog((await endOf(answer, MAX_BYTES / options.length)).bytes, start);
-    if (log.length > 0) logs.set(host, log);
+  for (const [host, { name }] of hosts.entries()) {
+    const own = lines[rows.head.hosts.indexOf(name)];
+    if (own?.length > 0) logs.set(host, new TimedLog(rows, own));
   }
   return logs;
 }

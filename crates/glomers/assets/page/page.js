@@ -15,9 +15,11 @@ import { listenToParent, send } from "./frame.js";
 import { listen } from "./input.js";
 import { drawLanes, heightOf, LEFT } from "./lanes.js";
 import { follow } from "./live.js";
-import { drawLogs, heightOfLogs, readLogs } from "./logs.js";
+import { drawLogs, heightOfLogs, timedLogs } from "./logs.js";
+import { MergedLog } from "./merged.js";
 import { hintOf, under } from "./pointing.js";
-import { showHistory, showLogs } from "./records.js";
+import { bytesAt, showHistory } from "./records.js";
+import { Rows } from "./rows.js";
 import { drawAxis, drawLatency, drawOperations, drawRate } from "./series.js";
 import { ask } from "./source.js";
 import { showTab } from "./tabs.js";
@@ -29,6 +31,7 @@ const root = document.getElementById("explorer");
 /** @type {Part} */
 const part = (name) => root.querySelector(`[data-part="${name}"]`);
 const address = root.dataset.run;
+const isService = "service" in root.dataset;
 /**
  * What the panes draw: the run, the visible range, the filter and the selection.
  * @type {Record<string, any>}
@@ -36,15 +39,14 @@ const address = root.dataset.run;
 const pane = { ...NO_SELECTION, cursor: 0, rows: null, range: null, isTrail: false, logs: new Map() };
 const canvases = {};
 let events = null;
-let [records, logs, bodies] = [null, null, { numbers: null, sentence: "" }];
+let [records, bodies] = [null, { numbers: null, sentence: "" }];
 let isDrawing = false;
 const cluster = new Cluster(part, { moved, chooseMessage: selectMessage, clear: clearSelection });
+const log = new MergedLog(part, setCursor);
 const showConnections = listConnections(part, selectConnection);
 
 async function read() {
-  const answer = await ask(`/data/${address}`);
-  if (!answer.ok) throw new Error(`the server returned status ${answer.status}`);
-  const run = decode(await answer.arrayBuffer());
+  const run = decode((await bytesAt(`/data/${address}`)).buffer);
   const before = pane.view;
   Object.assign(pane, {
     run,
@@ -63,8 +65,6 @@ async function read() {
   pane.steps = cluster.steps.key;
   pane.trail = cluster.steps.all.flatMap(({ rows }) => rows).sort((left, right) => left - right);
   showConnections(run);
-  // The list of logs reports a log that can't be read.
-  readLogs(part("log").options, run.head).then(showTimedLogs, () => {});
   const { messages, operations, events: others } = run.head.omitted;
   const omitted = messages + operations + others;
   const note = omitted
@@ -74,10 +74,20 @@ async function read() {
   setStatus(`${note}${run.head.trouble && !isRunning ? `The drawing is incomplete: ${plain(run.head.trouble)}` : ""}`);
 }
 
-function showTimedLogs(timed) {
-  pane.logs = timed;
-  cluster.logs = timed;
+async function readRows() {
+  const rows = await new Rows(await bytesAt(`/rows/${address}`)).index();
+  pane.logs = cluster.logs = timedLogs(rows, pane.run.head.hosts);
   draw();
+  await log.load(pane.run, rows);
+  return rows;
+}
+
+/** Opens the log at its focus or at the page's moment. Without times, it opens at the end of the blamed node's log. */
+async function openLog(isLinked) {
+  const { head, hosts } = await readRows();
+  const blamed = head.hosts.findIndex((name) => `${name}.log` === root.dataset.log);
+  if (isService && !isLinked) log.choose(head.focus ?? 0);
+  else if (!log.reveal(pane.cursor)) log.select(hosts.lastIndexOf(blamed));
 }
 
 function setStatus(sentence) {
@@ -116,10 +126,16 @@ async function start() {
   });
   new ResizeObserver(draw).observe(part("panes"));
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", draw);
-  logs = showLogs(part, () => pane.run.head.start_ns, setCursor);
+  for (const step of part("log-panel").querySelectorAll("[data-time]"))
+    step.addEventListener("click", () => log.open(Number(step.dataset.time), step.title));
   moved(cluster.time, false);
-  if (/^#(op\d|m\d|t\d|host-)/.test(location.hash)) followHash();
-  else cluster.replay();
+  const isLinked = /^#(op\d|m\d|t\d|host-)/.test(location.hash);
+  const opened = openLog(isLinked).catch((error) => {
+    part("log-count").textContent = `The log can't be read: ${error.message}.`;
+  });
+  if (isLinked || isService) await opened;
+  if (isLinked) followHash();
+  else if (!isService) cluster.replay();
   performance.mark("drawn");
   const { start_ns, end_ns, hosts } = pane.run.head;
   send("ready", {
@@ -134,11 +150,11 @@ async function start() {
   follow(
     address,
     async () => {
-      await Promise.all([read(), records?.read?.(), logs.read()]).catch((error) =>
+      await Promise.all([read().then(readRows), records?.read?.()]).catch((error) =>
         setStatus(`The run can't be read: ${error.message}.`),
       );
       draw();
-      revealRecords();
+      records?.reveal?.(pane.cursor);
     },
     () =>
       part("status").replaceChildren(
@@ -293,12 +309,8 @@ function moved(time, isPlaying) {
   if (isPlaying) return;
   pane.view.reveal(pane.cursor);
   draw();
-  revealRecords();
-}
-
-function revealRecords() {
   records?.reveal?.(pane.cursor);
-  logs?.reveal(pane.cursor);
+  log.reveal(pane.cursor);
 }
 
 /** Replaces the selection. */
@@ -402,9 +414,9 @@ function followHash() {
     if (bar < 0) return missing(`There is no operation ${digits} in this run`);
     const length = Math.max((operations.end[bar] || pane.view.end) - operations.start[bar], 1e6);
     pane.view.show(operations.start[bar] - 2 * length, operations.start[bar] + 3 * length);
-    selectOperation(bar);
+    selectOperation(bar, isService && operations.index[bar] !== number ? operations.end[bar] : operations.start[bar]);
   }
-  openTab(kind === "op" ? "timeline" : "cluster");
+  openTab(isService ? "logs" : kind === "op" ? "timeline" : "cluster");
 }
 
 function missing(sentence) {
@@ -422,9 +434,10 @@ function openHost(encoded) {
   }
   const host = pane.run.head.hosts.findIndex((host) => host.name === name);
   if (host < 0) return missing(`There is no node ${plain(name)} in this run`);
+  log.showHost(name);
+  if (isService) return openTab("logs");
   part("host").value = String(host);
   applyFilter();
-  logs.open(name);
   setStatus(`Only messages from and to ${name} are shown.`);
   draw();
   openTab("timeline");
@@ -433,13 +446,12 @@ function openHost(encoded) {
 function click(name, x, y) {
   const { time, row, bar, connection, logged } = under(pane, canvases[name], x, y);
   if (logged) {
-    logs.open(pane.run.head.hosts[logged.host].name);
     openTab("logs");
-  }
-  if (row !== null) selectMessage(row);
+    log.open(logged.time, `log ${pane.run.head.hosts[logged.host].name}`);
+  } else if (row !== null) selectMessage(row);
   else if (bar !== null) selectOperation(bar);
   else if (connection) selectConnection(connection, time);
-  else setCursor(logged?.time ?? time);
+  else setCursor(time);
 }
 
 /** Shows a tooltip for the item under the pointer. */

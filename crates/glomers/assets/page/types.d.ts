@@ -50,3 +50,16 @@ type NodeView = { status: string; state: string | null };
 
 /** What a client asked or got at a node. The final one is where the failure shows. */
 type Callout = { text: string; isFinal: boolean };
+
+/** The first line of /rows/. `focus` is the row to open at; `is_compared` says whether differences are marked. */
+type RowsHead = { hosts: string[]; notes: string[]; focus: number | null; is_compared: boolean };
+
+/** `hosts` says which hosts are shown; traffic needs only one of its ends. `text` is in lower case. */
+type RowFilter = {
+  hosts: boolean[];
+  text: string;
+  hasTraffic: boolean;
+  onlyDifferences: boolean;
+  from: number;
+  to: number;
+};

@@ -8,6 +8,7 @@ mod chromium;
 mod cluster;
 mod hostile;
 mod report;
+mod service;
 mod states;
 
 use std::fs;
@@ -197,7 +198,7 @@ fn the_page_answers_its_address_the_pointer_and_the_keys() {
         const open = (tab) => part('tabs').querySelector(`[value=${tab}]`).click();
         open('logs');
         // The log follows the moment: under virtual time its lines have times.
-        found.log = await until(() => Number(selected('log-lines').match(/\\[([\\d.]+)\\]/)?.[1]) > 0.4);
+        found.log = await until(() => /^0\\.4/.test(selected('log-lines')));
         open('history');
         part('history-text').value = 'INVOKE  READ';
         part('history-text').dispatchEvent(new Event('input'));

@@ -34,7 +34,7 @@ fn a_run_that_is_not_valid_has_its_page_as_one_file() {
             body: hasBody(),
             found: isFound(),
             history: part('history').querySelectorAll('.line').length > 1,
-            log: part('log-lines').textContent.includes('n0 answers add'),
+            log: await until(() => part('log-lines').textContent.includes('n0 answers add')),
             elements: part('checker').querySelectorAll('tr').length > 1,
             loaded: performance.getEntriesByType('resource').length,
         };

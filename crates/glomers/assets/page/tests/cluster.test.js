@@ -7,7 +7,6 @@ import { eventsOf } from "../causality.js";
 import { bandsOf, DELIVERED, FIRST_REASON, IN_FLIGHT, NEVER } from "../data.js";
 import { faultsOfMessage, faultsOfNode, find, identify } from "../faults.js";
 import { Layout } from "../layout.js";
-import { TimedLog } from "../logs.js";
 import { Playback } from "../playback.js";
 import { dotAt, dotsAt, Paths } from "../ring.js";
 import { Scene } from "../scene.js";
@@ -389,18 +388,4 @@ test("no fault is offered that would have no effect", () => {
     "at 1500ms for 3s pause n1",
   ]);
   assert.deepEqual([lines("dead", 0), lines("running", 10e9)], [["at 0s for 3s cut n1 from others"], []]);
-});
-
-test("a log has the lines up to a time, unless it has no timestamps", () => {
-  const logOf = (text) => new TimedLog(new TextEncoder().encode(text), -1e9);
-  const log = logOf("[1.000000] one\n[2.000000] two\n  more\n[3.000000] three\n");
-  assert.deepEqual(
-    [-1, 0, 1.5e9].map((time) => log.before(log.countAt(time), 2)),
-    [[], ["one"], ["two", "  more"]],
-  );
-  assert.equal(
-    logOf("[1.000000] [redis] 12:M 01 Jan 2026 00:00:03.120 # Lost replica\n").textOf(0),
-    "[redis] # Lost replica",
-  );
-  assert.equal(logOf("one\n[2.000000] two\n").length, 0);
 });

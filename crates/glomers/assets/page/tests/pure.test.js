@@ -7,8 +7,8 @@ import { eventsOf, lastIndex, relatives } from "../causality.js";
 import { DELIVERED, decode, eachBetween, FIRST_REASON, IN_FLIGHT, latestEnds, lowerBound, periodsOf } from "../data.js";
 import { Selection } from "../detail.js";
 import { lanesOf, passing } from "../filter.js";
-import { endOf, Lines } from "../lines.js";
-import { entryOf, entryText, hasText, timeOfLine } from "../records.js";
+import { Lines } from "../lines.js";
+import { entryOf, entryText, hasText } from "../records.js";
 import { elementsOf, firstOrder, logsOf } from "../verdicts.js";
 import { ticks, timeText, View } from "../view.js";
 
@@ -286,33 +286,6 @@ test("lines are found in bytes, with and without a last newline", async () => {
     ),
     null,
   );
-});
-
-test("the end of a long response is kept, from the beginning of a line", async () => {
-  const text = Array.from({ length: 100_000 }, (_, at) => `line ${at}\n`).join("");
-  const chunks = () =>
-    new Response(
-      new ReadableStream({
-        start(controller) {
-          for (let at = 0; at < text.length; at += 1000)
-            controller.enqueue(new TextEncoder().encode(text.slice(at, at + 1000)));
-          controller.close();
-        },
-      }),
-    );
-  const { bytes, isCut } = await endOf(chunks(), 10_000);
-  const end = new TextDecoder().decode(bytes);
-  assert.ok(
-    isCut && text.endsWith(end) && end.startsWith("line ") && end.length > 9000 && end.length < 12_000,
-    end.slice(0, 30),
-  );
-  const whole = await endOf(chunks(), 10_000_000);
-  assert.deepEqual([new TextDecoder().decode(whole.bytes) === text, whole.isCut], [true, false]);
-});
-
-test("lines of a log say when they were written, under virtual time", () => {
-  assert.equal(timeOfLine("[12.345678] new value"), 12_345_678_000);
-  assert.ok(Number.isNaN(timeOfLine("[12.3] new value")) && Number.isNaN(timeOfLine("at [12.345678] x")));
 });
 
 test("the order of a linearizable prefix is found with its key at any depth", () => {

@@ -12,7 +12,8 @@
 //!   `faults.js` writes a fault for a selection as a script statement.
 //! - `frame.js` talks to the playground, `describe.js` has shared phrases, and `elements.js` helps
 //!   with the DOM.
-//! - `records.js` lists the history and the logs, which `lines.js` keeps as bytes.
+//! - `records.js` lists the history, and `merged.js` the logs, traffic and faults that `rows.js`
+//!   decodes. `lines.js` keeps both as bytes, and `list.js` shows the lines in view.
 //! - `checker.js` shows what the workload's checker saw, which `verdicts.js` finds.
 //! - `live.js` follows a running test, `input.js` handles pointer and keys, `tabs.js` switches
 //!   views, and `page.js` connects them all. `types.d.ts` has their shared types.
@@ -46,6 +47,7 @@ pub(crate) const MODULES: &[(&str, &str)] = &modules![
     "list.js",
     "live.js",
     "logs.js",
+    "merged.js",
     "nodes.js",
     "packed.js",
     "page.js",
@@ -54,6 +56,7 @@ pub(crate) const MODULES: &[(&str, &str)] = &modules![
     "pointing.js",
     "records.js",
     "ring.js",
+    "rows.js",
     "scene.js",
     "series.js",
     "source.js",
