@@ -1,10 +1,13 @@
 //! The search that follows the official test of a challenge.
 
 use std::fs;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
 
 use super::{can_try, new_project};
-use crate::support::Sandbox;
 use crate::support::requirements::is_installed;
+use crate::support::{Sandbox, eventually_within, has_virtual_time, program, send};
 
 /// Writes the Python starter of a challenge with a mistake, and returns its path.
 fn plant(sandbox: &Sandbox, challenge: &str, file: &str, right: &str, wrong: &str) -> String {
@@ -56,4 +59,22 @@ fn without_virtual_time_the_search_says_what_it_did_not_try() {
         "also passes 1 run with overlapping requests",
         "no virtual time: 8 runs with stalled threads",
     ]);
+}
+
+#[test]
+fn an_interrupted_search_still_reports_the_official_test() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    // Once the official run is stored, the node is busy until the signal arrives.
+    let (latest, searching) = (sandbox.store().join("latest"), sandbox.path().join("searching"));
+    let script = format!(
+        "#!/bin/sh\nwhile [ -e {} ]; do : > {}; done\nexec {}\n",
+        latest.display(),
+        searching.display(),
+        program("g-counter")
+    );
+    sandbox.write_program("node", &script);
+    let child = sandbox.command("challenge 4 ./node --virtual").spawn().expect("it starts");
+    assert!(eventually_within(Duration::from_secs(300), || searching.exists()));
+    send(&child, Signal::SIGINT);
+    sandbox.wait(child).expect_code(130).expect_said(&["passes the official test", "interrupted"]);
 }

@@ -235,7 +235,7 @@ impl Excerpt {
         let quote = Piece::Value { value: clip(&message(row).0, ROW_CHARS) };
         let [logs, sent] = match row.mark {
             Some(Mark::Repeated) => ["logs again:", ", again"],
-            Some(Mark::Missing) => ["does not log", ", not sent"],
+            Some(Mark::Missing) => ["does not log here:", ", missing here"],
             Some(Mark::Stopped(_)) => ["no longer logs", ", never again"],
             _ => ["logs", ""],
         };

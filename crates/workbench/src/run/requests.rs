@@ -58,8 +58,11 @@ pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
                     see(&Entry { at, is_reply: true, ..request });
                 }
             }
-            // The body of a request may have a write of its own.
-            Some((number, _)) if open.get(&number).is_some_and(|head| head.at == at) => {}
+            // The body of a request may have a write of its own. In TLS, the first write may be the
+            // end of the handshake, which is the same for all requests.
+            Some((number, _))
+                if open.get(&number).is_some_and(|head| head.at == at)
+                    && !is_encrypted(payload.data) => {}
             Some((number, _)) => {
                 let request = request(PointKind::Request);
                 see(&request);
