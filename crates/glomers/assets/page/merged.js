@@ -225,7 +225,7 @@ export class MergedLog {
       make("span", "", happened ? time : ""),
       make("b", "", word in SIGNS ? `${SIGNS[word]} ${word}` : ""),
       make("span", `host${this.rows.hosts[row] % 6}`, route),
-      make("span", "", happened ? "" : make("em", "", "did not happen: "), content),
+      make("span", "", happened ? "" : make("em", "", "did not happen here: "), content),
     );
   }
 
