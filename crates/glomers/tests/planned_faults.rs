@@ -101,3 +101,13 @@ fn shards_and_json_have_the_same_coverage() {
         "{merged}"
     );
 }
+
+#[test]
+fn a_test_must_reach_a_server_if_there_is_one() {
+    let Some(sandbox) = shop("", "") else { return };
+    for (server, code) in [("./shop store", 2), ("sleep 1000", 0)] {
+        let file = format!("version = 2\n[host.a]\nrun = '{server}'\n[test]\nrun = 'sleep 0.1'");
+        sandbox.write("idle.toml", file);
+        sandbox.glomers("sweep idle.toml --seeds 0..2").expect_code(code);
+    }
+}

@@ -44,11 +44,7 @@ const RUNS: [directory: string, program: string, words: string][] = [
   [PROJECTS, "broadcast.js", "-w broadcast --node-count 5 --time-limit 10 --latency 20 --nemesis partition,loss"],
   [PROJECTS, "g_counter.js", "-w g-counter --node-count 3 --time-limit 8 --rate 20 --nemesis pause"],
   [PROJECTS, "kafka.js", "-w kafka --node-count 3 --time-limit 5 --rate 20 --latency 5"],
-  [
-    PROJECTS,
-    "txn.js",
-    "-w txn-rw-register --node-count 3 --time-limit 10 --rate 20 --nemesis-script kills.txt",
-  ],
+  [PROJECTS, "txn.js", "-w txn-rw-register --node-count 3 --time-limit 10 --rate 20 --nemesis-script kills.txt"],
   // No timeouts, because they take one more loop iteration in Python 3.11 than in 3.14.
   [PYTHON, "broadcast.py", "-w broadcast --node-count 3 --time-limit 5 --latency 20"],
   [PYTHON, "kafka.py", "-w kafka --node-count 2 --time-limit 3 --rate 20"],

@@ -212,6 +212,8 @@ impl Excerpt {
         let relevance = match row.mark {
             Some(Mark::Repeated) => Relevance::Repeated,
             Some(Mark::Stopped(_)) => Relevance::Stopped,
+            // A line that is only late would have two times: one here, and one in its log.
+            Some(Mark::Missing) if row.kind == RowKind::Log => return None,
             Some(Mark::Missing) => Relevance::Missing,
             _ if row.kind != RowKind::Log => return None,
             _ if words.any(|word| self.values.iter().any(|value| value == word)) => {
@@ -235,7 +237,7 @@ impl Excerpt {
         let quote = Piece::Value { value: clip(&message(row).0, ROW_CHARS) };
         let [logs, sent] = match row.mark {
             Some(Mark::Repeated) => ["logs again:", ", again"],
-            Some(Mark::Missing) => ["does not log here:", ", missing here"],
+            Some(Mark::Missing) => ["does not log", ", missing here"],
             Some(Mark::Stopped(_)) => ["no longer logs", ", never again"],
             _ => ["logs", ""],
         };

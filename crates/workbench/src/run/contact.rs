@@ -182,3 +182,12 @@ fn is_refusal(reply: &[u8]) -> bool {
         ),
     }
 }
+
+/// Whether a test has anything to reach: a host that listens, or one that announces its readiness.
+pub(super) fn has_server(plan: &Plan, world: &World) -> bool {
+    let definition = plan.cluster.as_ref().and_then(|file| file.parse().ok());
+    let mut servers = definition.iter().flat_map(|it| &it.roles).flat_map(|role| &role.servers);
+    let mut hosts = plan.nodes.iter().filter_map(|node| world.find(node));
+    servers.any(|server| server.first.ready.log.is_some())
+        || hosts.any(|host| !world.listeners(host).is_empty())
+}

@@ -21,7 +21,7 @@ use super::account::Account;
 use super::cancel::Cancel;
 use super::clients::Clients;
 use super::cluster::{Cluster, Hosting};
-use super::contact::Contact;
+use super::contact::{Contact, has_server};
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
@@ -214,7 +214,9 @@ impl<'a> Runner<'a> {
             restarts: mem::take(&mut self.cluster.restarts),
             logs: mem::take(&mut self.cluster.logs),
             requests: self.requests.map(RequestLog::finish).unwrap_or_default(),
-            is_test_isolated: self.contact.is_some_and(|contact| !contact.is_made()),
+            is_test_isolated: self
+                .contact
+                .is_some_and(|contact| !contact.is_made() && has_server(&self.plan, &self.world)),
         }));
         Ok(Ended {
             ending,
