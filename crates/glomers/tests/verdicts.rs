@@ -169,7 +169,10 @@ fn a_sweep_that_tested_nothing_is_unknown() {
     }
     let single = sandbox.glomers(format!("test --virtual {options} partition"));
     single.expect_code(0).expect_said(&["`partition` had no effect"]);
-    restarting(&sandbox, "sleep 99", "", "").expect_code(0).expect_said(&["never reached"]);
+    let file = "version = 2\n[host.app]\nrun = \"sh -c 'echo up; sleep 999'\"\nready.log = 'up'\n\
+        [test]\nrun = 'sleep 0.1'";
+    sandbox.write("app.toml", file);
+    sandbox.glomers("test app.toml --nemesis none").expect_code(0).expect_said(&["never reached"]);
     sandbox
         .glomers("sweep --cluster app.toml --seeds 0..2")
         .expect_code(2)

@@ -46,9 +46,9 @@ fn a_run_uses_and_reports_the_virtual_clock() {
         "A second run with seed 1 was the same, event by event.",
     ]);
     assert!(sandbox.read("run.json").contains("\"clock\": \"virtual\""));
-    // The log's prefix and the node's own timestamps both use virtual time.
+    // The log's prefix and the node's own timestamps both use virtual time. Init precedes zero.
     let log = sandbox.read("node-logs/n0.log");
-    assert!(log.starts_with("[0.00") && log.contains("2026-01-01T00:"), "{log}");
+    assert!(log.starts_with("[-0.00") && log.contains("2026-01-01T00:"), "{log}");
     sandbox.glomers("check store/current").expect_code(0);
 }
 

@@ -78,7 +78,7 @@ pub(super) fn discard(sources: &mut Sources) {
             _ if !sources.has(&name) => continue,
             "virtual" => ", which always uses virtual time",
             "follow" => ", which reads a stored run; `test --log-stderr` shows a running one",
-            "test-count" if command != "demo" => "; use --seeds, as in --seeds 0..100",
+            "seed" | "test-count" if command != "demo" => "; use --seeds, as in --seeds 0..100",
             _ => "",
         };
         warn(&format!("--{name} has no effect on `{command}`{reason}"));
