@@ -1,7 +1,9 @@
 //! The kind of a failure, without its specific values. Used to group failures, and to recognize the
 //! same failure in a smaller run.
 
+use std::cmp::Ordering;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 use glomers_check::{Finding, FindingKind};
 use glomers_protocol::text::{escape, list};
@@ -12,7 +14,7 @@ use crate::similarity::pattern;
 
 /// What is wrong with an invalid run: the kinds of its findings, the most important first. Equal
 /// kinds need not have the same cause, but different kinds mean different failures.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<String>", into = "Vec<String>")]
 pub struct Failure {
     /// The kinds as files and results have them.
@@ -24,6 +26,31 @@ pub struct Failure {
 /// The name of the workload checker's part of a verdict. Each checker chooses its own kinds of
 /// findings.
 const WORKLOAD: &str = "workload";
+
+/// Only the kinds count, so a failure equals its stored form.
+impl PartialEq for Failure {
+    fn eq(&self, other: &Self) -> bool {
+        self.kinds == other.kinds
+    }
+}
+
+impl Ord for Failure {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.kinds.cmp(&other.kinds)
+    }
+}
+
+impl PartialOrd for Failure {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Hash for Failure {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.kinds.hash(state);
+    }
+}
 
 /// Reads the stored form.
 impl From<Vec<String>> for Failure {

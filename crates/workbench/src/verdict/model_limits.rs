@@ -160,7 +160,10 @@ impl<'a> ModelLimits<'a> {
         if check.validity == Validity::Invalid && !proven.is_empty() {
             doubtful.iter_mut().for_each(|finding| finding.kind = None);
         } else if check.validity == Validity::Invalid && !doubtful.is_empty() {
-            self.excused.get_or_insert_default().add(check.part, &doubtful);
+            let excused = self.excused.get_or_insert_default();
+            excused.add(check.part, &doubtful);
+            // These sentences are no longer only the program's messages.
+            excused.symptom = None;
             return Check { validity: Validity::Unknown, findings: doubtful, ..check };
         }
         Check { findings: [proven, doubtful].concat(), ..check }
