@@ -62,8 +62,8 @@ impl Entry {
             _ if argument.is_require_equals_set() || value.starts_with('-') => {
                 vec![format!("--{name}={value}")]
             }
-            // Maelstrom's commands are known with these short forms.
-            Some(short @ ('n' | 'w')) => vec![format!("-{short}"), value],
+            // `shell::with_seeds` removes `--jobs` by that name.
+            Some(short) if name != "jobs" => vec![format!("-{short}"), value],
             _ => vec![format!("--{name}"), value],
         };
         values.into_iter().flat_map(words).collect()
