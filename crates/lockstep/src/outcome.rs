@@ -146,6 +146,11 @@ pub enum Notice {
     EarlyWriteBack,
     /// A pipe was full, and smaller than usual, because the system limits the user's pipes.
     SmallPipe,
+    /// Something happened that Linux would have handled in another way.
+    Differs {
+        /// What the program did and how Linux differs, as a clause that calls the program "it".
+        how: String,
+    },
 }
 
 /// What a [`Notice`] may have changed, compared with a run on Linux.
@@ -184,6 +189,7 @@ impl Notice {
             | Notice::Preempted { .. }
             | Notice::RefusedCall { .. }
             | Notice::UnsupportedFileCall { .. }
+            | Notice::Differs { .. }
             | Notice::HostDiskFull => Impact::Progress,
             Notice::UnknownDisk { .. } | Notice::DataOutside { .. } => Impact::Durability,
         }
@@ -300,6 +306,7 @@ impl fmt::Display for Notice {
                 "it had more than 256 files, 128 names or 128 MiB without a sync, so some were \
                  written back early, and a power failure may not reveal a missing sync",
             ),
+            Notice::Differs { how } => formatter.write_str(how),
             Notice::SmallPipe => formatter.write_str(
                 "it filled a pipe that the system had made smaller than usual, so the seed may not \
                  repeat; run fewer jobs, or raise fs.pipe-user-pages-soft",

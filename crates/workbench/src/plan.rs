@@ -288,7 +288,11 @@ impl Plan {
 
     /// The machine on which each program runs under virtual time.
     pub fn machine_model(&self) -> MachineModel {
-        if self.revision < 2 { MachineModel::Shared } else { MachineModel::Private }
+        match &self.cluster {
+            _ if self.revision < 2 => MachineModel::Shared,
+            Some(file) => file.machine_model(),
+            None => MachineModel::Private,
+        }
     }
 
     /// Whether the plan was recorded before the last corrections to how programs run under virtual

@@ -155,7 +155,7 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
-    let is_private = launch.machine == MachineModel::Private;
+    let is_private = launch.machine.is_private();
     // Without the shim's processes, a program gets other ids and random numbers, so the shared
     // machine keeps them. A host's own variables may select another interpreter.
     let interpreter = env::var_os("PATH")
@@ -247,7 +247,7 @@ pub(crate) fn start_in_lockstep(
 /// The paths at which a program finds its directory and its assertion file, wherever it is.
 fn own_paths(directory: &Path, model: MachineModel) -> (PathBuf, PathBuf) {
     let directory = match model {
-        MachineModel::Private => machine::visible_directory(directory),
+        MachineModel::Private | MachineModel::Container => machine::visible_directory(directory),
         MachineModel::Shared => path::absolute(directory).unwrap_or_else(|_| directory.into()),
     };
     let assertion_file = directory.join(ASSERTION_FILE);

@@ -27,6 +27,16 @@ pub enum MachineModel {
     /// [fixed path](visible_directory). A sync takes 0.1 to 10 ms, and the first few
     /// [polls after a timeout](Program::polls_after_timeout) take no time.
     Private,
+    /// A private machine that resembles a container. It also has a private address, IPv6 sockets,
+    /// a name server, and its own copy of the system's folders.
+    Container,
+}
+
+impl MachineModel {
+    /// Whether each program has a machine of its own.
+    pub fn is_private(self) -> bool {
+        self != Self::Shared
+    }
 }
 
 /// The path at which a node on a [private machine](MachineModel::Private) sees its directory:

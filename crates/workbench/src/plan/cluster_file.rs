@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use glomers_protocol::NodeId;
+use glomers_world::MachineModel;
 use serde::{Deserialize, Serialize};
 
 use self::definition::{Definition, Driver, Role, TestOptions};
@@ -121,6 +122,11 @@ impl ClusterFile {
             Driver::Test(options) => Some(options),
             Driver::Clients(_) => None,
         }
+    }
+
+    /// The machine that the file's version gives each host.
+    pub(crate) fn machine_model(&self) -> MachineModel {
+        self.parse().map_or(MachineModel::Private, |definition| definition.machine)
     }
 
     /// The value of `{here}`.

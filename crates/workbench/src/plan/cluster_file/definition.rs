@@ -1,4 +1,4 @@
-//! What a cluster file says about each host. Both versions of the format have this model:
+//! What a cluster file says about each host. All versions of the format have this model:
 //! a file of version 1 has a single role, whose hosts are the nodes of the plan.
 
 use std::collections::BTreeMap;
@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
+use glomers_world::MachineModel;
 
 use super::template::Template;
 use crate::plan::document::Mistake;
@@ -19,6 +20,8 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct Definition {
     /// A text that [`Date::resolve`](crate::plan::Date::resolve) accepts.
     pub(crate) date: Option<String>,
+    /// Hosts are containers since version 3.
+    pub(crate) machine: MachineModel,
     /// The nodes, role by role. `None` if the plan chooses them.
     pub(crate) nodes: Option<Vec<NodeId>>,
     /// In the order of the file. A test is the last role, and its host follows the nodes.

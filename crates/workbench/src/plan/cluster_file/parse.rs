@@ -12,6 +12,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use glomers_protocol::NodeId;
+use glomers_world::MachineModel;
 use toml::de::{DeTable, DeValue};
 
 use super::definition::{Command, Definition, Environment, Templates};
@@ -23,7 +24,7 @@ use crate::plan::numbered_nodes;
 use crate::plan::span::Span;
 
 /// The latest version of the format.
-const VERSION: i64 = 2;
+const VERSION: i64 = 3;
 /// The keys that a file of version 1 can't have.
 const SINCE_VERSION_2: [&str; 9] =
     ["host", "test", "count", "needs", "restart", "setup", "faults", "hosts", "bootstrap"];
@@ -60,7 +61,10 @@ impl Reader<'_> {
             _ => self.roles(tables)?,
         };
         let driver = self.driver(document, &mut roles)?;
-        Ok(Definition { date, nodes: (self.version > 1).then_some(self.nodes), roles, driver })
+        let machine =
+            if self.version < 3 { MachineModel::Private } else { MachineModel::Container };
+        let nodes = (self.version > 1).then_some(self.nodes);
+        Ok(Definition { date, machine, nodes, roles, driver })
     }
 
     fn version(&self, document: &DeTable<'_>) -> Result<i64, Mistake> {

@@ -10,9 +10,7 @@ use std::time::Duration;
 
 use glomers_node::{Random, Time};
 use glomers_protocol::{Header, NodeId, RawValue};
-use glomers_world::{
-    ConnectionEvent, DatagramEvent, HAS_SUPERVISOR, MachineModel, MessageEnd, Side, World,
-};
+use glomers_world::{ConnectionEvent, DatagramEvent, HAS_SUPERVISOR, MessageEnd, Side, World};
 
 use super::fault::Fault;
 use super::{FaultContext, Generated, kill, pause, reset};
@@ -64,7 +62,7 @@ impl Ambush {
     pub(super) fn of(name: &str, plan: &Plan, world: &mut World) -> Option<Self> {
         let is_reset = name == reset::DEFINITION.name;
         let waits = if name == kill::DEFINITION.name {
-            plan.machine_model() == MachineModel::Private
+            plan.machine_model().is_private()
         } else {
             plan.revision >= 4 && (is_reset || name == pause::DEFINITION.name)
         };

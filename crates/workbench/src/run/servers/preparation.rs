@@ -73,7 +73,8 @@ pub fn prepare_at(
     on_start: &mut dyn FnMut(&str),
 ) -> Result<Vec<String>, PrepareError> {
     let (mut images, mut warnings) = (Vec::new(), Vec::new());
-    for (index, role) in file.parse()?.roles.iter().enumerate() {
+    let definition = file.parse()?;
+    for (index, role) in definition.roles.iter().enumerate() {
         let mut launcher = launcher.clone();
         if index > 0 {
             launcher.directory.as_mut_os_string().push(format!("-{index}"));
@@ -81,7 +82,7 @@ pub fn prepare_at(
         let commands = command::preparations(file, role)?;
         for command in &commands {
             on_start(&command.name);
-            warnings.extend(run(command, date, &launcher, signal)?);
+            warnings.extend(run(command, definition.machine, date, &launcher, signal)?);
         }
         let image = if commands.is_empty() {
             Ok(Image::default())
@@ -98,6 +99,7 @@ pub fn prepare_at(
 
 fn run(
     command: &ServerCommand,
+    machine: MachineModel,
     date: Option<Date>,
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
@@ -108,7 +110,7 @@ fn run(
     let node = NodeId::from("prepare");
     super::require_own_directory(&node, launcher).map_err(RunError::from)?;
     world.set_interrupt(signal);
-    world.set_machine_model(MachineModel::Private);
+    world.set_machine_model(machine);
     world.set_date(date.unwrap_or_default().unix_time());
     world.enable_tcp(TcpOptions::new(vec![node.clone()]));
     let logs = Logs::of(&mut world);
