@@ -1,5 +1,6 @@
 //! What only Glomers' own crates need. Any version may change it.
 
+pub mod folders;
 pub mod plain_path;
 pub mod stalls;
 pub mod used_files;

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use crate::internal::folders::Folders;
+
 /// A private machine for a program: the same in every run, and shared with no other program.
 ///
 /// - Statistics are constants: memory and process statistics in `/proc`, `sysinfo`, `statfs` and
@@ -23,13 +25,15 @@ pub struct Machine {
     pub(crate) alias: Option<(PathBuf, PathBuf)>,
     pub(crate) temporary_files: Option<PathBuf>,
     pub(crate) append_only: Option<PathBuf>,
+    pub(crate) folders: Folders,
 }
 
 impl Machine {
     /// A machine that keeps its temporary files in the directory `scratch`, which is used for
     /// nothing else. It is emptied when the program starts, and removed when the program ends.
     pub fn new(scratch: impl Into<PathBuf>) -> Machine {
-        Machine { scratch: scratch.into(), alias: None, temporary_files: None, append_only: None }
+        let (alias, temporary_files, append_only, folders) = Default::default();
+        Machine { scratch: scratch.into(), alias, temporary_files, append_only, folders }
     }
 
     /// Keeps what the program creates in `/tmp` and `/var/tmp` in this directory, where a later
@@ -54,6 +58,14 @@ impl Machine {
     #[must_use]
     pub fn alias(mut self, real: impl Into<PathBuf>, visible: impl Into<PathBuf>) -> Machine {
         self.alias = Some((real.into(), visible.into()));
+        self
+    }
+
+    /// Sets what only the hosts of a cluster have.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn folders(mut self, folders: Folders) -> Machine {
+        self.folders = folders;
         self
     }
 }

@@ -146,6 +146,12 @@ pub enum Notice {
     EarlyWriteBack,
     /// A pipe was full, and smaller than usual, because the system limits the user's pipes.
     SmallPipe,
+    /// The program used a file or a directory of the real machine that its user can't read, so its
+    /// own copy is empty.
+    PrivateFile {
+        /// The file or the directory.
+        path: String,
+    },
     /// Something happened that Linux would have handled in another way.
     Differs {
         /// What the program did and how Linux differs, as a clause that calls the program "it".
@@ -174,6 +180,7 @@ impl Notice {
         match self {
             Notice::LookedAtClockWithoutWaiting
             | Notice::EarlyWriteBack
+            | Notice::PrivateFile { .. }
             | Notice::KilledRemainingProcesses { .. } => Impact::None,
             Notice::WaitedInKernel { .. }
             | Notice::OpenedNetworkSocket
@@ -307,6 +314,10 @@ impl fmt::Display for Notice {
                  written back early, and a power failure may not reveal a missing sync",
             ),
             Notice::Differs { how } => formatter.write_str(how),
+            Notice::PrivateFile { path } => write!(
+                formatter,
+                "its own {path} started empty, because its user can't read the real machine's"
+            ),
             Notice::SmallPipe => formatter.write_str(
                 "it filled a pipe that the system had made smaller than usual, so the seed may not \
                  repeat; run fewer jobs, or raise fs.pipe-user-pages-soft",

@@ -8,7 +8,8 @@
 //! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
 //! - `attempts`: locks and System V objects; `owners`: the ids in `ioctl` requests;
 //! - `sockets`: real sockets; `net`: those of a simulated network;
-//! - `paths`, `open`, `status`, `directories`: the files of a private machine;
+//! - `paths`, `open`, `exec`, `status`, `directories`: the files of a private machine; `lookup`:
+//!   finds the one that a call names;
 //! - `files`, `mappings`, `aio`: ways to write a file; `edits`: announces each write to the models;
 //! - `syncs`: makes files durable;
 //! - `machine`: CPUs and memory, and the calls that would change the real machine.
@@ -19,8 +20,10 @@ pub(super) mod buffers;
 mod clock;
 mod directories;
 mod edits;
+mod exec;
 mod files;
 pub(super) mod futex;
+mod lookup;
 mod machine;
 mod mappings;
 mod net;

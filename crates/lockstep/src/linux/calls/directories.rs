@@ -2,7 +2,7 @@
 
 use nix::errno::Errno;
 use nix::libc;
-use nix::sys::stat::{fstat, stat};
+use nix::sys::stat::fstat;
 use nix::unistd::{Whence, lseek};
 use rustix::fs::{Dir, FileType};
 
@@ -30,24 +30,26 @@ pub(super) fn list(tree: &mut Tree, request: &mut Request) -> Outcome {
         return Ok(Action::Return(0));
     }
     let Ok(directory) = Dir::read_from(&file) else { return Ok(Action::Execute) };
-    let machine = tree.machine.as_ref().expect("the call is trapped only on a private machine");
+    let machine = tree.machine.as_mut().expect("the call is trapped only on a private machine");
+    let (seen, is_complete) = machine.paths.list(&real);
     let entry = |name: Vec<u8>, key: (u64, u64), mode: u32| {
         let inode = machine.inodes.get(key).map_or(key.1, |own| own.number);
         DirectoryEntry { name, inode, kind: (mode >> 12) as u8 }
     };
     let listed = directory.flatten().filter_map(|found| {
         let mut name = found.file_name().to_bytes().to_vec();
+        if is_complete && !matches!(&name[..], b"." | b"..") {
+            return None;
+        }
         if lists_ids && let Some(tid) = str::from_utf8(&name).ok().and_then(|it| it.parse().ok()) {
             name = tree.tasks.running_id(tid)?.to_string().into_bytes();
         }
         let kind = Some(found.file_type()).filter(|&kind| kind != FileType::Unknown);
         Some(entry(name, (status.st_dev, found.ino()), kind.map_or(0, FileType::as_raw_mode)))
     });
-    let extra = machine.paths.extra_entries(&real).into_iter().filter_map(|(name, path)| {
-        stat(&path[..]).ok().map(|it| entry(name, (it.st_dev, it.st_ino), it.st_mode))
-    });
+    let seen = seen.into_iter().map(|it| entry(it.name, it.key, it.kind.as_raw_mode()));
     let capacity = request.argument(2) as u32 as usize;
-    let entries = extra.chain(listed).collect();
+    let entries = seen.chain(listed).collect();
     let (records, next) = machine.order.encode(entries, position, capacity).ok_or(Errno::EINVAL)?;
     request.memory.write(request.argument(1), &records)?;
     lseek(&file, next as i64, Whence::SeekSet)?;

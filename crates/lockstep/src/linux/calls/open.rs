@@ -8,14 +8,17 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::edits::announce;
-use super::paths::{self, AT, PATH, PathArgument};
+use super::lookup::{self, PathArgument};
+use super::paths::{self, AT, PATH};
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
-use crate::linux::kernel::{Error, Id, errno_of, procfs};
+use crate::linux::kernel::{Error, Id, Result, errno_of, procfs};
 use crate::linux::models::cpu_files;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::machine::inodes::Volume;
-use crate::linux::models::machine::paths::{Intent, PROCESSES, as_path, below};
+use crate::linux::models::machine::paths::{
+    Confinement, Intent, Lookup, PROCESSES, Resolved, as_path, below, shown,
+};
 use crate::linux::models::machine::statistics;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::net::host_files;
@@ -56,23 +59,11 @@ pub(super) fn open(
     let access = flags & (libc::O_WRONLY | libc::O_RDWR);
     let is_writing = access != libc::O_RDONLY || flags & (libc::O_CREAT | libc::O_TRUNC) != 0;
     let named = argument.read(request)?;
-    // An exclusive creation reads whether the file exists.
-    let is_reading =
-        flags & libc::O_EXCL != 0 || access != libc::O_WRONLY && flags & libc::O_TRUNC == 0;
-    if is_reading
-        && is_writing
-        && let Some(found) =
-            paths::resolve(tree, request, argument.descriptor(request), &named, Intent::Read)?
-    {
-        tree.private_machine().outside.read(&found.visible);
-    }
-    let found = paths::locate(
-        tree,
-        request,
-        argument,
-        if is_writing { Intent::Change } else { Intent::Read },
-    )?;
+    let found = locate(tree, request, argument, &named, flags, is_writing)?;
     let path = found.as_ref().map_or(&named, |found| &found.visible);
+    let machine = tree.machine.as_ref();
+    let is_own =
+        machine.zip(found.as_ref()).is_some_and(|(it, found)| it.paths.is_own(&found.real));
     if is_hidden(path, tree.machine.is_some()) {
         return Err(Errno::ENOENT.into());
     }
@@ -80,11 +71,7 @@ pub(super) fn open(
         if flags & libc::O_CREAT == 0 && !as_path(path).exists() {
             return Err(Errno::ENOENT.into());
         }
-        let name = format!(
-            "`{}` (to write {})",
-            request.name(),
-            String::from_utf8_lossy(path).escape_debug()
-        );
+        let name = format!("`{}` (to write {})", request.name(), shown(path));
         tree.notice(Notice::RefusedCall { name });
         return Err(Errno::EACCES.into());
     }
@@ -92,6 +79,7 @@ pub(super) fn open(
         return Ok(pause);
     }
     if !is_writing
+        && !is_own
         && flags & libc::O_DIRECTORY == 0
         && let Some(content) = replacement(tree, request.id, path)?
     {
@@ -119,7 +107,6 @@ pub(super) fn open(
     }
     let mut finish = Finish { number: flags as u32 as u64, bytes: Vec::new() };
     if let (Some(machine), Some(found)) = (&mut tree.machine, found) {
-        let is_own = machine.paths.is_own(&found.real);
         machine.may_have_own_descriptors |= is_own || below(&found.real, PROCESSES).is_some();
         if !is_own && !is_writing {
             machine.outside.read(&found.visible);
@@ -130,6 +117,50 @@ pub(super) fn open(
     }
     let needs_finish = is_writing && tree.machine.is_some();
     Ok(if needs_finish { Action::ExecuteAndFinish(finish) } else { Action::Execute })
+}
+
+/// Gives the kernel the real path of the file.
+fn locate(
+    tree: &mut Tree,
+    request: &mut Request,
+    argument: PathArgument,
+    named: &[u8],
+    flags: i32,
+    is_writing: bool,
+) -> Result<Option<Resolved>> {
+    let is_exclusive = flags & (libc::O_CREAT | libc::O_EXCL) == libc::O_CREAT | libc::O_EXCL;
+    let how = request.is(Sysno::openat2).then(|| request.memory.words(request.argument(2)));
+    let [_, mode, rules] = how.transpose()?.unwrap_or_default();
+    let mut lookup = Lookup {
+        intent: Intent::Read,
+        follows: flags & libc::O_NOFOLLOW == 0 && !is_exclusive,
+        forbids_links: rules & libc::RESOLVE_NO_SYMLINKS != 0,
+        confinement: match rules & (libc::RESOLVE_BENEATH | libc::RESOLVE_IN_ROOT) {
+            0 => Confinement::None,
+            libc::RESOLVE_BENEATH => Confinement::Beneath,
+            libc::RESOLVE_IN_ROOT => Confinement::InRoot,
+            _ => return Err(Errno::EINVAL.into()),
+        },
+    };
+    let directory = argument.descriptor(request);
+    if is_writing {
+        // An exclusive creation reads whether the file exists.
+        let is_reading = flags & libc::O_EXCL != 0 || flags & (libc::O_WRONLY | libc::O_TRUNC) == 0;
+        if is_reading && let Some(found) = lookup::resolve(tree, request, directory, named, lookup)?
+        {
+            tree.private_machine().outside.read(&found.visible);
+        }
+        lookup.intent = if is_reading { Intent::Change } else { Intent::Write };
+    }
+    let found = lookup::resolve(tree, request, directory, named, lookup)?;
+    lookup::redirect(request, argument, found.as_ref())?;
+    // The rules have been applied to the path that the program sees.
+    if rules != 0 && found.as_ref().is_some_and(|it| it.is_moved) {
+        let how = [flags as u32 as u64, mode, 0].map(u64::to_ne_bytes);
+        request.replace_data(2, how.as_flattened())?;
+        request.replace_argument(3, size_of_val(&how) as u64);
+    }
+    Ok(found)
 }
 
 pub(super) fn opened(tree: &mut Tree, request: &mut Request, finish: &Finish) -> Outcome {

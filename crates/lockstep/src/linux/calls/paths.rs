@@ -6,24 +6,18 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::edits::announce;
+use super::lookup::{PathArgument, locate};
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Result, optional, procfs};
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::machine::inodes::{FileKey, Volume, key_of, nanoseconds};
-use crate::linux::models::machine::paths::{Intent, PROCESSES, Resolved, as_path, below};
+use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::syncs::track;
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
-
-/// The arguments that name a file: the descriptor where its path starts, and the path.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct PathArgument {
-    pub(super) directory: Option<usize>,
-    pub(super) path: Option<usize>,
-}
 
 /// What a call changes about a file.
 #[derive(Debug, Clone, Copy)]
@@ -48,82 +42,15 @@ pub(super) const fn at(directory: usize, path: usize) -> PathArgument {
     PathArgument { directory: Some(directory), path: Some(path) }
 }
 
-impl PathArgument {
-    pub(super) fn descriptor(self, request: &Request) -> i32 {
-        self.directory.map_or(libc::AT_FDCWD, |index| request.int(index))
-    }
-
-    /// The path. It is empty if its address is bad, which the kernel then reports.
-    pub(super) fn read(self, request: &Request) -> Result<Vec<u8>> {
-        let path = self.path.map(|index| optional(request.memory.path(request.argument(index))));
-        Ok(path.transpose()?.flatten().unwrap_or_default())
-    }
-}
-
-/// Resolves a path on the private machine. `None` without one, or if the path is empty.
-pub(super) fn resolve(
-    tree: &mut Tree,
-    request: &Request,
-    directory: i32,
-    path: &[u8],
-    intent: Intent,
-) -> Result<Option<Resolved>> {
-    let Some(machine) = tree.machine.as_mut().filter(|_| !path.is_empty()) else { return Ok(None) };
-    let base =
-        if path[0] == b'/' { b"/".to_vec() } else { procfs::file_path(request.tid(), directory)? };
-    if !base.starts_with(b"/") {
-        return Err(Errno::ENOTDIR.into());
-    }
-    let mut found = machine.paths.resolve(&base, path, intent);
-    machine.paths.record_use(&found.real, intent);
-    if intent == Intent::Change {
-        machine.modifications += 1;
-        machine.may_have_own_descriptors = true;
-        if let Some(key) = key_at(&found.real).filter(|_| found.is_copy) {
-            machine.inodes.create(key, Some(Volume::Disk), tree.clock.unix_time_ns());
-        }
-        let is_outside = found.is_copy || !machine.paths.is_own(&found.real);
-        if is_outside
-            && below(&found.visible, PROCESSES).is_none()
-            && machine.outside.change(&found.visible)
-        {
-            let path = String::from_utf8_lossy(&found.visible).escape_debug().to_string();
-            tree.notice(Notice::EarlierState { path });
-        }
-    }
-    if let Some(rest) = below(&found.real, PROCESSES) {
-        let translate = |part: &[u8]| {
-            let id = str::from_utf8(part).ok()?.parse().ok().filter(|&id| id > 1 << 22)?;
-            Some(tree.tasks.tid_of(id).to_string().into_bytes())
-        };
-        let parts = rest.split(|&byte| byte == b'/').map(|it| translate(it).unwrap_or(it.to_vec()));
-        let real = [PROCESSES, &parts.collect::<Vec<_>>().join(&b'/')].concat();
-        found.is_moved |= real != found.real;
-        found.real = real;
-    }
-    Ok(Some(found))
-}
-
-/// Gives the kernel the real path of a file that a call names.
-pub(super) fn locate(
-    tree: &mut Tree,
-    request: &mut Request,
-    argument: PathArgument,
-    intent: Intent,
-) -> Result<Option<Resolved>> {
-    if tree.machine.is_none() {
-        return Ok(None);
-    }
-    let found =
-        resolve(tree, request, argument.descriptor(request), &argument.read(request)?, intent)?;
-    if let (Some(index), Some(found)) = (argument.path, found.as_ref().filter(|it| it.is_moved)) {
-        request.replace_data(index, &[&found.real[..], &[0]].concat())?;
-    }
-    Ok(found)
-}
-
 pub(super) fn look_up(tree: &mut Tree, request: &mut Request, argument: PathArgument) -> Outcome {
-    let found = locate(tree, request, argument, Intent::Read)?;
+    let concerns_changes = match (request.name(), argument.path) {
+        ("access" | "faccessat" | "faccessat2", Some(path)) => {
+            request.has_flag(path + 1, libc::W_OK)
+        }
+        (name, _) => name == "inotify_add_watch",
+    };
+    let intent = if concerns_changes { Intent::Own } else { Intent::Read };
+    let found = locate(tree, request, argument, intent)?;
     Ok(found.and_then(|it| count_query(tree, request, &it.visible)).unwrap_or(Action::Execute))
 }
 
@@ -155,10 +82,25 @@ pub(super) fn change(
     arguments: &[PathArgument],
     part: Part,
 ) -> Outcome {
-    let mut bytes = Vec::new();
-    for &argument in arguments {
-        let found = locate(tree, request, argument, Intent::Change)?;
+    let (mut bytes, mut has_directory) = (Vec::new(), false);
+    for (index, &argument) in arguments.iter().enumerate() {
+        let intent = match (part, request.name()) {
+            (Part::Name, "renameat2") if request.has_flag(4, libc::RENAME_EXCHANGE as i32) => {
+                Intent::Move
+            }
+            (Part::Name, _) if arguments.len() > 1 => [Intent::Move, Intent::Remove][index],
+            (Part::Name, "rmdir" | "unlink" | "unlinkat") => Intent::Remove,
+            (Part::Name, _) => Intent::Create,
+            (Part::Length, _) => Intent::Write,
+            (Part::Attribute | Part::Status, _) => Intent::Change,
+        };
+        let found = locate(tree, request, argument, intent)?;
+        has_directory |= matches!(intent, Intent::Move | Intent::Remove)
+            && found.as_ref().is_some_and(|it| it.is_directory);
         bytes.push(real_path(request, argument, found.as_ref())?);
+    }
+    if has_directory {
+        tree.private_machine().paths.forget_directories();
     }
     let paths: Vec<_> = bytes.iter().map(|path| as_path(path)).collect();
     match part {
@@ -193,16 +135,19 @@ pub(super) fn link(
     old: PathArgument,
     new: PathArgument,
 ) -> Outcome {
-    locate(tree, request, old, Intent::Read)?;
+    locate(tree, request, old, Intent::Own)?;
     change(tree, request, &[new], Part::Name)
 }
 
-/// The kernel follows a link, so an absolute target must be real.
 pub(super) fn symlink(tree: &mut Tree, request: &mut Request, link: PathArgument) -> Outcome {
-    if PATH.read(request)?.starts_with(b"/") {
-        locate(tree, request, PATH, Intent::Read)?;
+    let action = change(tree, request, &[link], Part::Name)?;
+    if let (Action::ExecuteAndFinish(Finish { bytes, .. }), Some(machine)) =
+        (&action, &mut tree.machine)
+        && !machine.paths.is_own(&bytes[0])
+    {
+        machine.paths.note_shared_link();
     }
-    change(tree, request, &[link], Part::Name)
+    Ok(action)
 }
 
 fn key_at(path: &[u8]) -> Option<FileKey> {

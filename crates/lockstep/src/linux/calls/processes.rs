@@ -4,13 +4,10 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::machine::refuse;
-use super::paths::{self, PathArgument};
 use crate::linux::kernel::poll::is_non_blocking;
 use crate::linux::kernel::ptrace::SignalInfo;
 use crate::linux::kernel::{Result, optional, procfs};
 use crate::linux::loader::filter::Condition;
-use crate::linux::models::machine::paths::Intent;
-use crate::linux::state::go_event_loop;
 use crate::linux::state::jobs::{self, Children};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::signals::as_seen;
@@ -40,12 +37,6 @@ pub(super) fn clone3(_: &mut Tree, request: &mut Request) -> Outcome {
         request.memory.write_words(request.argument(0), [flags & !UNTRACED])?;
     }
     Ok(Action::finish())
-}
-
-pub(super) fn exec(tree: &mut Tree, request: &mut Request, path: PathArgument) -> Outcome {
-    go_event_loop::leave(tree, request);
-    paths::locate(tree, request, path, Intent::Read)?;
-    Ok(Action::Exec)
 }
 
 pub(super) fn set_tid_address(tree: &mut Tree, request: &mut Request) -> Outcome {

@@ -3,14 +3,15 @@
 //! The kernel carries the data of the others. Nagle's algorithm would hold it back until a delayed
 //! acknowledgment arrives, in real time, so it is always off.
 
+use nix::errno::Errno;
 use nix::libc::{self, IPPROTO_TCP, SOL_SOCKET, TCP_NODELAY};
 use nix::sys::stat::fstat;
 
 use super::buffers::{read_size, write_sized};
 use super::net::{self, queries, setup, simulated_argument};
-use super::{paths, reads};
+use super::{lookup, paths, reads};
 use crate::linux::kernel::{Result, optional, sockets, sys};
-use crate::linux::models::machine::paths::{Intent, Resolved};
+use crate::linux::models::machine::paths::{Intent, Resolved, as_path, shown};
 use crate::linux::net::socket::Inode;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
@@ -24,6 +25,7 @@ const NODELAY_AS_SET: i32 = libc::TCP_THIN_LINEAR_TIMEOUTS;
 const WHOLE_TICKS_NS: u64 = 20_000_000;
 /// The C library would ask this daemon to resolve names, and get the real machine's answers.
 const NAME_CACHE_SOCKET: &[u8] = b"/var/run/nscd/socket";
+const MAX_ADDRESS_BYTES: usize = size_of::<libc::sockaddr_un>();
 const UNIX_FAMILY: [u8; 2] = (libc::AF_UNIX as u16).to_ne_bytes();
 
 pub(super) fn socket(tree: &mut Tree, request: &mut Request) -> Outcome {
@@ -48,31 +50,51 @@ pub(super) fn created(tree: &mut Tree, request: &mut Request, _: &Finish) -> Out
     request.as_executed()
 }
 
-/// The name in a Unix socket's address, whose length is in the next argument. It is empty if the
-/// name is abstract.
-fn unix_path(request: &Request, argument: usize) -> Result<Option<Vec<u8>>> {
-    let length =
-        (request.argument(argument + 1) as u32 as usize).min(size_of::<libc::sockaddr_un>());
+/// The name in a Unix socket's address, whose length is in the next argument. An abstract name
+/// begins with a zero byte.
+fn unix_name(request: &Request, argument: usize) -> Result<Option<Vec<u8>>> {
+    let length = (request.argument(argument + 1) as u32 as usize).min(MAX_ADDRESS_BYTES);
     let address =
         optional(request.memory.vec(request.argument(argument), length))?.unwrap_or_default();
-    let name = address.strip_prefix(&UNIX_FAMILY);
-    Ok(name.map(|name| name.iter().copied().take_while(|&byte| byte != 0).collect()))
+    Ok(address.strip_prefix(&UNIX_FAMILY).map(|name| match name.iter().position(|&it| it == 0) {
+        Some(end @ 1..) => name[..end].to_vec(),
+        _ => name.to_vec(),
+    }))
 }
 
-/// Gives the kernel the real path of a Unix socket.
+/// Gives the kernel the real name of a Unix socket. Returns its file, unless the name is abstract.
 fn locate(
     tree: &mut Tree,
     request: &mut Request,
     argument: usize,
-    path: &[u8],
+    name: &[u8],
     intent: Intent,
 ) -> Result<Option<Resolved>> {
-    let found = paths::resolve(tree, request, libc::AT_FDCWD, path, intent)?;
-    if let Some(found) = found.as_ref().filter(|found| found.is_moved) {
-        let address = [&UNIX_FAMILY[..], &found.real, &[0]].concat();
-        request.replace_data(argument, &address)?;
-        request.replace_argument(argument + 1, address.len() as u64);
+    let (found, real) = if let Some(name) = name.strip_prefix(&[0]) {
+        let prefix = tree.machine.as_ref().and_then(|machine| machine.socket_prefix);
+        (None, prefix.map(|prefix| [&[0][..], &prefix, name].concat()))
+    } else {
+        let found = lookup::resolve(tree, request, libc::AT_FDCWD, name, intent.into())?;
+        let real = found.as_ref().filter(|it| it.is_moved).map(|it| [&it.real[..], &[0]].concat());
+        (found, real)
+    };
+    let Some(address) = real.map(|real| [&UNIX_FAMILY[..], &real].concat()) else {
+        return Ok(found);
+    };
+    if address.len() > MAX_ADDRESS_BYTES {
+        if intent == Intent::Create {
+            let how = format!(
+                "it could not bind a Unix socket to {}, because the real name would exceed 108 \
+                 bytes; use a shorter name, or a shorter TMPDIR",
+                shown(name)
+            );
+            tree.notice(Notice::Differs { how });
+            return Err(Errno::ENAMETOOLONG.into());
+        }
+        return Err(if found.is_some() { Errno::ENOENT } else { Errno::ECONNREFUSED }.into());
     }
+    request.replace_data(argument, &address)?;
+    request.replace_argument(argument + 1, address.len() as u64);
     Ok(found)
 }
 
@@ -80,9 +102,9 @@ pub(super) fn bind(tree: &mut Tree, request: &mut Request) -> Outcome {
     if let Some(socket) = simulated_argument(tree, request)? {
         return setup::bind(tree, request, socket);
     }
-    let Some(path) = unix_path(request, 1)? else { return Ok(Action::Execute) };
+    let Some(path) = unix_name(request, 1)? else { return Ok(Action::Execute) };
     let bytes =
-        locate(tree, request, 1, &path, Intent::Change)?.map(|it| it.real).into_iter().collect();
+        locate(tree, request, 1, &path, Intent::Create)?.map(|it| it.real).into_iter().collect();
     Ok(Action::ExecuteAndFinish(Finish { number: 0, bytes }))
 }
 
@@ -99,9 +121,9 @@ pub(super) fn connect(tree: &mut Tree, request: &mut Request) -> Outcome {
     if let Some(socket) = simulated_argument(tree, request)? {
         return setup::connect(tree, request, socket);
     }
-    let Some(path) = unix_path(request, 1)? else { return Ok(Action::Execute) };
+    let Some(path) = unix_name(request, 1)? else { return Ok(Action::Execute) };
     if tree.net.is_some() && path == NAME_CACHE_SOCKET {
-        return Err(nix::errno::Errno::ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     let found = locate(tree, request, 1, &path, Intent::Read)?;
     Ok(Action::finish_with(
@@ -124,10 +146,10 @@ pub(super) fn connected(tree: &mut Tree, request: &mut Request, is_own: &Finish)
 
 /// Handles the address of `sendto` as that of `connect`.
 pub(super) fn address_datagram(tree: &mut Tree, request: &mut Request) -> Result<()> {
-    let Some(path) = unix_path(request, 4)? else { return Ok(()) };
+    let Some(path) = unix_name(request, 4)? else { return Ok(()) };
     if let Some(found) = locate(tree, request, 4, &path, Intent::Read)?
         && !tree.private_machine().paths.is_own(&found.real)
-        && crate::linux::models::machine::paths::as_path(&found.real).exists()
+        && as_path(&found.real).exists()
     {
         tree.notice(Notice::OpenedNetworkSocket);
     }
@@ -208,16 +230,24 @@ pub(super) fn name(
     }
 }
 
-/// Translates the path of a Unix socket.
+/// Translates the name of a Unix socket.
 pub(super) fn named(tree: &mut Tree, request: &mut Request, size: &Finish) -> Outcome {
     let (memory, buffer, length) = (request.memory, request.argument(1), request.argument(2));
     if request.result() == 0 && read_size(memory, length)? as u64 <= size.number {
-        let address = memory.vec(buffer, read_size(memory, length)?)?;
-        let path = address.strip_prefix(&UNIX_FAMILY).and_then(|name| name.strip_suffix(&[0]));
-        if let Some(visible) = path.and_then(|path| tree.private_machine().paths.visible(path)) {
+        let (address, machine) =
+            (memory.vec(buffer, read_size(memory, length)?)?, tree.private_machine());
+        let visible = match address.strip_prefix(&UNIX_FAMILY) {
+            Some([0, name @ ..]) => {
+                let own = machine.socket_prefix.and_then(|prefix| name.strip_prefix(&prefix));
+                own.map(|name| [&[0], name].concat())
+            }
+            Some([path @ .., 0]) => machine.paths.visible(path).map(|it| [it, vec![0]].concat()),
+            _ => None,
+        };
+        if let Some(visible) = visible {
             memory.write(buffer, &vec![0; address.len()])?;
             memory.write_i32(length, size.number as i32)?;
-            write_sized(memory, buffer, length, &[&UNIX_FAMILY[..], &visible, &[0]].concat())?;
+            write_sized(memory, buffer, length, &[&UNIX_FAMILY[..], &visible].concat())?;
         }
     }
     request.as_executed()

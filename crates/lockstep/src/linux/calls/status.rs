@@ -6,8 +6,8 @@ use std::mem::offset_of;
 use nix::libc;
 use nix::sys::stat::makedev;
 
-use super::paths::{self, PathArgument};
-use crate::linux::models::machine::inodes::timespec;
+use super::lookup::{PathArgument, locate};
+use crate::linux::models::machine::inodes::{Volume, timespec};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, below};
 use crate::linux::models::machine::statistics::{DISK_BYTES, FREE_DISK_BYTES};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
@@ -22,7 +22,7 @@ pub(super) fn stat(
     argument: PathArgument,
     buffer: usize,
 ) -> Outcome {
-    let found = paths::locate(tree, request, argument, Intent::Read)?;
+    let found = locate(tree, request, argument, Intent::Read)?;
     let finish = Action::finish_with(request.argument(buffer));
     let machine = tree.private_machine();
     Ok(match found {
@@ -41,6 +41,12 @@ fn sizes(mode: u32, size: u64) -> [u64; 2] {
     [size, size.div_ceil(BLOCK_BYTES) * (BLOCK_BYTES / 512)]
 }
 
+/// Whether a file may be a directory whose real number of links omits some subdirectories. It then
+/// reports one link, which means that the number is unknown, as on overlayfs and Btrfs.
+fn is_merged(volume: Volume, mode: u32) -> bool {
+    matches!(volume, Volume::Real(_)) && mode & libc::S_IFMT == libc::S_IFDIR
+}
+
 pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) -> Outcome {
     if request.result() != 0 {
         return request.as_executed();
@@ -51,6 +57,11 @@ pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) 
     if let Some(inode) = tree.private_machine().inodes.get(key) {
         let mode = status.get(offset_of!(libc::stat, st_mode)) as u32;
         let [size, sectors] = sizes(mode, status.get(offset_of!(libc::stat, st_size)));
+        if is_merged(inode.volume, mode) {
+            let start = offset_of!(libc::stat, st_nlink);
+            let count = libc::nlink_t::from(1_u8).to_ne_bytes();
+            status.0[start..start + count.len()].copy_from_slice(&count);
+        }
         let (major, minor) = inode.volume.device();
         status.set(offset_of!(libc::stat, st_dev), &[makedev(major, minor), inode.number]);
         status.set(offset_of!(libc::stat, st_size), &[size, BLOCK_BYTES, sectors]);
@@ -63,7 +74,7 @@ pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) 
 
 pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish) -> Outcome {
     // Offsets in `struct statx`, which is the same on every processor.
-    let [mode, inode, size, times, device] = [28, 32, 40, 64, 136];
+    let [links, mode, inode, size, times, device] = [16, 28, 32, 40, 64, 136];
     if request.result() != 0 {
         return request.as_executed();
     }
@@ -71,6 +82,9 @@ pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish)
     let real_device = makedev(status.get(device) & 0xffff_ffff, status.get(device) >> 32);
     if let Some(own) = tree.private_machine().inodes.get((real_device, status.get(inode))) {
         status.set(size, &sizes(status.get(mode) as u32, status.get(size)));
+        if is_merged(own.volume, status.get(mode) as u32) {
+            status.0[links..links + 4].copy_from_slice(&1_u32.to_ne_bytes());
+        }
         status.set(inode, &[own.number]);
         let all = [own.accessed, own.created, own.changed, own.modified].map(timespec);
         status.set(times, all.as_flattened());
@@ -82,7 +96,7 @@ pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish)
 }
 
 pub(super) fn statfs(tree: &mut Tree, request: &mut Request, argument: PathArgument) -> Outcome {
-    paths::locate(tree, request, argument, Intent::Read).map(|_| Action::finish())
+    locate(tree, request, argument, Intent::Read).map(|_| Action::finish())
 }
 
 /// Overwrites the sizes of a file system, unless it has none.

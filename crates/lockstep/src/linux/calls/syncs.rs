@@ -8,9 +8,11 @@ use nix::libc;
 use nix::sys::stat::{FileStat, fstat};
 
 use super::edits::{Use, descriptor_path, report_outside};
+use super::lookup::own_descriptor;
 use crate::linux::kernel::{Result, procfs};
 use crate::linux::models::disk::{Scope, WHOLE_FILE};
 use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::machine::paths::Intent;
 use crate::linux::models::storage::Waiter;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::syncs::{begin, track};
@@ -24,6 +26,8 @@ pub(super) fn sync_file(tree: &mut Tree, request: &mut Request) -> Outcome {
     if !is_syncable(&tree.tasks.copy(request, descriptor)?)? {
         return Ok(Action::Execute);
     }
+    // The new entries of a directory may be in a copy that was made after it had been opened.
+    own_descriptor(tree, request, descriptor, Intent::Own)?;
     let scope = scope_of(tree, request, descriptor, WHOLE_FILE)?;
     Ok(wait_for(tree, request, scope, 0))
 }

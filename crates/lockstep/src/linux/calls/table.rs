@@ -7,10 +7,11 @@ use nix::libc;
 use seccompiler::BpfProgram;
 
 use super::buffers::Layout::{Addressed, Buffer, Message, Vector};
-use super::paths::{AT, PATH, PathArgument, at, path};
+use super::lookup::PathArgument;
+use super::paths::{AT, PATH, at, path};
 use super::{
-    aio, attempts, clock, directories, files, futex, machine, mappings, net, open, owners, paths,
-    polls, processes, reads, signals, sockets, status, syncs, timers, writes,
+    aio, attempts, clock, directories, exec, files, futex, machine, mappings, net, open, owners,
+    paths, polls, processes, reads, signals, sockets, status, syncs, timers, writes,
 };
 use crate::internal::stalls::Stalling;
 use crate::linux::kernel::arch;
@@ -133,8 +134,8 @@ static ROWS: &[Row] = &[
     row("clone", processes::clone),
     row("clone3", processes::clone3),
     row("fork vfork", |_, _| Ok(Action::finish())),
-    row("execve", |t, r| processes::exec(t, r, PATH)),
-    row("execveat", |t, r| processes::exec(t, r, AT)),
+    row("execve", |t, r| exec::exec(t, r, PATH)),
+    row("execveat", |t, r| exec::exec(t, r, AT)),
     row("exit", |_, _| Ok(Action::Exit)),
     row("exit_group", |_, _| Ok(Action::ExitProcess)),
     row("wait4", processes::wait4).then(processes::waited4),

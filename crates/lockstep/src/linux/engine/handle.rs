@@ -22,6 +22,7 @@ use crate::linux::models::clock::Clock;
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::storage::Storage;
+use crate::linux::net::host_files;
 use crate::linux::net::stack::Stack;
 use crate::linux::state::budget::Budget;
 use crate::linux::state::stalls::Stalls;
@@ -44,8 +45,8 @@ impl Tree {
         let shared_cpu = if program.shares_cpu { SharedCpu::of_this_thread() } else { None };
         program.cpu = program.cpu.or(shared_cpu.as_ref().map(|shared| shared.number));
         let directory = program.directory.as_deref().unwrap_or(Path::new("."));
-        let new_machine =
-            |it| PrivateMachine::new(it, program.directory.as_deref(), seed, program.unix_time_ns);
+        let provided = program.network.as_ref().map(host_files::in_etc).unwrap_or_default();
+        let new_machine = |it| PrivateMachine::new(it, &program, provided);
         let machine = program.machine.as_ref().map(new_machine).transpose()?;
         let storage = Storage::new(&program, directory)?;
         let new_stack = |network| Stack::new(network, &mut Rng::new(seed, Stream::Ports));

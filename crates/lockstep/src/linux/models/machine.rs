@@ -13,19 +13,23 @@ pub(crate) mod outside;
 pub(crate) mod paths;
 pub(crate) mod statistics;
 
-use std::fs::{self, Permissions};
-use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::collections::BTreeMap;
+use std::fs::{self, File, Permissions};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::{self, Write};
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use nix::sys::statvfs::statvfs;
 
-use self::inodes::Inodes;
+use self::inodes::{Inodes, Volume};
 use self::listing::Order;
 use self::objects::Objects;
 use self::outside::OutsideFiles;
-use self::paths::{HostEntries, Mount, Paths};
+use self::paths::{Mount, MountKind, Mounts, Owner, Paths, as_path, bytes};
+use crate::internal::folders::{INODES, ROOT};
 use crate::machine::Machine;
+use crate::program::Program;
 
 /// The real disk's free space is checked again after this many bytes have been written.
 const UNCHECKED_BYTES: u64 = 1 << 20;
@@ -38,6 +42,8 @@ pub(crate) struct PrivateMachine {
     pub(crate) outside: OutsideFiles,
     pub(crate) order: Order,
     pub(crate) objects: Objects,
+    /// Precedes the names of its abstract Unix sockets, unless those are the real machine's.
+    pub(crate) socket_prefix: Option<[u8; 8]>,
     /// How often the program has opened a file for writing, or changed one by its path.
     pub(crate) modifications: u64,
     /// The number of changes to its own files when the last step began.
@@ -52,13 +58,12 @@ pub(crate) struct PrivateMachine {
 }
 
 impl PrivateMachine {
-    /// `directory` is the program's own, and `now_ns` its time of day. Without one, the program
-    /// runs in the caller's directory, whose files keep their real times.
+    /// Without a directory, a program runs in the caller's, whose files keep their real times.
+    /// `provided` has the contents that replace some of the real machine's files.
     pub(crate) fn new(
         machine: &Machine,
-        directory: Option<&Path>,
-        seed: u64,
-        now_ns: u64,
+        program: &Program,
+        provided: BTreeMap<Vec<u8>, Vec<u8>>,
     ) -> io::Result<PrivateMachine> {
         // Usually there is nothing to remove.
         let _result = fs::remove_dir_all(&machine.scratch);
@@ -68,32 +73,47 @@ impl PrivateMachine {
             Some(path) => create_directory(path, 0o711)?,
             None => scratch.clone(),
         };
-        let working = directory.unwrap_or(Path::new(".")).canonicalize()?;
-        let mut own = Vec::from_iter(directory.map(|_| working.clone()));
-        let (shared_memory, mut mounts) = (scratch.join("shm"), Vec::new());
-        for (visible, real, host) in [
-            ("/dev/shm", shared_memory.clone(), HostEntries::Directories),
-            ("/tmp", temporary.join("tmp"), HostEntries::DirectoriesAndFiles),
-            ("/var/tmp", temporary.join("var"), HostEntries::DirectoriesAndFiles),
+        let working = program.directory.as_deref().unwrap_or(Path::new(".")).canonicalize()?;
+        let system = machine.folders.system.as_ref();
+        let (mut own, mut mounts) = (Vec::new(), Vec::new());
+        own.extend(program.directory.as_ref().map(|_| (working.clone(), Volume::Disk)));
+        for (visible, real, kind, volume) in [
+            ("/dev/shm", scratch.join("shm"), MountKind::SharedMemory, Volume::SharedMemory),
+            ("/tmp", temporary.join("tmp"), MountKind::Temporary, Volume::Disk),
+            match system {
+                Some(_) => ("", temporary.join(ROOT), MountKind::Root, Volume::of_real_root()?),
+                None => ("/var/tmp", temporary.join("var"), MountKind::Temporary, Volume::Disk),
+            },
         ] {
             // An earlier start may have replaced it with a link.
             if real.is_symlink() {
                 fs::remove_file(&real)?;
             }
-            create_directory(&real, 0o1777)?;
-            mounts.push(Mount::new(visible.as_ref(), &real, host));
-            own.push(real);
+            create_directory(&real, if kind == MountKind::Root { 0o755 } else { 0o1777 })?;
+            mounts.push(Mount::new(visible.as_ref(), &real, kind));
+            own.push((real, volume));
         }
         if let Some((real, visible)) = &machine.alias {
-            mounts.push(Mount::new(visible, &real.canonicalize()?, HostEntries::None));
+            mounts.push(Mount::new(visible, &real.canonicalize()?, MountKind::Alias));
         }
+        let aliases = machine.folders.aliases.iter();
+        mounts.extend(aliases.map(|visible| Mount::new(visible, &working, MountKind::Alias)));
+        let owner = Owner::new(system.and_then(|system| system.owner));
+        if let Some(system) = system {
+            owner.take(&temporary.join(ROOT), &Path::new("/").metadata()?);
+            let shared = system.shared.iter().filter_map(|path| path.canonicalize().ok());
+            let shared = shared.chain([&working, &scratch, &temporary].map(Clone::clone));
+            mounts.extend(shared.map(|path| Mount::new(&path, &path, MountKind::Shared)));
+        }
+        let covered = temporary.join("covered");
         Ok(PrivateMachine {
             append_only: machine.append_only.as_ref().map(|name| working.join(name)),
-            paths: Paths::new(mounts, &working),
-            inodes: Inodes::new(own, &shared_memory, temporary.join("inodes"), now_ns),
+            paths: Paths::new(Mounts(mounts), &working, covered, provided, owner),
+            inodes: Inodes::new(own, temporary.join(INODES), program.unix_time_ns),
             outside: OutsideFiles::default(),
-            order: Order::new(seed),
+            order: Order::new(program.seed),
             objects: Objects::default(),
+            socket_prefix: system.map(|_| socket_prefix(&scratch)),
             modifications: 0,
             changes_before_step: 0,
             may_have_own_descriptors: false,
@@ -102,8 +122,23 @@ impl PrivateMachine {
         })
     }
 
+    /// A real path that leads to `real`, and that ends in the same name as `named`.
+    pub(crate) fn path_named(&self, real: &[u8], named: &[u8]) -> io::Result<Vec<u8>> {
+        let (real, name) = (as_path(real), as_path(named).file_name());
+        let Some(name) = name.filter(|&name| real.file_name() != Some(name)) else {
+            return Ok(bytes(real));
+        };
+        let directory = self.scratch.join("programs");
+        if directory.is_symlink() {
+            fs::remove_file(&directory)?;
+        }
+        let link = create_directory(&directory, 0o711)?.join(name);
+        let _missing = fs::remove_file(&link);
+        symlink(real, &link).map(|()| bytes(&link))
+    }
+
     pub(crate) fn is_append_only(&self, real: &[u8]) -> bool {
-        self.append_only.as_deref() == Some(paths::as_path(real))
+        self.append_only.as_deref() == Some(as_path(real))
     }
 
     /// Whether the real disk has room for a write to one of the program's files.
@@ -133,4 +168,17 @@ fn create_directory(path: &Path, mode: u32) -> io::Result<PathBuf> {
     fs::create_dir_all(path)?;
     fs::set_permissions(path, Permissions::from_mode(mode))?;
     path.canonicalize()
+}
+
+/// Writes a new file, and so never through a link that a program has left at its path.
+fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
+    let _missing = fs::remove_file(path);
+    File::create_new(path)?.write_all(content)
+}
+
+/// No two machines that exist at one time have the same scratch directory.
+fn socket_prefix(scratch: &Path) -> [u8; 8] {
+    let mut hasher = DefaultHasher::new();
+    scratch.hash(&mut hasher);
+    hasher.finish().to_ne_bytes()
 }

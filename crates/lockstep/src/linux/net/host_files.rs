@@ -1,5 +1,6 @@
 //! Replacements for the files from which a program learns host names.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 
@@ -26,6 +27,14 @@ pub(crate) fn content(network: &Network, path: &[u8]) -> Option<Vec<u8>> {
         }
         _ => return None,
     })
+}
+
+/// The replacements in `/etc`, by their paths.
+pub(crate) fn in_etc(network: &Network) -> BTreeMap<Vec<u8>, Vec<u8>> {
+    let paths =
+        ["hosts", "hostname", "resolv.conf", "nsswitch.conf"].map(|it| format!("/etc/{it}"));
+    let replacement = |path: Vec<u8>| content(network, &path).map(|content| (path, content));
+    paths.into_iter().map(String::into_bytes).filter_map(replacement).collect()
 }
 
 fn hosts(network: &Network) -> String {

@@ -5,18 +5,22 @@
 //! times are stored in the real files, and the rest in a table, where its next start finds them.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, Metadata};
-use std::io::Write;
+use std::fs::{self, Metadata};
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::fcntl::AT_FDCWD;
-use nix::sys::stat::{UtimensatFlags, utimensat};
+use nix::sys::stat::{UtimensatFlags, major, minor, utimensat};
 use nix::sys::time::TimeSpec;
+
+use super::replace_file;
 
 const NS_PER_S: i128 = 1_000_000_000;
 const FIRST_NUMBER: u64 = 1000;
+/// The first number on a real device, beyond those of its real files.
+const FIRST_UNUSED_NUMBER: u64 = 1 << 48;
 
 /// The real device and inode number of a file.
 pub(crate) type FileKey = (u64, u64);
@@ -29,9 +33,10 @@ pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
 pub(crate) struct Inodes {
     files: BTreeMap<FileKey, Inode>,
     count: u64,
-    roots: Vec<PathBuf>,
-    /// The file with the table: the count, and `NUMBER CREATED CHANGED PATH` for each file on the
-    /// disk, separated by zero bytes. The kernel reuses keys, so they would not do.
+    /// The directories of the program's own files, each with the volume of its new files.
+    roots: Vec<(PathBuf, Volume)>,
+    /// The file with the table: the count, and `DEVICE NUMBER CREATED CHANGED PATH` for each file
+    /// on the disk, separated by zero bytes. The kernel reuses keys, so they would not do.
     table: PathBuf,
     /// The number of changes since the program started.
     pub(crate) changes: u64,
@@ -43,14 +48,21 @@ pub(crate) struct Inodes {
 pub(crate) enum Volume {
     Disk,
     SharedMemory,
+    /// The real device of a system folder, whose own and original files must appear to be on one.
+    Real(u64),
 }
 
 impl Volume {
+    pub(super) fn of_real_root() -> io::Result<Volume> {
+        Ok(Volume::Real(Path::new("/").metadata()?.dev()))
+    }
+
     /// The major and the minor number.
     pub(crate) fn device(self) -> (u64, u64) {
         match self {
             Volume::Disk => (259, 255),
             Volume::SharedMemory => (259, 254),
+            Volume::Real(device) => (major(device), minor(device)),
         }
     }
 }
@@ -67,30 +79,24 @@ pub(crate) struct Inode {
 }
 
 impl Inodes {
-    /// Adopts the files below these directories, one of which is `shared_memory`.
-    pub(super) fn new(
-        roots: Vec<PathBuf>,
-        shared_memory: &Path,
-        table: PathBuf,
-        now_ns: u64,
-    ) -> Inodes {
+    /// Adopts the files below these directories.
+    pub(super) fn new(roots: Vec<(PathBuf, Volume)>, table: PathBuf, now_ns: u64) -> Inodes {
         let stored = fs::read(&table).unwrap_or_default();
         let mut rows = stored.split(|&byte| byte == 0);
         let count = rows.next().and_then(parse).unwrap_or(0);
         let known: BTreeMap<_, _> = rows.filter_map(parse_row).collect();
         let mut inodes = Inodes { files: BTreeMap::new(), count, roots, table, changes: 0 };
-        for (path, metadata) in inodes.walk() {
+        for (path, metadata, volume) in inodes.walk() {
             let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
             let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
             // The change time is always real, so a modification time just before it is real too.
             let is_real = (0..NS_PER_S).contains(&(changed - modified));
-            let volume =
-                if path.starts_with(shared_memory) { Volume::SharedMemory } else { Volume::Disk };
             let (key, modified) =
                 (key_of(&metadata), if is_real { now_ns.into() } else { modified });
-            if let Some(&(number, created, changed)) =
+            if let Some(&(device, number, created, changed)) =
                 known.get(path.as_os_str().as_encoded_bytes())
             {
+                let volume = if device == 0 { volume } else { Volume::Real(device) };
                 inodes.files.insert(
                     key,
                     Inode { volume, number, accessed: modified, modified, changed, created },
@@ -115,6 +121,17 @@ impl Inodes {
         } else {
             self.files.remove(&key);
         }
+    }
+
+    /// Records the copy of a real file, which keeps that file's number and times.
+    pub(crate) fn adopt(&mut self, copy: FileKey, original: &Metadata) {
+        let modified = nanoseconds(original.mtime(), original.mtime_nsec());
+        let changed = nanoseconds(original.ctime(), original.ctime_nsec());
+        let (volume, number) = (Volume::Real(original.dev()), original.ino());
+        let inode =
+            Inode { volume, number, accessed: modified, modified, changed, created: changed };
+        self.files.insert(copy, inode);
+        self.changes += 1;
     }
 
     /// Records a change of a file's attributes. Returns its entry, if it is the program's own.
@@ -143,25 +160,30 @@ impl Inodes {
             return;
         }
         let (mut table, mut names) = (self.count.to_string().into_bytes(), BTreeMap::new());
-        for (path, metadata) in self.walk() {
-            let on_disk = self.get(key_of(&metadata)).filter(|it| it.volume == Volume::Disk);
-            let Some(&Inode { number, created, changed, modified, .. }) = on_disk else { continue };
-            table.extend(format!("\0{number} {created} {changed} ").bytes());
+        for (path, metadata, _) in self.walk() {
+            let Some(inode) = self.get(key_of(&metadata)) else { continue };
+            let Inode { number, created, changed, modified, .. } = *inode;
+            let device = match inode.volume {
+                Volume::SharedMemory => continue,
+                Volume::Disk => 0,
+                Volume::Real(device) => device,
+            };
+            table.extend(format!("\0{device} {number} {created} {changed} ").bytes());
             table.extend(path.as_os_str().as_encoded_bytes());
             // A file with a further name elsewhere may be the user's.
-            let found = names.entry(number).and_modify(|count| *count += 1).or_insert(1);
+            let found = names.entry(key_of(&metadata)).and_modify(|count| *count += 1).or_insert(1);
             if metadata.is_dir() || *found == metadata.nlink() {
                 let time = TimeSpec::from(Duration::from_nanos(modified.max(0) as u64));
                 let _result =
                     utimensat(AT_FDCWD, &path, &time, &time, UtimensatFlags::NoFollowSymlink);
             }
         }
-        let _result = fs::remove_file(&self.table);
-        let _result = File::create_new(&self.table).and_then(|mut file| file.write_all(&table));
+        let _result = replace_file(&self.table, &table);
     }
 
     fn add(&mut self, key: FileKey, volume: Volume, time: i128) {
-        let number = FIRST_NUMBER + self.count;
+        let first = if let Volume::Real(_) = volume { FIRST_UNUSED_NUMBER } else { FIRST_NUMBER };
+        let number = first + self.count;
         let inode =
             Inode { volume, number, accessed: time, modified: time, changed: time, created: time };
         self.files.insert(key, inode);
@@ -169,27 +191,27 @@ impl Inodes {
     }
 
     /// The roots and everything below them, in an order that is the same on every file system.
-    fn walk(&self) -> Vec<(PathBuf, Metadata)> {
+    fn walk(&self) -> Vec<(PathBuf, Metadata, Volume)> {
         let mut found = Vec::new();
         let mut paths = self.roots.clone();
-        while let Some(path) = paths.pop() {
+        while let Some((path, volume)) = paths.pop() {
             let Ok(metadata) = path.symlink_metadata() else { continue };
             if metadata.is_dir() {
-                paths.extend(sorted_entries(&path));
+                paths.extend(sorted_entries(&path).into_iter().map(|entry| (entry, volume)));
             }
-            found.push((path, metadata));
+            found.push((path, metadata, volume));
         }
         found
     }
 }
 
-/// The number of a file, and the times of its creation and its last change.
-type Stored = (u64, i128, i128);
+/// A file's real device or 0, its number, and the times of its creation and its last change.
+type Stored = (u64, u64, i128, i128);
 
 fn parse_row(row: &[u8]) -> Option<(&[u8], Stored)> {
-    let mut fields = row.splitn(4, |&byte| byte == b' ');
-    let entry = (parse(fields.next()?)?, parse(fields.next()?)?, parse(fields.next()?)?);
-    Some((fields.next()?, entry))
+    let mut fields = row.splitn(5, |&byte| byte == b' ');
+    let [device, number, created, changed, path] = std::array::from_fn(|_| fields.next());
+    Some((path?, (parse(device?)?, parse(number?)?, parse(created?)?, parse(changed?)?)))
 }
 
 fn parse<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {

@@ -1,226 +1,243 @@
 //! Translates between the paths that a program sees and the real ones, as mounts would.
 //!
-//! A temporary directory is private, but programs may be installed in the real one. So the real
-//! one's subdirectories remain what they are, and its files are visible until the program changes
-//! them, which gives it a copy. Everything that the program creates there is its own.
+//! Links have the targets that the program sees, so the kernel can't be left to follow them.
+//!
+//! - `mounts`: the directories that differ from the real machine's;
+//! - `layers`: finds one name; `walk`: follows a path;
+//! - `copies`: copies a real file before its first change; `owner`: the user who gets the copy.
 
-use std::collections::BTreeSet;
+mod copies;
+mod layers;
+mod mounts;
+mod owner;
+mod walk;
+
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
-use std::fs;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::{fs, mem};
 
-use crate::internal::{plain_path, used_files};
+use nix::errno::Errno;
+
+use self::copies::Copier;
+pub(crate) use self::copies::Copy;
+use self::layers::{Entry, Kind, Layer, Layers, Listed};
+pub(super) use self::mounts::{Mount, MountKind, Mounts};
+pub(super) use self::owner::Owner;
+use self::walk::Walk;
+use super::replace_file;
+use crate::internal::used_files;
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
+use crate::outcome::Notice;
 
 pub(crate) const PROCESSES: &[u8] = b"/proc";
 
+/// Dropping it stores which originals are covered, for the program's next start.
 #[derive(Debug)]
 pub(crate) struct Paths {
-    /// A mount comes before those whose real directories contain its own.
-    mounts: Vec<Mount>,
+    layers: Layers,
+    copier: Copier,
     /// The real path of the program's own directory.
     directory: Vec<u8>,
-    /// The host's directories that have been found in a mount.
-    host_directories: BTreeSet<Vec<u8>>,
-    /// The host's files that the program has replaced or removed, for itself.
-    hidden: BTreeSet<Vec<u8>>,
+    /// The file with the covered paths, each followed by a zero byte.
+    covered_file: PathBuf,
     /// The first bytes of every absolute path that is translated or has a virtual status, unless it
-    /// begins with two slashes. `None` if one of those directories has a shorter name, or if
-    /// every path is recorded.
+    /// begins with two slashes. `None` if any path may be, or if every path is recorded.
     pub(crate) private_prefixes: Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]>,
-}
-
-/// A real directory, and the path at which the program sees it.
-#[derive(Debug)]
-pub(super) struct Mount {
-    visible: Vec<u8>,
-    real: Vec<u8>,
-    host: HostEntries,
-    /// Whether the program has used one of the host's files there.
-    has_used_host_file: bool,
-}
-
-/// Which of the host's entries at a mount's path remain visible.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum HostEntries {
-    None,
-    Directories,
-    DirectoriesAndFiles,
 }
 
 /// What a call does with a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Intent {
     Read,
+    /// It changes nothing, but its effect concerns later changes, as that of a lock does.
+    Own,
     Change,
+    /// It changes the content of a file, and can't read it.
+    Write,
+    Create,
+    /// It removes or replaces the name.
+    Remove,
+    /// It gives the file another name.
+    Move,
+}
+
+/// How a call uses a path.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Lookup {
+    pub(crate) intent: Intent,
+    /// Whether it follows a link at the end of the path.
+    pub(crate) follows: bool,
+    pub(crate) forbids_links: bool,
+    pub(crate) confinement: Confinement,
+}
+
+/// How `openat2` keeps a path below the directory where it starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Confinement {
+    None,
+    /// Leaving the directory is an error.
+    Beneath,
+    /// The directory acts as `/`.
+    InRoot,
 }
 
 /// A path that a program has used.
 #[derive(Debug)]
 pub(crate) struct Resolved {
-    /// The absolute path as the program sees it.
+    /// The absolute path as the program sees it, without links.
     pub(crate) visible: Vec<u8>,
     pub(crate) real: Vec<u8>,
     /// Whether the kernel needs `real` instead of the program's own argument.
     pub(crate) is_moved: bool,
-    /// Whether the file has just been copied from the host.
-    pub(crate) is_copy: bool,
+    pub(crate) is_directory: bool,
 }
 
-impl Mount {
-    /// `real` must be canonical.
-    pub(super) fn new(visible: &Path, real: &Path, host: HostEntries) -> Mount {
-        Mount { visible: bytes(visible), real: bytes(real), host, has_used_host_file: false }
+impl Intent {
+    pub(crate) fn is_change(self) -> bool {
+        !matches!(self, Intent::Read | Intent::Own)
+    }
+
+    pub(crate) fn changes_in_place(self) -> bool {
+        matches!(self, Intent::Change | Intent::Write)
+    }
+
+    pub(super) fn is_about_name(self) -> bool {
+        matches!(self, Intent::Create | Intent::Remove | Intent::Move)
+    }
+}
+
+impl From<Intent> for Lookup {
+    fn from(intent: Intent) -> Lookup {
+        Lookup { intent, follows: true, forbids_links: false, confinement: Confinement::None }
     }
 }
 
 impl Paths {
-    pub(super) fn new(mounts: Vec<Mount>, directory: &Path) -> Paths {
+    /// `provided` has the contents that replace some of the real machine's files.
+    pub(super) fn new(
+        mounts: Mounts,
+        directory: &Path,
+        covered_file: PathBuf,
+        provided: BTreeMap<Vec<u8>, Vec<u8>>,
+        owner: Owner,
+    ) -> Paths {
+        let stored = fs::read(&covered_file).unwrap_or_default();
+        let covered = stored.split(|&byte| byte == 0).filter(|it| !it.is_empty()).map(Vec::from);
+        let has_entries = |real| as_path(real).read_dir().is_ok_and(|mut it| it.next().is_some());
+        let is_changed = mounts.at(b"").is_some_and(|root| has_entries(&mounts.0[root].real));
         let directory = bytes(directory);
-        let mounted = mounts.iter().flat_map(|mount| [&mount.visible[..], &mount.real]);
-        let prefixes = mounted.chain([PROCESSES, &directory]).map(|it| it.first_chunk().copied());
-        let private_prefixes = prefixes.collect::<Option<BTreeSet<[u8; 4]>>>().and_then(|set| {
-            let mut repeated = set.iter().cycle().copied();
-            let prefixes = std::array::from_fn(|_| repeated.next().unwrap_or_default());
-            (set.len() <= PRIVATE_PREFIX_COUNT && !used_files::is_recording()).then_some(prefixes)
-        });
-        let (host_directories, hidden) = Default::default();
-        Paths { mounts, directory, host_directories, hidden, private_prefixes }
+        let private_prefixes =
+            mounts.prefixes(&directory).filter(|_| !is_changed && !used_files::is_recording());
+        let layers = Layers::new(mounts, owner, covered.collect(), provided);
+        Paths { layers, copier: Copier::default(), directory, covered_file, private_prefixes }
     }
 
-    /// Resolves a path. If it is relative, `base` is the real path of the directory where it
-    /// starts.
-    pub(crate) fn resolve(&mut self, base: &[u8], path: &[u8], intent: Intent) -> Resolved {
-        let mut visible = match (path.starts_with(b"/"), base) {
-            (true, _) | (false, b"/") => Vec::new(),
-            _ => self.visible(base).unwrap_or_else(|| base.to_vec()),
+    /// Resolves a path, and makes the copies that the call needs. `start` is the real path of the
+    /// directory where a relative path starts, or of the file that an empty path stands for.
+    /// `process_link` returns the real target of a link in `/proc`.
+    pub(crate) fn resolve(
+        &mut self,
+        start: &[u8],
+        path: &[u8],
+        lookup: Lookup,
+        process_link: &dyn Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> nix::Result<Resolved> {
+        let intent = lookup.intent;
+        let mut walk = Walk::new(&mut self.layers, &mut self.copier, start);
+        let rest = walk.follow(path, lookup, process_link)?;
+        let original =
+            matches!(walk.current().layer, Layer::Original(_)).then(|| walk.current().real.clone());
+        if intent != Intent::Read {
+            walk.prepare(intent)?;
+        }
+        let (mut is_moved, through_link) = (walk.is_moved(), walk.through_link.take());
+        let entries = walk.entries;
+        let Entry { visible, real, layer, kind } = &**entries.last().expect("it has `/`");
+        let mount = self.layers.mounts.at(visible).map(|index| &self.layers.mounts.0[index]);
+        let mut real = match mount.filter(|mount| mount.kind != MountKind::Shared) {
+            Some(_) if matches!(intent, Intent::Remove | Intent::Move) => return Err(Errno::EBUSY),
+            Some(mount) if mount.kind == MountKind::Root && intent != Intent::Read => {
+                is_moved = true;
+                mount.real.clone()
+            }
+            _ => real.clone(),
         };
-        let start = self.mount_of(&visible, Intent::Read).0;
-        let mut has_left_start = false;
-        for name in path.split(|&byte| byte == b'/').filter(|name| !matches!(*name, b"" | b".")) {
-            if name == b".." && !visible.ends_with(b"/..") {
-                let (mount, _) = self.mount_of(&visible, Intent::Read);
-                let real = self.real(mount, &visible);
-                // After a symbolic link, only the kernel knows the parent.
-                if visible.is_empty()
-                    || as_path(&real).symlink_metadata().is_ok_and(|it| it.is_dir())
-                {
-                    let is_root = mount.is_some_and(|index| self.mounts[index].visible == visible);
-                    has_left_start |= is_root || mount != start;
-                    visible.truncate(visible.iter().rposition(|&byte| byte == b'/').unwrap_or(0));
-                    continue;
-                }
-            }
-            if visible.is_empty() && name == plain_path::ROOT.as_bytes() {
-                has_left_start = true;
-                continue;
-            }
-            let decoded = plain_path::decode_name(name);
-            has_left_start |= decoded.is_some();
-            visible.push(b'/');
-            visible.extend(decoded.as_deref().unwrap_or(name));
+        real.extend(if real.is_empty() && rest.is_empty() { b"/" } else { &rest[..] });
+        // Other paths may lead here through links, so any of them may differ from now on.
+        if self.is_in_system_folders(&real) || through_link.is_some() && self.is_own(&real) {
+            self.private_prefixes = None;
         }
-        let (mount, is_copy) = self.mount_of(&visible, intent);
-        let mut real = self.real(mount, &visible);
-        // A final slash or dot requires a directory.
-        match path.rsplit(|&byte| byte == b'/').find(|name| !name.is_empty()) {
-            Some(b"." | b"..") => real.extend(b"/."),
-            _ if path.ends_with(b"/") || real.is_empty() => real.push(b'/'),
-            _ => {}
+        if *layer != Layer::Kernel && used_files::is_recording() {
+            original.iter().for_each(|path| self.record_use(path, Intent::Read));
+            through_link.iter().chain([&real]).for_each(|path| self.record_use(path, intent));
         }
-        Resolved { visible, real, is_moved: has_left_start || mount != start, is_copy }
+        if *kind == Kind::Missing && intent == Intent::Read {
+            self.copier.report_missing(&entries);
+        }
+        let rest = if matches!(&rest[..], b"/" | b"/.") { &[] } else { &rest[..] };
+        let (visible, is_directory) = ([visible, rest].concat(), *kind == Kind::Directory);
+        Ok(Resolved { visible, real, is_moved, is_directory })
+    }
+
+    /// Records that the program has made a link among the real machine's files.
+    pub(crate) fn note_shared_link(&mut self) {
+        self.private_prefixes = None;
+    }
+
+    /// Call it when a call is about to move or remove a directory.
+    pub(crate) fn forget_directories(&mut self) {
+        self.layers.forget_directories();
+    }
+
+    /// The copies that have been made since the last call, and how they differ from the originals.
+    pub(crate) fn take_copies(&mut self) -> (Vec<Copy>, Vec<Notice>) {
+        (mem::take(&mut self.copier.copies), mem::take(&mut self.copier.notices))
     }
 
     /// The path that the program sees for a real one, if they differ.
     pub(crate) fn visible(&self, real: &[u8]) -> Option<Vec<u8>> {
-        let translate = |mount: &Mount| Some([&mount.visible, below(real, &mount.real)?].concat());
-        self.mounts.iter().find_map(translate)
+        self.layers.mounts.visible(real).map(|it| if it.is_empty() { b"/".into() } else { it })
     }
 
     /// Whether a real path is in the program's directory or in a mount.
     pub(crate) fn is_own(&self, real: &[u8]) -> bool {
-        below(real, &self.directory).is_some()
-            || self.mounts.iter().any(|mount| below(real, &mount.real).is_some())
+        below(real, &self.directory).is_some() || self.layers.mounts.contains(real)
     }
 
-    /// Adds a real path to the [`used_files`], unless it leads to one of the program's own.
+    /// Adds a real path to the [`used_files`], unless it is the program's own.
     pub(crate) fn record_use(&self, real: &[u8], intent: Intent) {
-        if !used_files::is_recording() || below(real, PROCESSES).is_some() {
-            return;
-        }
         if !self.is_own(real) {
-            used_files::add(as_path(real), intent == Intent::Change);
-        } else if let Ok(target) = as_path(real).canonicalize()
-            && !self.is_own(&bytes(&target))
-        {
-            used_files::add(&target, intent == Intent::Change);
+            used_files::add(as_path(real), intent.is_change());
         }
     }
 
-    /// The entries that the listing of a real directory has in addition to its own, each with its
-    /// real path: mounts, and the host's entries once the program has used one of its files. An
-    /// interpreter finds the modules beside a script by listing them.
-    pub(crate) fn extra_entries(&self, real: &[u8]) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let parent = as_path(real);
-        let mut entries = Vec::new();
-        for mount in &self.mounts {
-            let visible = as_path(&mount.visible);
-            if let Some(name) = visible.file_name().filter(|_| visible.parent() == Some(parent)) {
-                entries.push((name.as_bytes().to_vec(), mount.real.clone()));
-            }
-            if mount.has_used_host_file && mount.real == real {
-                let host = visible.read_dir().into_iter().flatten().flatten();
-                let shown = host.filter(|entry| {
-                    !self.hidden.contains(&bytes(&entry.path()))
-                        && entry.path().metadata().is_ok_and(|it| it.is_dir() || it.is_file())
-                });
-                entries.extend(shown.map(|it| (bytes(it.file_name().as_ref()), bytes(&it.path()))));
-            }
-        }
-        entries
-    }
-
-    fn real(&self, mount: Option<usize>, visible: &[u8]) -> Vec<u8> {
-        match mount.map(|index| &self.mounts[index]) {
-            Some(mount) => [&mount.real, &visible[mount.visible.len()..]].concat(),
-            None => visible.to_vec(),
+    /// The entries that the program sees in a real directory. Unless the second result is true, they
+    /// are in addition to the real ones.
+    pub(crate) fn list(&mut self, real: &[u8]) -> (Vec<Listed>, bool) {
+        let walk = Walk::new(&mut self.layers, &mut self.copier, real);
+        let directory = walk.current().clone();
+        // An original that the program has removed, or replaced with a directory of its own.
+        if walk.is_moved() || matches!(directory.layer, Layer::Original(_) | Layer::Merged(_)) {
+            (self.layers.list(&directory), true)
+        } else {
+            (self.layers.mounted_in(&directory), false)
         }
     }
 
-    /// The mount that holds a visible path, and whether the file has been copied there now.
-    fn mount_of(&mut self, visible: &[u8], intent: Intent) -> (Option<usize>, bool) {
-        let found = self.mounts.iter().position(|mount| below(visible, &mount.visible).is_some());
-        let Some(mount) = found.map(|index| &mut self.mounts[index]) else { return (None, false) };
-        let rest = &visible[mount.visible.len()..];
-        let name_length = rest.iter().skip(1).take_while(|&&byte| byte != b'/').count();
-        if mount.host == HostEntries::None || name_length == 0 {
-            return (found, false);
-        }
-        let host = &visible[..mount.visible.len() + 1 + name_length];
-        if self.host_directories.contains(host) {
-            return (None, false);
-        }
-        let own = [&mount.real, &rest[..=name_length]].concat();
-        if self.hidden.contains(host) || as_path(&own).symlink_metadata().is_ok() {
-            return (found, false);
-        }
-        match as_path(host).metadata() {
-            Ok(entry) if entry.is_dir() => {
-                self.host_directories.insert(host.to_vec());
-                (None, false)
-            }
-            Ok(entry) if entry.is_file() && mount.host == HostEntries::DirectoriesAndFiles => {
-                mount.has_used_host_file = true;
-                if intent == Intent::Read {
-                    return (None, false);
-                }
-                self.hidden.insert(host.to_vec());
-                // The program may have replaced the directory with a link.
-                let is_own = !as_path(&mount.real).is_symlink();
-                (found, is_own && fs::copy(as_path(host), as_path(&own)).is_ok())
-            }
-            _ => (found, false),
+    fn is_in_system_folders(&self, real: &[u8]) -> bool {
+        let root = self.layers.mounts.at(b"").map(|index| &self.layers.mounts.0[index]);
+        root.is_some_and(|root| below(real, &root.real).is_some())
+    }
+}
+
+impl Drop for Paths {
+    fn drop(&mut self) {
+        if !self.layers.covered.is_empty() {
+            let rows = self.layers.covered.iter().flat_map(|path| [&path[..], &[0]]);
+            // If this fails, the originals that the program has removed are back at its next start.
+            let _result = replace_file(&self.covered_file, &rows.collect::<Vec<_>>().concat());
         }
     }
 }
@@ -229,8 +246,13 @@ pub(crate) fn as_path(bytes: &[u8]) -> &Path {
     OsStr::from_bytes(bytes).as_ref()
 }
 
-fn bytes(path: &Path) -> Vec<u8> {
+pub(super) fn bytes(path: &Path) -> Vec<u8> {
     path.as_os_str().as_bytes().to_vec()
+}
+
+/// A path for a sentence.
+pub(crate) fn shown(path: &[u8]) -> String {
+    String::from_utf8_lossy(path).escape_debug().to_string()
 }
 
 /// The part of a path after a directory: nothing, or a slash and more.
@@ -240,6 +262,8 @@ pub(crate) fn below<'a>(path: &'a [u8], directory: &[u8]) -> Option<&'a [u8]> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::symlink;
+
     use super::*;
 
     #[test]
@@ -247,8 +271,11 @@ mod tests {
         let scratch = tempfile::tempdir().unwrap();
         let real = scratch.path().canonicalize().unwrap();
         fs::create_dir(real.join("n0")).unwrap();
-        let mounts = vec![Mount::new("/nodes".as_ref(), &real, HostEntries::None)];
-        let mut paths = Paths::new(mounts, &real.join("n0"));
+        symlink("/nodes/n0", real.join("absolute")).unwrap();
+        symlink("n0", real.join("relative")).unwrap();
+        let mount = Mount::new("/nodes".as_ref(), &real, MountKind::Alias);
+        let (own, covered) = (real.join("n0"), real.join("covered"));
+        let mut paths = Paths::new(Mounts(vec![mount]), &own, covered, [].into(), Owner::Caller);
         for (base, path, expected) in [
             ("", "/nodes", Some("REAL")),
             ("", "//nodes/./n0/", Some("REAL/n0/")),
@@ -258,12 +285,16 @@ mod tests {
             ("/", "nodes/n0", Some("REAL/n0")),
             ("/etc", "../nodes", Some("REAL")),
             ("REAL", "..", Some("/.")),
+            ("REAL", "absolute/file", Some("REAL/n0/file")),
+            ("REAL", "relative/file", None),
             ("REAL/n0", "../n0/file", None),
             ("/etc", "nodes", None),
             ("", "/nodes2", None),
         ] {
             let expand = |text: &str| text.replace("REAL", real.to_str().unwrap()).into_bytes();
-            let found = paths.resolve(&expand(base), path.as_bytes(), Intent::Read);
+            let found =
+                paths.resolve(&expand(base), path.as_bytes(), Intent::Read.into(), &|_| None);
+            let found = found.unwrap();
             assert_eq!(found.is_moved.then_some(found.real), expected.map(expand), "{base} {path}");
         }
     }

@@ -1,0 +1,28 @@
+//! What a private machine needs to know about its folders, beyond the program's own directory.
+
+use std::path::PathBuf;
+
+/// The entry of a machine's [temporary files](crate::Machine::temporary_files) that holds what it
+/// has created or changed in the system's folders.
+pub const ROOT: &str = "root";
+/// The entry that holds the numbers and times of its files, by their real paths.
+pub const INODES: &str = "inodes";
+
+/// The folders of one machine.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Folders {
+    /// Further paths at which the program sees its own directory.
+    pub aliases: Vec<PathBuf>,
+    /// `None` if the system's folders, such as `/etc` and `/var`, are the real machine's.
+    pub system: Option<SystemFolders>,
+}
+
+/// The system's folders, as a machine's own. A file is copied when the program first changes it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SystemFolders {
+    /// The directories that remain the real machine's, wherever they are.
+    pub shared: Vec<PathBuf>,
+    /// The user who gets the copies if the caller is root, as if that user were the caller. By
+    /// default, root's copies keep their owners.
+    pub owner: Option<u32>,
+}

@@ -1,0 +1,91 @@
+//! Executes a program on a private machine.
+//!
+//! The kernel would look for the interpreter of a script on the real machine, and give it the
+//! script's real path. If either differs from what the program sees, the supervisor reads the `#!`
+//! line instead, and the kernel executes the interpreter.
+
+use std::fs::File;
+use std::io::Read;
+
+use nix::errno::Errno;
+use nix::libc;
+use rustix::fs::{Access, access};
+
+use super::lookup::{self, PathArgument};
+use crate::linux::kernel::Result;
+use crate::linux::kernel::errno_of;
+use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
+use crate::linux::state::go_event_loop;
+use crate::linux::state::request::{Action, Outcome, Request};
+use crate::linux::state::tree::Tree;
+
+/// The kernel reads this much of a script's first line, and follows this many such lines.
+const LINE_BYTES: u64 = 256;
+const MAX_INTERPRETERS: usize = 5;
+
+pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgument) -> Outcome {
+    go_event_loop::leave(tree, request);
+    let (Some(index), Some(mut program)) =
+        (argument.path, lookup::locate(tree, request, argument, Intent::Read)?)
+    else {
+        return Ok(Action::Exec);
+    };
+    let named = argument.read(request)?;
+    let is_at_descriptor = argument.descriptor(request) >= 0 && !named.starts_with(b"/");
+    // They replace the first argument: the interpreters with their options, and then the script.
+    let mut words = vec![if is_at_descriptor { program.visible.clone() } else { named.clone() }];
+    let mut is_moved = program.is_moved;
+    for _ in 0..MAX_INTERPRETERS {
+        let Some(line) = interpreter_of(&program) else { break };
+        let found = lookup::resolve(tree, request, libc::AT_FDCWD, &line[0], Intent::Read.into())?;
+        program = found.ok_or(Errno::ENOEXEC)?;
+        is_moved |= program.is_moved;
+        words.splice(..0, line);
+    }
+    if !is_moved {
+        return Ok(Action::Exec);
+    }
+    // A process is named after the last part of the path that the kernel gets.
+    let path = tree.private_machine().path_named(&program.real, &named);
+    let path = path.map_err(|error| errno_of(&error))?;
+    request.replace_data(index, &[&path[..], &[0]].concat())?;
+    if words.len() > 1 {
+        replace_first_argument(request, index + 1, &words)?;
+    }
+    Ok(Action::Exec)
+}
+
+/// The interpreter of an executable script, followed by its option if it has one.
+fn interpreter_of(program: &Resolved) -> Option<Vec<Vec<u8>>> {
+    let (path, mut start) = (as_path(&program.real), Vec::new());
+    if !path.is_file() || access(path, Access::EXEC_OK).is_err() {
+        return None;
+    }
+    File::open(path).ok()?.take(LINE_BYTES - 1).read_to_end(&mut start).ok()?;
+    let line = start.strip_prefix(b"#!")?.split(|byte| matches!(byte, b'\n' | 0)).next()?;
+    let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
+    let trimmed = |text: &[u8]| {
+        let first = text.iter().position(|byte| !is_blank(byte))?;
+        Some(text[first..=text.iter().rposition(|byte| !is_blank(byte))?].to_vec())
+    };
+    Some(trimmed(line)?.splitn(2, is_blank).filter_map(trimmed).collect())
+}
+
+/// `index` is the position of the list of arguments in the call.
+fn replace_first_argument(request: &mut Request, index: usize, words: &[Vec<u8>]) -> Result<()> {
+    let mut pointers = Vec::new();
+    for word in words {
+        pointers.push(request.borrow(&[&word[..], &[0]].concat())?);
+    }
+    let list = request.argument(index);
+    if list != 0 && request.memory.u64(list)? != 0 {
+        for address in (list + 8..).step_by(8) {
+            match request.memory.u64(address)? {
+                0 => break,
+                pointer => pointers.push(pointer),
+            }
+        }
+    }
+    let bytes: Vec<u8> = pointers.into_iter().chain([0]).flat_map(u64::to_ne_bytes).collect();
+    request.replace_data(index, &bytes)
+}
