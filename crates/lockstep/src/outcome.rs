@@ -146,8 +146,13 @@ pub enum Notice {
     EarlyWriteBack,
     /// A pipe was full, and smaller than usual, because the system limits the user's pipes.
     SmallPipe,
-    /// Something happened that Linux would have handled in another way.
+    /// A call failed or a thread waited where Linux would have behaved differently.
     Differs {
+        /// What the program did and how Linux differs, as a clause that calls the program "it".
+        how: String,
+    },
+    /// A call succeeded with a result that Linux may not have returned.
+    WrongResult {
         /// What the program did and how Linux differs, as a clause that calls the program "it".
         how: String,
     },
@@ -166,6 +171,8 @@ pub enum Impact {
     Progress,
     /// After a power failure, the program's files may not be those that a disk would have kept.
     Durability,
+    /// The program was told something untrue, which can also explain a wrong answer.
+    Correctness,
 }
 
 impl Notice {
@@ -192,6 +199,7 @@ impl Notice {
             | Notice::Differs { .. }
             | Notice::HostDiskFull => Impact::Progress,
             Notice::UnknownDisk { .. } | Notice::DataOutside { .. } => Impact::Durability,
+            Notice::WrongResult { .. } => Impact::Correctness,
         }
     }
 }
@@ -306,7 +314,7 @@ impl fmt::Display for Notice {
                 "it had more than 256 files, 128 names or 128 MiB without a sync, so some were \
                  written back early, and a power failure may not reveal a missing sync",
             ),
-            Notice::Differs { how } => formatter.write_str(how),
+            Notice::Differs { how } | Notice::WrongResult { how } => formatter.write_str(how),
             Notice::SmallPipe => formatter.write_str(
                 "it filled a pipe that the system had made smaller than usual, so the seed may not \
                  repeat; run fewer jobs, or raise fs.pipe-user-pages-soft",

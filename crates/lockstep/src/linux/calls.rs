@@ -1,4 +1,4 @@
-//! The trapped system calls. `table` lists them all, and the other modules have their handlers.
+//! The system calls. `table` lists them all, and the other modules have the handlers.
 //!
 //! A handler gets the program's state and a request, and decides: the kernel executes the call, the
 //! call returns a result instead, or the thread waits.
@@ -6,9 +6,11 @@
 //! - `clock`, `timers`: clocks, sleeps and timers;
 //! - `futex`, `polls`, `signals`, `processes`: waiting for a futex, a file, a signal or a child;
 //! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
-//! - `attempts`: locks and System V objects; `owners`: the ids in `ioctl` requests;
+//! - `attempts`, `deadlocks`: locks and System V objects; `queues`: POSIX message queues;
+//! - `owners`, `messages`: the ids in `ioctl` requests and in control messages;
+//! - `privileges`: capabilities, `chroot` and namespaces;
 //! - `sockets`: real sockets; `net`: those of a simulated network;
-//! - `paths`, `open`, `status`, `directories`: the files of a private machine;
+//! - `paths`, `open`, `status`, `directories`, `old_listing`: the files of a private machine;
 //! - `files`, `mappings`, `aio`: ways to write a file; `edits`: announces each write to the models;
 //! - `syncs`: makes files durable;
 //! - `machine`: CPUs and memory, and the calls that would change the real machine.
@@ -17,18 +19,23 @@ mod aio;
 mod attempts;
 pub(super) mod buffers;
 mod clock;
+mod deadlocks;
 mod directories;
 mod edits;
 mod files;
 pub(super) mod futex;
 mod machine;
 mod mappings;
+mod messages;
 mod net;
+mod old_listing;
 mod open;
 mod owners;
 mod paths;
 mod polls;
+mod privileges;
 mod processes;
+mod queues;
 mod reads;
 mod signals;
 mod sockets;

@@ -8,6 +8,8 @@ use std::mem::offset_of;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::deadlocks::is_deadlock;
+use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject};
 use crate::linux::kernel::{Result, procfs};
@@ -16,6 +18,7 @@ use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
+use crate::outcome::Notice;
 
 /// `struct sembuf`: the number of a semaphore, the operation, and flags, of two bytes each.
 const OPERATION_BYTES: usize = 6;
@@ -25,7 +28,9 @@ const F_SETOWN_EX: i32 = 15;
 const F_GETOWN_EX: i32 = 16;
 const F_OWNER_PGRP: i32 = 2;
 /// The trapped commands of `fcntl`.
-pub(super) const COMMANDS: [Condition; 9] = [
+pub(super) const COMMANDS: [Condition; 11] = [
+    Condition::equal(1, libc::F_SETLEASE),
+    Condition::equal(1, libc::F_NOTIFY),
     Condition::equal(1, libc::F_SETPIPE_SZ),
     Condition::equal(1, libc::F_SETLKW),
     Condition::equal(1, libc::F_OFD_SETLKW),
@@ -104,7 +109,6 @@ pub(super) fn tried(tree: &mut Tree, request: &mut Request, restart: &Finish) ->
     Ok(if restart.number == RESTARTED { wait.restartable() } else { wait }.into())
 }
 
-/// Deadlocks of locks are not detected: their threads wait forever.
 pub(super) fn fcntl(tree: &mut Tree, request: &mut Request) -> Outcome {
     match request.int(1) {
         libc::F_SETPIPE_SZ => {
@@ -133,12 +137,17 @@ pub(super) fn fcntl(tree: &mut Tree, request: &mut Request) -> Outcome {
 pub(super) fn controlled(tree: &mut Tree, request: &mut Request, restart: &Finish) -> Outcome {
     let (memory, address, result) = (request.memory, request.argument(2), request.result());
     match request.int(1) {
+        libc::F_SETLKW if result == failure(Errno::EAGAIN) && is_deadlock(tree, request)? => {
+            return Err(Errno::EDEADLK.into());
+        }
         libc::F_SETLKW | libc::F_OFD_SETLKW => return tried(tree, request, restart),
         libc::F_GETOWN => {
             return Ok(Action::Return(result.signum() * tree.tasks.id_of(result.abs())));
         }
         _ if result < 0 => {}
-        libc::F_SETOWN | F_SETOWN_EX => tree.signals.come_from_files = true,
+        libc::F_SETOWN | F_SETOWN_EX | libc::F_SETLEASE | libc::F_NOTIFY => {
+            tree.signals.come_from_files = true;
+        }
         F_GETOWN_EX => tree.tasks.translate_id_at(memory, address + 4)?,
         _ if i16::from_ne_bytes(memory.bytes(address)?) == libc::F_UNLCK as i16 => {}
         _ => tree.tasks.translate_id_at(memory, address + offset_of!(libc::flock, l_pid) as u64)?,
@@ -168,16 +177,6 @@ pub(super) fn created(tree: &mut Tree, request: &Request, kind: ObjectKind) -> O
     Ok(Action::Return(objects.add(kind, request.int(0), size(request, kind), kernel_id, creator)))
 }
 
-/// `mq_open` and `mq_unlink`.
-pub(super) fn name_queue(tree: &mut Tree, request: &mut Request) -> Outcome {
-    let name = request.memory.path(request.argument(0))?;
-    // The kernel reports an invalid name.
-    if (1..=255).contains(&name.len()) && !name.contains(&b'/') {
-        request.replace_data(0, tree.private_machine().objects.queue(name).as_bytes_with_nul())?;
-    }
-    Ok(Action::Execute)
-}
-
 pub(super) fn control(tree: &mut Tree, request: &mut Request, kind: ObjectKind) -> Outcome {
     translate_object(tree, request, kind).map(|()| Action::finish())
 }
@@ -195,6 +194,9 @@ pub(super) fn commanded(
         _ if request.result() < 0 => {}
         (libc::GETPID, _) if kind == ObjectKind::Semaphores => {
             return Ok(Action::Return(tree.tasks.id_of(request.result())));
+        }
+        (libc::GETNCNT | libc::GETZCNT, _) if kind == ObjectKind::Semaphores => {
+            report_waiters(tree, request.int(0));
         }
         (libc::IPC_RMID, Some(object)) => object.owned = None,
         (libc::IPC_STAT, object) => {
@@ -218,6 +220,16 @@ pub(super) fn commanded(
         _ => {}
     }
     request.as_executed()
+}
+
+/// The kernel does not count the threads that wait for this set of semaphores.
+fn report_waiters(tree: &mut Tree, set: i32) {
+    let mut calls = tree.tasks.threads.values().filter_map(|thread| thread.request.as_ref());
+    if calls.any(|it| (it.is(Sysno::semop) || it.is(Sysno::semtimedop)) && it.int(0) == set) {
+        let how = "it asked how many threads wait for a semaphore; Linux counts them, but virtual \
+                   time reports none";
+        tree.notice(Notice::WrongResult { how: how.to_owned() });
+    }
 }
 
 fn translate_object(tree: &mut Tree, request: &mut Request, kind: ObjectKind) -> Result<()> {

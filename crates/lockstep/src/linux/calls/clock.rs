@@ -5,9 +5,10 @@ use std::mem::offset_of;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::machine::refuse;
+use super::machine::{refuse, unsupported};
 use crate::linux::kernel::Result;
 use crate::linux::kernel::call::Call;
+use crate::linux::loader::filter::Condition;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::spinning::count_clock_read;
 use crate::linux::state::tree::Tree;
@@ -16,6 +17,9 @@ use crate::linux::state::{go_event_loop, go_monitor};
 
 /// The length of a tick of `times`, matching `sysconf(_SC_CLK_TCK)` on every Linux.
 const NS_PER_TICK: u64 = 10_000_000;
+/// A negative clock has the complement of a thread's or process's id above this many bits.
+const CLOCK_KIND_BITS: u32 = 3;
+pub(super) const CLOCK_OF_TASK: [Condition; 1] = [Condition::masked(0, 1 << 31, 1 << 31)];
 
 /// Answers a clock read, unless the thread must pause first.
 fn read(tree: &mut Tree, request: &Request, answer: impl FnOnce(&Tree) -> Result<u64>) -> Outcome {
@@ -30,6 +34,18 @@ pub(super) fn clock_gettime(tree: &mut Tree, request: &mut Request) -> Outcome {
         let ns = tree.clock.read(request.int(0))?;
         request.memory.write_timespec(request.argument(1), ns).map(|()| 0)
     })
+}
+
+/// `clock_getres` for the clock of a thread or process. The C library finds out this way whether
+/// that exists.
+pub(super) fn cpu_clock_resolution(tree: &mut Tree, request: &mut Request) -> Outcome {
+    /// The kind of clock that has a descriptor in place of the id.
+    const OF_DEVICE: i32 = 3;
+    let (id, kind) = (!(request.int(0) >> CLOCK_KIND_BITS), request.int(0) & 7);
+    if kind != OF_DEVICE {
+        request.replace_argument(0, (!tree.tasks.tid_of(id) << CLOCK_KIND_BITS | kind) as u64);
+    }
+    Ok(Action::Execute)
 }
 
 pub(super) fn gettimeofday(tree: &mut Tree, request: &mut Request) -> Outcome {
@@ -73,6 +89,9 @@ pub(super) fn clock_settime(tree: &mut Tree, request: &mut Request) -> Outcome {
 }
 
 pub(super) fn settimeofday(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if request.argument(1) != 0 && request.memory.u64(request.argument(1))? != 0 {
+        return Err(unsupported(tree, "`settimeofday` (to set a time zone)", Errno::EPERM));
+    }
     match request.argument(0) {
         0 => Ok(Action::Return(0)),
         address => set_time_of_day(tree, request.memory.timeval(address)?),
@@ -100,6 +119,14 @@ pub(super) fn adjtimex(tree: &mut Tree, request: &Request, argument: usize) -> O
     memory.write_timeval(field(offset_of!(libc::timex, time)), tree.clock.unix_time_ns())?;
     memory.write_words(field(offset_of!(libc::timex, tick)), [NS_PER_TICK / 1000])?;
     Ok(Action::Return(libc::TIME_OK.into()))
+}
+
+pub(super) fn clock_adjtime(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if request.int(0) != libc::CLOCK_REALTIME {
+        tree.clock.read(request.int(0))?;
+        return Err(Errno::EOPNOTSUPP.into());
+    }
+    adjtimex(tree, request, 1)
 }
 
 pub(super) fn nanosleep(tree: &mut Tree, request: &mut Request) -> Outcome {

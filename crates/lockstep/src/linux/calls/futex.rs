@@ -3,9 +3,10 @@
 use nix::errno::Errno;
 use nix::libc::{self, FUTEX_OWNER_DIED, FUTEX_TID_MASK, FUTEX_WAITERS};
 
+use super::machine::unsupported;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::memory::Memory;
-use crate::linux::kernel::{Id, Result, sys};
+use crate::linux::kernel::{Id, Result, Tid, sys};
 use crate::linux::models::futexes::{ANY, Word};
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::thread::Resume;
@@ -17,6 +18,10 @@ const MAX_ROBUST_MUTEXES: usize = 2048;
 
 pub(super) fn futex(tree: &mut Tree, request: &mut Request) -> Outcome {
     let command = request.int(1) & libc::FUTEX_CMD_MASK;
+    if matches!(command, libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_CMP_REQUEUE_PI) {
+        let call = "`futex` (to requeue to a priority-inheriting mutex)";
+        return Err(unsupported(tree, call, Errno::ENOSYS));
+    }
     let has_clock = matches!(command, libc::FUTEX_WAIT_BITSET | libc::FUTEX_LOCK_PI2);
     if request.has_flag(1, libc::FUTEX_CLOCK_REALTIME) && !has_clock {
         return Err(Errno::ENOSYS.into());
@@ -87,6 +92,10 @@ fn timed(tree: &Tree, request: &Request) -> Result<Wait> {
 
 fn enqueue(tree: &mut Tree, request: &Request, word: Word, mask: u32, mut wait: Wait) -> Outcome {
     wait.deadline = wait.deadline.map(|deadline| tree.until(request.id, deadline));
+    // Joins are the most frequent shared waits, and their words are in private memory.
+    if tree.tasks.threads.values().all(|thread| thread.clear_tid != request.argument(0)) {
+        word.locate();
+    }
     tree.futexes.enqueue(request.id, word, mask);
     Ok(wait.into())
 }
@@ -162,19 +171,13 @@ fn hand_over(tree: &mut Tree, memory: Memory, address: u64, word: &Word, flags: 
 /// can't, since their words hold the program's ids.
 pub(crate) fn release_robust_mutexes(tree: &mut Tree, id: Id) -> Result<()> {
     let (tid, space) = (tree.tasks.thread(id).tid, tree.tasks.process(id).space);
-    let (memory, Some(head)) = (Memory(tid), sys::robust_list(tid)) else { return Ok(()) };
-    let [first, offset, pending] = memory.words(head)?;
-    // The lowest bit of a link says that the mutex inherits priorities.
-    let links = std::iter::successors(Some(first), |link| memory.u64(link & !1).ok());
-    let held: Vec<_> =
-        links.take_while(|link| link & !1 != head).take(MAX_ROBUST_MUTEXES).collect();
-    for link in held.into_iter().chain([pending]).filter(|&link| link != 0) {
-        let address = (link & !1).wrapping_add(offset);
+    let memory = Memory(tid);
+    for (address, is_inheriting) in robust_mutexes(tid)? {
         let (word, value) = (Word::new(space, address, Some(tid))?, memory.u32(address)?);
         if value & FUTEX_TID_MASK != id as u32 {
             continue;
         }
-        if link & 1 == 1 {
+        if is_inheriting {
             hand_over(tree, memory, address, &word, FUTEX_OWNER_DIED)?;
         } else {
             memory.write_i32(address, (value & FUTEX_WAITERS | FUTEX_OWNER_DIED) as i32)?;
@@ -182,4 +185,23 @@ pub(crate) fn release_robust_mutexes(tree: &mut Tree, id: Id) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Whether a thread holds a robust mutex that another process could wait for.
+pub(crate) fn holds_shared_mutex(tree: &Tree, id: Id) -> bool {
+    let (tid, space) = (tree.tasks.thread(id).tid, tree.tasks.process(id).space);
+    robust_mutexes(tid).unwrap_or_default().into_iter().any(|(address, _)| {
+        Word::new(space, address, Some(tid)).is_ok_and(|word| word.locate().is_some())
+    })
+}
+
+/// The addresses of the words in a thread's list, and whether each mutex inherits priorities.
+fn robust_mutexes(tid: Tid) -> Result<Vec<(u64, bool)>> {
+    let (memory, Some(head)) = (Memory(tid), sys::robust_list(tid)) else { return Ok(Vec::new()) };
+    let [first, offset, pending] = memory.words(head)?;
+    // The lowest bit of a link says that the mutex inherits priorities.
+    let links = std::iter::successors(Some(first), |link| memory.u64(link & !1).ok());
+    let held = links.take_while(|link| link & !1 != head).take(MAX_ROBUST_MUTEXES);
+    let all = held.chain([pending]).filter(|&link| link != 0);
+    Ok(all.map(|link| ((link & !1).wrapping_add(offset), link & 1 == 1)).collect())
 }

@@ -5,11 +5,12 @@ use std::mem::offset_of;
 use nix::errno::Errno;
 use nix::libc;
 
-use crate::linux::kernel::Error;
+use crate::linux::kernel::{Error, Result};
 use crate::linux::models::machine::statistics::{FREE_MEMORY_KIB, MEMORY_KIB, RESIDENT_KIB};
 use crate::linux::state::go_event_loop;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_clock_read;
+use crate::linux::state::thread::Thread;
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
 
@@ -19,22 +20,28 @@ pub(super) fn refuse(tree: &mut Tree, call: &str) -> Error {
     Errno::EPERM.into()
 }
 
-pub(super) fn lack(_: &mut Tree, _: &mut Request) -> Outcome {
-    Err(Errno::ENOSYS.into())
+/// Records a call that virtual time can't support, and returns its error.
+pub(super) fn unsupported(tree: &mut Tree, call: &str, error: Errno) -> Error {
+    let how = format!("it called {call}, which virtual time does not support");
+    tree.notice(Notice::Differs { how });
+    error.into()
 }
 
-/// Always answers CPU 0 and memory node 0. .NET calls this in a loop, to measure how long it takes.
+/// Answers the thread's first CPU, and memory node 0. .NET calls this in a loop, to measure how
+/// long it takes.
 pub(super) fn getcpu(tree: &mut Tree, request: &mut Request) -> Outcome {
     if let Some(pause) = count_clock_read(tree, request) {
         return Ok(pause);
     }
-    for address in [request.argument(0), request.argument(1)].into_iter().filter(|&it| it != 0) {
-        request.memory.write_i32(address, 0)?;
+    let cpu = tree.tasks.thread(request.id).affinity.as_ref().map_or(0, |cpus| cpus[0]);
+    for (address, value) in [(request.argument(0), cpu), (request.argument(1), 0)] {
+        if address != 0 {
+            request.memory.write_i32(address, value as i32)?;
+        }
     }
     Ok(Action::Return(0))
 }
 
-/// Reports that the thread may run on all of the program's configured CPUs.
 pub(super) fn get_affinity(tree: &mut Tree, request: &mut Request) -> Outcome {
     go_event_loop::detect(tree, request);
     let (size, count) = (request.argument(1) as u32 as usize, tree.program.cpu_count);
@@ -42,8 +49,37 @@ pub(super) fn get_affinity(tree: &mut Tree, request: &mut Request) -> Outcome {
     if size < mask.len() || size % 8 != 0 {
         return Err(Errno::EINVAL.into());
     }
-    (0..count).for_each(|cpu| mask[cpu / 8] |= 1 << (cpu % 8));
+    let cpus = named_thread(tree, request)?.and_then(|thread| thread.affinity.clone());
+    for cpu in cpus.unwrap_or_else(|| (0..count).collect()) {
+        mask[cpu / 8] |= 1 << (cpu % 8);
+    }
     request.memory.write(request.argument(2), &mask).map(|()| Action::Return(mask.len() as i64))
+}
+
+/// Only stores the CPUs. All threads keep running on the supervisor's.
+pub(super) fn set_affinity(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let (size, count) = (request.argument(1) as u32 as usize, tree.program.cpu_count);
+    let mask = request.memory.vec(request.argument(2), size.min(count.div_ceil(8)))?;
+    let is_set = |cpu: &usize| mask.get(cpu / 8).is_some_and(|byte| byte >> (cpu % 8) & 1 == 1);
+    let cpus: Vec<_> = (0..count).filter(is_set).collect();
+    let thread = named_thread(tree, request)?;
+    if cpus.is_empty() {
+        return Err(Errno::EINVAL.into());
+    }
+    if let Some(thread) = thread {
+        thread.affinity = Some(cpus);
+    }
+    Ok(Action::Return(0))
+}
+
+/// The thread in the first argument. `None` if it exists, but does not run in the program.
+fn named_thread<'a>(tree: &'a mut Tree, request: &Request) -> Result<Option<&'a mut Thread>> {
+    let id = if request.int(0) == 0 { request.id } else { request.int(0) };
+    if !tree.tasks.exists(id) {
+        return Err(Errno::ESRCH.into());
+    }
+    let running = tree.tasks.running_id(tree.tasks.tid_of(id));
+    Ok(running.map(|id| tree.tasks.thread_mut(id)))
 }
 
 /// Overwrites the kernel's statistics, which differ from run to run. Without a private machine, the

@@ -4,6 +4,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::sys::stat::fstat;
 
+use super::timers::is_timer;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::poll::READABLE;
@@ -14,6 +15,7 @@ use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::{count_clock_read, empty_polls_left};
 use crate::linux::state::tree::{SHORTEST_WAIT_NS, Tree};
 use crate::linux::state::wait::{Awaited, Ending, Event, SignalMask, Wait};
+use crate::outcome::Notice;
 
 /// The kernel's default limit on descriptors. It rejects a call with more.
 const MAX_POLLED: u64 = 1 << 20;
@@ -193,6 +195,7 @@ fn wait_for_files(
     if request.is_ready {
         return Ok(Action::Execute);
     }
+    report_writable_timer(tree, request, &files);
     let files = with_copies(tree, request, files);
     if is_any_ready(tree, request, &files) {
         return Ok(Action::Execute);
@@ -206,6 +209,19 @@ fn wait_for_files(
     }
     let wait = Wait::for_event(Event::Files(files));
     Ok(adjust(wait.until(timeout_ns.map(|ns| tree.clock.after(ns)), 0)).into())
+}
+
+/// A timer descriptor is really an eventfd, which is writable.
+fn report_writable_timer(tree: &mut Tree, request: &Request, files: &[Awaited]) {
+    let is_wrong = |file: &Awaited| {
+        matches!(*file, Awaited::Descriptor(descriptor, events)
+            if events & libc::POLLOUT != 0 && is_timer(tree, request, descriptor))
+    };
+    if files.iter().any(is_wrong) {
+        let how = "it polled a timer descriptor for writing; virtual time reports it as writable, \
+                   but Linux never does";
+        tree.notice(Notice::WrongResult { how: how.to_owned() });
+    }
 }
 
 /// Replaces a few descriptors with copies, if no other thread can close them during the wait.

@@ -1,4 +1,4 @@
-//! Calls that read from a file, socket or message queue, and calls that return random bytes.
+//! Calls that read from a file or socket, and calls that return random bytes.
 
 use std::os::fd::OwnedFd;
 
@@ -99,11 +99,24 @@ pub(super) fn read_signals(tree: &mut Tree, request: &mut Request, _: &Finish) -
 }
 
 /// A positioned read never blocks, but it may read a random device.
-pub(super) fn pread(tree: &mut Tree, request: &mut Request) -> Outcome {
+pub(super) fn pread(tree: &mut Tree, request: &Request, layout: Layout) -> Outcome {
     if is_random_device(&procfs::file_status(request.tid(), request.int(0))?) {
-        return return_random(tree, &Transfer::of(request, Layout::Buffer)?);
+        return return_random(tree, &Transfer::of(request, layout)?);
     }
     Ok(Action::Execute)
+}
+
+/// Without an offset, this is `readv`.
+pub(super) fn preadv2(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if request.argument(3) != u64::MAX {
+        return pread(tree, request, Layout::Vector);
+    }
+    match read(tree, request, Layout::Vector)? {
+        Action::Wait(wait) if request.has_flag(5, libc::RWF_NOWAIT) && !wait.is_forced() => {
+            Ok(count_clock_read(tree, request).unwrap_or(Action::Execute))
+        }
+        action => Ok(action),
+    }
 }
 
 pub(super) fn getrandom(tree: &mut Tree, request: &mut Request) -> Outcome {
@@ -234,17 +247,4 @@ pub(super) fn wait_for_data(
         if is_input { Awaited::Input } else { Awaited::Descriptor(request.int(0), READABLE) };
     let wait = Wait::for_event(Event::Files(vec![file])).until(deadline, failure(Errno::EAGAIN));
     Ok(wait.restartable_without_deadline().into())
-}
-
-/// `mq_receive` and `mq_send`, with or without a deadline.
-pub(super) fn use_queue(tree: &mut Tree, request: &Request, event: i16) -> Outcome {
-    let timeout = request.memory.optional_timespec(request.argument(4))?;
-    let file = tree.tasks.copy(request, request.int(0))?;
-    if is_non_blocking(&file) || poll::has_event(&file, event) {
-        return Ok(Action::Execute);
-    }
-    let deadline = timeout.map(|ns| tree.clock.when(libc::CLOCK_REALTIME, ns)).transpose()?;
-    let deadline = deadline.map(|deadline| tree.until(request.id, deadline));
-    let wait = Wait::for_event(Event::Files(vec![Awaited::Descriptor(request.int(0), event)]));
-    Ok(wait.until(deadline, failure(Errno::ETIMEDOUT)).restartable().into())
 }

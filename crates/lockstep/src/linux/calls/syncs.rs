@@ -4,6 +4,8 @@ use std::fs;
 use std::ops::Range;
 use std::os::fd::OwnedFd;
 
+use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 use nix::sys::stat::{FileStat, fstat};
 
@@ -28,20 +30,39 @@ pub(super) fn sync_file(tree: &mut Tree, request: &mut Request) -> Outcome {
     Ok(wait_for(tree, request, scope, 0))
 }
 
-/// `sync`, and `syncfs`, whose argument is ignored.
 pub(super) fn sync_all(tree: &mut Tree, request: &mut Request) -> Outcome {
     Ok(wait_for(tree, request, Scope::All, 0))
 }
 
-/// `sync_file_range` only starts the write-back of a range. As on Linux, it makes nothing durable.
-pub(super) fn sync_range(tree: &mut Tree, request: &mut Request) -> Outcome {
-    let is_syncable = is_syncable(&tree.tasks.copy(request, request.int(0))?)?;
-    Ok(if is_syncable { Action::Return(0) } else { Action::Execute })
+/// `syncfs`. All files count as being on one file system.
+pub(super) fn sync_file_system(tree: &mut Tree, request: &mut Request) -> Outcome {
+    if is_only_path(&tree.tasks.copy(request, request.int(0))?)? {
+        return Err(Errno::EBADF.into());
+    }
+    sync_all(tree, request)
 }
 
-/// Whether it is a file or a directory. For anything else, the kernel reports the error.
+/// `sync_file_range` only starts the write-back of a range. As on Linux, it makes nothing durable.
+pub(super) fn sync_range(tree: &mut Tree, request: &mut Request) -> Outcome {
+    const FLAGS: u32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE
+        | libc::SYNC_FILE_RANGE_WRITE
+        | libc::SYNC_FILE_RANGE_WAIT_AFTER;
+    let [offset, length] = [1, 2].map(|index| request.argument(index) as i64);
+    let is_valid = is_syncable(&tree.tasks.copy(request, request.int(0))?)?
+        && !request.has_flag(3, !FLAGS as i32)
+        && offset.min(length) >= 0
+        && offset.checked_add(length).is_some();
+    Ok(if is_valid { Action::Return(0) } else { Action::Execute })
+}
+
+/// Whether it is an open file or directory. For anything else, the kernel reports the error.
 pub(super) fn is_syncable(file: &OwnedFd) -> Result<bool> {
-    Ok(matches!(fstat(file)?.st_mode & libc::S_IFMT, libc::S_IFREG | libc::S_IFDIR))
+    let kind = fstat(file)?.st_mode & libc::S_IFMT;
+    Ok(matches!(kind, libc::S_IFREG | libc::S_IFDIR) && !is_only_path(file)?)
+}
+
+fn is_only_path(file: &OwnedFd) -> Result<bool> {
+    Ok(fcntl(file, FcntlArg::F_GETFL)? & libc::O_PATH != 0)
 }
 
 /// Prepares a sync of a range through a descriptor.

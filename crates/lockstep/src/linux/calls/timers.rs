@@ -4,7 +4,9 @@ use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::stat::fstat;
 
+use super::machine::unsupported;
 use crate::linux::kernel::Result;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::models::timers::{Key, Notification, Setting, Timer};
@@ -128,8 +130,11 @@ pub(super) fn timer_delete(tree: &mut Tree, request: &mut Request) -> Outcome {
 }
 
 /// Makes the kernel create an eventfd instead, which has the same flags.
-pub(super) fn timerfd_create(_: &mut Tree, request: &mut Request) -> Outcome {
+pub(super) fn timerfd_create(tree: &mut Tree, request: &mut Request) -> Outcome {
     use libc::{CLOCK_BOOTTIME, CLOCK_MONOTONIC, CLOCK_REALTIME};
+    if matches!(request.int(0), libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM) {
+        return Err(unsupported(tree, "`timerfd_create` (for an alarm clock)", Errno::EPERM));
+    }
     if !matches!(request.int(0), CLOCK_REALTIME | CLOCK_MONOTONIC | CLOCK_BOOTTIME)
         || request.has_flag(1, !(libc::TFD_NONBLOCK | libc::TFD_CLOEXEC))
     {
@@ -163,6 +168,16 @@ fn claim_key(tree: &mut Tree, request: &Request) -> Result<Option<Key>> {
     Ok(key)
 }
 
+/// Whether a descriptor is a timer.
+pub(super) fn is_timer(tree: &mut Tree, request: &Request, descriptor: i32) -> bool {
+    tree.timers.has_files()
+        && tree.tasks.copy(request, descriptor).is_ok_and(|file| {
+            // Describing a file is slow, and only one without a type can be an eventfd.
+            fstat(&file).is_ok_and(|status| status.st_mode & libc::S_IFMT == 0)
+                && Key::of_file(&file).is_some_and(|key| tree.timers.get(key).is_some())
+        })
+}
+
 pub(super) fn timerfd_settime(tree: &mut Tree, request: &mut Request) -> Outcome {
     if request.has_flag(1, !(libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET)) {
         return Err(Errno::EINVAL.into());
@@ -186,10 +201,19 @@ fn set(tree: &mut Tree, request: &Request, key: Key, file: Option<OwnedFd>) -> O
         // A periodic timer counts its expirations from the time in the past.
         if interval_ns > 0 { deadline } else { tree.until(request.id, deadline) }
     });
+    let is_absolute = request.has_flag(1, libc::TIMER_ABSTIME);
+    let at_start_ns = tree.clock.read(clock)?.saturating_sub(now_ns);
     let timer = tree.timers.get(key).ok_or(Errno::EINVAL)?;
     let old = timer.setting(now_ns);
     let keeps_interval = next.is_some() || file.is_some();
+    timer.is_canceled_by_jump = file.is_some()
+        && clock == libc::CLOCK_REALTIME
+        && is_absolute
+        && request.has_flag(1, libc::TFD_TIMER_CANCEL_ON_SET);
     timer.set(next, if keeps_interval { interval_ns } else { 0 }, file);
+    if is_absolute && interval_ns > 0 {
+        timer.backdate(at_start_ns.saturating_sub(value_ns));
+    }
     if request.argument(3) == 0 { Ok(Action::Return(0)) } else { write_itimerspec(request, 3, old) }
 }
 

@@ -10,7 +10,7 @@ use nix::{libc, unistd};
 use seccompiler::BpfProgram;
 
 use super::buffers::{Layout, Transfer, wait_for_room};
-use super::{files, net, sockets as socket_calls};
+use super::{files, messages, net, sockets as socket_calls, timers};
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::poll::{READABLE, WRITABLE, has_event, is_non_blocking};
 use crate::linux::kernel::{optional, procfs, sockets};
@@ -37,6 +37,10 @@ pub(super) fn write(tree: &mut Tree, request: &mut Request, layout: Layout) -> O
             write_in_parts(tree, request, layout, true)
         }
         (libc::S_IFSOCK, _) => write_in_parts(tree, request, layout, false),
+        // The kernel would add to the expirations of the timer.
+        (0, Layout::Buffer | Layout::Vector) if timers::is_timer(tree, request, request.int(0)) => {
+            Err(Errno::EINVAL.into())
+        }
         _ => Ok(Action::Execute),
     }
 }
@@ -66,6 +70,9 @@ fn write_in_parts(
         }
         if layout == Layout::Addressed && transfer.name != 0 {
             socket_calls::address_datagram(tree, request)?;
+        }
+        if transfer.has_control_data {
+            messages::translate_sent(tree, request)?;
         }
         return Ok(Action::Execute);
     }
@@ -165,6 +172,23 @@ pub(super) fn splice(
         }
     }
     Ok(Action::Execute)
+}
+
+/// Waits until the pipe is ready. The kernel then transfers what it can, without waiting again.
+pub(super) fn vmsplice(tree: &mut Tree, request: &mut Request) -> Outcome {
+    let file = tree.tasks.copy(request, request.int(0))?;
+    let is_reading = fcntl(&file, FcntlArg::F_GETFL)? & (libc::O_WRONLY | libc::O_RDWR) == 0;
+    let events = if is_reading { READABLE } else { WRITABLE };
+    if request.has_flag(3, libc::SPLICE_F_NONBLOCK as i32)
+        || fstat(&file)?.st_mode & libc::S_IFMT != libc::S_IFIFO
+        || Transfer::of(request, Layout::Vector)?.length == 0
+        || has_event(&file, events)
+        || make_room_for_output(tree) && has_event(&file, events)
+    {
+        return Ok(Action::Execute);
+    }
+    let files = vec![Awaited::Descriptor(request.int(0), events)];
+    Ok(Wait::for_event(Event::Files(files)).restartable().into())
 }
 
 /// Shortens a transfer to a writable socket, so that the kernel does not block after its first

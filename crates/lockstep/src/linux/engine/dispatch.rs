@@ -1,6 +1,7 @@
 //! Passes a thread's calls to their handlers, and does what those decide.
 
 use nix::errno::Errno;
+use nix::libc;
 
 use super::flow::{Flow, Handled};
 use super::{family, shortcuts, stalls};
@@ -17,6 +18,9 @@ use crate::linux::state::wait::{Ending, Event, Wait};
 use crate::linux::state::{go_event_loop, spinning};
 use crate::outcome::Notice;
 
+/// The commands of `fcntl` that an earlier release did not trap.
+const UNCOUNTED_COMMANDS: [i32; 3] = [libc::F_SETPIPE_SZ, libc::F_SETLEASE, libc::F_NOTIFY];
+
 pub(super) fn on_trap(tree: &mut Tree, id: Id) -> Handled {
     let thread = tree.tasks.thread_mut(id);
     let mut request = Request::new(id, Call::trapped(thread.tid)?);
@@ -31,8 +35,10 @@ pub(super) fn on_trap(tree: &mut Tree, id: Id) -> Handled {
         optional(request.inject(|injector| injector.call(call, &arguments)))?;
     }
     // Stored replays depend on which calls count as work.
-    let is_resize = request.is(Sysno::fcntl) && request.int(1) == nix::libc::F_SETPIPE_SZ;
-    let is_free = is_resize || shortcuts::may_answer(&request) || is_plain_output(tree, &request);
+    let is_free = request.is(Sysno::fcntl) && UNCOUNTED_COMMANDS.contains(&request.int(1))
+        || row_of(request.number()).is_some_and(|row| !row.is_work)
+        || shortcuts::may_answer(&request)
+        || is_plain_output(tree, &request);
     let stall = stalls::on_call(tree, &request);
     let pause = stall.or_else(|| if is_free { None } else { spinning::count_work(tree) });
     let outcome = pause.map_or_else(|| decide(tree, &mut request), Ok);
@@ -131,7 +137,7 @@ fn decide(tree: &mut Tree, request: &mut Request) -> Outcome {
     if !arch::HIDES_FIRST_ARGUMENT && is_plain_output(tree, request) {
         return Ok(Action::Execute);
     }
-    row_of(request.number()).map_or(Ok(Action::Execute), |row| (row.handler)(tree, request))
+    row_of(request.number()).map_or(Ok(Action::Execute), |row| row.decide(tree, request))
 }
 
 fn act(tree: &mut Tree, mut request: Request, outcome: Outcome) -> Handled {

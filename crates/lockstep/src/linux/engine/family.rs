@@ -8,7 +8,7 @@ use nix::libc;
 use super::flow::{Flow, Handled};
 use crate::error::StepError;
 use crate::internal::used_files;
-use crate::linux::calls::futex::release_robust_mutexes;
+use crate::linux::calls::futex::{holds_shared_mutex, release_robust_mutexes};
 use crate::linux::kernel::arch::{CLONE_CHILD_ID, Sysno};
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::memory::Memory;
@@ -78,7 +78,9 @@ pub(super) fn on_cloned(tree: &mut Tree, id: Id) -> Handled {
     }
     let process = if has(libc::CLONE_THREAD) { creator } else { child };
     let clear_tid = if has(libc::CLONE_CHILD_CLEARTID) { child_copy } else { 0 };
-    tree.tasks.threads.insert(child, Thread::new(new_tid, process, clear_tid));
+    let affinity = tree.tasks.thread(id).affinity.clone();
+    let thread = Thread { affinity, ..Thread::new(new_tid, process, clear_tid) };
+    tree.tasks.threads.insert(child, thread);
     tree.scheduler.ready.push(child);
     tree.scheduler.has_woken = true;
     // The kernel has written its own id to both addresses. Like the kernel, ignore a bad one.
@@ -105,6 +107,11 @@ pub(super) fn on_cloned(tree: &mut Tree, id: Id) -> Handled {
 pub(super) fn execute(tree: &mut Tree, request: Request) -> Handled {
     let id = request.id;
     let ((leader_tid, tid), process) = (tree.tasks.tids(id), tree.tasks.thread(id).process);
+    if tree.tasks.threads_of(process).into_iter().any(|id| holds_shared_mutex(tree, id)) {
+        let how = "it executed a program while it held a shared robust mutex; Linux releases such \
+                   a mutex, but virtual time does not";
+        tree.notice(Notice::Differs { how: how.to_owned() });
+    }
     request.execute(Until::CallBoundary)?;
     tree.tasks.thread_mut(id).request = Some(request);
     let others = tree.tasks.find(|thread| thread.process == process && thread.tid != tid);
@@ -135,8 +142,9 @@ pub(super) fn execute(tree: &mut Tree, request: Request) -> Handled {
             Some(status) => return Ok(Flow::Reported(status)),
         }
     }
+    let affinity = tree.tasks.thread_mut(id).affinity.take();
     others.into_iter().chain([id]).for_each(|thread| forget_thread(tree, thread));
-    let thread = Thread { state: State::Running, ..Thread::new(leader_tid, process, 0) };
+    let thread = Thread { state: State::Running, affinity, ..Thread::new(leader_tid, process, 0) };
     tree.tasks.threads.insert(process, thread);
     on_executed(tree, process)
 }
@@ -170,6 +178,14 @@ pub(super) fn prepare_program(tree: &mut Tree, id: Id) -> Result<bool> {
     let loaded = loader::prepare(tree.tasks.thread(id).tid, random, tree.page.as_ref())?;
     if loaded == Loaded::AtRandomAddresses {
         tree.notice(Notice::DrawnAddresses);
+    }
+    if let Some(path) = procfs::withheld_privileges(tree.tasks.thread(id).tid) {
+        let how = format!(
+            "it executed {}, which is set-user-ID or set-group-ID, but no program gains privileges \
+             under virtual time",
+            path.to_string_lossy().escape_debug()
+        );
+        tree.notice(Notice::Differs { how });
     }
     // The kernel opens the interpreter of a script, so no call names it.
     if let Some(machine) = tree.machine.as_ref().filter(|_| used_files::is_recording())

@@ -143,6 +143,19 @@ pub(crate) fn effective_user(thread: Tid) -> Option<u32> {
     field(&status(thread, thread), "Uid")?.split('\t').nth(1)?.parse().ok()
 }
 
+/// The name of a thread's program, if its mode asks for a user or group that the thread lacks. Root
+/// lacks nothing.
+pub(crate) fn withheld_privileges(thread: Tid) -> Option<OsString> {
+    const SETS_GROUP: u32 = libc::S_ISGID | libc::S_IXGRP;
+    let link = format!("/proc/{thread}/exe");
+    let file = stat(link.as_str()).ok()?;
+    let effective = |name| field(&status(thread, thread), name)?.split('\t').nth(1)?.parse().ok();
+    let is_withheld = file.st_mode & libc::S_ISUID != 0 && effective("Uid") != Some(file.st_uid)
+        || file.st_mode & SETS_GROUP == SETS_GROUP && effective("Gid") != Some(file.st_gid);
+    let is_needed = is_withheld && effective("Uid") != Some(0);
+    Some(is_needed.then(|| fs::read_link(link))?.ok()?.file_name()?.to_owned())
+}
+
 pub(crate) fn parent(process: Tid) -> Option<Tid> {
     field(&status(process, process), "PPid")?.parse().ok()
 }

@@ -1,9 +1,9 @@
 //! The seccomp filter: the trapped calls stop the thread, all others run in the kernel at full
 //! speed.
 //!
-//! The kernel compiles the filter at each start, so it takes one instruction per call where the
-//! compiler of `seccompiler` takes five. It tests the call's number first, which lets the kernel
-//! cache the verdict on calls that are never trapped.
+//! The kernel compiles the filter at each start, so it takes one instruction per range of numbers
+//! where the compiler of `seccompiler` takes five per call. It tests the call's number first, which
+//! lets the kernel cache the verdict on calls that are never trapped.
 
 use nix::libc::{
     self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W,
@@ -22,12 +22,13 @@ const ARCHITECTURE: u32 = 4;
 const LOWER_HALF: u32 = 8;
 const UPPER_HALF: u32 = 12;
 const ARGUMENTS: u32 = 16;
-/// Higher numbers belong to another calling convention, such as x32.
-const MAX_NUMBER: u32 = 1023;
+/// The verdict on an unknown call, such as a newer one or one of x32.
+const UNKNOWN: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32;
 
 /// When a call is trapped.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Trap {
+    Never,
     Always,
     /// If its arguments match one of these conditions.
     If(&'static [Condition]),
@@ -53,31 +54,46 @@ impl Condition {
     }
 }
 
-/// Compiles a filter for the calls with these numbers.
+/// Compiles a filter from the trap of each number, counting from 0. `None` is an unknown call.
 ///
 /// A call of another instruction set (`int 0x80`, a 32-bit program) kills the process with SIGSYS,
 /// which is then reported. Such calls have other numbers, so they could bypass the filter.
-pub(crate) fn compile(traps: impl IntoIterator<Item = (i64, Trap)>) -> BpfProgram {
+pub(crate) fn compile(traps: impl IntoIterator<Item = Option<Trap>>) -> BpfProgram {
     let mut program = vec![
         load(ARCHITECTURE),
         skip(arch::AUDIT_ARCHITECTURE, 1, 0),
         verdict(libc::SECCOMP_RET_KILL_PROCESS),
         load(NUMBER),
-        instruction(BPF_JMP | BPF_JGE | BPF_K, MAX_NUMBER + 1, 0, 1),
-        verdict(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
     ];
     program.extend(allow_shortcuts());
-    let mut always = Vec::new();
-    for (number, trap) in traps {
+    let mut verdicts = Vec::new();
+    for (number, trap) in (0..).zip(traps) {
         match trap {
-            Trap::Always => always.push(number),
-            Trap::If(conditions) => program.extend(test(number, conditions, TRACE, ALLOW)),
-            Trap::Unless(conditions) => program.extend(test(number, conditions, ALLOW, TRACE)),
+            Some(Trap::If(cases)) => program.extend(test(number, cases, TRACE, ALLOW)),
+            Some(Trap::Unless(cases)) => program.extend(test(number, cases, ALLOW, TRACE)),
+            _ => {}
         }
+        verdicts.push(match trap {
+            None => UNKNOWN,
+            Some(Trap::Never) => ALLOW,
+            Some(_) => TRACE,
+        });
     }
-    program.extend(for_calls(&always, &[verdict(TRACE)]));
-    program.push(verdict(ALLOW));
+    program.extend(by_number(&verdicts));
     program
+}
+
+/// Instructions that return the verdict whose index is the loaded number.
+fn by_number(verdicts: &[u32]) -> BpfProgram {
+    const ENDINGS: [u32; 3] = [UNKNOWN, ALLOW, TRACE];
+    let ranges: Vec<_> = verdicts.chunk_by(u32::eq).collect();
+    let mut end = 0;
+    let checks = ranges.iter().zip((0..ranges.len()).rev()).map(|(range, remaining)| {
+        end += range.len() as u32;
+        let ending = ENDINGS.iter().take_while(|&&ending| ending != range[0]).count();
+        instruction(BPF_JMP | BPF_JGE | BPF_K, end, 0, distance(remaining + ending))
+    });
+    checks.chain(ENDINGS.map(verdict)).collect()
 }
 
 /// Adds a filter to all threads of a process, and to its future children.
@@ -124,12 +140,15 @@ fn allow_shortcuts() -> BpfProgram {
 
 /// Instructions that run `body` only for these calls. They begin and end with the number loaded.
 fn for_calls(numbers: &[i64], body: &[sock_filter]) -> BpfProgram {
-    let distance = |count: usize| u8::try_from(count).expect("fewer than 256 calls are trapped");
     let checks = numbers.iter().zip((0..numbers.len()).rev()).map(|(&number, remaining)| {
         let otherwise = if remaining == 0 { body.len() } else { 0 };
         skip(number as u32, distance(remaining), distance(otherwise))
     });
     checks.chain(body.iter().filter(|_| !numbers.is_empty()).cloned()).collect()
+}
+
+fn distance(instructions: usize) -> u8 {
+    u8::try_from(instructions).expect("a filter has fewer than 256 ranges")
 }
 
 fn instruction(code: u32, k: u32, jt: u8, jf: u8) -> sock_filter {

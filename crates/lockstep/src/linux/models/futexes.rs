@@ -32,7 +32,7 @@ pub(crate) struct Word {
     address: u64,
     /// A thread in whose mappings a shared word can be looked up; `None` for a private word.
     mapped_by: Option<Tid>,
-    /// The lookup is slow, so it is made only when addresses can't decide.
+    /// The lookup is slow, so it is made only on demand.
     location: OnceLock<Option<((u64, u64), u64)>>,
 }
 
@@ -50,12 +50,17 @@ impl Word {
         if self.mapped_by.is_some() != other.mapped_by.is_some() {
             return false;
         }
-        (self.space, self.address) == (other.space, other.address)
-            || self.address % SMALLEST_PAGE_BYTES == other.address % SMALLEST_PAGE_BYTES
-                && self.location().is_some_and(|it| Some(it) == other.location())
+        if (self.space, self.address) == (other.space, other.address) {
+            // Another file may have been mapped there since.
+            let known = self.location.get().copied().flatten();
+            return known.is_none_or(|known| other.locate().is_none_or(|it| it == known));
+        }
+        self.address % SMALLEST_PAGE_BYTES == other.address % SMALLEST_PAGE_BYTES
+            && self.locate().is_some_and(|it| Some(it) == other.locate())
     }
 
-    fn location(&self) -> Option<((u64, u64), u64)> {
+    /// The file and the position of a word in shared memory, as they were at the first lookup.
+    pub(crate) fn locate(&self) -> Option<((u64, u64), u64)> {
         let tid = self.mapped_by?;
         *self.location.get_or_init(|| {
             let mappings = procfs::mappings(tid).ok()?;
@@ -85,7 +90,7 @@ impl Futexes {
     /// Moves up to `limit` waiters to the end of another word's queue, and returns how many.
     pub(crate) fn requeue(&mut self, from: &Word, to: &Word, limit: usize) -> usize {
         // The thread that named the word may end before the waiters wake.
-        to.location();
+        to.locate();
         let moved: Vec<_> = self.0.extract_if(.., |it| it.word.is(from)).take(limit).collect();
         let count = moved.len();
         self.0.extend(moved.into_iter().map(|waiter| Waiter { word: to.clone(), ..waiter }));

@@ -57,6 +57,8 @@ pub(crate) struct Timer {
     notification: Option<Notification>,
     /// Its next expiration; `None` if it is not armed.
     next: Option<Deadline>,
+    /// How long before `next` it was really due. No deadline is earlier than the program's start.
+    backdated_ns: u64,
     /// 0 for a one-shot timer.
     interval_ns: u64,
     /// The file of an armed timer descriptor, unless that has unread expirations.
@@ -65,6 +67,8 @@ pub(crate) struct Timer {
     missed: Option<u64>,
     /// The number of expirations that its last delivered signal stood for, minus one.
     pub(crate) overrun: u64,
+    /// Whether it was set with `TFD_TIMER_CANCEL_ON_SET`.
+    pub(crate) is_canceled_by_jump: bool,
 }
 
 /// The time until a timer fires, and its interval.
@@ -100,10 +104,12 @@ impl Timers {
                 clock,
                 notification: signal,
                 next: None,
+                backdated_ns: 0,
                 interval_ns: 0,
                 file: None,
                 missed: None,
                 overrun: 0,
+                is_canceled_by_jump: false,
             });
             self.0.len() - 1
         });
@@ -121,6 +127,11 @@ impl Timers {
 
     pub(crate) fn remove(&mut self, is_removed: impl Fn(Key) -> bool) {
         self.0.retain(|timer| !is_removed(timer.key));
+    }
+
+    /// Whether Linux would report a jump of the time of day to a timer descriptor.
+    pub(crate) fn awaits_jump(&self) -> bool {
+        self.0.iter().any(|timer| timer.is_canceled_by_jump && timer.next.is_some())
     }
 
     pub(crate) fn follow_jump(&mut self, forward_ns: i64, now_ns: u64) {
@@ -147,7 +158,7 @@ impl Timer {
     pub(crate) fn setting(&self, now_ns: u64) -> Setting {
         let value_ns = self.next.map_or(0, |next| match next.ns.checked_sub(now_ns) {
             None if self.interval_ns > 0 => {
-                self.interval_ns - (now_ns - next.ns) % self.interval_ns
+                self.interval_ns - (now_ns - next.ns + self.backdated_ns) % self.interval_ns
             }
             // It has not fired yet, and 0 would mean that it is not armed.
             remaining_ns => remaining_ns.unwrap_or(0).max(1),
@@ -162,7 +173,12 @@ impl Timer {
             let _discarded = unistd::read(file, &mut [0; 8]);
         }
         (self.next, self.interval_ns, self.overrun) = (next, interval_ns, 0);
-        self.file = file.filter(|_| next.is_some());
+        (self.file, self.backdated_ns) = (file.filter(|_| next.is_some()), 0);
+    }
+
+    /// Makes a periodic timer that has just been set count from this long before its deadline.
+    pub(crate) fn backdate(&mut self, ns: u64) {
+        self.backdated_ns = ns;
     }
 
     /// Fires a timer that is due. Returns the signal to send, unless `is_pending` finds that the
@@ -208,9 +224,9 @@ impl Timer {
             self.next = None;
             return 1;
         }
-        let count = (now_ns - next.ns) / self.interval_ns + 1;
-        next.ns = next.ns.saturating_add(count.saturating_mul(self.interval_ns));
-        count
+        let late_ns = now_ns - next.ns + std::mem::take(&mut self.backdated_ns);
+        next.ns = now_ns.saturating_add(self.interval_ns - late_ns % self.interval_ns);
+        late_ns / self.interval_ns + 1
     }
 }
 

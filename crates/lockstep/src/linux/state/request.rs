@@ -23,6 +23,8 @@ pub(crate) struct Request {
     pub(crate) transferred: usize,
     /// Whether the kernel has refused its non-blocking form before.
     pub(crate) has_been_refused: bool,
+    /// The process that held the record lock which it waits for, and the epoch in which it did.
+    pub(crate) lock_holder: Option<(Id, u64)>,
     pub(crate) memo: Memo,
 }
 
@@ -95,6 +97,7 @@ impl Request {
             deadline,
             transferred: 0,
             has_been_refused: false,
+            lock_holder: None,
             memo,
         }
     }

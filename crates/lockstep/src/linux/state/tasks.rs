@@ -154,6 +154,11 @@ impl Tasks {
         }
     }
 
+    /// Whether the program can name a thread or process by this id.
+    pub(crate) fn exists(&self, id: Id) -> bool {
+        id == 1 || id > 0 && self.tid_of(id) != NO_TID
+    }
+
     /// Translates the id of a group or session, which outlives the process that it is named after.
     pub(crate) fn group_of(&self, id: Id) -> Tid {
         let Some(&(_, tid)) = self.former.iter().rfind(|it| it.0 == id) else {

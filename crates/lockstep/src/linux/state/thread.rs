@@ -46,6 +46,8 @@ pub(crate) struct Thread {
     pub(crate) calls_by_site: BTreeMap<u64, u64>,
     /// When it last waited with a deadline that had passed.
     pub(crate) expired_at_ns: Option<u64>,
+    /// The CPUs that it has chosen, in ascending order. There is at least one.
+    pub(crate) affinity: Option<Vec<usize>>,
 }
 
 /// What a thread has done since it last waited by itself.
@@ -141,6 +143,7 @@ impl Thread {
             tick: None,
             calls_by_site: BTreeMap::new(),
             expired_at_ns: None,
+            affinity: None,
         }
     }
 

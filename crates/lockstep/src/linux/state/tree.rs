@@ -255,6 +255,11 @@ impl Tree {
         for deadline in parks.filter_map(|park| park.wait.deadline.as_mut()) {
             deadline.follow_jump(forward_ns, self.clock.now_ns);
         }
+        if forward_ns != 0 && self.timers.awaits_jump() {
+            let how = "its clock jumped while it had a timer with TFD_TIMER_CANCEL_ON_SET; Linux \
+                       cancels such a timer, but virtual time does not";
+            self.notice(Notice::Differs { how: how.to_owned() });
+        }
         self.timers.follow_jump(forward_ns, self.clock.now_ns);
         self.update_clock_page();
     }

@@ -41,6 +41,10 @@ pub(crate) fn create_socket(tree: &mut Tree, request: &mut Request) -> Outcome {
         Err(error) if family == libc::AF_INET6 || protocol == libc::IPPROTO_MPTCP => {
             return Err(error.into());
         }
+        // A kernel without auditing answers so, and `su` and PAM then skip their records.
+        Err(error) if (family, protocol) == (libc::AF_NETLINK, libc::NETLINK_AUDIT) => {
+            return Err(error.into());
+        }
         Err(error) => {
             let kind = kind & !TYPE_FLAGS;
             let name = format!("socket (family {family}, type {kind}, protocol {protocol})");

@@ -45,11 +45,6 @@ pub(crate) const CLONE_CHILD_ID: usize = 4;
 /// The flags in `/proc/cpuinfo` and `AT_HWCAP2` of the instructions that return random numbers.
 pub(crate) const RANDOM_FLAGS: [&str; 1] = ["rng"];
 pub(crate) const RANDOM_CAPABILITIES: u64 = 1 << 16;
-/// The calls of x86-64 that have only their successors here.
-#[cfg(test)]
-pub(crate) const MISSING_CALLS: &str = "access alarm chmod chown creat dup2 epoll_wait eventfd \
-    fork futimesat getpgrp ioperm iopl lchown link lstat mkdir mknod open pause poll readlink \
-    rename rmdir select signalfd stat symlink time unlink utime utimes vfork";
 
 pub(crate) const SHORTCUT_CALLS: [i64; 0] = [];
 pub(crate) const SHORTCUT_AREAS: [u64; 0] = [];

@@ -46,5 +46,3 @@ pub(crate) const CLONE_CHILD_ID: usize = 3;
 /// The flags in `/proc/cpuinfo` and `AT_HWCAP2` of the instructions that return random numbers.
 pub(crate) const RANDOM_FLAGS: [&str; 2] = ["rdrand", "rdseed"];
 pub(crate) const RANDOM_CAPABILITIES: u64 = 0;
-#[cfg(test)]
-pub(crate) const MISSING_CALLS: &str = "";
