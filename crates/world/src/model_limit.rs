@@ -52,6 +52,8 @@ pub enum Deviation {
     Killed,
     /// The program has read a file that an earlier run may have written.
     StaleFiles,
+    /// A system call succeeded with a result that Linux may not have returned.
+    WrongResult,
 }
 
 impl ModelLimit {
@@ -79,6 +81,7 @@ impl Deviation {
             // The files are right until the power fails, which is a limit of its own.
             (Impact::None | Impact::Durability, _) => Self::None,
             (_, Notice::EarlierState { .. }) => Self::StaleFiles,
+            (Impact::Correctness, _) => Self::WrongResult,
             (Impact::Repeatability, _) => Self::Unrepeatable,
             (_, Notice::Preempted { .. }) => Self::Preemption,
             (_, Notice::HostDiskFull | Notice::TooManyProcesses) => Self::Exhaustion,
@@ -115,6 +118,8 @@ mod tests {
             (Notice::Preempted { thread: text() }, Deviation::Preemption, true),
             (Notice::UnsupportedCall { name: text() }, Deviation::FailedCall, false),
             (Notice::RefusedCall { name: text() }, Deviation::FailedCall, false),
+            (Notice::Differs { how: text() }, Deviation::FailedCall, false),
+            (Notice::WrongResult { how: text() }, Deviation::WrongResult, false),
             (Notice::HostDiskFull, Deviation::Exhaustion, true),
             (Notice::LostDatagram, Deviation::LostTraffic, false),
         ] {

@@ -55,7 +55,7 @@ fn may_cause(deviation: Deviation, symptom: Symptom, circumstances: Circumstance
     match (deviation, symptom) {
         (Deviation::None | Deviation::Unrepeatable, _) => false,
         (Deviation::WrongFiles, _) => true,
-        (Deviation::StaleFiles, _) => symptom != Success,
+        (Deviation::StaleFiles | Deviation::WrongResult, _) => symptom != Success,
         // The run ends at once, so all its findings are older.
         (Deviation::Killed, _) => symptom == Success,
         (Deviation::Preemption | Deviation::FailedCall, _) if is_survived => false,

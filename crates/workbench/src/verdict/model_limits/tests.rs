@@ -26,6 +26,7 @@ fn each_limit_explains_only_what_it_can_cause() {
         (Deviation::LostTraffic, survived, &[Crash, Loop, Outage, Divergence, Loss]),
         (Deviation::WrongFiles, elsewhere, &SYMPTOMS),
         (Deviation::StaleFiles, survived, &[Crash, Loop, Outage, Divergence, Loss, WrongAnswer]),
+        (Deviation::WrongResult, survived, &[Crash, Loop, Outage, Divergence, Loss, WrongAnswer]),
         (Deviation::Killed, here, &[Success]),
     ];
     for &(deviation, circumstances, expected) in table {
