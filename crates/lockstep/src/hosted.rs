@@ -13,6 +13,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::error::{StartError, StepError};
+use crate::internal::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
@@ -260,6 +261,10 @@ impl Tree {
             unsafe { end(number) };
         }
         self.deadline_ns = None;
+    }
+
+    pub(crate) fn losses(&self) -> &[Loss] {
+        &[]
     }
 
     pub(crate) fn lose_power(&mut self, _may_tear: bool) -> io::Result<()> {

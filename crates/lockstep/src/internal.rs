@@ -1,6 +1,7 @@
 //! What only Glomers' own crates need. Any version may change it.
 
 pub mod folders;
+pub mod losses;
 pub mod plain_path;
 pub mod stalls;
 pub mod used_files;

@@ -152,8 +152,13 @@ pub enum Notice {
         /// The file or the directory.
         path: String,
     },
-    /// Something happened that Linux would have handled in another way.
+    /// A call failed or a thread waited where Linux would have behaved differently.
     Differs {
+        /// What the program did and how Linux differs, as a clause that calls the program "it".
+        how: String,
+    },
+    /// A call succeeded with a result that Linux may not have returned.
+    WrongResult {
         /// What the program did and how Linux differs, as a clause that calls the program "it".
         how: String,
     },
@@ -172,6 +177,8 @@ pub enum Impact {
     Progress,
     /// After a power failure, the program's files may not be those that a disk would have kept.
     Durability,
+    /// The program was told something untrue, which can also explain a wrong answer.
+    Correctness,
 }
 
 impl Notice {
@@ -199,6 +206,7 @@ impl Notice {
             | Notice::Differs { .. }
             | Notice::HostDiskFull => Impact::Progress,
             Notice::UnknownDisk { .. } | Notice::DataOutside { .. } => Impact::Durability,
+            Notice::WrongResult { .. } => Impact::Correctness,
         }
     }
 }
@@ -313,7 +321,7 @@ impl fmt::Display for Notice {
                 "it had more than 256 files, 128 names or 128 MiB without a sync, so some were \
                  written back early, and a power failure may not reveal a missing sync",
             ),
-            Notice::Differs { how } => formatter.write_str(how),
+            Notice::Differs { how } | Notice::WrongResult { how } => formatter.write_str(how),
             Notice::PrivateFile { path } => write!(
                 formatter,
                 "its own {path} started empty, because its user can't read the real machine's"

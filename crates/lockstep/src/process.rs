@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::imp::{self, ExitStatus, Tree};
+use crate::internal::losses::Loss;
 use crate::machine::SyncMode;
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
@@ -194,6 +195,12 @@ impl Process {
     /// If the files can't be read or written. The directory's contents are then undefined.
     pub fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         self.tree.lose_power(may_tear)
+    }
+
+    /// What [`lose_power`](Self::lose_power) has done, the most harmful first.
+    #[doc(hidden)]
+    pub fn losses(&self) -> &[Loss] {
+        self.tree.losses()
     }
 
     /// Stops the program as SIGSTOP does. Time continues to pass, and input is queued.

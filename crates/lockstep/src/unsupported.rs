@@ -6,6 +6,7 @@ pub use std::process::ExitStatus;
 use std::time::Duration;
 
 use crate::error::{StartError, StepError};
+use crate::internal::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
@@ -131,6 +132,10 @@ impl Tree {
     }
 
     pub(crate) fn kill(&mut self) {
+        match self.never {}
+    }
+
+    pub(crate) fn losses(&self) -> &[Loss] {
         match self.never {}
     }
 

@@ -11,7 +11,7 @@
 //!   carried which `values`), `store` (the contents of the key-value services), and `takeovers`
 //!   (when the leader changed).
 //! - `detectors`: one function per known mistake. Each returns `evidence`, or nothing.
-//! - `faults`: the faults that touched the nodes of a case.
+//! - `faults`: the faults that touched the nodes of a case; `losses`: the files that they lost.
 //! - `story`: each `step` of a case; `excerpt`: steps from logs and traffic; `wording`:
 //!   shared phrases.
 //! - `execution`: the steps of a failed test program.
@@ -27,6 +27,7 @@ mod execution;
 mod experiment;
 mod faults;
 mod flow;
+mod losses;
 mod question;
 mod reach;
 mod recording;
@@ -44,6 +45,7 @@ use glomers_world::journal::Record;
 use self::case::{Case, Scope};
 pub use self::evidence::{Claim, EvidenceKind};
 use self::excerpt::Excerpt;
+use self::losses::Losses;
 use self::question::{Limit, Question};
 use self::recording::Recording;
 use self::story::Story;
@@ -116,15 +118,18 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     let cause = cause.map(|cause| cause.steps.clone()).unwrap_or_default();
     let scope = Scope::new(&case, &cause);
     let has_events = !story.steps.is_empty() || !cause.is_empty();
+    let mut losses = Losses::default();
     if has_events || question.kind.is_some() {
         let faults = faults::touching(&run, &scope.nodes, &scope.period);
         for found in &mut evidence {
             found.steps.retain(|step| !faults.iter().any(|fault| fault.includes(step)));
         }
+        let kills = faults.iter().flat_map(|fault| fault.kills());
+        losses = Losses::new(&scope.nodes, kills.map(|kill| (kill.node.clone(), kill.at)));
         story.faults = faults::steps(faults, &scope.period, &cause);
     }
     story.states = question.kind.and_then(|_| story::states::describe(&run, &scope));
-    let trail = Trail::new(case.subject(), evidence, story);
+    let trail = Trail::new(case.subject(), evidence, story).with_losses(losses);
     if run.is_opaque() { trail.of_servers(Excerpt::new(&case, &scope)) } else { trail }
 }
 

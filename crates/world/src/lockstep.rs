@@ -148,7 +148,7 @@ pub(crate) struct Launch {
 /// Loads a program. It starts running with its first step.
 pub(crate) fn start_in_lockstep(
     node: &NodeId,
-    HostSpec { process: spec, variables }: &HostSpec,
+    HostSpec { process: spec, variables, folders }: &HostSpec,
     launch: &Launch,
 ) -> Result<Box<dyn SteppedProgram>, SpawnError> {
     let Launch {
@@ -172,17 +172,23 @@ pub(crate) fn start_in_lockstep(
     };
     let (data_directory, assertion_file) = own_paths(&spec.directory, launch.machine);
     let keeps_synced = is_power_failure(kill_loss);
-    let mut program = machine::configure(defaults, &spec.directory, launch.machine, keeps_synced)
-        .arguments(&spec.arguments)
-        .clear_environment()
-        .share_cpu()
-        .seed(seed)
-        .unix_time_ns(unix_time_ns)
-        .budget(limits.cpu_time)
-        .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)
-        .variable(DATA_VARIABLE, data_directory)
-        .variable(ASSERTION_VARIABLE, assertion_file)
-        .variable(SEED_VARIABLE, node_seed.to_string());
+    let mut program = machine::configure(
+        defaults,
+        &spec.directory,
+        launch.machine,
+        folders.clone(),
+        keeps_synced,
+    )
+    .arguments(&spec.arguments)
+    .clear_environment()
+    .share_cpu()
+    .seed(seed)
+    .unix_time_ns(unix_time_ns)
+    .budget(limits.cpu_time)
+    .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)
+    .variable(DATA_VARIABLE, data_directory)
+    .variable(ASSERTION_VARIABLE, assertion_file)
+    .variable(SEED_VARIABLE, node_seed.to_string());
     for (name, value) in DEFAULTS {
         program = program.variable(name, value);
     }
@@ -404,7 +410,9 @@ impl SteppedProgram for Lockstep {
         // The disk has written data back while the program was idle or paused.
         let now_ns = self.own_time_ns(now);
         self.process.step(now_ns, &[], &mut Output::default()).map_err(io::Error::other)?;
-        self.kill()
+        let result = self.kill();
+        self.log.write_losses(now, self.process.losses());
+        result
     }
 
     fn stderr_tail(&self) -> Vec<String> {

@@ -1,9 +1,11 @@
 //! The machine that a program sees under virtual time.
 
+use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use glomers_lockstep::internal::folders::Folders;
 use glomers_lockstep::{Machine, Program};
 
 use crate::node_files::ASSERTION_FILE;
@@ -52,18 +54,26 @@ fn aliased(directory: &Path) -> Option<(PathBuf, PathBuf)> {
     Some((parent.to_owned(), Path::new(VISIBLE_PARENT).join(directory.file_name()?)))
 }
 
+/// Where a private machine with this directory keeps its other files.
+pub fn temporary_files(directory: &Path) -> PathBuf {
+    beside(directory, ".tmp")
+}
+
+fn beside(directory: &Path, suffix: &str) -> PathBuf {
+    [directory.as_os_str(), suffix.as_ref()].into_iter().collect::<OsString>().into()
+}
+
 /// Gives a program its directory and its machine. `keeps_synced` prepares for a power failure.
 pub(crate) fn configure(
     mut program: Program,
     directory: &Path,
     model: MachineModel,
+    mut folders: Folders,
     keeps_synced: bool,
 ) -> Program {
-    let beside =
-        |suffix: &str| [directory.as_os_str(), suffix.as_ref()].into_iter().collect::<OsString>();
     program = program.directory(directory);
     if keeps_synced {
-        program = program.keep_synced(beside(".synced"));
+        program = program.keep_synced(beside(directory, ".synced"));
     }
     if model == MachineModel::Shared {
         return program.variable("PWD", directory);
@@ -75,8 +85,14 @@ pub(crate) fn configure(
     if cfg!(target_os = "wasi") {
         return program;
     }
-    let mut machine = Machine::new(beside(".machine"))
-        .temporary_files(beside(".tmp"))
+    folders.system = (model == MachineModel::Container).then(|| {
+        let mut system = folders.system.take().unwrap_or_default();
+        system.shared.extend(env::var_os("HOME").map(PathBuf::from));
+        system
+    });
+    let mut machine = Machine::new(beside(directory, ".machine"))
+        .temporary_files(temporary_files(directory))
+        .folders(folders)
         .append_only(ASSERTION_FILE);
     if let Some((parent, _)) = aliased(directory) {
         machine = machine.alias(parent, VISIBLE_PARENT);

@@ -7,6 +7,8 @@ use std::{fs, io};
 use glomers_check::{Mode, Operation};
 use glomers_node::Time;
 use glomers_workbench::run::{CheckedPlan, Ending, Event, Observer, RunError, Runner};
+use glomers_world::internal::folders::ROOT;
+use glomers_world::internal::temporary_files;
 use glomers_world::{ClockKind, Journal, World};
 
 use super::virtual_run;
@@ -54,8 +56,8 @@ impl Snapshot {
         })
     }
 
-    /// Copies each host's directory to `target/HOST`, and its log to `target/HOST.log`. Returns the
-    /// names of the hosts.
+    /// Copies each host's directory to `target/HOST`, its own files in the system's folders to
+    /// `target/HOST.root`, and its log to `target/HOST.log`. Returns the names of the hosts.
     pub(crate) fn save(self, target: &Path) -> io::Result<Vec<String>> {
         let mut hosts = Vec::new();
         for log in fs::read_dir(self.logs.path())? {
@@ -65,6 +67,10 @@ impl Snapshot {
                 (0..).map(|disk| virtual_run::node_directory(self.files.path(), &node, disk));
             if let Some(latest) = disks.take_while(|disk| disk.exists()).last() {
                 copy(&latest, &target.join(&host))?;
+                let system = temporary_files(&latest).join(ROOT);
+                if fs::read_dir(&system).is_ok_and(|mut entries| entries.next().is_some()) {
+                    copy(&system, &target.join(format!("{host}.{ROOT}")))?;
+                }
                 hosts.push(host);
             }
         }

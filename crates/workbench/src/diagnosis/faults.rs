@@ -105,8 +105,11 @@ impl<'a> Disruption<'a> {
 
     /// The nodes that it killed.
     pub(super) fn killed(&self) -> impl Iterator<Item = &'a NodeId> {
-        let kills = self.incidents().iter().filter(|incident| incident.is_crash());
-        kills.map(|kill| &kill.node)
+        self.kills().map(|kill| &kill.node)
+    }
+
+    pub(super) fn kills(&self) -> impl Iterator<Item = &'a Incident> {
+        self.incidents().iter().copied().filter(|incident| incident.is_crash())
     }
 
     /// Whether a step is one of its kills or pauses.

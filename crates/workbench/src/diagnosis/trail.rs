@@ -1,8 +1,8 @@
 //! The result of a diagnosis: the cause of a failure, and the steps that led to it.
 
-use std::fmt;
 use std::io::BufRead;
 use std::time::Duration;
+use std::{fmt, mem};
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, Text, Validity, Value};
@@ -14,13 +14,14 @@ pub use super::carried::CarriedValue;
 use super::evidence::{Claim, Evidence, EvidenceKind, Suspect};
 use super::excerpt::{Excerpt, Selection};
 use super::experiment;
+use super::losses::Losses;
 use super::question::Question;
 pub use super::step::Step;
 use super::step::{self, Importance};
 use super::story::Story;
 pub(crate) use super::wording::name;
 use crate::text::count;
-use crate::trace::rows::{self, Log, Row, RowSources};
+use crate::trace::rows::{self, Log, Row, RowSources, microseconds};
 
 /// The maximum number of steps in a trail. Further steps are only counted.
 const MAX_STEPS: usize = 24;
@@ -70,6 +71,8 @@ pub struct Details {
     suspect: Option<Suspect>,
     #[serde(skip)]
     excerpt: Option<Excerpt>,
+    #[serde(skip)]
+    losses: Losses,
 }
 
 impl Trail {
@@ -91,6 +94,7 @@ impl Trail {
                 claims: story.claims,
                 suspect: cause.and_then(|cause| cause.suspect.clone()),
                 excerpt: None,
+                losses: Losses::default(),
             },
         };
         for (index, found) in evidence.into_iter().enumerate() {
@@ -117,6 +121,11 @@ impl Trail {
         trail
     }
 
+    pub(super) fn with_losses(mut self, losses: Losses) -> Self {
+        self.details.losses = losses;
+        self
+    }
+
     /// Adapts a trail to nodes that communicate by TCP. Its minor steps would only repeat the
     /// history, and their room goes to log lines.
     pub(super) fn of_servers(mut self, excerpt: Excerpt) -> Self {
@@ -141,12 +150,24 @@ impl Trail {
     /// Whether [`add_rows`](Self::add_rows) can add anything.
     #[doc(hidden)]
     pub fn takes_rows(&self) -> bool {
-        self.details.excerpt.is_some()
+        self.details.excerpt.is_some() || self.details.losses.end().is_some()
     }
 
     /// Like [`add_log_lines`](Self::add_log_lines), from the whole timeline.
     #[doc(hidden)]
     pub fn add_rows(&mut self, rows: &mut dyn Iterator<Item = Row>) {
+        let mut losses = mem::take(&mut self.details.losses);
+        let end_us = losses.end().map(|end| microseconds(end) + 1);
+        let mut rows = rows.inspect(|row| losses.observe(row));
+        self.add_excerpt(&mut rows);
+        rows.take_while(|row| end_us.is_some() && row.time_us <= end_us).for_each(drop);
+        for step in losses.into_steps() {
+            let index = self.steps.partition_point(|it| it.sequence <= step.sequence);
+            self.steps.insert(index, step);
+        }
+    }
+
+    fn add_excerpt(&mut self, rows: &mut dyn Iterator<Item = Row>) {
         /// The precision of the rows' times.
         const TICK: Duration = Duration::from_micros(1);
         let Some(excerpt) = self.details.excerpt.take() else { return };

@@ -13,6 +13,7 @@
 //! Before the first run, [`check`] validates the file, and [`prepare`] runs its `prepare` commands.
 //!
 //! - `command`: a command of the file, resolved for one node;
+//! - `folders`: what a host shares with the real machine;
 //! - `logs`: the recent lines of each server;
 //! - `readiness`: the order in which the roles start;
 //! - `exit`: describes a server or client that has exited;
@@ -20,6 +21,7 @@
 
 mod command;
 pub(crate) mod exit;
+mod folders;
 mod logs;
 mod preparation;
 mod readiness;
@@ -31,6 +33,8 @@ use glomers_protocol::NodeId;
 use glomers_world::{ExitReport, HostSpec, ProcessSpec, SpawnError, World};
 
 pub use self::command::ServerCommand;
+#[doc(hidden)]
+pub use self::folders::UNPRIVILEGED_ID;
 pub use self::logs::Announcement;
 pub(crate) use self::logs::LAUNCHER_PREFIX;
 use self::logs::Logs;
@@ -120,7 +124,10 @@ impl Servers {
                 self.logs.await_text(node, &server.name, text.text(scope));
             }
         }
-        Ok(command::launch(launcher, &commands))
+        let image = self.file.images.as_ref().map(|all| &all[self.definition.role_index(index)]);
+        let mut spec = command::launch(launcher, &commands);
+        spec.folders = folders::of(&self.file, &commands, image);
+        Ok(spec)
     }
 
     /// How to start the client of a server that has one, with the directory and the log of `spec`.
@@ -130,7 +137,7 @@ impl Servers {
             .map_err(|mistake| spawn_error(&self.hosts[server], &self.file, &mistake))?
             .expect("the table of hosts comes from the same file");
         let mut spec = HostSpec::new(ProcessSpec { program, arguments, ..spec });
-        spec.variables = variables;
+        (spec.variables, spec.folders) = (variables, folders::of(&self.file, &[], None));
         Ok(spec)
     }
 

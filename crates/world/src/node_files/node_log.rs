@@ -11,6 +11,8 @@ use std::path::Path;
 use super::regular::open_regular;
 use crate::program::{LoggedError, stderr_tail};
 
+/// The start of the lines by which a log records what a power failure has done to files.
+pub const LOSS_PREFIX: &str = "[glomers] the power failure ";
 /// How much of the end of a log is searched for an error.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
@@ -65,13 +67,15 @@ impl LoggedError {
     }
 }
 
+/// It omits the lines about power failures, which the node has not written.
 fn read_end(path: &Path) -> io::Result<Vec<u8>> {
     let mut file = open_node_log(path)?;
     let length = file.seek(SeekFrom::End(0))?;
     file.seek(SeekFrom::Start(length.saturating_sub(SEARCHED_BYTES)))?;
     let mut end = Vec::new();
     file.take(SEARCHED_BYTES).read_to_end(&mut end)?;
-    Ok(end)
+    let is_own = |line: &&[u8]| memchr::memmem::find(line, LOSS_PREFIX.as_bytes()).is_none();
+    Ok(end.split_inclusive(|&byte| byte == b'\n').filter(is_own).collect::<Vec<_>>().concat())
 }
 
 #[cfg(test)]

@@ -3,12 +3,16 @@
 use std::io::{self, Write};
 use std::path::PathBuf;
 
+use glomers_lockstep::internal::losses::Loss;
 use glomers_node::Time;
 use memchr::memchr;
 
-use super::node_log::{LogTarget, last_error_of_log, last_lines_of_log, prepare_log};
+use super::node_log::{LOSS_PREFIX, LogTarget, last_error_of_log, last_lines_of_log, prepare_log};
 use crate::options::Limits;
 use crate::violation::ViolationKind;
+
+/// How many effects of one power failure are listed.
+const MAX_LOSSES: usize = 50;
 
 /// A node's log under virtual time: each line begins with the time of the run.
 #[derive(Debug)]
@@ -71,5 +75,16 @@ impl VirtualLog {
         };
         self.orders = None;
         Some(end)
+    }
+
+    /// Appends what a power failure has done.
+    pub(crate) fn write_losses(&mut self, now: Time, losses: &[Loss]) {
+        let (listed, others) = losses.split_at(losses.len().min(MAX_LOSSES));
+        let count = (!others.is_empty()).then(|| format!("had {} more effects", others.len()));
+        for line in listed.iter().map(ToString::to_string).chain(count) {
+            let start = if self.is_line_begun { "\n" } else { "" };
+            // The next start reports a log that is full.
+            let _end = self.write(now, format!("{start}{LOSS_PREFIX}{line}\n").as_bytes());
+        }
     }
 }

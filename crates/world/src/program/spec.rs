@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use glomers_lockstep::StartError;
+use glomers_lockstep::internal::folders::Folders;
 use glomers_node::{NodeId, Random};
 use thiserror::Error;
 
@@ -38,12 +39,15 @@ pub struct HostSpec {
     pub process: ProcessSpec,
     /// Environment variables, which override the inherited ones.
     pub variables: Vec<(String, String)>,
+    /// Its folders. Only a [container](crate::MachineModel::Container) has system folders.
+    #[doc(hidden)]
+    pub folders: Folders,
 }
 
 impl HostSpec {
     /// A host that runs this process, with no additional variables.
     pub fn new(process: ProcessSpec) -> Self {
-        Self { process, variables: Vec::new() }
+        Self { process, variables: Vec::new(), folders: Folders::default() }
     }
 }
 

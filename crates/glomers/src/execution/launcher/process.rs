@@ -10,12 +10,9 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use glomers_workbench::run::servers::{Announcement, ServerCommand};
+use glomers_workbench::run::servers::{Announcement, ServerCommand, UNPRIVILEGED_ID};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
-/// The user and the group of unprivileged servers. Linux reserves this ID for a user who owns no
-/// files.
-const UNPRIVILEGED_ID: u32 = 65_534;
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
 const PIPE_BYTES: i32 = 1 << 20;
 /// Longer lines are split.

@@ -42,10 +42,8 @@ fn path_flags(request: &Request) -> i32 {
         "statx" | "getxattrat" | "listxattrat" | "removexattrat" | "setxattrat" => request.int(2),
         "newfstatat" | "fstatat" | "faccessat2" | "fchmodat2" | "utimensat" => request.int(3),
         "execveat" | "fchownat" => request.int(4),
-        "linkat" | "name_to_handle_at" if request.has_flag(4, libc::AT_SYMLINK_FOLLOW) => {
-            request.int(4)
-        }
-        "linkat" | "name_to_handle_at" => request.int(4) | libc::AT_SYMLINK_NOFOLLOW,
+        "linkat" if request.has_flag(4, libc::AT_SYMLINK_FOLLOW) => request.int(4),
+        "linkat" => request.int(4) | libc::AT_SYMLINK_NOFOLLOW,
         "inotify_add_watch" if request.has_flag(2, libc::IN_DONT_FOLLOW as i32) => {
             libc::AT_SYMLINK_NOFOLLOW
         }

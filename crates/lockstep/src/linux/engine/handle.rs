@@ -11,6 +11,7 @@ use nix::libc;
 
 use super::{family, idle, stalls};
 use crate::error::{StartError, StepError};
+use crate::internal::losses::Loss;
 use crate::linux::calls::table::filter_for;
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::arch::{self, Registers};
@@ -239,6 +240,10 @@ impl Tree {
     pub(crate) fn kill(&mut self) {
         family::kill_all(self);
         self.exit.get_or_insert(ExitStatus::from_raw(libc::SIGKILL));
+    }
+
+    pub(crate) fn losses(&self) -> &[Loss] {
+        &self.storage.losses
     }
 
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {

@@ -8,6 +8,7 @@
 //!
 //! - `content`: the dirty sectors and the length of one file; `shadow`: finds those of a mapping;
 //! - `journal`: the changes of names and extended attributes; `rollback`: undoes them;
+//! - `survey`: describes what a power failure has lost;
 //! - `handle`: a reference to a file that does not depend on its name.
 
 mod content;
@@ -15,6 +16,7 @@ mod handle;
 mod journal;
 mod rollback;
 mod shadow;
+mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -26,8 +28,10 @@ use self::content::{Content, Length, MAX_SECTORS};
 pub(crate) use self::content::{Edit, WHOLE_FILE};
 use self::handle::{Handle, if_found};
 use self::journal::Journal;
+use self::survey::Survey;
 use super::machine::inodes::{FileKey, key_of};
 use super::rng::Rng;
+use crate::internal::losses::Loss;
 
 /// Linux's defaults for `vm.dirty_writeback_centisecs` and `vm.dirty_expire_centisecs`.
 const WRITE_BACK_INTERVAL_NS: u64 = 5_000_000_000;
@@ -37,6 +41,14 @@ const EXPIRY_NS: u64 = 30_000_000_000;
 const MAX_DIRTY_FILES: usize = 256;
 /// `munmap` is not trapped. Instead, the mappings are listed after this many new mapped files.
 const MAPS_PER_LISTING: usize = 16;
+
+/// What a power failure has done.
+#[derive(Debug)]
+pub(crate) struct PowerFailure {
+    /// The old and the new key of each removed file that is back.
+    pub(crate) recreated: Vec<(FileKey, FileKey)>,
+    pub(crate) losses: Vec<Loss>,
+}
 
 /// The files below some directories.
 #[derive(Debug)]
@@ -244,19 +256,24 @@ impl Disk {
     }
 
     /// Changes the files to their durable state. With `rng`, a random part of the rest survives
-    /// too. Returns the old and the new key of each removed file that is back.
+    /// too. `name` describes a real path.
     pub(crate) fn lose_power(
         mut self,
         mut rng: Option<&mut Rng>,
-    ) -> io::Result<Vec<(FileKey, FileKey)>> {
+        name: impl Fn(&Path) -> String,
+    ) -> io::Result<PowerFailure> {
         self.examine_last_call()?;
         // Inode numbers differ from run to run, so they must not determine the random choices.
         let mut files: Vec<DirtyFile> = mem::take(&mut self.files).into_values().collect();
         files.sort_by_key(|file| file.since);
+        let mut survey = Survey::default();
         for file in files {
-            file.content.lose_power(rng.as_deref_mut())?;
+            survey.revert(&file.content.path()?, || file.content.lose_power(rng.as_deref_mut()))?;
         }
-        rollback::undo(&self.journal.into_lost(rng), &self.scratch)
+        let lost = self.journal.into_lost(rng);
+        survey.add_changes(&lost)?;
+        let recreated = rollback::undo(&lost, &self.scratch)?;
+        Ok(PowerFailure { recreated, losses: survey.into_losses(name) })
     }
 
     /// Begins an event of the model.

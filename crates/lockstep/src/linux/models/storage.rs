@@ -3,15 +3,17 @@
 
 use std::io;
 use std::ops::RangeInclusive;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::errno::Errno;
 
 use super::aio::{Completion, Contexts};
-use super::disk::{Disk, Flush, Scope};
+use super::disk::{Disk, Flush, PowerFailure, Scope};
 use super::machine::inodes::Inodes;
+use super::machine::paths::{Mounts, shown};
 use super::rng::{Rng, Stream};
+use crate::internal::losses::Loss;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::call::failure;
 use crate::machine::SyncMode;
@@ -30,7 +32,11 @@ pub(crate) struct Storage {
     /// The durable state of the files, if the caller asked to track it and that has not failed.
     disk: Option<Disk>,
     /// The files of a machine that has ended, some of which a power failure may bring back.
-    pub(crate) last_inodes: Option<Inodes>,
+    pub(crate) last_machine: Option<(Inodes, Mounts)>,
+    /// What its power failure has done.
+    pub(crate) losses: Vec<Loss>,
+    /// The real path of the program's directory, if the disk is tracked.
+    directory: Option<PathBuf>,
     /// Why tracking has failed, until that is reported. The files then stay as they are.
     pub(crate) error: Option<String>,
     /// The syncs that have begun and not returned, oldest first.
@@ -71,7 +77,9 @@ impl Storage {
             has_protected_mappings: false,
             aio: Contexts::default(),
             disk: scratch.map(|scratch| Disk::new(&directories, scratch)).transpose()?,
-            last_inodes: None,
+            last_machine: None,
+            losses: Vec::new(),
+            directory: scratch.map(|_| directory.canonicalize()).transpose()?,
             error: None,
             pending: Vec::new(),
             latency: program.sync_latency.clone(),
@@ -151,8 +159,16 @@ impl Storage {
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         let Some(disk) = self.disk.take() else { return Ok(()) };
         let mut rng = Rng::new(self.seed, Stream::Disk);
-        let recreated = disk.lose_power(may_tear.then_some(&mut rng))?;
-        if let Some(inodes) = &mut self.last_inodes {
+        let name = |real: &Path| {
+            let relative = self.directory.as_ref().and_then(|it| real.strip_prefix(it).ok());
+            let path = relative.unwrap_or(real).as_os_str().as_encoded_bytes();
+            let visible = self.last_machine.as_ref().and_then(|(_, mounts)| mounts.visible(path));
+            shown(visible.as_deref().unwrap_or(path))
+        };
+        let PowerFailure { recreated, losses } =
+            disk.lose_power(may_tear.then_some(&mut rng), name)?;
+        self.losses = losses;
+        if let Some((inodes, _)) = &mut self.last_machine {
             recreated.into_iter().for_each(|(removed, copy)| inodes.restore(removed, copy));
             inodes.store();
         }

@@ -1,74 +1,115 @@
 //! The files that the `prepare` commands have created. They are kept in memory, so that nothing has
 //! to be cleaned up after the last run.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Metadata};
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use glomers_check::internal::CompactSort;
+use glomers_world::MachineModel;
+use glomers_world::internal::folders::INODES;
+use glomers_world::internal::temporary_files;
 
 /// Every node gets a copy in every run, so larger images would make runs slow.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// The contents of a directory.
+/// The files of a host.
 #[derive(Default)]
 pub(crate) struct Image {
-    /// Relative paths, each directory before its entries.
-    entries: Vec<(PathBuf, Entry)>,
+    /// The host's directory from which they were read.
+    source: Option<PathBuf>,
+    directory: Entries,
+    /// A container's files outside its directory. Its image also keeps owners and times.
+    others: Option<Entries>,
 }
 
-enum Entry {
-    Directory(Permissions),
-    File(Permissions, Vec<u8>),
+/// Relative paths, each directory before its entries.
+type Entries = Vec<(PathBuf, Metadata, Content)>;
+
+enum Content {
+    Directory,
+    File(Vec<u8>),
     Link(PathBuf),
 }
 
 impl Image {
-    /// Reads a directory. Sockets and named pipes are skipped, since they have no contents.
-    pub(crate) fn read(root: &Path) -> io::Result<Self> {
-        let (mut entries, mut pending, mut total_bytes) = (Vec::new(), vec![PathBuf::new()], 0);
-        while let Some(directory) = pending.pop() {
-            let mut children =
-                fs::read_dir(root.join(&directory))?.collect::<io::Result<Vec<_>>>()?;
-            children.compact_sort_by_key(fs::DirEntry::file_name);
-            for child in children {
-                let (path, metadata) = (directory.join(child.file_name()), child.metadata()?);
-                total_bytes += metadata.len();
-                let entry = if total_bytes > MAX_BYTES {
-                    return Err(io::Error::other("they take more than 1 GiB"));
-                } else if metadata.is_dir() {
-                    pending.push(path.clone());
-                    Entry::Directory(metadata.permissions())
-                } else if metadata.is_file() {
-                    Entry::File(metadata.permissions(), fs::read(child.path())?)
-                } else if metadata.is_symlink() {
-                    Entry::Link(fs::read_link(child.path())?)
-                } else {
-                    continue;
-                };
-                entries.push((path, entry));
-            }
-        }
-        Ok(Self { entries })
+    /// Reads the files of the host that has this directory.
+    pub(crate) fn read(source: &Path, machine: MachineModel) -> io::Result<Self> {
+        let mut total_bytes = 0;
+        let directory = read(source, &mut total_bytes)?;
+        let others = (machine == MachineModel::Container).then(|| {
+            let entries = read(&temporary_files(source), &mut total_bytes);
+            entries
+                .map(|all| all.into_iter().filter(|(path, ..)| path != Path::new(INODES)).collect())
+        });
+        Ok(Self { source: Some(source.to_owned()), directory, others: others.transpose()? })
     }
 
-    /// Copies the contents into an empty directory.
-    pub(crate) fn write(&self, root: &Path) -> io::Result<()> {
-        for (path, entry) in &self.entries {
-            match entry {
-                Entry::Directory(_) => fs::create_dir(root.join(path))?,
-                Entry::File(_, bytes) => fs::write(root.join(path), bytes)?,
-                Entry::Link(target) => symlink(target, root.join(path))?,
-            }
-        }
-        // Permissions are set last, since a directory may not be writable.
-        for (path, entry) in self.entries.iter().rev() {
-            if let Entry::Directory(permissions) | Entry::File(permissions, _) = entry {
-                fs::set_permissions(root.join(path), permissions.clone())?;
-            }
-        }
-        Ok(())
+    pub(crate) fn source(&self) -> Option<&Path> {
+        self.source.as_deref()
     }
+
+    /// Copies the files to a host that has not started yet, and whose directory is empty.
+    pub(crate) fn write(&self, directory: &Path) -> io::Result<()> {
+        write(&self.directory, directory, self.others.is_some())?;
+        let Some(others) = &self.others else { return Ok(()) };
+        let root = temporary_files(directory);
+        fs::create_dir(&root).and_then(|()| write(others, &root, true))
+    }
+}
+
+/// Reads a directory. Sockets and named pipes are skipped, since they have no contents.
+fn read(root: &Path, total_bytes: &mut u64) -> io::Result<Entries> {
+    let (mut entries, mut pending) = (Vec::new(), vec![PathBuf::new()]);
+    while let Some(directory) = pending.pop() {
+        let mut children = fs::read_dir(root.join(&directory))?.collect::<io::Result<Vec<_>>>()?;
+        children.compact_sort_by_key(fs::DirEntry::file_name);
+        for child in children {
+            let (path, metadata) = (directory.join(child.file_name()), child.metadata()?);
+            *total_bytes += metadata.len();
+            let content = if *total_bytes > MAX_BYTES {
+                return Err(io::Error::other("they take more than 1 GiB"));
+            } else if metadata.is_dir() {
+                pending.push(path.clone());
+                Content::Directory
+            } else if metadata.is_file() {
+                Content::File(fs::read(child.path())?)
+            } else if metadata.is_symlink() {
+                Content::Link(fs::read_link(child.path())?)
+            } else {
+                continue;
+            };
+            entries.push((path, metadata, content));
+        }
+    }
+    Ok(entries)
+}
+
+/// With `is_exact`, the entries also get their owners and times.
+fn write(entries: &Entries, root: &Path, is_exact: bool) -> io::Result<()> {
+    for (path, _, content) in entries {
+        match content {
+            Content::Directory => fs::create_dir(root.join(path))?,
+            Content::File(bytes) => fs::write(root.join(path), bytes)?,
+            Content::Link(target) => symlink(target, root.join(path))?,
+        }
+    }
+    // Permissions are set last, since a directory may not be writable.
+    for (path, metadata, _) in entries.iter().rev() {
+        let path = root.join(path);
+        if is_exact {
+            set_owner(&path, metadata)?;
+        }
+        if metadata.is_symlink() {
+            continue;
+        }
+        // Python compiles a module again if the time of its source has changed.
+        if is_exact && metadata.is_file() {
+            File::open(&path)?.set_modified(metadata.modified()?)?;
+        }
+        fs::set_permissions(path, metadata.permissions())?;
+    }
+    Ok(())
 }
 
 #[cfg(unix)]
@@ -79,8 +120,19 @@ fn symlink(_target: &Path, _link: PathBuf) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
+#[cfg(unix)]
+fn set_owner(path: &Path, metadata: &Metadata) -> io::Result<()> {
+    use std::os::unix::fs::{MetadataExt, lchown};
+    lchown(path, Some(metadata.uid()), Some(metadata.gid()))
+}
+
+#[cfg(not(unix))]
+fn set_owner(_path: &Path, _metadata: &Metadata) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 impl fmt::Debug for Image {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "Image({} entries)", self.entries.len())
+        write!(formatter, "Image({} entries)", self.directory.len())
     }
 }

@@ -8,12 +8,14 @@ use std::time::Duration;
 
 use glomers_node::{CrashLoss, Time};
 use glomers_protocol::NodeId;
+use glomers_world::internal::folders::Folders;
 use glomers_world::{
     ClockKind, Deviation, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
 };
 
 use super::command::{self, ServerCommand};
 use super::exit::{self, Exit};
+use super::folders;
 use super::logs::{Logs, quote_end};
 use crate::plan::cluster_file::image::Image;
 use crate::plan::document::Mistake;
@@ -80,14 +82,15 @@ pub fn prepare_at(
             launcher.directory.as_mut_os_string().push(format!("-{index}"));
         }
         let commands = command::preparations(file, role)?;
+        let folders = folders::of(file, &commands, None);
         for command in &commands {
             on_start(&command.name);
-            warnings.extend(run(command, definition.machine, date, &launcher, signal)?);
+            warnings.extend(run(command, &folders, definition.machine, date, &launcher, signal)?);
         }
         let image = if commands.is_empty() {
             Ok(Image::default())
         } else {
-            Image::read(&launcher.directory)
+            Image::read(&launcher.directory, definition.machine)
         };
         images.push(image.map_err(|error| {
             PrepareError::Failed(format!("can't copy the files that `prepare` created: {error}"))
@@ -99,6 +102,7 @@ pub fn prepare_at(
 
 fn run(
     command: &ServerCommand,
+    folders: &Folders,
     machine: MachineModel,
     date: Option<Date>,
     launcher: &ProcessSpec,
@@ -115,7 +119,8 @@ fn run(
     world.enable_tcp(TcpOptions::new(vec![node.clone()]));
     let logs = Logs::of(&mut world);
     logs.clear(&node);
-    let spec = command::launch(launcher.clone(), std::slice::from_ref(command));
+    let mut spec = command::launch(launcher.clone(), std::slice::from_ref(command));
+    spec.folders = folders.clone();
     let host =
         world.add_machine(node.clone(), &spec, CrashLoss::Nothing).map_err(RunError::from)?;
     let deadline = Time::ZERO + TIMEOUT;

@@ -6,13 +6,13 @@
 //! epochs before it.
 
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use super::handle::{chunks_of, data_in, read_padded, with_write_access};
+use super::handle::{chunks_of, data_in, link_to, read_padded, with_write_access};
 use super::shadow::Shadow;
 use crate::linux::models::rng::Rng;
 
@@ -83,6 +83,11 @@ impl Content {
             edit: None,
             shadow: None,
         })
+    }
+
+    /// The file's current real path.
+    pub(super) fn path(&self) -> io::Result<PathBuf> {
+        fs::read_link(link_to(&self.file))
     }
 
     pub(super) fn is_mapped(&self) -> bool {
@@ -204,7 +209,8 @@ impl Content {
     }
 
     /// Changes the file to its durable content. With `rng`, any of the newer sectors survive too.
-    pub(super) fn lose_power(mut self, rng: Option<&mut Rng>) -> io::Result<()> {
+    /// Returns whether the content has changed.
+    pub(super) fn lose_power(mut self, rng: Option<&mut Rng>) -> io::Result<bool> {
         self.find_stores(&WHOLE_FILE)?;
         if self.versions.len() >= MAX_SECTORS {
             return Err(io::Error::other("a mapped file has more than 128 MiB of unsynced data"));
@@ -214,14 +220,17 @@ impl Content {
         }
         let modified = self.file.metadata()?.modified()?;
         let file = with_write_access(&self.file, |path| File::options().write(true).open(path))?;
-        let mut restored = None;
+        let (mut restored, mut has_changed) = (None, self.length()? != self.durable.bytes);
         for (&(sector, _), old) in self.versions.range(versions_in(&(0..self.durable.bytes))) {
             if restored.replace(sector) != Some(sector) {
-                file.write_all_at(old.as_deref().unwrap_or(&ZEROS), sector * SECTOR_BYTES)?;
+                let (old, start) = (old.as_deref().unwrap_or(&ZEROS), sector * SECTOR_BYTES);
+                has_changed =
+                    has_changed || read_padded(&self.file, &(start..start + SECTOR_BYTES))? != old;
+                file.write_all_at(old, start)?;
             }
         }
         file.set_len(self.durable.bytes)?;
-        file.set_modified(modified)
+        file.set_modified(modified).map(|()| has_changed)
     }
 
     /// Makes a random part of the dirty state durable.

@@ -99,7 +99,7 @@ impl Handle {
     }
 }
 
-fn link_to(file: impl AsFd) -> PathBuf {
+pub(super) fn link_to(file: impl AsFd) -> PathBuf {
     format!("/proc/self/fd/{}", file.as_fd().as_raw_fd()).into()
 }
 

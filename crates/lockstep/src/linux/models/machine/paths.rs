@@ -23,7 +23,7 @@ use nix::errno::Errno;
 use self::copies::Copier;
 pub(crate) use self::copies::Copy;
 use self::layers::{Entry, Kind, Layer, Layers, Listed};
-pub(super) use self::mounts::{Mount, MountKind, Mounts};
+pub(crate) use self::mounts::{Mount, MountKind, Mounts};
 pub(super) use self::owner::Owner;
 use self::walk::Walk;
 use super::replace_file;
@@ -179,6 +179,10 @@ impl Paths {
         let rest = if matches!(&rest[..], b"/" | b"/.") { &[] } else { &rest[..] };
         let (visible, is_directory) = ([visible, rest].concat(), *kind == Kind::Directory);
         Ok(Resolved { visible, real, is_moved, is_directory })
+    }
+
+    pub(crate) fn mounts(&self) -> &Mounts {
+        &self.layers.mounts
     }
 
     /// Records that the program has made a link among the real machine's files.

@@ -29,7 +29,7 @@ const RUNTIME_DATA: &[u8] = b"/run";
 const DOCKER_MARK: &[u8] = b"/.dockerenv";
 
 /// A real directory, and the path at which the program sees it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Mount {
     /// Empty for `/`.
     pub(super) visible: Vec<u8>,
@@ -62,7 +62,7 @@ pub(super) enum Treatment {
     Copy,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Mounts(pub(crate) Vec<Mount>);
 
 impl Mount {
@@ -106,7 +106,7 @@ impl Mounts {
 
     /// The path that the program sees for a real one, if that is in a mount of its own. The first
     /// such mount decides.
-    pub(super) fn visible(&self, real: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn visible(&self, real: &[u8]) -> Option<Vec<u8>> {
         self.private().find_map(|mount| Some([&mount.visible, below(real, &mount.real)?].concat()))
     }
 
